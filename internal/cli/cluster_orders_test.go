@@ -171,12 +171,12 @@ func TestOrders(t *testing.T) {
 			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
 		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},
 		"somebody cancels": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("staying", 0)},
-			order: wire.IntentLeave, code: 1, says: []string{"cancelled meanwhile"}},
-		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentLeave, code: 1, says: []string{"not finished"}},
+			order: wire.IntentDecommission, code: 1, says: []string{"cancelled meanwhile"}},
+		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentDecommission, code: 1, says: []string{"not finished"}},
 		"a script decommissions": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("leaving", 0)},
-			order: wire.IntentLeave, says: []string{"safe to stop"}},
+			order: wire.IntentDecommission, says: []string{"safe to stop"}},
 		"until it is removed": {line: "decommission 4 --unregister", after: []planner.Status{holding("leaving", 0), gone},
-			order: wire.IntentLeave, says: []string{"is running: stop it", "removed broker 4"}},
+			order: wire.IntentDecommission, says: []string{"is running: stop it", "removed broker 4"}},
 		"a balance": {line: "balance -y", after: []planner.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
 			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
 		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
@@ -188,10 +188,10 @@ func TestOrders(t *testing.T) {
 		"no balance to cancel": {line: "balance --cancel", says: []string{"nothing to do"}},
 		"a balance is cancelled": {line: "balance --cancel", change: func(o *ordered) { o.now.Balancing = true },
 			order: wire.IntentStopBalance},
-		"a drain is cancelled": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = stuck }, order: wire.IntentStay,
+		"a drain is cancelled": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = stuck }, order: wire.IntentCancelDrain,
 			says: []string{"may take replicas again"}},
-		"nothing to cancel": {line: "decommission 4 --cancel", order: wire.IntentStay, says: []string{"nothing to take back"}},
-		"removed before": {line: "decommission 4", change: func(o *ordered) { o.now = gone }, order: wire.IntentLeave,
+		"nothing to cancel": {line: "decommission 4 --cancel", order: wire.IntentCancelDrain, says: []string{"nothing to take back"}},
+		"removed before": {line: "decommission 4", change: func(o *ordered) { o.now = gone }, order: wire.IntentDecommission,
 			says: []string{"has already removed broker 4"}},
 		"the largest first": {line: "balance --dry-run", says: []string{"orders/9", "leader only"},
 			change: func(o *ordered) {
@@ -244,5 +244,5 @@ func TestOrders_CtrlCLeavesTheMoves(t *testing.T) {
 	c.err.wait(t, "still holds replicas")
 	c.interrupts <- os.Interrupt
 	result{<-done, c.out.String(), c.err.String()}.want(t, 1, "interrupted", "The moves go on", "decommission 4 --cancel")
-	o.wantOrders(t, wire.IntentLeave)
+	o.wantOrders(t, wire.IntentDecommission)
 }

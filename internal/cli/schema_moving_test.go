@@ -54,7 +54,7 @@ func (r *otherRegistry) must(method, target, body string) string {
 		r.t.Fatal(err)
 	}
 	defer c.Close()
-	a, err := c.Ask(r.t.Context(), schema.Call{Method: method, Target: target, Body: []byte(body), TakesGUID: true})
+	a, err := c.Ask(r.t.Context(), schema.Call{Method: method, Target: target, Body: []byte(body), AcceptsGUID: true})
 	if err != nil || a.Status != http.StatusOK {
 		r.t.Fatalf("%s %s: %s, %v", method, target, a.Body, err)
 	}

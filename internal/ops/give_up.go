@@ -20,7 +20,7 @@ func ForceRemoveReplicas(ctx context.Context, via kmsg.Requestor, topic string, 
 	q.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
 	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: staying}}}}
-	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentGiveUp)})
+	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentAllowLoss)})
 	answer, err := q.RequestWith(ctx, via)
 	if err != nil {
 		return err

@@ -79,7 +79,7 @@ func (s *sourceLog) add(data []byte, void bool) {
 		}
 	}
 	if s.batches = append(s.batches, b); !void {
-		s.all[sourceKey{h.BaseOffset, record.Disown(slices.Clone(data), h).CRC}] = b
+		s.all[sourceKey{h.BaseOffset, record.StripProducer(slices.Clone(data), h).CRC}] = b
 	}
 }
 

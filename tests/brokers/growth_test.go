@@ -157,7 +157,7 @@ func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
 		g.boxes[4].kill(2)
 		<-time.After(15 * time.Second)
 		g.wantWarning("the replicas of broker 5 are not replaced while several brokers are down")
-		g.mustIntend(wire.IntentLeave, 4, 5)
+		g.mustIntend(wire.IntentDecommission, 4, 5)
 		g.awaitPlan("their removal", func(s planner.Status) bool { return len(s.Brokers) == 3 && s.Brokers[0].Now.Replicas == 5 })
 	}, "broker.replace.after.ms", "5000")
 }
@@ -169,7 +169,7 @@ func TestGrowth_ADrainIsTakenBack(t *testing.T) {
 		before, from := g.replicas(kadm.NewClient(g.c), "orders"), g.follower("orders")
 		g.mustIntend(wire.IntentDrain, from.id)
 		g.awaitPlan("the move", func(s planner.Status) bool { return s.RunningCount == 1 && s.BytesLeft > 0 && s.SecondsLeft > 0 })
-		g.mustIntend(wire.IntentStay, from.id)
+		g.mustIntend(wire.IntentCancelDrain, from.id)
 		g.awaitPlan("the cancel", func(s planner.Status) bool { return s.RunningCount == 0 })
 		<-time.After(time.Second)
 		if got := g.replicas(kadm.NewClient(g.c), "orders"); !slices.Equal(slices.Sorted(slices.Values(got)),
@@ -187,7 +187,7 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 		quorum.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic,
 			Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
 		gone := g.boxes[request[*kmsg.DescribeQuorumResponse](g.t, g.c, quorum).Topics[0].Partitions[0].LeaderID-1]
-		g.mustIntend(wire.IntentLeave, gone.id)
+		g.mustIntend(wire.IntentDecommission, gone.id)
 		g.awaitPlan("the drain", isEmptied(gone.id))
 		<-time.After(5 * time.Second)
 		g.wantWarning("is decommissioned and empty: stop it")
@@ -198,7 +198,7 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 		if err := gone.start(context.Background()); err == nil || !strings.Contains(err.Error(), "was decommissioned") {
 			g.t.Fatalf("it starts again with: %v", err)
 		}
-		g.mustIntend(wire.IntentStay, gone.id)
+		g.mustIntend(wire.IntentCancelDrain, gone.id)
 		g.startAll()
 		g.mustIntend(wire.IntentBalance)
 		g.awaitPlan("its share", func(s planner.Status) bool {

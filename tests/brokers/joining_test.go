@@ -81,7 +81,7 @@ func TestStrays_ADiskThatCannotBeListedIsNotEmpty(t *testing.T) {
 			g.t.Fatal(err)
 		}
 		g.startAll()
-		g.mustIntend(wire.IntentLeave, 4)
+		g.mustIntend(wire.IntentDecommission, 4)
 		g.wantWarning("its 1 stray directories")
 		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpList, Path: path.Clean("/" + dataDir)})
 		<-time.After(time.Minute)

@@ -231,7 +231,7 @@ func (s schemaSites) serveForeign(isDown *atomic.Bool) {
 	}
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		conn := ops.Conn{Client: s.there.admin}
-		a, err := conn.CallSchemas(q.Context(), schema.Call{Method: q.Method, Target: q.RequestURI, TakesGUID: true})
+		a, err := conn.CallSchemas(q.Context(), schema.Call{Method: q.Method, Target: q.RequestURI, AcceptsGUID: true})
 		switch _, password, _ := q.BasicAuth(); {
 		case err != nil || isDown.Load() || password != "hush":
 			http.Error(w, password, http.StatusBadGateway)

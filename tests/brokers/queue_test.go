@@ -329,7 +329,7 @@ func TestQueue_AnOutageUsesUpNoAttempt(t *testing.T) {
 		a.says(queue.Accept, 0, 0, kafka.ErrRequestTimedOut)
 		a.gets(2, "")
 		<-time.After(40 * time.Second)
-		if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.StateUnstored {
+		if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.StateUnavailable {
 			y.t.Errorf("%+v", f)
 		}
 		y.boxes[0].ground.Disk.SetCapacity(4 << 30)

@@ -184,7 +184,7 @@ func TestSchemas_ExportAndMergeInPieces(t *testing.T) {
 		u := f.boxes[0].registry()
 		u.register("money", avroRecord("Money", "euros:double"))
 		for _, want := range []string{"{13 12 []}", "{0 0 []}"} {
-			got, err := through(t, f).Merge(t.Context(), schema.Merge{Bundle: all.Bundle, Manner: schema.Restoring})
+			got, err := through(t, f).Merge(t.Context(), schema.Merge{Bundle: all.Bundle, Mode: schema.MergeRestore})
 			if err != nil || fmt.Sprint(got) != want {
 				t.Errorf("merged %v, %v", got, err)
 			}

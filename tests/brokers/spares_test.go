@@ -237,7 +237,7 @@ func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
 			}
 		}
 		g.move(kadm.NewClient(g.c), "orders", 1, 2)
-		g.mustIntend(wire.IntentLeave, 4)
+		g.mustIntend(wire.IntentDecommission, 4)
 		g.awaitPlan("the spare", func(s planner.Status) bool {
 			return s.Brokers[3].Now.Replicas == 0 && s.Brokers[3].RetainedReplicas == 1
 		})

@@ -134,7 +134,7 @@ func (o *decommission) begin(ctx context.Context, adm *kadm.Client, now decommis
 	if err := o.Confirm(o.yes || !isNew, o.question()); err != nil {
 		return false, err
 	}
-	if err := o.send(ctx, wire.IntentLeave); err != nil || len(voters) == 0 || len(now.named) == 0 {
+	if err := o.send(ctx, wire.IntentDecommission); err != nil || len(voters) == 0 || len(now.named) == 0 {
 		return true, err
 	}
 	err = o.retry(ctx, func(ctx context.Context) error {

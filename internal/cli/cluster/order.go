@@ -236,7 +236,7 @@ func (o *operation) follow(ctx context.Context, look func(context.Context) (conn
 // because that information may be stale.
 func (o *operation) cancelLeave(ctx context.Context, stays func(int32) bool) error {
 	if !o.dryRun {
-		if err := o.send(ctx, wire.IntentStay); err != nil {
+		if err := o.send(ctx, wire.IntentCancelDrain); err != nil {
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (a *app) explain(err error) error {
 		return failure.WithFix(err, "`holdfast schema list --deleted` shows the subjects. That of a topic's values is called TOPIC-value.")
 	case code == schema.NoVersion:
 		return failure.WithFix(err, "`holdfast schema list SUBJECT --deleted` shows the versions.")
-	case code == schema.Unsettled:
+	case code == schema.OutcomeUnknown:
 		return failure.WithFix(err, "The change may have been made. Look with `holdfast schema list` before you repeat it.")
 	}
 	return err

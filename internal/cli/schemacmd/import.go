@@ -134,7 +134,7 @@ func (t *transfer) runImport(ctx context.Context) error {
 	// Recompute the schemas' checksums, because those from outside are not trusted.
 	bundle, unsealed := formats.Seal(there.Bundle)
 	merge := func(isDry bool) error {
-		merged, err := t.registry().Merge(ctx, schema.Merge{Bundle: bundle, Manner: schema.Extending, IsDry: isDry})
+		merged, err := t.registry().Merge(ctx, schema.Merge{Bundle: bundle, Mode: schema.MergeImport, IsDryRun: isDry})
 		t.IDs, t.Subjects = merged.Schemas, merged.Subjects
 		t.leaveOut(there.Hidden, there.Obstacles, unsealed, merged.Obstacles)
 		return err

@@ -25,7 +25,7 @@ type Stuck struct {
 // DescribeStuck turns the problem that a share-partition's leader reports into an explanation and a suggested fix.
 func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 	switch kind {
-	case wire.StateUnstored:
+	case wire.StateUnavailable:
 		return Stuck{Cause: "state-unstored", What: "nothing is delivered, because the group's state cannot be stored", Why: why,
 			Cure: fmt.Sprintf("`%s` shows what that waits for", shell.Holdfast("topic describe", kafka.OffsetsTopic))}
 	case wire.DeadLettersRefused:

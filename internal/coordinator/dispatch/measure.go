@@ -249,7 +249,7 @@ func (t *leaderState) problem(now kafka.Timestamp) (wire.QueueProblem, *retrySta
 	}
 	switch {
 	case t.store.isFailing(now) && t.store.code != kafka.ErrGroupIDNotFound:
-		return wire.StateUnstored, &t.store
+		return wire.StateUnavailable, &t.store
 	case t.deadLetters.isFailing(now):
 		return wire.DeadLettersRefused, &t.deadLetters
 	}

@@ -24,7 +24,7 @@ func (d *Dispatcher) reserveConsumer(q *wire.ReserveWorkerRequest) wire.Reservat
 	s := d.sessions[key]
 	if s != nil && s.reservation != nil && q.Millis > 0 {
 		if s.reservation.id > q.ID || s.reservation.remote != notQueried {
-			return wire.WorkerTaken
+			return wire.ConsumerTaken
 		}
 		s.reservation.end(d)
 	}
@@ -32,9 +32,9 @@ func (d *Dispatcher) reserveConsumer(q *wire.ReserveWorkerRequest) wire.Reservat
 	d.reserved[key] = append(others, remoteReservation{q.ID, now + kafka.Timestamp(min(q.Millis, reservationTTL))})
 	d.wakeRunLoop()
 	if s != nil && !s.isFreeFor(recordID{}, now) || d.recentlyClosed.mayHave(key, now) {
-		return wire.WorkerBusy
+		return wire.ConsumerBusy
 	}
-	return wire.WorkerIdle
+	return wire.ConsumerIdle
 }
 
 func (d *Dispatcher) isReserved(s *session) bool { return len(d.reserved[s.key]) > 0 }

@@ -211,11 +211,11 @@ func (x *localReservation) onResponse(d *Dispatcher, response wire.Message) {
 	said := unknownElsewhere
 	if answer, ok := response.(*wire.ReserveWorkerResponse); ok && answer.ErrorCode == 0 {
 		switch wire.Reservation(answer.State) {
-		case wire.WorkerIdle:
+		case wire.ConsumerIdle:
 			said = freeElsewhere
-		case wire.WorkerBusy:
+		case wire.ConsumerBusy:
 			said = busyElsewhere
-		case wire.WorkerTaken:
+		case wire.ConsumerTaken:
 			x.end(d)
 			return
 		}

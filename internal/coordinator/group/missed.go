@@ -42,7 +42,7 @@ type gap struct {
 // skippedFrom returns the first offset at which the log may still have records that the group has skipped because
 // of this gap.
 func (x *gap) skippedFrom() kafka.Offset {
-	if x.cause.LeavesRecords() {
+	if x.cause.MayKeepRecords() {
 		return x.from
 	}
 	return x.to
@@ -58,7 +58,7 @@ func (x *gap) applyCommit(offset kafka.Offset) bool {
 		x.skippedTo = min(x.skippedTo, max(offset, x.skippedFrom()))
 	// If the gap's records are gone, a commit below the gap's end is ignored: the consumer is processing records
 	// that it had already fetched, and may still jump ahead.
-	case offset >= x.to, x.cause.LeavesRecords():
+	case offset >= x.to, x.cause.MayKeepRecords():
 		x.skippedTo = max(offset, x.skippedFrom())
 	}
 	return x.skippedTo != before
@@ -110,7 +110,7 @@ func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 && x.isOpen() {
 		old := &h.gaps[i]
 		old.skippedTo = old.skippedFrom() // close the older gap, because the next commit belongs to the newer one
-		if old.cause == x.cause && !x.cause.LeavesRecords() && committed <= old.to {
+		if old.cause == x.cause && !x.cause.MayKeepRecords() && committed <= old.to {
 			more, x.from = int64(x.to-old.to), old.from
 			h.gaps = slices.Delete(h.gaps, i, i+1)
 		}

@@ -95,7 +95,7 @@ func (s *Session) Change(ctx context.Context, decide func(*subjects.Change) erro
 	topic, failure := s.shard.Partition().Config(), s.r.notLeading()
 	limits := subjects.Limits{Bytes: s.r.bytesMax(), BatchBytes: min(int64(topic.MaxMessageBytes), topic.SegmentBytes)}
 	outcome := await(ctx, s.shard, func(m *machine, _ kafka.Timestamp, id effect.CallID) effect.Effects[subjects.Snapshot] {
-		failure = schema.Errorf(schema.Unsettled, "the in-sync replicas of %s have not confirmed the change", kafka.SchemasTopic)
+		failure = schema.Errorf(schema.OutcomeUnknown, "the in-sync replicas of %s have not confirmed the change", kafka.SchemasTopic)
 		return m.Do(id, limits, func(c *subjects.Change) error {
 			c.IsFollowed = s.r.o.IsFollowed
 			return decide(c)
@@ -150,7 +150,7 @@ func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, r
 	switch code := schema.CodeOf(err); code {
 	case 0, schema.NoSchema: // NoSchema means that a concurrent request has just erased the schema
 		return nil
-	case schema.Unsettled:
+	case schema.OutcomeUnknown:
 		return schema.Errorf(code, "the loss ledger has the request, but id %d may not be erased: %v. Erase it again", id, err)
 	default:
 		return schema.Errorf(code, "the loss ledger has the request, but id %d was not erased: %v", id, err)
@@ -166,7 +166,7 @@ func (s *Session) checkErasure(ctx context.Context, id schema.ID) error {
 		c.IsDry = true
 		return c.Erase(id)
 	})
-	if schema.CodeOf(err) == schema.Unsettled || err == nil && s.shard.Partition().Admits() != kafka.ErrNone {
+	if schema.CodeOf(err) == schema.OutcomeUnknown || err == nil && s.shard.Partition().Admits() != kafka.ErrNone {
 		return schema.Errorf(schema.Unavailable, "%s takes no writes now", kafka.SchemasTopic)
 	}
 	return err

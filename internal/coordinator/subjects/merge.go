@@ -18,12 +18,12 @@ const firstAliasVersion = 1_000_000_000
 type merger struct {
 	*Change
 	of  *schema.Merge
-	out schema.Merged
+	out schema.MergeResult
 }
 
 // Merge adds the schemas and subjects of another registry. It ignores modes and skips compatibility checks, because
 // records that need these schemas already exist.
-func (c *Change) Merge(of *schema.Merge) schema.Merged {
+func (c *Change) Merge(of *schema.Merge) schema.MergeResult {
 	m := merger{Change: c, of: of}
 	for _, x := range of.Schemas {
 		m.markDisputed(x)
@@ -56,7 +56,7 @@ func (c *Change) Merge(of *schema.Merge) schema.Merged {
 // mark is stored, so it outlasts the mirror link or the restore that brings records with the other meaning. An
 // import brings no records, and sets no mark.
 func (m *merger) markDisputed(x schema.Schema) {
-	if here := m.entry(x.ID); m.of.Manner != schema.Extending && here != nil && here.Sum != x.Sum && !here.IsDisputed {
+	if here := m.entry(x.ID); m.of.Mode != schema.MergeImport && here != nil && here.Sum != x.Sum && !here.IsDisputed {
 		marked := *here
 		marked.IsDisputed = true
 		m.write(schemaRecord(marked))
@@ -67,7 +67,7 @@ func (m *merger) markDisputed(x schema.Schema) {
 // registry.
 func (m *merger) lacks(id schema.ID, sum schema.Sum) bool {
 	x := m.entry(id)
-	return x != nil && x.Sum != sum || !m.of.IsDry && m.Schema(id) == nil
+	return x != nil && x.Sum != sum || !m.of.IsDryRun && m.Schema(id) == nil
 }
 
 func (m *merger) addSchema(x schema.Schema) (schema.Cause, error) {
@@ -79,7 +79,7 @@ func (m *merger) addSchema(x schema.Schema) (schema.Cause, error) {
 	}
 	x.GUID, x.References = strings.ToLower(x.GUID), slices.Clone(x.References)
 	if m.Schema(x.ID) != nil {
-		return schema.OtherMeaning, m.putSchema(x)
+		return schema.IDConflict, m.putSchema(x)
 	}
 	aside := int32(firstAliasVersion)
 	for i, r := range x.References {
@@ -94,7 +94,7 @@ func (m *merger) addSchema(x schema.Schema) (schema.Cause, error) {
 			aside = x.References[i].Version + 1
 		}
 	}
-	return schema.OtherMeaning, m.putSchema(x)
+	return schema.IDConflict, m.putSchema(x)
 }
 
 func (m *merger) addUse(u schema.Use) {
@@ -108,12 +108,12 @@ func (m *merger) addSubject(s schema.Subject) (schema.Cause, error) {
 		return schema.Unsupported, err
 	}
 	here, settings := m.Versions(s.Name, WithDeleted), m.Settings(s.Name)
-	isOfLink := m.of.Manner == schema.Following && settings.Link == m.of.Link
+	isOfLink := m.of.Mode == schema.MergeFollow && settings.Link == m.of.Link
 	switch link := m.copyingLink(s.Name); {
-	case m.of.Manner == schema.Restoring && len(here) > 0:
+	case m.of.Mode == schema.MergeRestore && len(here) > 0:
 		return "", nil
 	case link != "" && !isOfLink:
-		return schema.OtherVersion, fmt.Errorf("link %s copies it", link)
+		return schema.VersionConflict, fmt.Errorf("link %s copies it", link)
 	}
 	numbers := map[int32]bool{}
 	for _, v := range s.Versions {
@@ -123,8 +123,8 @@ func (m *merger) addSubject(s schema.Subject) (schema.Cause, error) {
 		}
 	}
 	onlyHere := slices.DeleteFunc(here, func(v schema.Version) bool { return numbers[v.Number] || v.IsDeleted })
-	if m.of.Manner == schema.Following && !isOfLink && len(onlyHere) > 0 {
-		return schema.OtherVersion, fmt.Errorf("its version %d was registered here, and the source lacks it", onlyHere[0].Number)
+	if m.of.Mode == schema.MergeFollow && !isOfLink && len(onlyHere) > 0 {
+		return schema.VersionConflict, fmt.Errorf("its version %d was registered here, and the source lacks it", onlyHere[0].Number)
 	}
 	for _, v := range s.Versions {
 		m.putVersion(s.Name, v)
@@ -166,7 +166,7 @@ func (m *merger) checkVersion(subject string, v schema.Version, isOfLink bool) (
 	case m.lacks(v.ID, v.Sum):
 		return schema.Incomplete, fmt.Errorf("its version %d is id %d, which was not taken", v.Number, v.ID)
 	case isTaken && old.Sum != v.Sum && (isPinned || !isOfLink):
-		return schema.OtherVersion, fmt.Errorf("its version %d is id %d here, and id %d there", v.Number, old.ID, v.ID)
+		return schema.VersionConflict, fmt.Errorf("its version %d is id %d here, and id %d there", v.Number, old.ID, v.ID)
 	}
 	return "", nil
 }
@@ -183,12 +183,12 @@ func (m *merger) settingsOf(s schema.Subject, here schema.Settings, isOfLink boo
 	case s.Name == schema.Global, next.Mode == schema.Importing:
 		next.Mode = here.Mode
 	}
-	switch m.of.Manner {
-	case schema.Restoring:
+	switch m.of.Mode {
+	case schema.MergeRestore:
 		next.Config, next.Mode = cmp.Or(here.Config, next.Config), cmp.Or(here.Mode, next.Mode)
-	case schema.Extending:
+	case schema.MergeImport:
 		next.Config, next.Mode = cmp.Or(next.Config, here.Config), cmp.Or(next.Mode, here.Mode)
-	case schema.Following:
+	case schema.MergeFollow:
 	}
 	return next
 }

@@ -104,7 +104,7 @@ func (s *site) step(r *rand.Rand, other *site) (kind int, err error) {
 		ids := append(slices.Sorted(maps.Keys(s.meant)), 1)
 		err = s.do(func(c *Change) error { return c.Erase(ids[r.IntN(len(ids))]) })
 	default:
-		m := []schema.Merge{{Manner: schema.Restoring}, {Manner: schema.Extending}, {Manner: schema.Following, Link: "l"}}[r.IntN(3)]
+		m := []schema.Merge{{Mode: schema.MergeRestore}, {Mode: schema.MergeImport}, {Mode: schema.MergeFollow, Link: "l"}}[r.IntN(3)]
 		m.Bundle = other.bundle()
 		err = s.do(func(c *Change) error {
 			c.Merge(&m)

@@ -145,14 +145,14 @@ func (c *AppendBuffer) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *
 		}
 		at := len(c.Batches)
 		c.Batches = append(c.Batches, b.bytes...)
-		c.Headers = append(c.Headers, record.Disown(c.Batches[at:], b.Header))
+		c.Headers = append(c.Headers, record.StripProducer(c.Batches[at:], b.Header))
 		from, arrived = b.End(), b.End()
 	}
 	return c.fill(from, arrived), failed
 }
 
 func restOf(b batch, from kafka.Offset) (batch, *source.Error) {
-	rest, err := record.AppendRest(nil, b.bytes, b.Header, from)
+	rest, err := record.AppendSuffix(nil, b.bytes, b.Header, from)
 	if err != nil {
 		return batch{}, source.Errorf(source.Corrupt, "%v", err)
 	}

@@ -59,10 +59,10 @@ func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 // when the schemas or the registry cannot be read.
 func (p *restorePlanner) planIDConflicts(ctx context.Context) {
 	all, err := p.point.Schemas(ctx)
-	var tried schema.Merged
+	var tried schema.MergeResult
 	if err == nil {
 		tried, err = p.s.o.Schemas.Merge(ctx,
-			schema.Merge{Bundle: schema.Bundle{Schemas: all.Schemas}, Manner: schema.Restoring, IsDry: true})
+			schema.Merge{Bundle: schema.Bundle{Schemas: all.Schemas}, Mode: schema.MergeRestore, IsDryRun: true})
 	}
 	if err != nil {
 		p.warn("which ids have another meaning here is not known, and `holdfast schema check` will not tell: %v", err)
@@ -81,7 +81,7 @@ func (p *restorePlanner) planIDConflicts(ctx context.Context) {
 // an id that was imported since, or a reference to a schema that the restore point has lost.
 func (p *restorePlanner) restoreSchemas(ctx context.Context) error {
 	if p.call.Restore.SkipSchemas {
-		if _, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring}); err != nil {
+		if _, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Mode: schema.MergeRestore}); err != nil {
 			return objects.Errorf(causeOf(err), "the ids with another meaning cannot be marked in the registry here: %v", err)
 		}
 	}
@@ -95,7 +95,7 @@ func (p *restorePlanner) restoreSchemas(ctx context.Context) error {
 }
 
 func (p *restorePlanner) mergeSchemas(ctx context.Context, isDry bool) error {
-	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring, IsDry: isDry})
+	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Mode: schema.MergeRestore, IsDryRun: isDry})
 	if err != nil {
 		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s", err, p.skipSchemasHint())
 	}
@@ -141,7 +141,7 @@ func (p *restorePlanner) skipSchemasHint() string {
 
 // causeOf classifies an error of the schema registry as Refused, or as Retriable if repeating the request may help.
 func causeOf(err error) objects.Cause {
-	if e, is := errors.AsType[*schema.Error](err); is && e.Code != schema.Unavailable && e.Code != schema.Unsettled {
+	if e, is := errors.AsType[*schema.Error](err); is && e.Code != schema.Unavailable && e.Code != schema.OutcomeUnknown {
 		return archivecall.Refused
 	}
 	return archivecall.Retriable
@@ -160,7 +160,7 @@ func (s *Service) MissingSchemas(ctx context.Context, point *archive.ChosenPoint
 			needed.Schemas = append(needed.Schemas, x)
 		}
 	}
-	merged, err := s.o.Schemas.Merge(ctx, schema.Merge{Bundle: needed, Manner: schema.Restoring, IsDry: true})
+	merged, err := s.o.Schemas.Merge(ctx, schema.Merge{Bundle: needed, Mode: schema.MergeRestore, IsDryRun: true})
 	if err != nil {
 		return 0, objects.Errorf(causeOf(err), "ask the registry here: %v", err)
 	}

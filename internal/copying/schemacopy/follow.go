@@ -100,7 +100,7 @@ func (f *Syncer) Sync(ctx context.Context, there *Snapshot) ([]schema.Obstacle, 
 			due.Subjects = append(due.Subjects, s)
 		}
 	}
-	merged, err := f.Here.Merge(ctx, schema.Merge{Bundle: due, Manner: schema.Following, Link: f.Link})
+	merged, err := f.Here.Merge(ctx, schema.Merge{Bundle: due, Mode: schema.MergeFollow, Link: f.Link})
 	return slices.Concat(there.Obstacles, merged.Obstacles), err
 }
 

@@ -16,9 +16,9 @@ const (
 
 // Merge adds a bundle of any size to a Holdfast registry, in several requests if needed. After an error part of the
 // bundle may have been added; repeating the call is safe.
-func (ask Registry) Merge(ctx context.Context, m schema.Merge) (all schema.Merged, _ error) {
+func (ask Registry) Merge(ctx context.Context, m schema.Merge) (all schema.MergeResult, _ error) {
 	for _, m.Bundle = range piecesOf(m.Bundle) {
-		var merged schema.Merged
+		var merged schema.MergeResult
 		if err := ask.Do(ctx, http.MethodPost, schema.MergeRoute, m, &merged); err != nil {
 			return all, err
 		}

@@ -47,7 +47,7 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 	placed, global := map[schema.ID]bool{}, InventoryOf(b).subjects[schema.Global].Settings.Config
 	for _, s := range subjectsToPush(b) {
 		if err := p.checkSubject(s, there.Obstacles); err != nil {
-			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.OtherVersion, Subject: s.Name,
+			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.VersionConflict, Subject: s.Name,
 				Text: fmt.Sprintf("subject %q cannot go there: %v", s.Name, err)})
 			continue
 		}
@@ -92,7 +92,7 @@ func (p *Push) planIDs(all []schema.Schema) {
 		case !p.holds(x.ID):
 			p.IDs++
 		case held.Sum != x.Sum:
-			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.OtherMeaning, ID: x.ID,
+			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.IDConflict, ID: x.ID,
 				Text: fmt.Sprintf("id %d stands for another schema there", x.ID)})
 			continue
 		case held.GUID != x.GUID:

@@ -19,7 +19,7 @@ type Registry func(context.Context, schema.Call) (schema.Answer, error)
 // Do sends a request with `in` as its JSON body, unless `in` is nil, and decodes the response into `out`. An error
 // response is returned as a *schema.Error.
 func (ask Registry) Do(ctx context.Context, method, target string, in, out any) (err error) {
-	call := schema.Call{Method: method, Target: target, TakesGUID: true}
+	call := schema.Call{Method: method, Target: target, AcceptsGUID: true}
 	if in != nil {
 		if call.Body, err = json.Marshal(in); err != nil {
 			return fmt.Errorf("encode the call: %w", err)

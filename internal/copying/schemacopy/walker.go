@@ -262,7 +262,7 @@ func (w *walker) tryID(ctx context.Context, raw *Snapshot, id schema.ID) (isFoun
 // seal parses and checksums the schemas of a raw snapshot, and drops every subject that has an obstacle. With a
 // subject that lacked its newest version or its rules, producers would write different data.
 func (w *walker) seal(raw *Snapshot) *Snapshot {
-	bundle, obstacles := formats.SealBeside(raw.Bundle, w.stillSealed(raw))
+	bundle, obstacles := formats.SealIncremental(raw.Bundle, w.stillSealed(raw))
 	refused := map[string]bool{}
 	for _, o := range raw.Obstacles {
 		refused[o.Subject] = true

@@ -113,7 +113,7 @@ func (c *Client) askAt(ctx context.Context, address string, call schema.Call) (s
 		return schema.Answer{}, err
 	}
 	q.Header = http.Header{"Accept": {mediaType + ", application/json"}, "Content-Type": {mediaType}, "User-Agent": {"holdfast"}}
-	if call.TakesGUID {
+	if call.AcceptsGUID {
 		q.Header.Set("Confluent-Accept-Unknown-Properties", "true")
 	}
 	switch login := c.login; {

@@ -203,7 +203,7 @@ func (g *Group) applyMissed(coordinator int32, topics []wire.DescribeGroupsRespo
 func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedGap) string {
 	to, end := x.SkippedFrom, x.SkippedTo
 	// The group has not committed since the gap, and the gap's own records may still exist.
-	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() {
+	if end < 0 && wire.MissedCause(x.Cause).MayKeepRecords() {
 		end = x.To
 	}
 	if i := slices.IndexFunc(g.Offsets, func(p PartitionLag) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {

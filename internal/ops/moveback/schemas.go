@@ -47,7 +47,7 @@ func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out
 	if len(here.Schemas) == 0 {
 		return out, nil
 	}
-	merged, err := schema.Merged{}, schemacopy.ErrNoRegistry
+	merged, err := schema.MergeResult{}, schemacopy.ErrNoRegistry
 	if watch.Schemas.URL == "" && watch.Schemas.State != mirrorcall.RegistryOff {
 		merged, err = w.mergeThere(ctx, p, here.Bundle, isDry)
 	}
@@ -69,11 +69,11 @@ func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out
 	return out, nil
 }
 
-func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.Merged, error) {
+func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.MergeResult, error) {
 	registry := remote.RegistryOf(w.Source, p.snapshot.status.Source)
 	there, err := registry.Export(ctx, "")
 	if err != nil {
-		return schema.Merged{}, err
+		return schema.MergeResult{}, err
 	}
 	held := schemacopy.InventoryOf(there.Bundle)
 	due := held.Lacking(here)
@@ -83,5 +83,5 @@ func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, i
 			due.Subjects = append(due.Subjects, s)
 		}
 	}
-	return registry.Merge(ctx, schema.Merge{Bundle: due, Manner: schema.Extending, IsDry: isDry})
+	return registry.Merge(ctx, schema.Merge{Bundle: due, Mode: schema.MergeImport, IsDryRun: isDry})
 }

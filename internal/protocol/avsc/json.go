@@ -44,7 +44,7 @@ func (o object) get(key string) any {
 
 // getString returns the value of the key if that value is a string, and nil otherwise. Apache Avro also ignores a
 // doc or a namespace that is not a string.
-func (o object) text(key string) *string {
+func (o object) getString(key string) *string {
 	if s, ok := o.get(key).(string); ok {
 		return &s
 	}

@@ -28,7 +28,7 @@ func (p *parser) define(t *Type, o object, parseBody func(*Type, object) error) 
 	for _, alias := range aliases {
 		t.aliases = append(t.aliases, qualify(alias, t.name.space))
 	}
-	t.doc, t.isImported, t.positions = o.text("doc"), p.isImport, map[string]int{}
+	t.doc, t.isImported, t.positions = o.getString("doc"), p.isImport, map[string]int{}
 	shared := p.declare(t.name)
 	if shared.Kind == undefined {
 		*shared = *t
@@ -45,7 +45,7 @@ func (p *parser) define(t *Type, o object, parseBody func(*Type, object) error) 
 
 func (p *parser) parseName(o object) (name, error) {
 	space := p.at.owner.space
-	if own := o.text("namespace"); own != nil {
+	if own := o.getString("namespace"); own != nil {
 		space = *own
 	}
 	spelling, _ := o.get("name").(string)
@@ -112,7 +112,7 @@ func asStrings(tree any) ([]string, bool) {
 
 func (p *parser) parseSize(t *Type, o object) error {
 	digits, _ := o.get("size").(json.Number)
-	if quoted := o.text("size"); quoted != nil && p.isLax {
+	if quoted := o.getString("size"); quoted != nil && p.isLax {
 		digits = json.Number(*quoted)
 	}
 	size, err := strconv.ParseInt(string(digits), 10, 32)
@@ -137,9 +137,9 @@ func (p *parser) parseSymbols(t *Type, o object) error {
 		}
 		t.positions[symbol] = i
 	}
-	t.Symbols, t.fallback, t.properties = symbols, o.text("default"), t.properties.without("default")
-	if t.fallback != nil && !t.hasSymbol(*t.fallback) && !p.isLax {
-		return fmt.Errorf("the default %.80q is not one of the symbols", *t.fallback)
+	t.Symbols, t.enumDefault, t.properties = symbols, o.getString("default"), t.properties.without("default")
+	if t.enumDefault != nil && !t.hasSymbol(*t.enumDefault) && !p.isLax {
+		return fmt.Errorf("the default %.80q is not one of the symbols", *t.enumDefault)
 	}
 	return nil
 }
@@ -168,7 +168,7 @@ func (p *parser) parseField(tree any) (f *Field, err error) {
 	if !ok {
 		return nil, errors.New(`a field must be an object with a "name" and a "type"`)
 	}
-	f = &Field{doc: o.text("doc"), properties: o.without("name", "type", "doc", "default", "order", "aliases")}
+	f = &Field{doc: o.getString("doc"), properties: o.without("name", "type", "doc", "default", "order", "aliases")}
 	f.Name, _ = o.get("name").(string)
 	if err := p.checkName(name{short: f.Name}); err != nil {
 		return nil, err

@@ -93,8 +93,8 @@ func (p *printer) definition(t *Type, space string, depth int) object {
 		o = append(o, member{"size", json.Number(strconv.Itoa(t.Size))})
 	case Enum:
 		o = append(o, member{"symbols", listOfStrings(t.Symbols)})
-		if t.fallback != nil {
-			o = append(o, member{"default", *t.fallback})
+		if t.enumDefault != nil {
+			o = append(o, member{"default", *t.enumDefault})
 		}
 	default:
 		o = append(o, member{"fields", listOf(t.Fields, func(f *Field) any { return p.field(f, space, depth) })})

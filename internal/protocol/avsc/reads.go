@@ -32,7 +32,7 @@ type resolver struct {
 	queue      []pair
 	isQueued   map[pair]bool
 	at         location // at is the location in the reader schema that is being compared.
-	isOver     bool     // isStopped is true once the step limit or the maximum number of findings is reached.
+	isStopped  bool     // isStopped is true once the step limit or the maximum number of findings is reached.
 }
 
 // Reads applies Avro's schema resolution rules, and records in c each reason why this schema cannot read data
@@ -45,25 +45,25 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 		return
 	}
 	r.compare(p.root, w.root)
-	for i := 0; i < len(r.queue) && !r.isOver; i++ {
+	for i := 0; i < len(r.queue) && !r.isStopped; i++ {
 		r.compareDefinitions(r.queue[i].reader, r.queue[i].writer)
 	}
 }
 
 func (r *resolver) spend(steps int) bool {
-	for ; steps > 0 && !r.isOver; steps-- {
-		r.isOver = !r.comparison.Step()
+	for ; steps > 0 && !r.isStopped; steps-- {
+		r.isStopped = !r.comparison.Step()
 	}
-	return !r.isOver
+	return !r.isStopped
 }
 
 func (r *resolver) notef(kind, format string, args ...any) {
-	if r.isOver {
+	if r.isStopped {
 		return // The comparison was cut short, so this finding could be wrong.
 	}
 	before := len(r.comparison.Findings)
 	r.comparison.Note(schema.Finding{Kind: kind, Path: cmp.Or(r.at.String(), "/"), Text: fmt.Sprintf(format, args...)})
-	r.isOver = len(r.comparison.Findings) == before
+	r.isStopped = len(r.comparison.Findings) == before
 }
 
 func (r *resolver) compare(reader, writer *Type) {
@@ -145,7 +145,7 @@ func (r *resolver) compareDefinitions(reader, writer *Type) {
 	r.at = location{owner: reader.name}
 	switch {
 	case reader.Kind == Record:
-		for i := 0; i < len(reader.Fields) && !r.isOver; i++ {
+		for i := 0; i < len(reader.Fields) && !r.isStopped; i++ {
 			r.compareField(reader.Fields[i], writer)
 		}
 	case reader.Kind == Enum:
@@ -163,8 +163,8 @@ func (r *resolver) position(t *Type, word string) (int, bool) {
 }
 
 func (r *resolver) compareSymbols(reader, writer *Type) {
-	if reader.fallback != nil {
-		if _, has := r.position(reader, *reader.fallback); has {
+	if reader.enumDefault != nil {
+		if _, has := r.position(reader, *reader.enumDefault); has {
 			return
 		}
 	}

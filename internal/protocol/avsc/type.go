@@ -48,15 +48,15 @@ type Type struct {
 	Symbols  []string // Symbols are the symbols of an enum.
 	Size     int      // Size is the length in bytes of a fixed.
 
-	name       name
-	aliases    []name
-	doc        *string
-	fallback   *string
-	positions  map[string]int // positions maps each field name or enum symbol to its index.
-	properties object
-	isError    bool // isError is true for a record that was declared with the type "error".
-	isImported bool
-	outline    string // outline caches the result of printOutline. It is set only if the type is defined twice.
+	name        name
+	aliases     []name
+	doc         *string
+	enumDefault *string
+	positions   map[string]int // positions maps each field name or enum symbol to its index.
+	properties  object
+	isError     bool // isError is true for a record that was declared with the type "error".
+	isImported  bool
+	outline     string // outline caches the result of printOutline. It is set only if the type is defined twice.
 }
 
 // Field is a field of a record.

@@ -15,14 +15,14 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 	old := find(older.ID)
 	switch {
 	case old == nil:
-		return nil, schema.Errorf(schema.Broken, "the schema of version %d was lost: register it again, or delete the version",
+		return nil, schema.Errorf(schema.InternalError, "the schema of version %d was lost: register it again, or delete the version",
 			older.Number)
 	case old.Type != d.Type:
 		return []string{fmt.Sprintf("version %d is %s, and the new schema is %s", older.Number, old.Type, d.Type)}, nil
 	}
 	stored, err := Read(*old, find)
 	if err != nil {
-		return nil, schema.Errorf(schema.Broken, "version %d cannot be compared: %v", older.Number, err)
+		return nil, schema.Errorf(schema.InternalError, "version %d cannot be compared: %v", older.Number, err)
 	}
 	for _, way := range []struct {
 		counts         bool
@@ -40,13 +40,13 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 			return nil, schema.Errorf(schema.TooLarge, "version %d: %v; split the schema, or set the level NONE", older.Number, err)
 		}
 		for _, f := range found.Findings {
-			reasons = append(reasons, fmt.Sprintf(way.says, older.Number)+inWords(f))
+			reasons = append(reasons, fmt.Sprintf(way.says, older.Number)+formatFinding(f))
 		}
 	}
 	return reasons, nil
 }
 
-func inWords(f schema.Finding) string {
+func formatFinding(f schema.Finding) string {
 	if f.Path == "" {
 		return fmt.Sprintf(": %.500s [%s]", f.Text, f.Kind)
 	}

@@ -8,7 +8,7 @@ import (
 
 // importCollector gathers the schemas that a schema references, directly or indirectly, and enforces the limits on
 // their number and total size.
-type importing struct {
+type importCollector struct {
 	find    Find
 	imports []schema.Import
 	seen    map[schema.Reference]bool
@@ -16,12 +16,12 @@ type importing struct {
 }
 
 func sourceOf(s *schema.Schema, find Find) (schema.Source, error) {
-	in := importing{find: find, seen: map[schema.Reference]bool{}}
+	in := importCollector{find: find, seen: map[schema.Reference]bool{}}
 	err := in.follow(s)
 	return schema.Source{Text: s.Text, Imports: in.imports}, err
 }
 
-func (in *importing) follow(s *schema.Schema) error {
+func (in *importCollector) follow(s *schema.Schema) error {
 	if in.bytes += s.Size(); in.bytes > schema.BytesMax {
 		return schema.Errorf(schema.TooLarge, "Schema is too large: with its references it may have %d bytes", schema.BytesMax)
 	}
@@ -51,7 +51,7 @@ func (in *importing) follow(s *schema.Schema) error {
 
 // add appends `target` to the imports, unless the same text was already imported under the same name through
 // another subject or version.
-func (in *importing) add(r schema.Reference, target *schema.Schema) {
+func (in *importCollector) add(r schema.Reference, target *schema.Schema) {
 	x := schema.Import{Name: r.Name, Text: target.Text}
 	if !slices.Contains(in.imports, x) {
 		in.imports = append(in.imports, x)

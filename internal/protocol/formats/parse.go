@@ -40,7 +40,7 @@ type Draft struct {
 func Read(s schema.Schema, find Find) (*Draft, error) {
 	d := &Draft{Schema: s}
 	var err error
-	if d.Metadata, err = plainMetadata(s.Metadata); err != nil {
+	if d.Metadata, err = normalizeMetadata(s.Metadata); err != nil {
 		return nil, err
 	}
 	source, err := sourceOf(&d.Schema, find)
@@ -144,7 +144,7 @@ func sumOf(s *schema.Schema, form []byte) schema.Sum {
 
 // normalizeMetadata sorts the keys of a schema's metadata, and drops the empty entries that some clients send. It
 // returns nil if no entry remains.
-func plainMetadata(raw json.RawMessage) (json.RawMessage, error) {
+func normalizeMetadata(raw json.RawMessage) (json.RawMessage, error) {
 	if len(raw) == 0 {
 		return nil, nil
 	}

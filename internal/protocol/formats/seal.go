@@ -12,12 +12,12 @@ import (
 // Seal prepares a bundle from an external source for a merge. It parses every schema, and fills in all sums and the
 // ids of references. A schema that cannot be accepted is left out and reported as an obstacle. Its subject keeps
 // the remaining versions.
-func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) { return SealBeside(b, nil) }
+func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) { return SealIncremental(b, nil) }
 
 // SealIncremental is like Seal, but does not parse the schemas in `sealed` again, which an earlier call has
 // returned. It is for a bundle that has grown since that call.
-func SealBeside(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schema.Obstacle) {
-	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[subjectVersion]schema.ID{}}
+func SealIncremental(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schema.Obstacle) {
+	s := sealer{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[subjectVersion]schema.ID{}}
 	s.out.Schemas = slices.Clone(sealed)
 	for i, x := range sealed {
 		s.sealed[x.ID] = &sealed[i]
@@ -53,7 +53,7 @@ type subjectVersion struct {
 	version int32
 }
 
-type sealing struct {
+type sealer struct {
 	given map[schema.ID]*schema.Schema
 	ids   map[subjectVersion]schema.ID
 	// sealed holds the processed schemas. A nil entry marks a schema that is still in progress or was rejected.
@@ -62,12 +62,12 @@ type sealing struct {
 	obstacles []schema.Obstacle
 }
 
-func (s *sealing) refuse(id schema.ID, err error) {
+func (s *sealer) refuse(id schema.ID, err error) {
 	text := fmt.Sprintf("id %d cannot be taken: %v", id, err)
 	s.obstacles = append(s.obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: id, Text: text})
 }
 
-func (s *sealing) seal(id schema.ID, depth int) *schema.Schema {
+func (s *sealer) seal(id schema.ID, depth int) *schema.Schema {
 	if x, isSeen := s.sealed[id]; isSeen || depth > schema.ReferencesMax {
 		return x
 	}
@@ -82,7 +82,7 @@ func (s *sealing) seal(id schema.ID, depth int) *schema.Schema {
 	return x
 }
 
-func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) {
+func (s *sealer) read(given *schema.Schema, depth int) (*schema.Schema, error) {
 	switch {
 	case given == nil:
 		return nil, errors.New("the source names it, but lacks its schema")
@@ -108,7 +108,7 @@ func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) 
 	return &x, nil
 }
 
-func (s *sealing) addSubject(subject schema.Subject) {
+func (s *sealer) addSubject(subject schema.Subject) {
 	var versions []schema.Version
 	for _, v := range subject.Versions {
 		if x := s.seal(v.ID, 0); x != nil {

@@ -20,7 +20,7 @@ type checker struct {
 	isLenient  bool
 	depth      int
 	covered    proofs[claim]
-	alike      proofs[[2]*likeness]
+	alike      proofs[[2]*fingerprint]
 	matchers   map[string]matcher
 }
 
@@ -66,7 +66,7 @@ func (p *proofs[K]) prove(key K, try func() findings) findings {
 
 func newChecker(comparison *schema.Comparison) *checker {
 	c := &checker{comparison: comparison, isLenient: comparison.IsLenient, matchers: map[string]matcher{}}
-	c.covered.known, c.alike.known = map[claim]*proof{}, map[[2]*likeness]*proof{}
+	c.covered.known, c.alike.known = map[claim]*proof{}, map[[2]*fingerprint]*proof{}
 	return c
 }
 
@@ -94,11 +94,11 @@ func (c *checker) descend(steps int) bool {
 
 func (c *checker) ascend() { c.depth-- }
 
-func (c *checker) isAlike(a, b *likeness) bool {
+func (c *checker) isAlike(a, b *fingerprint) bool {
 	if a.digest != b.digest || len(a.children) == 0 {
 		return a.digest == b.digest
 	}
-	return c.alike.prove([2]*likeness{a, b}, func() findings {
+	return c.alike.prove([2]*fingerprint{a, b}, func() findings {
 		defer c.ascend()
 		if !c.descend(memoSteps+len(a.children)) || !slices.EqualFunc(a.children, b.children, c.isAlike) {
 			return unproved
@@ -121,7 +121,7 @@ func (c *checker) covers(r *node, writers ...*node) findings {
 		if w.isAnything() {
 			continue
 		}
-		if c.isAlike(&r.likeness, &w.likeness) {
+		if c.isAlike(&r.fingerprint, &w.fingerprint) {
 			return nil
 		}
 		ids = binary.AppendVarint(ids, int64(w.id))
@@ -153,7 +153,7 @@ func (c *checker) accepts(r *node, v variant) findings {
 	switch {
 	case !c.descend(2 + len(v.parts)):
 		return unproved
-	case r.isAnything() || v.has(func(w *node) bool { return c.isAlike(&r.likeness, &w.likeness) }):
+	case r.isAnything() || v.has(func(w *node) bool { return c.isAlike(&r.fingerprint, &w.fingerprint) }):
 		return nil
 	case r.kinds&v.kinds == 0:
 		return find(typeMismatch, r, "the writer allows %s, and the reader does not", v.kinds)
@@ -165,7 +165,7 @@ func (c *checker) accepts(r *node, v variant) findings {
 	case !c.spend(len(r.children) / 8):
 		return unproved
 	}
-	found := c.acceptsExtent(r, v).and(c.acceptsContent(r, v)).and(c.acceptsRules(r, v))
+	found := c.acceptsBounds(r, v).and(c.acceptsContent(r, v)).and(c.acceptsRules(r, v))
 	for _, part := range r.allOf {
 		found = found.and(c.accepts(part, v))
 	}
@@ -173,15 +173,15 @@ func (c *checker) accepts(r *node, v variant) findings {
 	if r.not != nil && !c.rejects(r.not, v, rejectionLevels) && !c.isExcluded(r.not, v) {
 		found = found.and(find(constraintAdded, r, `the reader's "not" may forbid values that the writer allows`))
 	}
-	if r.disputed != nil {
-		found = found.and(c.acceptsWhere(r.disputed, v, v.collect(func(w *node) *node { return w.disputed })))
+	if r.draftIgnored != nil {
+		found = found.and(c.acceptsWhere(r.draftIgnored, v, v.collect(func(w *node) *node { return w.draftIgnored })))
 	}
 	return found
 }
 
-func (c *checker) acceptsExtent(r *node, v variant) (found findings) {
+func (c *checker) acceptsBounds(r *node, v variant) (found findings) {
 	for side, b := range r.limits[measureOf(v.kinds)] {
-		if b != nil && c.spend(len(v.parts)) && !v.extent()[side].implies(b, side) {
+		if b != nil && c.spend(len(v.parts)) && !v.bounds()[side].implies(b, side) {
 			found = found.and(find(boundNarrowed, r, "the reader's %s is %s, and the writer allows %s beyond that bound",
 				b.source.name, b.source, measureOf(v.kinds)))
 		}
@@ -261,7 +261,7 @@ func (c *checker) acceptsRules(r *node, v variant) (found findings) {
 		wanted := r.rules.at[keyword]
 		if c.spendOn(v, keyword) && wanted.kinds&v.kinds != 0 && !v.has(func(w *node) bool {
 			given := w.rules.at[keyword]
-			return given != nil && (c.isAlike(&wanted.likeness, &given.likeness) || slices.Contains(narrowerTypes[wanted.text], given.text))
+			return given != nil && (c.isAlike(&wanted.fingerprint, &given.fingerprint) || slices.Contains(narrowerTypes[wanted.text], given.text))
 		}) {
 			found = found.and(find(keywordChanged, r, "the reader's %s, or what it depends on, differs from the writer's, "+
 				"and that cannot be shown to be harmless; keep it as it was", keyword))

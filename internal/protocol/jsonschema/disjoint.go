@@ -17,7 +17,7 @@ func (c *checker) rejects(n *node, v variant, levels int) bool {
 	}) {
 		return true
 	}
-	if limits, ok := n.limits[measureOf(v.kinds)]; ok && c.spend(len(v.parts)) && v.extent().intersect(limits).isEmpty() {
+	if limits, ok := n.limits[measureOf(v.kinds)]; ok && c.spend(len(v.parts)) && v.bounds().intersect(limits).isEmpty() {
 		return true
 	}
 	rejects := func(inner *node) bool { return c.rejects(inner, v, levels) }
@@ -35,7 +35,7 @@ func (c *checker) rejectsValue(n *node, value *constant) bool {
 		return true
 	}
 	limits, hasLimits := n.limits[measureOf(value.kind)]
-	return hasLimits && value.extent().intersect(limits).isEmpty() ||
+	return hasLimits && value.bounds().intersect(limits).isEmpty() ||
 		value.is(numberKinds) && n.multipleOf != nil && !isMultiple(value.measure, n.multipleOf) ||
 		value.isString() && n.pattern != "" && c.matches(n.pattern, value.text) == no
 }
@@ -53,7 +53,7 @@ func (c *checker) rejectsObject(n *node, v variant, levels int) bool {
 			return !slices.ContainsFunc(wanted, func(n *node) bool { return c.rejects(n, written, levels) })
 		})
 	}
-	if slices.ContainsFunc(n.tags, contradicts) || slices.ContainsFunc(n.required.keys, contradicts) {
+	if slices.ContainsFunc(n.discriminators, contradicts) || slices.ContainsFunc(n.required.keys, contradicts) {
 		return true
 	}
 	hasMembers := len(n.properties.keys)+len(n.patterns.keys) > 0 || n.additional != nil

@@ -61,7 +61,7 @@ func (f findings) and(more findings) findings {
 	return f
 }
 
-func (f *finding) worded() schema.Finding {
+func (f *finding) format() schema.Finding {
 	args := make([]any, len(f.args))
 	for at, arg := range f.args {
 		switch arg := arg.(type) {

@@ -116,7 +116,7 @@ func (b *builder) build(v *value, s *scope) *node {
 			b.validate(v, s.draft)
 		}
 		for _, m := range v.members {
-			b.sortKeyword(n, m, v, s)
+			b.classifyKeyword(n, m, v, s)
 		}
 	}
 	return n
@@ -124,7 +124,7 @@ func (b *builder) build(v *value, s *scope) *node {
 
 // classifyKeyword adds the keyword v of `object` to the node n. The keyword is ignored as an annotation, recorded
 // as unknown, added to n.draftIgnored, or added as a normal constraint.
-func (b *builder) sortKeyword(n *node, v, object *value, s *scope) {
+func (b *builder) classifyKeyword(n *node, v, object *value, s *scope) {
 	known, isKnown := grammar[v.name]
 	switch {
 	case slices.Contains(annotations, v.name):
@@ -142,31 +142,31 @@ func (b *builder) sortKeyword(n *node, v, object *value, s *scope) {
 		// A $ref inside a malformed keyword is not followed, and its target may have changed. So the digest of all
 		// documents is included.
 		if isKnown && strings.Contains(form, `"$ref"`) {
-			r.mark(string(b.whole[:]))
+			r.mark(string(b.sourceDigest[:]))
 		}
 	case known.since > s.draft, s.draft < draft2019 && v.name != "$ref" && object.get("$ref").isString():
-		if n.disputed == nil {
-			n.disputed = b.newNode(object)
+		if n.draftIgnored == nil {
+			n.draftIgnored = b.newNode(object)
 			n.mark("disputed")
-			n.children = append(n.children, &n.disputed.likeness)
+			n.children = append(n.children, &n.draftIgnored.fingerprint)
 		}
-		b.addKeyword(n.disputed, v, object, s)
+		b.addKeyword(n.draftIgnored, v, object, s)
 	default:
 		b.addKeyword(n, v, object, s)
 	}
 }
 
-func (b *builder) buildChild(of *likeness, v *value, s *scope) *node {
+func (b *builder) buildChild(of *fingerprint, v *value, s *scope) *node {
 	child := b.build(v, s)
 	of.mark("child " + v.name)
-	of.children = append(of.children, &child.likeness)
+	of.children = append(of.children, &child.fingerprint)
 	return child
 }
 
 func (b *builder) buildChildren(n *node, v *value, s *scope) (children []*node) {
 	n.mark("begin " + v.name)
 	for _, m := range v.members {
-		children = append(children, b.buildChild(&n.likeness, m, s))
+		children = append(children, b.buildChild(&n.fingerprint, m, s))
 	}
 	n.mark("end")
 	return children
@@ -183,22 +183,22 @@ func (b *builder) addKeyword(n *node, v, object *value, s *scope) {
 	case "oneOf":
 		n.oneOf = b.buildChildren(n, v, s)
 	case "not":
-		n.not = b.buildChild(&n.likeness, v, s)
+		n.not = b.buildChild(&n.fingerprint, v, s)
 	case "items", "prefixItems":
 		if v.is(arrayKind) {
 			n.prefix = b.buildChildren(n, v, s)
 		} else {
-			n.items = b.buildChild(&n.likeness, v, s)
+			n.items = b.buildChild(&n.fingerprint, v, s)
 		}
 	case "additionalItems":
 		if object.get("items").is(arrayKind) {
-			n.items = b.buildChild(&n.likeness, v, s)
+			n.items = b.buildChild(&n.fingerprint, v, s)
 		}
 	case "properties":
 		for at, child := range b.buildChildren(n, v, s) {
 			n.properties.put(v.members[at].name, child)
 			if child.values != nil {
-				n.tags = append(n.tags, v.members[at].name)
+				n.discriminators = append(n.discriminators, v.members[at].name)
 			}
 		}
 	case "patternProperties":
@@ -207,9 +207,9 @@ func (b *builder) addKeyword(n *node, v, object *value, s *scope) {
 			n.patterns.put(v.members[at].name, child)
 		}
 	case "additionalProperties":
-		n.additional = b.buildChild(&n.likeness, v, s)
+		n.additional = b.buildChild(&n.fingerprint, v, s)
 	case "propertyNames":
-		n.propertyNames = b.buildChild(&n.likeness, v, s)
+		n.propertyNames = b.buildChild(&n.fingerprint, v, s)
 	case "dependencies", "dependentRequired", "dependentSchemas":
 		for at, child := range b.buildChildren(n, v, s) {
 			n.dependencies = append(n.dependencies, dependency{v.members[at].name, child})
@@ -226,9 +226,9 @@ func (b *builder) addRule(n *node, v, object *value, s *scope) {
 	switch v.name {
 	case "if", "then", "else":
 		r := n.rule("if", allKinds)
-		r.inPlace = append(r.inPlace, b.buildChild(&r.likeness, v, s))
+		r.inPlace = append(r.inPlace, b.buildChild(&r.fingerprint, v, s))
 	case "contains":
-		b.buildChild(&n.rule("contains", arrayKind).likeness, v, s)
+		b.buildChild(&n.rule("contains", arrayKind).fingerprint, v, s)
 	case "minContains", "maxContains":
 		n.rule("contains", arrayKind).mark(v.name + v.text)
 	case "unevaluatedProperties", "unevaluatedItems":
@@ -237,10 +237,10 @@ func (b *builder) addRule(n *node, v, object *value, s *scope) {
 			k = arrayKind
 		}
 		r := n.rule(v.name, k)
-		b.buildChild(&r.likeness, v, s)
+		b.buildChild(&r.fingerprint, v, s)
 		r.mark(drafts[s.draft].String())
 		// The meaning of an "unevaluated" keyword depends on all of its sibling keywords.
-		r.children = append(r.children, &b.built[object].likeness)
+		r.children = append(r.children, &b.built[object].fingerprint)
 	case "format":
 		n.rule(v.name, stringKind|numberKinds).mark(v.text)
 	case "connect.type":
@@ -298,7 +298,7 @@ func (n *node) addLiteral(keyword string, v, object *value) {
 
 func (n *node) allowOnly(values ...*value) {
 	before := n.values
-	n.values = &table[digest, *constant]{}
+	n.values = &orderedMap[digest, *constant]{}
 	for _, v := range values {
 		if c := newConstant(v); before == nil || before.at[c.digest] != nil {
 			n.values.put(c.digest, c)

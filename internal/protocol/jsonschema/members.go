@@ -3,7 +3,7 @@ package jsonschema
 import "slices"
 
 func (c *checker) acceptsArray(r *node, v variant) (found findings) {
-	longest := v.extent()[upper]
+	longest := v.bounds()[upper]
 	hasAtMost := func(n int) bool { return longest.implies(&bound{at: count(n)}, upper) }
 	if r.isUnique && !hasAtMost(1) && !v.has(func(w *node) bool { return w.isUnique }) {
 		found = find(constraintAdded, r, `the reader has "uniqueItems", and the writer allows repeated items`)

@@ -15,20 +15,20 @@ func (d digest) with(text string) digest { return sha256.Sum256(append(d[:], tex
 
 // fingerprint summarizes the keywords of a subschema, without annotations. Two subschemas allow the same values if
 // their digests are equal and their children's fingerprints match recursively.
-type likeness struct {
+type fingerprint struct {
 	digest   digest
-	children []*likeness
+	children []*fingerprint
 }
 
-func (l *likeness) mark(text string) { l.digest = l.digest.with(text) }
+func (l *fingerprint) mark(text string) { l.digest = l.digest.with(text) }
 
 // orderedMap is a map that remembers insertion order, so that findings and step counts are deterministic.
-type table[K comparable, V any] struct {
+type orderedMap[K comparable, V any] struct {
 	keys []K
 	at   map[K]V
 }
 
-func (t *table[K, V]) put(key K, v V) {
+func (t *orderedMap[K, V]) put(key K, v V) {
 	if t.at == nil {
 		t.at = map[K]V{}
 	}
@@ -41,13 +41,13 @@ func (t *table[K, V]) put(key K, v V) {
 // node is a parsed subschema. A JSON value is valid only if it satisfies the constraints in all of the node's
 // fields.
 type node struct {
-	likeness
+	fingerprint
 	id    int
 	place *place
 
 	kinds      kinds
-	values     *table[digest, *constant] // values holds the values allowed by "enum" and "const". Nil means no restriction.
-	limits     map[kinds]interval        // limits holds the bounds on numbers and sizes, keyed by measureOf.
+	values     *orderedMap[digest, *constant] // values holds the values allowed by "enum" and "const". Nil means no restriction.
+	limits     map[kinds]interval             // limits holds the bounds on numbers and sizes, keyed by measureOf.
 	multipleOf *big.Rat
 	pattern    string
 
@@ -55,27 +55,27 @@ type node struct {
 	items    *node
 	isUnique bool
 
-	properties, patterns table[string, *node]
+	properties, patterns orderedMap[string, *node]
 	// discriminators lists the properties that have "enum" or "const". Such properties distinguish the branches of
 	// a union.
-	tags                      []string
+	discriminators            []string
 	additional, propertyNames *node
-	required                  table[string, bool]
+	required                  orderedMap[string, bool]
 	dependencies              []dependency
 
 	allOf, anyOf, oneOf []*node // The target of a $ref is appended to allOf.
 	not                 *node
-	rules               table[string, *rule]
+	rules               orderedMap[string, *rule]
 
 	// draftIgnored holds the keywords that the schema's draft ignores but many validators enforce: keywords of
 	// later drafts, and siblings of $ref before draft 2019-09. The writer's draftIgnored keywords are only used to
 	// satisfy the reader's draftIgnored keywords.
-	disputed *node
+	draftIgnored *node
 }
 
 var (
 	anything  = &node{id: -1, kinds: allKinds}
-	anyString = &node{id: -2, kinds: stringKind, likeness: likeness{digest: digest{}.with("any string")}}
+	anyString = &node{id: -2, kinds: stringKind, fingerprint: fingerprint{digest: digest{}.with("any string")}}
 )
 
 type dependency struct {
@@ -86,7 +86,7 @@ type dependency struct {
 // rule is a keyword whose meaning the checker does not analyze. If the reader has such a keyword, the writer must
 // have it with the same value.
 type rule struct {
-	likeness
+	fingerprint
 	kinds kinds // kinds are the JSON types that the keyword applies to.
 	// isUnknown is true for an unrecognized keyword. Such a keyword may allow more values, as "nullable" does, so
 	// the reader must not drop it either.
@@ -133,7 +133,7 @@ func (n *node) rule(keyword string, k kinds) *rule {
 		r := &rule{kinds: k}
 		n.rules.put(keyword, r)
 		n.mark("rule " + keyword)
-		n.children = append(n.children, &r.likeness)
+		n.children = append(n.children, &r.fingerprint)
 	}
 	return n.rules.at[keyword]
 }
@@ -156,8 +156,8 @@ func (n *node) inPlace() []*node {
 }
 
 func (n *node) conditionals() (all []*node) {
-	if n.disputed != nil {
-		all = append(all, n.disputed)
+	if n.draftIgnored != nil {
+		all = append(all, n.draftIgnored)
 	}
 	for _, d := range n.dependencies {
 		all = append(all, d.then)
@@ -170,7 +170,7 @@ func (n *node) conditionals() (all []*node) {
 
 // checkCycles returns an error if a schema recurses without descending into a property or an array item. The
 // checker's proof by induction depends on this.
-func checkCircles(nodes []*node) error {
+func checkCycles(nodes []*node) error {
 	heights := make([]int, len(nodes))
 	var measure func(n *node, depth int) bool
 	measure = func(n *node, depth int) bool {

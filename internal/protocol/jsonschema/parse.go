@@ -16,14 +16,14 @@ type parsed struct {
 
 // builder builds the nodes of a JSON Schema and of its imports.
 type builder struct {
-	nodes      []*node
-	built      map[*value]*node
-	scopes     map[*value]*scope
-	refs       []reference
-	names, ids addresses // names and ids index all documents, by reference name and by $id.
-	metas      map[draft]*library.Schema
-	whole      digest // sourceDigest is a digest of the schema and all of its imports.
-	err        error  // err is the first error that occurred.
+	nodes        []*node
+	built        map[*value]*node
+	scopes       map[*value]*scope
+	refs         []reference
+	names, ids   addresses // names and ids index all documents, by reference name and by $id.
+	metas        map[draft]*library.Schema
+	sourceDigest digest // sourceDigest is a digest of the schema and all of its imports.
+	err          error  // err is the first error that occurred.
 }
 
 // Parse parses and validates a JSON Schema. A $ref is resolved only within the schema and its imports, and is never
@@ -45,7 +45,7 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 	p := &parsed{form: top.form(), text: d.text}
 	b := builder{
 		built: map[*value]*node{}, scopes: map[*value]*scope{}, metas: map[draft]*library.Schema{},
-		names: addresses{}, ids: addresses{}, whole: digest{}.with(p.form),
+		names: addresses{}, ids: addresses{}, sourceDigest: digest{}.with(p.form),
 	}
 	d.isLax = true // Imports are parsed leniently, because they are already registered.
 	imports := make([]*value, len(s.Imports))
@@ -53,9 +53,9 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 		if imports[at], err = d.decode(i.Name, i.Text); err != nil {
 			return nil, fmt.Errorf("reference %s: %w", quote(i.Name), err)
 		}
-		b.whole = b.whole.with(i.Name).with(imports[at].form())
+		b.sourceDigest = b.sourceDigest.with(i.Name).with(imports[at].form())
 	}
-	p.root = b.buildDocument(top, nowhere, s.IsLax)
+	p.root = b.buildDocument(top, defaultBase, s.IsLax)
 	for at := 0; at < len(imports) && b.err == nil; at++ {
 		b.buildImport(s.Imports[at].Name, imports[at], b.scopes[top].base)
 	}
@@ -65,12 +65,12 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 	if b.err != nil {
 		return nil, b.err
 	}
-	if err := checkCircles(b.nodes); err != nil {
+	if err := checkCycles(b.nodes); err != nil {
 		if !s.IsLax {
 			return nil, err
 		}
 		p.root = &node{place: top.place, kinds: allKinds}
-		p.root.rule("$ref", allKinds).mark(string(b.whole[:]))
+		p.root.rule("$ref", allKinds).mark(string(b.sourceDigest[:]))
 	}
 	return p, nil
 }
@@ -101,7 +101,7 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 	}
 	var noted []schema.Finding
 	for _, f := range found {
-		if worded := f.worded(); !slices.Contains(noted, worded) {
+		if worded := f.format(); !slices.Contains(noted, worded) {
 			noted = append(noted, worded)
 			c.Note(worded)
 		}

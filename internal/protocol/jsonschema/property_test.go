@@ -206,7 +206,7 @@ func TestCompatibleReaderAcceptsWhatWriterAllows(t *testing.T) {
 				next := g.compile(t, top, definition)
 				for _, old := range versions {
 					a, b := old.Parsed.(*parsed).root, next.Parsed.(*parsed).root
-					if newChecker(&schema.Comparison{}).isAlike(&a.likeness, &b.likeness) && g.IntN(10) > 0 {
+					if newChecker(&schema.Comparison{}).isAlike(&a.fingerprint, &b.fingerprint) && g.IntN(10) > 0 {
 						continue // such pairs are easy, and would be most of the compatible ones
 					}
 					check(t, g, next, old)

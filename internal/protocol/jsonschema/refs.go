@@ -11,7 +11,7 @@ import (
 const addressBytesMax = 2048
 
 // defaultBase is the base URL of a schema that has no $id.
-var nowhere = &url.URL{Scheme: "registry", Path: "/"}
+var defaultBase = &url.URL{Scheme: "registry", Path: "/"}
 
 var (
 	errNoDocument = errors.New("it is not among the references, and nothing is fetched; register it and list it as a reference")
@@ -52,7 +52,7 @@ func join(base *url.URL, address string) (*url.URL, error) {
 		u = &url.URL{Path: address}
 	}
 	if base.Opaque != "" { // A relative address cannot be resolved against a URN.
-		base = nowhere
+		base = defaultBase
 	}
 	u = base.ResolveReference(u)
 	if len(u.String()) > addressBytesMax {
@@ -69,7 +69,7 @@ func (b *builder) buildDocument(v *value, base *url.URL, isLax bool) *node {
 }
 
 func (b *builder) buildImport(name string, v *value, importer *url.URL) {
-	for _, base := range []*url.URL{importer, nowhere} {
+	for _, base := range []*url.URL{importer, defaultBase} {
 		u, err := join(base, name)
 		if err != nil {
 			b.fail(v, "%v", err)
@@ -141,11 +141,11 @@ func (b *builder) link(r reference) {
 		r.from.rule(keyword, allKinds).mark(r.scope.base.String() + " " + text)
 	// The target is not known here, so a change anywhere in the documents counts as a change of the target.
 	case err != nil || keyword != "$ref":
-		r.from.rule(keyword, allKinds).mark(string(b.whole[:]) + text)
+		r.from.rule(keyword, allKinds).mark(string(b.sourceDigest[:]) + text)
 	default:
 		r.from.allOf = append(r.from.allOf, target)
 		r.from.mark("$ref")
-		r.from.children = append(r.from.children, &target.likeness)
+		r.from.children = append(r.from.children, &target.fingerprint)
 	}
 }
 
@@ -158,7 +158,7 @@ func (b *builder) findDocument(address string, s *scope) (*value, error) {
 	for _, try := range []struct {
 		among addresses
 		base  *url.URL
-	}{{s.ids, s.base}, {b.names, s.base}, {b.names, nowhere}, {b.ids, s.base}} {
+	}{{s.ids, s.base}, {b.names, s.base}, {b.names, defaultBase}, {b.ids, s.base}} {
 		u, err := join(try.base, address)
 		if err != nil {
 			return nil, err

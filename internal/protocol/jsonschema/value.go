@@ -183,7 +183,7 @@ func (d *decoder) readValue(p *place, depth int) (*value, error) {
 	case "true", "false":
 		v.kind = booleanKind
 	default:
-		return v, v.respellNumber()
+		return v, v.normalizeNumber()
 	}
 	return v, nil
 }
@@ -264,7 +264,7 @@ func (d *decoder) peekEscape() rune {
 
 // normalizeNumber rewrites a number as digits without leading or trailing zeros, followed by an exponent unless the
 // exponent is 0. It also sets the value's kind to integer or fraction.
-func (v *value) respellNumber() error {
+func (v *value) normalizeNumber() error {
 	unsigned := strings.TrimPrefix(v.text, "-")
 	sign := v.text[:len(v.text)-len(unsigned)]
 	mantissa, power, hasPower := strings.Cut(strings.ToLower(unsigned), "e")

@@ -130,9 +130,9 @@ func (c *checker) split(to []variant, v variant) []variant {
 }
 
 // bounds returns the range of the variant's numbers, or the range of sizes of its strings, arrays or objects.
-func (v variant) extent() (i interval) {
+func (v variant) bounds() (i interval) {
 	if v.value != nil {
-		return v.value.extent()
+		return v.value.bounds()
 	}
 	if v.kinds&numberKinds == 0 {
 		i[lower] = &bound{at: count(0)}
@@ -155,7 +155,7 @@ func (v variant) extent() (i interval) {
 	return i
 }
 
-func (c *constant) extent() interval { return interval{{at: c.measure}, {at: c.measure}} }
+func (c *constant) bounds() interval { return interval{{at: c.measure}, {at: c.measure}} }
 
 func (v variant) has(test func(*node) bool) bool { return slices.ContainsFunc(v.parts, test) }
 

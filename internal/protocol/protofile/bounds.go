@@ -33,7 +33,7 @@ const (
 	namesBytesMax = 16 << 20
 	// linkErrorsMax limits the errors that lax linking tolerates. Each error is costly, because the linker reads
 	// the whole source line to compute the error's position.
-	faultsMax = 100
+	linkErrorsMax = 100
 	// indexedMax limits the total number of descriptor elements that the linker indexes for imported files. The
 	// linker indexes all imports of each file again.
 	indexedMax = 500_000
@@ -107,7 +107,7 @@ func countValues(of protoreflect.MessageDescriptor, data []byte, depth int) (cou
 }
 
 // fileStats holds the counts that determine how long a .proto file takes to link.
-type extent struct {
+type fileStats struct {
 	parts   int
 	names   int // names counts the names that the linker must resolve.
 	words   int // words counts the words in options. Each word may name a field or an enum value.
@@ -116,7 +116,7 @@ type extent struct {
 
 // checkDeclarations checks a file descriptor against the size limits, and returns the counts from which its link
 // time is estimated.
-func checkDeclarations(file *descriptorpb.FileDescriptorProto) (e extent, err error) {
+func checkDeclarations(file *descriptorpb.FileDescriptorProto) (e fileStats, err error) {
 	longest := len(file.GetPackage()) + longestName(file.MessageType, file.EnumType)
 	if longest > nameMax {
 		return e, errLongName

@@ -48,7 +48,7 @@ func (f *form) file(file protoreflect.FileDescriptor) {
 	f.add(" package=%s", file.Package())
 	f.options(file.Options())
 	for _, imported := range sortedBy(file.Imports(), protoreflect.FileImport.Path) {
-		f.add("\nimport %s public=%t", counted(imported.Path()), imported.IsPublic)
+		f.add("\nimport %s public=%t", lengthPrefixed(imported.Path()), imported.IsPublic)
 	}
 	f.scope(file)
 	for _, service := range sortedBy(file.Services(), protoreflect.ServiceDescriptor.Name) {
@@ -131,7 +131,7 @@ func (f *form) field(field protoreflect.FieldDescriptor) {
 		f.add(" optional")
 	}
 	if !field.IsExtension() && field.JSONName() != defaultJSONName(field.Name()) {
-		f.add(" json=%s", counted(field.JSONName()))
+		f.add(" json=%s", lengthPrefixed(field.JSONName()))
 	}
 	if field.HasDefault() {
 		f.add(" default=%s", scalar(field.Default()))
@@ -185,6 +185,6 @@ func (f *form) reserved(spans []span, names protoreflect.Names) {
 		f.add("\nreserved %d to %d", first, spans[i].last)
 	}
 	for _, name := range slices.Sorted(all(names)) {
-		f.add("\nreserved %s", counted(string(name)))
+		f.add("\nreserved %s", lengthPrefixed(string(name)))
 	}
 }

@@ -122,7 +122,7 @@ func scalar(v protoreflect.Value) string {
 	case bool:
 		return strconv.FormatBool(x)
 	case string:
-		return counted(x)
+		return lengthPrefixed(x)
 	case []byte:
 		return fmt.Sprintf("x%x", x)
 	case float32, float64:
@@ -136,4 +136,4 @@ func scalar(v protoreflect.Value) string {
 }
 
 // lengthPrefixed returns s with its length in front, so that the string needs no escaping.
-func counted(s string) string { return strconv.Itoa(len(s)) + ":" + s }
+func lengthPrefixed(s string) string { return strconv.Itoa(len(s)) + ":" + s }

@@ -44,7 +44,7 @@ func Link(name, text string, imports Imports) (Linked, error) {
 	})
 }
 
-func link(name, text string, r rigor, imports Imports) (_ Linked, err error) {
+func link(name, text string, r strictness, imports Imports) (_ Linked, err error) {
 	defer recoverAs(&err, name+" cannot be parsed")
 	l := loader{root: name, imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}, finished: map[string]loaded{}}
 	return l.compile(name, text, r)
@@ -77,7 +77,7 @@ type loaded struct {
 	paths int64
 }
 
-func (l *loader) compile(name, text string, r rigor) (Linked, error) {
+func (l *loader) compile(name, text string, r strictness) (Linked, error) {
 	if l.begun[name] {
 		return Linked{}, fmt.Errorf("%s imports itself; move what the files share into a file of its own", name)
 	}
@@ -127,7 +127,7 @@ func (l *loader) loadImports(d *draft) (imports linker.Files, err error) {
 	}
 	meta, _ := l.files.FindDescriptorByName("confluent.Meta") // The result is nil if no file defines the type.
 	isMetaRenamed := meta != nil && meta.ParentFile().Path() != metaFile
-	if d.rigor == strict && !isMetaRenamed && d.lacksMetaImport() {
+	if d.strictness == strict && !isMetaRenamed && d.lacksMetaImport() {
 		d.file.Dependency, d.needsPrint = append(d.file.Dependency, metaFile), true
 		return l.loadImports(d)
 	}
@@ -152,7 +152,7 @@ func (l *loader) load(name string) error {
 	return err
 }
 
-func (l *loader) countSearches(d *draft, size extent) error {
+func (l *loader) countSearches(d *draft, size fileStats) error {
 	paths := int64(1)
 	for _, name := range d.file.Dependency {
 		paths += l.finished[name].paths
@@ -172,7 +172,7 @@ func (l *loader) countSearches(d *draft, size extent) error {
 func (l *loader) build(d *draft) (protoreflect.FileDescriptor, error) {
 	file, err := protodesc.NewFile(d.file, l.files)
 	for _, needless := range []protoreflect.Name{"service", "default_value"} {
-		if err != nil && d.rigor == lax {
+		if err != nil && d.strictness == lax {
 			d.drop(needless)
 			file, err = protodesc.NewFile(d.file, l.files)
 		}

@@ -19,21 +19,21 @@ import (
 )
 
 // strictness selects which errors cause a .proto file to be rejected.
-type rigor int
+type strictness int
 
 const (
 	// strict applies protoc's rules, with two exceptions for Confluent's Java library. That library writes a map as
 	// a message with the option map_entry, and uses the options of confluent/meta.proto without importing the file.
-	strict rigor = iota
+	strict strictness = iota
 	// lax drops invalid options, defaults and services instead of rejecting the file.
 	lax
 )
 
 // draft is a parsed .proto file whose names are not resolved yet.
 type draft struct {
-	file  *descriptorpb.FileDescriptorProto
-	tree  parser.Result // tree is the syntax tree. It is nil if the file was given as a descriptor.
-	rigor rigor
+	file       *descriptorpb.FileDescriptorProto
+	tree       parser.Result // tree is the syntax tree. It is nil if the file was given as a descriptor.
+	strictness strictness
 	// needsPrint is true if the file must be printed as new .proto text, because protoc, and therefore many
 	// clients, would not accept the original.
 	needsPrint bool
@@ -42,7 +42,7 @@ type draft struct {
 	skipsLinker bool
 }
 
-func parse(name, text string, r rigor) (*draft, error) {
+func parse(name, text string, r strictness) (*draft, error) {
 	raw, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
 		return parseText(name, text, r)
@@ -58,7 +58,7 @@ func parse(name, text string, r rigor) (*draft, error) {
 		return nil, fmt.Errorf("%s is neither the text of a .proto file nor a descriptor", name)
 	}
 	file.Name, file.SourceCodeInfo = &name, nil
-	return &draft{file: file, rigor: r, needsPrint: true}, nil
+	return &draft{file: file, strictness: r, needsPrint: true}, nil
 }
 
 // unmarshalFile decodes a FileDescriptorProto. Custom options stay as raw bytes, even if their extensions happen to
@@ -67,7 +67,7 @@ func unmarshalFile(raw []byte, file *descriptorpb.FileDescriptorProto) error {
 	return proto.UnmarshalOptions{RecursionLimit: schema.DepthMax, Resolver: &protoregistry.Types{}}.Unmarshal(raw, file)
 }
 
-func parseText(name, text string, r rigor) (*draft, error) {
+func parseText(name, text string, r strictness) (*draft, error) {
 	if err := checkText(text); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -75,7 +75,7 @@ func parseText(name, text string, r rigor) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &draft{rigor: r}
+	d := &draft{strictness: r}
 	d.tree, err = parser.ResultFromAST(tree, false, reporter.NewHandler(nil))
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (d *draft) resolve(imports linker.Files) error {
 		return nil
 	}
 	resolve := d.resolveStrictly
-	if d.rigor == lax {
+	if d.strictness == lax {
 		resolve = d.resolveLaxly
 	}
 	if err := resolve(imports); err != nil {
@@ -156,7 +156,7 @@ func (d *draft) linkLaxly(imports linker.Files) error {
 	faults := 0
 	carryOn := reporter.NewReporter(func(fault reporter.ErrorWithPos) error {
 		faults++
-		if faults > faultsMax {
+		if faults > linkErrorsMax {
 			return fault
 		}
 		return nil

@@ -32,7 +32,7 @@ const (
 // Two changes are rejected although the bytes would parse, because their meaning would be lost: renaming the
 // message or enum type of a field, and removing one of the writer's cases from a oneof.
 func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
-	r := reading{Comparison: c, seen: map[pair]bool{}}
+	r := compatCheck{Comparison: c, seen: map[pair]bool{}}
 	w, ok := writer.(*parsed)
 	if !ok {
 		r.note(formatMismatch, "", "the reader is Protobuf and the writer is not; use another subject")
@@ -52,7 +52,7 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 
 // compatCheck holds the state of one compatibility check. It uses a queue instead of recursion, because messages
 // can refer to each other in cycles and long chains.
-type reading struct {
+type compatCheck struct {
 	*schema.Comparison
 	reader, writer side
 	queue          []pair
@@ -70,7 +70,7 @@ type side struct {
 	extensions map[protoreflect.FullName][]protoreflect.FieldDescriptor
 }
 
-func (r *reading) sideOf(l Linked) side {
+func (r *compatCheck) sideOf(l Linked) side {
 	s := side{Linked: l, extensions: map[protoreflect.FullName][]protoreflect.FieldDescriptor{}}
 	for file := range l.Files.RangeFiles {
 		r.collectExtensions(file, s)
@@ -78,7 +78,7 @@ func (r *reading) sideOf(l Linked) side {
 	return s
 }
 
-func (r *reading) collectExtensions(from scope, into side) {
+func (r *compatCheck) collectExtensions(from scope, into side) {
 	for i := 0; i < from.Extensions().Len() && r.Step(); i++ {
 		extension := from.Extensions().Get(i)
 		name := extension.ContainingMessage().FullName()
@@ -108,18 +108,18 @@ func (l fieldList) byNumber(number protoreflect.FieldNumber) protoreflect.FieldD
 	return nil
 }
 
-func (r *reading) note(kind string, path protoreflect.FullName, format string, args ...any) {
+func (r *compatCheck) note(kind string, path protoreflect.FullName, format string, args ...any) {
 	r.Note(schema.Finding{Kind: kind, Path: string(path), Text: fmt.Sprintf(format, args...)})
 }
 
-func (r *reading) enqueue(p pair) {
+func (r *compatCheck) enqueue(p pair) {
 	if !r.seen[p] {
 		r.seen[p] = true
 		r.queue = append(r.queue, p)
 	}
 }
 
-func (r *reading) matchMessages(writer scope) {
+func (r *compatCheck) matchMessages(writer scope) {
 	declared, implied := messagesOf(writer)
 	for _, m := range declared {
 		if !r.Step() {
@@ -139,7 +139,7 @@ func (r *reading) matchMessages(writer scope) {
 	}
 }
 
-func (r *reading) message(reader, writer protoreflect.MessageDescriptor) {
+func (r *compatCheck) message(reader, writer protoreflect.MessageDescriptor) {
 	read, written := r.reader.fields(reader), r.writer.fields(writer)
 	for _, field := range read {
 		if !r.Step() {
@@ -168,7 +168,7 @@ func (r *reading) message(reader, writer protoreflect.MessageDescriptor) {
 
 // oneofs checks that the writer can set at most one field of each oneof of the reader. It returns the names of
 // these oneofs, in both the reader's and the writer's schema.
-func (r *reading) oneofs(reader protoreflect.MessageDescriptor, written fieldList) map[protoreflect.Name]bool {
+func (r *compatCheck) oneofs(reader protoreflect.MessageDescriptor, written fieldList) map[protoreflect.Name]bool {
 	names := map[protoreflect.Name]bool{}
 	for oneof := range all(reader.Oneofs()) {
 		if oneof.IsSynthetic() {

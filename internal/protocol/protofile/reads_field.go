@@ -8,7 +8,7 @@ import (
 
 // field compares the reader's and the writer's field with the same number. Packing is ignored, because a repeated
 // field can read packed values, unpacked values and a single value.
-func (r *reading) field(reader, writer protoreflect.FieldDescriptor) {
+func (r *compatCheck) field(reader, writer protoreflect.FieldDescriptor) {
 	mismatch := func(kind, effect string) {
 		r.note(kind, reader.FullName(), "field %d is %s for the reader and %s for the writer%s; keep the type, or use a new field number",
 			reader.Number(), describe(reader), describe(writer), effect)
@@ -55,7 +55,7 @@ func encodingOf(kind protoreflect.Kind) protoreflect.Kind {
 
 // closedEnum checks that the reader's closed (proto2) enum has every value that the writer can write. A closed enum
 // treats a field with an unknown number as unset.
-func (r *reading) closedEnum(reader, writer protoreflect.FieldDescriptor) {
+func (r *compatCheck) closedEnum(reader, writer protoreflect.FieldDescriptor) {
 	if writer.Enum() == nil || !writer.Enum().IsClosed() {
 		r.note(enumValueMissing, reader.FullName(), "the writer can put any number into field %d, but the reader's enum %s is closed and "+
 			"drops those that it lacks; use an open enum, as proto3 has, or a new field number", reader.Number(), reader.Enum().Name())

@@ -171,7 +171,7 @@ func TestParse_LaxTakesWhatDoesNotHinderReading(t *testing.T) {
 	for _, text := range []string{
 		`message M { int32 a = 1; }`, `message M { optional int32 a = 1 [default = "x"]; }`, `option (lost) = { a: 1 };`,
 		proto3 + `message M { int32 a = 1 [default = 1]; }`, proto3 + `message M { int32 a_b = 1; int32 aB = 2; }`,
-		numbered("option (lost%d) = 1;", 2*faultsMax),
+		numbered("option (lost%d) = 1;", 2*linkErrorsMax),
 		`service S { rpc R(Lost) returns (Lost); }`, inBase64(t, &descriptorpb.FileDescriptorProto{Options: unknownOption}),
 	} {
 		if _, err := Parse(schema.Source{Text: text}); err == nil {

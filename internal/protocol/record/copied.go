@@ -12,7 +12,7 @@ import (
 
 // StripProducer clears the producer id, producer epoch, base sequence and transactional flag of the batch b in
 // place, and returns the new header. b must be a complete, verified batch with the header h.
-func Disown(b []byte, h Header) Header {
+func StripProducer(b []byte, h Header) Header {
 	if !h.HasProducer() && !h.Attributes.Transactional() && h.BaseSequence == kafka.NoSequence {
 		return h
 	}
@@ -24,11 +24,11 @@ func Disown(b []byte, h Header) Header {
 // AppendSuffix appends to dst a new batch that starts at the offset `from` and has the records of `batch` from that
 // offset on. `batch` must be complete, have the header h, and span `from`. The new batch is empty if no record
 // remains.
-func AppendRest(dst, batch []byte, h Header, from kafka.Offset) ([]byte, error) {
+func AppendSuffix(dst, batch []byte, h Header, from kafka.Offset) ([]byte, error) {
 	var (
 		c    Cursor
 		x    Record
-		rest Thinner
+		rest SubsetBuilder
 	)
 	for c.Open(batch, &h); c.Next(&x); {
 		if x.Offset >= from {

@@ -28,11 +28,11 @@ func SameRecords(a, b []byte, r Rules) (bool, error) {
 		return true, nil
 	}
 	limit := 2 * r.maxDecompressed() // The limit is generous, because different timestamps may need a few more bytes.
-	one, err := contents(a, ha, limit)
+	one, err := contentDigest(a, ha, limit)
 	if err != nil {
 		return false, ignoreTooLarge(err)
 	}
-	other, err := contents(b, hb, limit)
+	other, err := contentDigest(b, hb, limit)
 	return err == nil && one == other, ignoreTooLarge(err)
 }
 
@@ -46,7 +46,7 @@ func ignoreTooLarge(err error) error {
 }
 
 // contentDigest returns a SHA-256 hash of the keys, values and headers in the batch b, whose header is h.
-func contents(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) {
+func contentDigest(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) {
 	payload, codec := b[HeaderSize:], h.Attributes.Compression()
 	if codec == None {
 		sum, err = digest(bytes.NewReader(payload), h.Count, limit)

@@ -66,17 +66,17 @@ func (c *Cursor) Err() error { return c.err }
 
 // SubsetBuilder builds a batch from a subset of another batch's records. The records keep their encoded bytes, and
 // the new batch keeps the original's offsets, producer fields and codec. The zero value is an empty builder.
-type Thinner struct {
+type SubsetBuilder struct {
 	records []byte
 	count   int32
 	latest  kafka.Timestamp
 }
 
 // Reset removes all records from the builder.
-func (t *Thinner) Reset() { t.records, t.count = t.records[:0], 0 }
+func (t *SubsetBuilder) Reset() { t.records, t.count = t.records[:0], 0 }
 
 // Keep adds a record to the new batch. `encoded` is the result of Cursor.Bytes, and `at` is the record's timestamp.
-func (t *Thinner) Keep(encoded []byte, at kafka.Timestamp) {
+func (t *SubsetBuilder) Keep(encoded []byte, at kafka.Timestamp) {
 	if t.count == 0 || at > t.latest {
 		t.latest = at
 	}
@@ -85,10 +85,10 @@ func (t *Thinner) Keep(encoded []byte, at kafka.Timestamp) {
 }
 
 // Count returns the number of records added with Keep.
-func (t *Thinner) Count() int32 { return t.count }
+func (t *SubsetBuilder) Count() int32 { return t.count }
 
 // Build appends the new batch to dst. h is the header of the batch that the records came from.
-func (t *Thinner) Build(dst []byte, h Header) ([]byte, error) {
+func (t *SubsetBuilder) Build(dst []byte, h Header) ([]byte, error) {
 	if t.count == 0 {
 		return AppendEmptied(dst, h), nil
 	}

@@ -36,7 +36,7 @@ func FuzzCursor(f *testing.F) {
 		all, refused := list(batch)
 		var want []string
 		var c record.Cursor
-		var thin record.Thinner
+		var thin record.SubsetBuilder
 		c.Open(batch, &h)
 		n := 0
 		for x := (record.Record{}); c.Next(&x); n++ {

@@ -56,32 +56,32 @@ type Page struct {
 
 // MergeMode selects what a merge does to a subject that already exists in this registry. In every mode, new schema
 // ids are added and existing ids are never replaced.
-type Manner string
+type MergeMode string
 
 // The merge modes.
 const (
-	Restoring Manner = "restore" // MergeRestore leaves an existing subject unchanged.
+	MergeRestore MergeMode = "restore" // MergeRestore leaves an existing subject unchanged.
 	// MergeImport adds the source's additional versions, deletions and settings to an existing subject.
-	Extending Manner = "import"
+	MergeImport MergeMode = "import"
 	// MergeFollow works like MergeImport. In addition, a subject that the mirror link has copied is made equal to
 	// the source's subject, and versions that the source lacks are soft-deleted.
-	Following Manner = "follow"
+	MergeFollow MergeMode = "follow"
 )
 
 // Merge is a request to add a bundle to the registry. The bundle's sums must be filled in, and each schema must
 // come after the schemas that it references.
 type Merge struct {
 	Bundle
-	Manner Manner `json:"manner"`
-	Link   string `json:"link,omitzero"` // Link names the mirror link in a MergeFollow merge.
+	Mode MergeMode `json:"manner"`
+	Link string    `json:"link,omitzero"` // Link names the mirror link in a MergeFollow merge.
 	// IsDryRun makes the merge change nothing. A dry run does not report Incomplete obstacles, because the earlier
 	// parts of the same import were not added either.
-	IsDry bool `json:"dry,omitzero"`
+	IsDryRun bool `json:"dry,omitzero"`
 }
 
 // MergeResult counts the schemas and subjects that a merge has changed. Everything in the bundle that is not listed
 // in Obstacles is in the registry afterwards.
-type Merged struct {
+type MergeResult struct {
 	Schemas   int        `json:"schemas"`
 	Subjects  int        `json:"subjects"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
@@ -102,9 +102,9 @@ type Cause string
 // The reasons why a schema or subject could not be merged.
 const (
 	// IDConflict means that the id or the GUID belongs to a different schema in this registry.
-	OtherMeaning Cause = "other-meaning"
-	OtherVersion Cause = "other-version" // VersionConflict means that the subject has different versions in this registry.
-	Incomplete   Cause = "incomplete"    // Incomplete means that the schema or subject needs a schema that this registry lacks.
+	IDConflict      Cause = "other-meaning"
+	VersionConflict Cause = "other-version" // VersionConflict means that the subject has different versions in this registry.
+	Incomplete      Cause = "incomplete"    // Incomplete means that the schema or subject needs a schema that this registry lacks.
 	// Unsupported means that the schema or subject is invalid, is too large, or uses a rule set or a context.
 	Unsupported Cause = "unsupported"
 )

@@ -18,7 +18,7 @@ type Call struct {
 	Body   []byte `json:"body,omitzero"`
 	// AcceptsGUID is true if the client tolerates unknown response fields, so the response may include the schema's
 	// GUID.
-	TakesGUID bool `json:"guid,omitzero"`
+	AcceptsGUID bool `json:"guid,omitzero"`
 	// By identifies the caller. The broker that first receives the request sets this field.
 	By Caller `json:"by,omitzero"`
 }

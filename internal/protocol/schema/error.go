@@ -36,9 +36,9 @@ const (
 	InvalidSubject    Code = 42208
 	TooLarge          Code = 42209
 	InvalidRuleSet    Code = 42210
-	Broken            Code = 50001
+	InternalError     Code = 50001
 	Unavailable       Code = 50301 // Unavailable means that the request failed and changed nothing.
-	Unsettled         Code = 50302 // OutcomeUnknown means that the change may or may not have been applied.
+	OutcomeUnknown    Code = 50302 // OutcomeUnknown means that the change may or may not have been applied.
 )
 
 // Status returns the HTTP status for the error code.
@@ -71,7 +71,7 @@ func CodeOf(err error) Code {
 	if e, is := errors.AsType[*Error](err); is {
 		return e.Code
 	}
-	return Broken
+	return InternalError
 }
 
 // ErrDisputed is the error for a schema id under which a mirror's or a restore's source had a different schema. See

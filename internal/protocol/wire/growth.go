@@ -4,16 +4,16 @@ package wire
 // that has no topics. The response echoes the field. A broker that does not support the field responds without it,
 // and has done nothing.
 const (
-	IntentStay        int8 = 1 // IntentCancelDrain cancels the drain or decommission of the listed Brokers.
-	IntentDrain       int8 = 2
-	IntentLeave       int8 = 3 // IntentDecommission decommissions the listed Brokers.
-	IntentBalance     int8 = 4
-	IntentStopBalance int8 = 5
-	IntentDemote      int8 = 6 // IntentDemote demotes one broker, given in Brokers.
-	IntentPromote     int8 = 7
+	IntentCancelDrain  int8 = 1 // IntentCancelDrain cancels the drain or decommission of the listed Brokers.
+	IntentDrain        int8 = 2
+	IntentDecommission int8 = 3 // IntentDecommission decommissions the listed Brokers.
+	IntentBalance      int8 = 4
+	IntentStopBalance  int8 = 5
+	IntentDemote       int8 = 6 // IntentDemote demotes one broker, given in Brokers.
+	IntentPromote      int8 = 7
 	// IntentAllowLoss is the only intent that is sent together with topics. It allows their reassignments to remove
 	// the last intact replica of some records.
-	IntentGiveUp int8 = 8
+	IntentAllowLoss int8 = 8
 )
 
 // The values of the tagged field Removal in a DeleteTopics request. Without the field, deleted topics are kept for

@@ -33,7 +33,7 @@ func (c MissedCause) String() string {
 }
 
 // MayKeepRecords reports whether records that a group has missed for this reason may still be in the log.
-func (c MissedCause) LeavesRecords() bool { return c == MissedByExpiry || c == MissedByReuse }
+func (c MissedCause) MayKeepRecords() bool { return c == MissedByExpiry || c == MissedByReuse }
 
 // RaisesStart reports whether this cause is an advance of the log start offset, by retention or by DeleteRecords.
 func (c MissedCause) RaisesStart() bool { return c == MissedByRetention || c == MissedByTrim }

@@ -12,7 +12,7 @@ const (
 	NoProblem QueueProblem = iota
 	// StateUnavailable means that the share-partition's state cannot be loaded or written, so no records are
 	// delivered.
-	StateUnstored
+	StateUnavailable
 	// DeadLettersRefused means that writes to the dead letter topic fail, so the affected records stay unfinished.
 	DeadLettersRefused
 	// SettingsUnconfirmed means that an irreversible step is waiting for a controller to confirm the settings.
@@ -28,11 +28,11 @@ type Reservation int8
 const (
 	// ConsumerIdle means that the consumer holds no records from the replying broker, and owes it no
 	// acknowledgement.
-	WorkerIdle Reservation = iota + 1
+	ConsumerIdle Reservation = iota + 1
 	// ConsumerBusy means that the consumer holds records from the replying broker, or owes it an acknowledgement.
-	WorkerBusy
+	ConsumerBusy
 	// ConsumerTaken means that the replying broker has reserved the consumer for its own test.
-	WorkerTaken
+	ConsumerTaken
 )
 
 // Lag returns the number of unfinished offsets in the share-partition (KIP-1226).

@@ -11,7 +11,7 @@ package api
 // Deviations from Apache Kafka:
 //   - A reassignment is not cancelled, or given another target, while no in-sync
 //     replica would remain, or fewer complete copies than min.insync.replicas.
-//   - No replica is removed without a new copy while one that stays is damaged, but with IntentGiveUp.
+//   - No replica is removed without a new copy while one that stays is damaged, but with IntentAllowLoss.
 //   - A target that is less safe than it could be has a warning as its error
 //     message, with error code 0.
 
@@ -45,7 +45,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		}
 		return respond(r, &out), nil
 	}
-	if q.Intent != 0 && q.Intent != wire.IntentGiveUp {
+	if q.Intent != 0 && q.Intent != wire.IntentAllowLoss {
 		return nil, a.intend(r, &q)
 	}
 	if len(q.Topics) == 0 {
@@ -90,7 +90,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 // reassign submits those reassignments that remove no last good copy. The reply has a result for each of the command's.
 func (a *API) reassign(ctx context.Context, r *Request, command controller.AlterReassignments, intent int8) (controller.Reply, error) {
 	all, refusals := command.Reassignments, map[int]*controller.Error(nil)
-	if a.o.DropRefusals != nil && intent != wire.IntentGiveUp {
+	if a.o.DropRefusals != nil && intent != wire.IntentAllowLoss {
 		refusals = a.o.DropRefusals(ctx, all)
 	}
 	command.Reassignments = nil

@@ -104,7 +104,7 @@ func (s *Service) cacheRoom() int {
 }
 
 func (s *Service) answerForID(ctx context.Context, call schema.Call) schema.Answer {
-	key := cacheKey{call.Target, call.TakesGUID}
+	key := cacheKey{call.Target, call.AcceptsGUID}
 	e, now := s.cache.get(key), s.o.Clock.Now()
 	kept := schema.Answer{Status: http.StatusOK, Body: e.body}
 	isKept := slices.ContainsFunc(e.subjects, func(subject string) bool { return s.has(call.By, Describe, subject) })

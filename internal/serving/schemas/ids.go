@@ -29,11 +29,11 @@ type shown struct {
 }
 
 func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err error) {
-	out = shown{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.TakesGUID}
+	out = shown{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.AcceptsGUID}
 	if x.Type != schema.Avro {
 		out.Type = x.Type
 	}
-	if r.TakesGUID {
+	if r.AcceptsGUID {
 		out.GUID = x.GUID
 	}
 	for _, to := range x.References {
@@ -55,7 +55,7 @@ func (r *request) showVersion(ctx context.Context, subject string, v schema.Vers
 			v.ID, v.Number, subject)
 	}
 	out, err := r.show(ctx, x)
-	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.TakesGUID
+	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.AcceptsGUID
 	return out, err
 }
 
@@ -110,7 +110,7 @@ func (r *request) id() schema.ID {
 func schemaByID(ctx context.Context, r *request) (any, error) { return r.showFirst(ctx, r.id()) }
 
 func schemaByGUID(ctx context.Context, r *request) (any, error) {
-	r.TakesGUID = true
+	r.AcceptsGUID = true
 	return r.showFirst(ctx, r.IDsOf(strings.ToLower(r.args[0]))...)
 }
 

@@ -148,7 +148,7 @@ func register(ctx context.Context, r *request) (any, error) {
 	for errors.Is(err, subjects.ErrStale) { // Retry after a concurrent change. The loop ends at the latest with ctx.
 		v, err = r.register(ctx, subject)
 	}
-	if err != nil || !r.TakesGUID {
+	if err != nil || !r.AcceptsGUID {
 		return shown{ID: v.ID}, err
 	}
 	out, err := r.showVersion(ctx, subject, v)

@@ -129,7 +129,7 @@ func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
 	defer r.s.turns.Release(1)
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = schema.Errorf(schema.Broken, "the schema cannot be handled, which is a fault of the broker: %v", cause)
+			err = schema.Errorf(schema.InternalError, "the schema cannot be handled, which is a fault of the broker: %v", cause)
 		}
 	}()
 	return work()
@@ -148,7 +148,7 @@ func (r *request) change(ctx context.Context, action, name string, decide func(*
 
 // audit writes an audit event if the request has written, or may have written, to the schema store.
 func (r *request) audit(c audit.Change, err error) {
-	if schema.CodeOf(err) == schema.Unsettled {
+	if schema.CodeOf(err) == schema.OutcomeUnknown {
 		c.Result = kafka.ErrRequestTimedOut
 	} else if !r.HasWritten() {
 		return

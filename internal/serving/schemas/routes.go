@@ -150,7 +150,7 @@ func answerWith(value any, subject string) schema.Answer {
 func refusal(err error) schema.Answer {
 	e, is := errors.AsType[*schema.Error](err)
 	if !is {
-		e = &schema.Error{Code: schema.Broken, Message: err.Error()}
+		e = &schema.Error{Code: schema.InternalError, Message: err.Error()}
 	}
 	a := answerWith(e, "")
 	a.Status, a.Code = e.Code.Status(), e.Code

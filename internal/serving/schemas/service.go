@@ -127,7 +127,7 @@ func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
 		if a.Status != http.StatusServiceUnavailable {
 			return a
 		}
-		if last.Code != schema.Unsettled && (ctx.Err() == nil || last.Code == 0) || a.Code == schema.Unsettled {
+		if last.Code != schema.OutcomeUnknown && (ctx.Err() == nil || last.Code == 0) || a.Code == schema.OutcomeUnknown {
 			// Keep the most informative error: an attempt that was cut short by ctx says less than the previous
 			// attempt.
 			last = a
@@ -162,7 +162,7 @@ func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
 	defer cancel()
 	// Cancel when the leader changes, so that a hung leader cannot use up the whole timeout.
 	defer context.AfterFunc(term.Context, cancel)()
-	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.Unsettled
+	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.OutcomeUnknown
 	if call.Method == http.MethodGet {
 		question.Purpose, silence = peer.SchemaRead, schema.Unavailable
 	}

@@ -129,15 +129,15 @@ func merge(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&m); err != nil {
 		return nil, err
 	}
-	isFollowing := m.Manner == schema.Following
-	if isFollowing != (m.Link != "") || !isFollowing && m.Manner != schema.Restoring && m.Manner != schema.Extending {
+	isFollowing := m.Mode == schema.MergeFollow
+	if isFollowing != (m.Link != "") || !isFollowing && m.Mode != schema.MergeRestore && m.Mode != schema.MergeImport {
 		return nil, schema.Errorf(schema.BadRequest, "the manner of a merge is restore, import, or follow with a link")
 	}
-	if m.IsDry {
+	if m.IsDryRun {
 		return r.DryRun().Merge(&m), nil
 	}
-	var merged schema.Merged
-	err := r.change(ctx, string(m.Manner), m.Link, func(c *subjects.Change) (string, error) {
+	var merged schema.MergeResult
+	err := r.change(ctx, string(m.Mode), m.Link, func(c *subjects.Change) (string, error) {
 		merged = c.Merge(&m)
 		return fmt.Sprintf("%d schemas, %d subjects", merged.Schemas, merged.Subjects), nil
 	})

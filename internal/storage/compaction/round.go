@@ -69,7 +69,7 @@ type Round struct {
 	left map[kafka.ProducerID]bool
 
 	cursor record.Cursor
-	thin   record.Thinner
+	thin   record.SubsetBuilder
 	out    []byte
 }
 

@@ -22,7 +22,7 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 func NewWithCall(where string, ask CallFunc) *Client { return &Client{address: where, callFunc: ask} }
 
 func (c *Client) call(ctx context.Context, path string, into *schemaResponse) error {
-	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
+	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", AcceptsGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return err
