@@ -34,7 +34,7 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 // corrupt names the records that are corrupt here, and what can be done.
 func (n *Node) corrupt(segments int) string {
 	var places []string
-	for _, u := range n.broker.Unmended() {
+	for _, u := range n.broker.Unrepaired() {
 		if isDeleted(n.quorum.Image(), u.ID.TopicID) {
 			continue
 		}

@@ -37,7 +37,7 @@ func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
 		return verdict.Check{}
 	}
 	damaged := slices.Collect(maps.Keys(n.broker.Offline()))
-	for _, u := range n.broker.Unmended() {
+	for _, u := range n.broker.Unrepaired() {
 		damaged = append(damaged, u.ID)
 	}
 	return verdict.DeletedDamage(image, damaged)

@@ -105,7 +105,7 @@ func (r *runRecorder) savePeers() {
 // lack.
 func (r *runRecorder) isReconciled() bool {
 	isBlind := func(p *partition.Partition) bool { return p.Tail().BlindSpot().Exists() }
-	return r.n.broker.IsWhole() && !r.n.broker.HasUnwitnessed() && !slices.ContainsFunc(r.n.broker.Partitions(), isBlind)
+	return r.n.broker.IsWhole() && !r.n.broker.HasPendingSetAside() && !slices.ContainsFunc(r.n.broker.Partitions(), isBlind)
 }
 
 // end writes the last-run file for the final time. It is called at shutdown, after all replicas have stopped

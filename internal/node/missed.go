@@ -13,11 +13,11 @@ import (
 const maxGroupSeries = 1000
 
 func (n *Node) fillUnread(v *admin.View) {
-	waits := n.broker.Unread().Waits
+	waits := n.broker.GroupRetentionReport().Waits
 	for _, w := range waits[:min(len(waits), maxGroupSeries)] {
 		v.Unread.Kept = append(v.Unread.Kept, admin.GroupAmount{Group: w.For.Group, Topic: w.Topic, Amount: w.Bytes})
 	}
-	for _, partitions := range n.broker.Refusing() {
+	for _, partitions := range n.broker.RefusingPartitions() {
 		v.Unread.Refusing += partitions
 	}
 	missed := n.coord.Missed()

@@ -61,7 +61,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	if err := n.broker.StraysErr(); err != nil { // The planner assumes that a broker without a report may still hold files.
 		return nil, err
 	}
-	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.Kept(),
+	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.KeptInPlace(),
 		Strays: n.broker.Strays(), OldCopies: map[string]kafka.TopicIDPartition{}}
 	for _, c := range n.broker.OldCopies() {
 		d.OldCopies[c.Dir] = c.ID
@@ -80,7 +80,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	// Read the unverified replicas before the corrupt ones, so that a replica that is just being found corrupt is
 	// not missed.
 	d.Unverified = n.doubted()
-	for _, u := range n.broker.Unmended() {
+	for _, u := range n.broker.Unrepaired() {
 		d.Corrupt = append(d.Corrupt, u.ID)
 	}
 	d.Corrupt = slices.Compact(d.Corrupt)

@@ -21,14 +21,14 @@ func (n *Node) lateScrub() []admin.Check {
 
 func whyScrubIsLate(a broker.ScrubAge) string {
 	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed",
-		a.Age.Hours(), a.AgeMost.Hours())
-	if a.Mark.Proven == 0 {
+		a.Age.Hours(), a.MaxAge.Hours())
+	if a.Progress.Proven == 0 {
 		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %.1f hours ago", a.Age.Hours())
 	}
 	switch {
 	case a.Off:
 		return age + "; set scrub.bytes.per.second above 0"
-	case a.Mark.Stage == datadir.ScrubReads:
+	case a.Progress.Stage == datadir.ScrubReads:
 		return fmt.Sprintf("%s; the pass under way has %d of %d MiB left", age, a.Left>>20, a.Stored>>20)
 	}
 	return age + "; the last pass could not read them all: see the broker's log"

@@ -74,7 +74,7 @@ func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {
 func (n *Node) joiningReplicas() []admin.Check {
 	var stuck, reading []string
 	image := n.quorum.Image()
-	for _, j := range n.broker.Joining() {
+	for _, j := range n.broker.JoiningReplicas() {
 		switch t := image.TopicByID(j.ID.TopicID); {
 		case t == nil || n.o.Env.Clock.Since(j.Since) < retainedWarnAfter:
 		case j.Err != nil:
@@ -98,7 +98,7 @@ func (n *Node) joiningReplicas() []admin.Check {
 // automatically. A decommission waits until those copies are gone.
 func (n *Node) keptOldCopies() (list []admin.Check) {
 	var unread []string
-	for _, s := range n.broker.FailedReadings() {
+	for _, s := range n.broker.FailedReadChecks() {
 		if t := n.quorum.Image().TopicByID(s.ID.TopicID); t != nil {
 			unread = append(unread, describeWaitingReplica(s, t))
 		}
@@ -107,7 +107,7 @@ func (n *Node) keptOldCopies() (list []admin.Check) {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d stay, because their records cannot "+
 			"be read from the other replicas: %s", len(unread), verdict.ListNames(unread))})
 	}
-	if dirs := n.broker.KeptForGood(); len(dirs) > 0 {
+	if dirs := n.broker.PermanentOldCopies(); len(dirs) > 0 {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d may have records that their partitions "+
 			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), verdict.ListNames(dirs))})
 	}

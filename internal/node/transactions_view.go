@@ -84,7 +84,7 @@ func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.T
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)
 	}
-	if of.Held() {
+	if of.IsLSOBlocked() {
 		t.Held = append(t.Held, kafka.TopicPartition{Topic: topic, Partition: index})
 	}
 	for _, o := range of.Open() {

@@ -17,8 +17,8 @@ const maxUnreadChecks = 10
 // unreadChecks returns the health checks for topics whose retention waits for the consumer groups in
 // retention.groups. A slow group causes only a warning, because a failing check would block every rolling restart.
 func (n *Node) unreadChecks() (list []verdict.Check) {
-	report, refusing := n.broker.Unread(), n.broker.Refusing()
-	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.Name) int {
+	report, refusing := n.broker.GroupRetentionReport(), n.broker.RefusingPartitions()
+	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.TopicGroup) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})
 	for _, x := range names[:min(len(names), maxUnreadChecks)] {

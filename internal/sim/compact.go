@@ -84,7 +84,7 @@ func (n *node) clean() {
 		case mismatch && n.w.plant.cleaner == cleaner.Faults{}:
 			n.w.find("%s: %v", r, err)
 		case err == nil, mismatch, errors.Is(err, log.ErrChanged), errors.Is(err, partition.ErrNoRole):
-		case errors.Is(err, cleaner.ErrNotCompacted), errors.Is(err, partition.ErrSurrendered), n.w.check.isRotten(n, r.id):
+		case errors.Is(err, cleaner.ErrNotCompacted), errors.Is(err, partition.ErrRecoveryPending), n.w.check.isRotten(n, r.id):
 		case !n.w.mayFail(n, err) && !errors.Is(err, cleaner.ErrNoRoom):
 			n.w.find("%s is not compacted: %v", r, err)
 		}
@@ -98,7 +98,7 @@ func (n *node) job() cleaner.Job {
 	c := &confirmer{n: n}
 	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
 		Rand: n.rand, Now: c.now, Stamp: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }, Confirm: c.confirm,
-		WritableBytes: n.dir.Spare, Pace: func(int) error { return nil }, Faults: n.w.plant.cleaner}
+		WritableBytes: n.dir.Spare, Throttle: func(int) error { return nil }, Faults: n.w.plant.cleaner}
 }
 
 // confirmer gives one compaction round its current time and the controller's confirmation that the broker's

@@ -30,7 +30,7 @@ func (n *node) tellDamage() {
 // noteMissed takes down that a follower here lacks committed records. The next tick tells the controller.
 func (n *node) noteMissed(p *partition.Partition, below kafka.Offset) {
 	if state, ok := n.quorum.Image().Partition(p.ID()); ok {
-		if lacks := n.damage.Missed(n.id, p, state, below); lacks != nil {
+		if lacks := n.damage.NoteMissed(n.id, p, state, below); lacks != nil {
 			n.w.note("%s-%d: %v", n, p.ID().Partition, lacks)
 		}
 	}
@@ -43,10 +43,10 @@ func (n *node) isTold() bool {
 
 // findLeaders looks whether the leaders of replicas that are to be made anew have their logs.
 func (n *node) findLeaders(image *meta.Image) {
-	for _, id := range n.damage.Unserved(n.id, image) {
+	for _, id := range n.damage.AwaitingLeader(n.id, image) {
 		state, _ := image.Partition(id)
 		if n.w.node(state.Leader).serves(id) {
-			n.damage.Served(id, state.LeaderEpoch)
+			n.damage.NoteLeaderReady(id, state.LeaderEpoch)
 			n.heard()
 		} else {
 			n.after(200*time.Millisecond, n.heard)
@@ -67,6 +67,6 @@ func (n *node) repair(image *meta.Image) {
 		}
 		n.w.note("%s-%d is set aside", n, id.Partition)
 		n.w.check.emptied(n, id)
-		n.damage.Emptied(id)
+		n.damage.NoteEmptied(id)
 	}
 }

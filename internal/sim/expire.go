@@ -145,7 +145,7 @@ func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 		if old := n.w.check.beyondRetries(r.id); done.Due > 0 && old > 0 {
 			due = append(due, expiring{r, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end)})
 		}
-		if _, asks := r.p.Question(); asks {
+		if _, asks := r.p.OffsetQuery(); asks {
 			named = append(named, r)
 		}
 	}

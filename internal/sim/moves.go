@@ -31,7 +31,7 @@ func (n *node) beginReassigning() {
 	if n.w.plan.hasTrials() { // These simulations run longer and have to copy megabytes within moveMax.
 		rate *= 5
 	}
-	n.pace = partition.NewPace(n.w.clock, func() int64 { return rate })
+	n.pace = partition.NewReassignThrottle(n.w.clock, func() int64 { return rate })
 	n.moving = &reassigner{n: n}
 	n.every(reassignEvery, n.moving.plan)
 }

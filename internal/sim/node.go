@@ -78,7 +78,7 @@ type process struct {
 	leftovers   leftovers
 	proposals   broker.Proposals
 	asksISR     *loop // sends them
-	damage      broker.Damages
+	damage      broker.DamagedReplicas
 	telling     bool         // the controller of damage
 	coordinator *coordinator // nil in a world without transactions
 	groups      *groupHost
@@ -86,7 +86,7 @@ type process struct {
 	slow        bool                // the disk takes long to sync
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
-	fills   *partition.Fills
+	fills   *partition.DiskFills
 	cramped cramped
 	misread misreading // planted
 
@@ -189,7 +189,7 @@ func (n *node) boot() {
 func (n *node) openDir() error {
 	n.life++
 	n.running = true
-	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.Damages{},
+	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.DamagedReplicas{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
 	n.pushings = map[kafka.BrokerID]*pushing{}
 	n.fullFollowers = &partition.FullFollowers{}
@@ -207,7 +207,7 @@ func (n *node) openDir() error {
 	if err == nil {
 		n.dir.AllowReplacing()
 		n.gate = &gate{Dir: n.dir, n: n}
-		n.fills, n.cramped = partition.NewFills(n.room(), func() int { return n.file.Growth.GroupsFill }), cramped{}
+		n.fills, n.cramped = partition.NewDiskFills(n.room(), func() int { return n.file.Growth.GroupsFill }), cramped{}
 		n.fetcher = n.newFetcher()
 		n.restored.found = false
 		err = n.runs.open(n)

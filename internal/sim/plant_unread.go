@@ -15,7 +15,7 @@ import (
 // groupFaults holds the state of the planted faults (deliberate bugs) that make a broker misjudge the committed
 // offsets of the groups in retention.groups.
 type misreading struct {
-	highest map[groupPartition]unread.Position
+	highest map[groupPartition]unread.GroupOffset
 	// known is the metadata in which the broker last found a coordinator. It is nil if there is none, or if that
 	// coordinator has since returned NOT_COORDINATOR.
 	known *meta.Image
@@ -61,12 +61,12 @@ func isRefusal(response *wire.FindPositionsResponse) bool {
 }
 
 // positions returns the groups' committed offsets as a leader with planted faults interprets them.
-func (x *misreading) positions(r *replica, answers []unread.Position) []unread.Position {
+func (x *misreading) positions(r *replica, answers []unread.GroupOffset) []unread.GroupOffset {
 	list, planted := slices.Clone(answers), &r.n.w.plant
 	for i, p := range list {
 		switch {
 		case planted.doubtReleases && p.Status != unread.Committed:
-			list[i] = unread.Position{Group: p.Group, Status: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
+			list[i] = unread.GroupOffset{Group: p.Group, Status: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
 		case planted.rememberOffset:
 			list[i] = x.remember(groupPartition{p.Group, r.id.Partition}, p)
 		}
@@ -74,9 +74,9 @@ func (x *misreading) positions(r *replica, answers []unread.Position) []unread.P
 	return list
 }
 
-func (x *misreading) remember(at groupPartition, p unread.Position) unread.Position {
+func (x *misreading) remember(at groupPartition, p unread.GroupOffset) unread.GroupOffset {
 	if x.highest == nil {
-		x.highest = map[groupPartition]unread.Position{}
+		x.highest = map[groupPartition]unread.GroupOffset{}
 	}
 	if p.Offset >= x.highest[at].Offset {
 		x.highest[at] = p

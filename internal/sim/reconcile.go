@@ -123,7 +123,7 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 	l, report, err := n.dir.OpenLog(n.dirOf(t), id, logConfig(settings))
 	if err != nil {
 		n.w.note("%s-%d does not open: %v", n, id.Partition, err)
-		damaged := n.damage.Closed(n.id, id, state, n.quorum.Image(), err)
+		damaged := n.damage.NoteOpenFailed(n.id, id, state, n.quorum.Image(), err)
 		if !damaged && !n.disk.Crashed() && !n.w.mayFail(n, err) {
 			n.w.find("%s-%d does not open: %v", n, id.Partition, err)
 		} else if damaged {
@@ -150,13 +150,13 @@ func (n *node) open(t *meta.Topic, id kafka.TopicIDPartition, state meta.Partiti
 		Pace:       n.pace,
 		Stamp:      n.time.Stamp,
 		RecordTime: n.time.RecordTime,
-		Blind:      broker.BlindAfter(n.runs.last),
+		Blind:      broker.InitialBlindSpot(n.runs.last),
 		Progressed: n.fetcher.Progressed})
 	n.w.note("%s opens at %d, high watermark %d (%s %s)", r, l.End(), n.dir.HighWatermark(l.Key()), report.Case, report.Action)
 	n.replicas[id] = r
 	n.order = append(n.order, r)
-	lacks := broker.Lacks(n.id, r.p, state, n.dir.MayLack(id) && !n.w.plant.forgetCached)
-	n.damage.Opened(id, state, lacks)
+	lacks := broker.DetectLoss(n.id, r.p, state, n.dir.MayLack(id) && !n.w.plant.forgetCached)
+	n.damage.NoteOpened(id, state, lacks)
 	if lacks != nil {
 		n.w.note("%s: %v", r, lacks)
 	}
@@ -192,10 +192,10 @@ func (r *replica) assume(state meta.Partition, image *meta.Image) {
 	n.proposals.Settle(r.id, state)
 	r.inSync = state.ISR
 	standing := broker.LocalState{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
-	standing.Assume(r.p, state, image, r)
+	standing.ApplyRole(r.p, state, image, r)
 }
 
-// Follow implements broker.Fetching. The fetcher hears of it a little later: an answer to what was
+// Follow implements broker.FetchControl. The fetcher hears of it a little later: an answer to what was
 // asked before may come first.
 func (r *replica) Follow(p *partition.Partition, leader kafka.BrokerID) {
 	r.follows++
@@ -207,7 +207,7 @@ func (r *replica) Follow(p *partition.Partition, leader kafka.BrokerID) {
 	})
 }
 
-// Forget implements broker.Fetching.
+// Forget implements broker.FetchControl.
 func (r *replica) Forget(p *partition.Partition) {
 	r.follows++
 	r.n.fetcher.Forget(p)
@@ -231,10 +231,10 @@ func (n *node) sendProposals(rest func(time.Duration)) {
 		rest(tickEvery)
 		return
 	}
-	command := broker.Command(n.id, n.epoch, list)
+	command := broker.AlterISRCommand(n.id, n.epoch, list)
 	n.w.note("%s proposes %+v", n, command.Changes)
 	for i, x := range list {
-		if state, ok := n.quorum.Image().Partition(x.Of.ID()); ok {
+		if state, ok := n.quorum.Image().Partition(x.Partition.ID()); ok {
 			n.w.proposed(n, command.Changes[i].ISR, state.ISR)
 			n.w.trials.proposed(n, command.Changes[i].ISR, state)
 		}
@@ -252,7 +252,7 @@ func (n *node) sendProposals(rest func(time.Duration)) {
 				n.answeredISR(x, reply.ISR[i])
 			}
 		} else {
-			n.proposals.Failed(list, err)
+			n.proposals.NoteFailed(list, err)
 		}
 		rest(tickEvery)
 	})
@@ -261,7 +261,7 @@ func (n *node) sendProposals(rest func(time.Duration)) {
 // believe is what no leader may do: it takes what it asks for as given.
 func (n *node) believe(x *broker.Proposal) {
 	image := n.quorum.Image()
-	state, ok := image.Partition(x.Of.ID())
+	state, ok := image.Partition(x.Partition.ID())
 	if !ok || state.LeaderEpoch != x.Change.LeaderEpoch {
 		return
 	}
@@ -270,11 +270,11 @@ func (n *node) believe(x *broker.Proposal) {
 	for _, m := range x.Change.ISR {
 		t.ISR = append(t.ISR, m.ID)
 	}
-	x.Of.Lead(t)
+	x.Partition.Lead(t)
 }
 
 func (n *node) answeredISR(x *broker.Proposal, result controller.ISRResult) {
-	n.w.note("%s-%d is answered %d %s", n, x.Of.ID().Partition, result.Code, result.Message)
+	n.w.note("%s-%d is answered %d %s", n, x.Partition.ID().Partition, result.Code, result.Message)
 	if refused, _ := n.proposals.HandleResult(x, result); refused {
 		x.Refuse()
 	}

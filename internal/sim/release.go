@@ -24,7 +24,7 @@ type clearance struct {
 
 type release struct {
 	released permit.Released
-	least    unread.Position
+	least    unread.GroupOffset
 }
 
 // permitDeletion confirms the settings with the controller, fetches the committed offsets of the groups in
@@ -50,14 +50,14 @@ func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) 
 func (n *node) queryGroups(c clearance, committed kafka.Offset, named []*replica, act func(clearance)) {
 	var (
 		asked     []*replica
-		questions []unread.Question
+		questions []unread.OffsetQuery
 	)
 	for _, r := range named {
-		if q, ok := r.p.Question(); ok {
+		if q, ok := r.p.OffsetQuery(); ok {
 			asked, questions = append(asked, r), append(questions, q)
 		}
 	}
-	n.findPositions(committed, questions, func(answers [][]unread.Position) {
+	n.findPositions(committed, questions, func(answers [][]unread.GroupOffset) {
 		for i, r := range asked {
 			released, least := r.p.Release(c.confirmed, n.misread.positions(r, answers[i]))
 			n.w.note("%s hears %+v, and the least is %+v", r, answers[i], least)
@@ -70,7 +70,7 @@ func (n *node) queryGroups(c clearance, committed kafka.Offset, named []*replica
 // findPositions fetches the groups' committed offsets from their coordinators. If the local metadata has not
 // reached the offset `committed`, it treats every group as unanswered, so that a deposed coordinator is never
 // asked.
-func (n *node) findPositions(committed kafka.Offset, questions []unread.Question, done func([][]unread.Position)) {
+func (n *node) findPositions(committed kafka.Offset, questions []unread.OffsetQuery, done func([][]unread.GroupOffset)) {
 	if len(questions) == 0 || n.applied < committed {
 		done(unread.Unanswered(questions))
 		return
@@ -118,7 +118,7 @@ func (r *replica) heed(c clearance) {
 		return
 	}
 	r.n.w.check.unread.heeds(r, c.began)
-	if _, overdue := r.p.Heed(x.released, x.least); overdue {
+	if _, overdue := r.p.RecordGroupHold(x.released, x.least); overdue {
 		r.n.w.count(keptForGroup)
 	}
 }

@@ -280,7 +280,7 @@ func (t unresolvedTxn) apply(move delivery.Resolution) {
 		return
 	}
 	n, of := t.in.n, t.in.p.Transactions()
-	of.Doubt(t.Producer, t.First, "its coordinator sends no marker")
+	of.MarkInDoubt(t.Producer, t.First, "its coordinator sends no marker")
 	if move == delivery.MarkInDoubt {
 		return
 	}

@@ -79,7 +79,7 @@ func (x *pushing) accept() *stream {
 func (x *pushing) Send() { x.sendAfter(x.from.w.upTo(hopMin)) }
 
 // SendSoon implements push.Driver.
-func (x *pushing) SendSoon() { x.sendAfter(push.NewsWait) }
+func (x *pushing) SendSoon() { x.sendAfter(push.HighWatermarkDelay) }
 
 func (x *pushing) sendAfter(d time.Duration) {
 	x.from.after(d, func() {
@@ -118,7 +118,7 @@ func (s *stream) takePieces(b []byte) int {
 		return used
 	}
 	s.to.w.count("pushes taken")
-	s.receiver.Hush()
+	s.receiver.SuppressWakeups()
 	s.to.gate.FlushHere()
 	s.report()
 	return used
@@ -130,7 +130,7 @@ func (s *stream) hear(b []byte) int {
 	if s.stream != s {
 		return len(b)
 	}
-	return s.sender.Hear(b)
+	return s.sender.HandleReports(b)
 }
 
 // transmit sends bytes through the pipe, sometimes split into two portions.

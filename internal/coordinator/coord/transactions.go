@@ -51,7 +51,7 @@ func (j TxnCommit) Commit(w *purgatory.Waiter, r group.TxnCommitRequest) *Ticket
 // sender may retry. The caller must start the flush round.
 func (c *Coordinator) WriteMarker(w *purgatory.Waiter, index kafka.PartitionIndex, m producer.Marker) *Ticket {
 	return c.end(w, index, group.Marker{Producer: m.Producer, Commit: m.Commit},
-		func(t partition.Transactions, w *purgatory.Waiter) partition.Ending { return t.End(m, w) })
+		func(t partition.Transactions, w *purgatory.Waiter) partition.MarkerResult { return t.End(m, w) })
 }
 
 // Resolve ends an in-doubt transaction in a partition of __consumer_offsets. It works like WriteMarker, but calls
@@ -59,7 +59,7 @@ func (c *Coordinator) WriteMarker(w *purgatory.Waiter, index kafka.PartitionInde
 func (c *Coordinator) Resolve(w *purgatory.Waiter, index kafka.PartitionIndex, id kafka.ProducerID, first kafka.Offset,
 	commit bool) *Ticket {
 	return c.end(w, index, group.Marker{Producer: id, Commit: commit},
-		func(t partition.Transactions, w *purgatory.Waiter) partition.Ending {
+		func(t partition.Transactions, w *purgatory.Waiter) partition.MarkerResult {
 			return t.Resolve(id, first, commit, w)
 		})
 }
@@ -67,7 +67,7 @@ func (c *Coordinator) Resolve(w *purgatory.Waiter, index kafka.PartitionIndex, i
 // end writes a transaction marker and passes the marker to the group state machine, without releasing the shard's
 // lock in between.
 func (c *Coordinator) end(w *purgatory.Waiter, index kafka.PartitionIndex, marker group.Marker,
-	write func(partition.Transactions, *purgatory.Waiter) partition.Ending) *Ticket {
+	write func(partition.Transactions, *purgatory.Waiter) partition.MarkerResult) *Ticket {
 	s := c.host.Shard(index)
 	return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
 		ending := write(s.Partition().Transactions(), w)

@@ -144,7 +144,7 @@ func TestResolve_EndsPendingOffsets(t *testing.T) {
 		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrInvalidTxnState || len(d.Pending()) != 1 {
 			t.Fatalf("without a doubt: %v, and pending are %+v", o.Code, d.Pending())
 		}
-		d.b.Partitions[0].Transactions().Doubt(7, 0, "no coordinator knows it")
+		d.b.Partitions[0].Transactions().MarkInDoubt(7, 0, "no coordinator knows it")
 		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrNone || d.stable() != "10" {
 			t.Errorf("in doubt: %v, and the group is at %s", o.Code, d.stable())
 		}

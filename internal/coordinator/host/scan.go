@@ -30,7 +30,7 @@ func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn
 func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (kafka.Offset, error) {
 	batches, end, err := readBatches(p, from, to)
 	if err != nil {
-		p.Unreadable(err)
+		p.ReportUnreadable(err)
 		return from, err
 	}
 	for len(batches) > 0 {

@@ -52,7 +52,7 @@ func (c *Notifier) handleFindUnread(ctx context.Context, q *wire.FindRestsReques
 	for i, x := range q.Partitions {
 		from, to := kafka.NoOffset, kafka.NoOffset
 		if p, _ := c.Partitions.ByID(x.TopicID, kafka.PartitionIndex(x.Partition)); p != nil && ctx.Err() == nil {
-			from, to = p.RestBehind(kafka.Offset(x.Offset))
+			from, to = p.RemainingAfter(kafka.Offset(x.Offset))
 		}
 		response.Rests[i] = wire.FindRestsResponseRest{From: int64(from), To: int64(to)}
 	}

@@ -14,16 +14,16 @@ type Inquiry struct {
 	Requests map[kafka.BrokerID]*wire.FindPositionsRequest
 	// Answers has one entry per question, with one position for each group of the question. A position stays marked
 	// as unanswered until AddResponse fills it in.
-	Answers [][]unread.Position
+	Answers [][]unread.GroupOffset
 	// slots holds, for each group, pointers to the group's positions in Answers, in the order of the group's
 	// partitions in the request.
-	slots map[string][]*unread.Position
+	slots map[string][]*unread.GroupOffset
 }
 
 // NewInquiry looks up each group's coordinator in the metadata image, and builds the requests for the questions.
-func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
+func NewInquiry(image *meta.Image, questions []unread.OffsetQuery) *Inquiry {
 	x := &Inquiry{Requests: map[kafka.BrokerID]*wire.FindPositionsRequest{}, Answers: unread.Unanswered(questions),
-		slots: map[string][]*unread.Position{}}
+		slots: map[string][]*unread.GroupOffset{}}
 	var groups []string
 	partitions := map[string][]wire.FindPositionsRequestGroupPartition{}
 	for i, q := range questions {

@@ -48,9 +48,9 @@ type Querier struct {
 	Log        *slog.Logger
 }
 
-// Positions implements broker.Readers. It asks the group coordinators concurrently for the committed offsets that
+// Positions implements broker.GroupQuerier. It asks the group coordinators concurrently for the committed offsets that
 // the questions name.
-func (a *Querier) Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position {
+func (a *Querier) Positions(ctx context.Context, image *meta.Image, questions []unread.OffsetQuery) [][]unread.GroupOffset {
 	ctx, cancel := clock.Within(ctx, a.Clock, positionsTimeout)
 	defer cancel()
 	inquiry := NewInquiry(image, questions)

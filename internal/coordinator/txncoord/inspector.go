@@ -212,7 +212,7 @@ func (in *Inspector) applyResolution(ctx context.Context, t *openTxn, move deliv
 		why = doubtEnded
 	}
 	if t.Doubt == "" {
-		t.partition.Transactions().Doubt(t.Producer, t.First, why)
+		t.partition.Transactions().MarkInDoubt(t.Producer, t.First, why)
 	}
 	if move == delivery.MarkInDoubt {
 		return kafka.ErrNone // the health report shows in-doubt transactions to the operator
@@ -256,7 +256,7 @@ func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 	switch {
 	case answer.Code != kafka.ErrNone:
-	case here != nil && move != delivery.LeaveOpen && here.partition.Transactions().Held():
+	case here != nil && move != delivery.LeaveOpen && here.partition.Transactions().IsLSOBlocked():
 		result.Code = kafka.ErrInvalidTxnState
 		result.Message = fmt.Sprintf("the transaction is not ended in %s-%d: %s", at.Topic, at.Partition, partition.HiddenMarker)
 	case here != nil:

@@ -41,7 +41,7 @@ func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.Wr
 func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) outcome {
 	p, code := l.partitions.ByID(in.TopicID, kafka.PartitionIndex(in.Partition))
 	if code != kafka.ErrNone {
-		return partitionOutcome(w, nil, partition.Ending{Code: code})
+		return partitionOutcome(w, nil, partition.MarkerResult{Code: code})
 	}
 	m := producer.Marker{MarkerEpoch: kafka.ProducerEpoch(in.MarkerEpoch), Commit: in.Commit,
 		CoordinatorEpoch: in.CoordinatorEpoch, LeaderEpoch: kafka.LeaderEpoch(in.LeaderEpoch)}
@@ -71,7 +71,7 @@ func (l leader) resolve(ctx context.Context, t *openTxn, commit bool) kafka.Erro
 	return code()
 }
 
-func partitionOutcome(w *purgatory.Waiter, p *partition.Partition, e partition.Ending) outcome {
+func partitionOutcome(w *purgatory.Waiter, p *partition.Partition, e partition.MarkerResult) outcome {
 	if !e.Waiting {
 		w.Arrive()
 	}

@@ -115,7 +115,7 @@ func (s *Service) isCurrent(ctx context.Context) bool {
 func (s *Service) Outline(image *meta.Image, l *meta.Link) mirrorcall.Status {
 	now := s.o.Broker.Confirmer().Stamp()
 	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds,
-		Listed: l.Listed, WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
+		Listed: l.Listed, WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AllHaveRoom(), Topics: []mirrorcall.Topic{}}
 	s.fillWindow(&status, image, l, now)
 	if l.Pattern != "" {
 		status.StandbyAge = age(l.Since, now)

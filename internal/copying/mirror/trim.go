@@ -47,7 +47,7 @@ func belowKept(image *meta.Image, r *replica, start kafka.Offset) kafka.Offset {
 // metadata again, because the metadata must be newer than those offsets.
 func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.MirrorTrim) {
 	image := c.s.o.Quorum.Image()
-	l, crowded := image.Link(c.name), !c.s.o.Broker.Fills.AreRoomy()
+	l, crowded := image.Link(c.name), !c.s.o.Broker.Fills.AllHaveRoom()
 	for r, start := range starts {
 		t := image.TopicByID(r.id.TopicID)
 		if l == nil || t == nil {

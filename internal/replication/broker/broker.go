@@ -42,7 +42,7 @@ type Options struct {
 	// LastPeers are the other processes that ran beside it.
 	LastPeers datadir.Peers
 	// Readers asks the groups of retention.groups; nil: they are silent.
-	Readers Readers
+	Readers GroupQuerier
 	// Listener hears what retention and trims take, and what is given up; nil: nobody does.
 	Listener partition.Listener
 	// Followers fetches for the partitions that follow; nil: nobody does.
@@ -68,7 +68,7 @@ type Controller interface {
 // Followers keeps partitions that follow up to date; *fetcher.Fetcher is the real
 // one. Its methods never wait.
 type Followers interface {
-	Fetching
+	FetchControl
 	// Progressed tells that more of the partition is durable here.
 	Progressed(p *partition.Partition)
 	// LacksUpTo asks a replica for the first offset, from one on, whose record it may have. It waits.
@@ -107,9 +107,9 @@ type Broker struct {
 	// FullFollowers is told what each follower's fetch says of its disk.
 	FullFollowers partition.FullFollowers
 	// Fills is told the same for topics that name groups.
-	Fills   *partition.Fills
-	waiting waiting
-	stater  stater
+	Fills   *partition.DiskFills
+	waiting groupRetentionState
+	stater  defaultsReporter
 	// repairer finds and repairs corrupt records. The mutex mu also guards the state of repairer.
 	repairer *repair.Repairer
 
@@ -136,11 +136,11 @@ type Broker struct {
 		// spares are those that stay until the other replicas have been read.
 		spares map[kafka.TopicIDPartition]*retainedState
 		// joining are the replicas that moves add here.
-		joining map[kafka.TopicIDPartition]*joining
+		joining map[kafka.TopicIDPartition]*joinState
 		// candidates: a broker's registration changed, and with it who may be in sync.
 		candidates bool
 		// damaged are replicas here that have lost records.
-		damaged Damages
+		damaged DamagedReplicas
 		// starved are replicas here that follow and have no space.
 		starved map[kafka.TopicIDPartition]struct{}
 		// closed are in-sync replicas here whose logs do not open.
@@ -156,14 +156,14 @@ type Broker struct {
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts
-	strays   atomic.Pointer[strays]
+	strays   atomic.Pointer[strayScan]
 	kick     chan struct{}
 	isolated atomic.Bool // see Isolate
 	// listStays: forgetCached has failed, and said so. It is of the goroutine that reconciles.
 	listStays bool
 	// setAsideSince: a directory was set aside after the last look for strays.
 	setAsideSince atomic.Bool
-	readings      readings
+	readings      readChecks
 	// sending and copying bound what replicas copy that are not in sync.
 	sending, copying *partition.Throttle
 	// forPartitions is what the options of all partitions have in common: ten thousand of them
@@ -216,21 +216,21 @@ func New(o Options) *Broker {
 	b.proposals.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
-	b.strays.Store(&strays{err: errNotListed})
+	b.strays.Store(&strayScan{err: errNotListed})
 	b.repairer = newRepairer(b)
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
-	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joining), make(chan struct{}, 1)
-	b.readings.of, b.readings.kick = make(map[kafka.TopicIDPartition]*reading), make(chan struct{}, 1)
+	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joinState), make(chan struct{}, 1)
+	b.readings.byPartition, b.readings.kick = make(map[kafka.TopicIDPartition]*readCheck), make(chan struct{}, 1)
 	b.mu.spares = make(map[kafka.TopicIDPartition]*retainedState)
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
-	b.Fills = partition.NewFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
-	b.forPartitions = partition.Options{Self: o.Self, Storage: renewing{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults, Totals: &b.Totals,
-		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: BlindAfter(o.LastRun),
+	b.Fills = partition.NewDiskFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
+	b.forPartitions = partition.Options{Self: o.Self, Storage: renewStorage{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults, Totals: &b.Totals,
+		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: InitialBlindSpot(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
-		Yields: &b.yields, Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
+		Yields: &b.yields, Pace: partition.NewReassignThrottle(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),
 		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),
@@ -242,7 +242,7 @@ func New(o Options) *Broker {
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
 	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
 	b.mu.witnesses = newReplacedReplicas(&b.o)
-	b.mu.damaged = make(Damages)
+	b.mu.damaged = make(DamagedReplicas)
 	b.mu.starved = make(map[kafka.TopicIDPartition]struct{})
 	b.mu.closed = make(map[kafka.TopicIDPartition]struct{})
 	b.mu.done = kafka.NoOffset
@@ -259,7 +259,7 @@ func (b *Broker) Compacts() bool { return b.compacts.Load() }
 func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	ahead := b.renamed.Load() // see ServedByID
 	t, _ := ordered.Get(b.table.Load().byName, name)
-	return pick(served(t, ahead), index, kafka.ErrUnknownTopicOrPartition)
+	return pick(servedTopic(t, ahead), index, kafka.ErrUnknownTopicOrPartition)
 }
 
 // ByID finds a partition by its topic's id, also if that is deleted and kept.

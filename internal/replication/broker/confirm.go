@@ -15,7 +15,7 @@ import (
 
 // confirmTimeout limits one attempt to confirm the settings with the controller. It is longer than a controller
 // election takes.
-const confirmLimit = 10 * time.Second
+const confirmTimeout = 10 * time.Second
 
 // Confirmer decides when retention, compaction and offset expiry may delete data. Each of these tasks first reads
 // Now, then calls Confirm with that time, and only then reads the settings that determine what to delete. A
@@ -70,7 +70,7 @@ func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmatio
 	if c.b.o.Controller == nil {
 		return controller.Confirmation{}, errors.New("there is no controller")
 	}
-	ctx, cancel := clock.Within(ctx, c.b.o.Env.Clock, confirmLimit)
+	ctx, cancel := clock.Within(ctx, c.b.o.Env.Clock, confirmTimeout)
 	defer cancel()
 	reply, err := c.b.o.Controller.Submit(ctx, controller.Confirm())
 	if err != nil {

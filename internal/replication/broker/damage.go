@@ -16,9 +16,9 @@ func (b *Broker) noteOpened(p *partition.Partition, state meta.Partition) {
 	if b.o.Controller == nil {
 		return
 	}
-	err := Lacks(b.o.Self, p, state, b.o.Dir.MayLack(p.ID()))
+	err := DetectLoss(b.o.Self, p, state, b.o.Dir.MayLack(p.ID()))
 	b.mu.Lock()
-	b.mu.damaged.Opened(p.ID(), state, err)
+	b.mu.damaged.NoteOpened(p.ID(), state, err)
 	b.mu.Unlock()
 	b.announce(p, err)
 }
@@ -44,7 +44,7 @@ func (b *Broker) noteMissed(p *partition.Partition, below kafka.Offset) {
 		return
 	}
 	b.mu.Lock()
-	err := b.mu.damaged.Missed(b.o.Self, p, state, below)
+	err := b.mu.damaged.NoteMissed(b.o.Self, p, state, below)
 	b.mu.Unlock()
 	b.announce(p, err)
 }
@@ -54,7 +54,7 @@ func (b *Broker) noteMissed(p *partition.Partition, below kafka.Offset) {
 func (b *Broker) noteFailed(id kafka.TopicIDPartition, state meta.Partition, err error) {
 	b.mu.Lock()
 	b.mu.failed[id] = err
-	damaged := b.o.Controller != nil && b.mu.damaged.Closed(b.o.Self, id, state, b.mu.begun, err)
+	damaged := b.o.Controller != nil && b.mu.damaged.NoteOpenFailed(b.o.Self, id, state, b.mu.begun, err)
 	b.mu.Unlock()
 	if !damaged {
 		b.noteClosed(id, state, err)
@@ -141,7 +141,7 @@ func (b *Broker) tellDamage(ctx context.Context) (again bool) {
 		b.o.Log.Warn("cannot tell the controller which replicas have lost records; trying again", "replicas", report.Count(), "error", err)
 		return true
 	}
-	if err := b.closeLosses(report.Short); err != nil {
+	if err := b.lowerHighWatermarks(report.Short); err != nil {
 		b.o.Log.Warn("cannot note that losses were reported; the next start may report them again", "error", err)
 	}
 	b.mu.Lock()
@@ -180,7 +180,7 @@ func (b *Broker) findLeaders(ctx context.Context) {
 			continue // in a second it is asked again
 		}
 		b.mu.Lock()
-		b.mu.damaged.Served(id, state.LeaderEpoch)
+		b.mu.damaged.NoteLeaderReady(id, state.LeaderEpoch)
 		b.againLocked([]kafka.TopicIDPartition{id})
 		b.mu.Unlock()
 		b.poke()
@@ -190,7 +190,7 @@ func (b *Broker) findLeaders(ctx context.Context) {
 func (b *Broker) unserved() []kafka.TopicIDPartition {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mu.damaged.Unserved(b.o.Self, b.mu.begun)
+	return b.mu.damaged.AwaitingLeader(b.o.Self, b.mu.begun)
 }
 
 // repair sets a log aside that does not open, so that an empty one is opened next.
@@ -209,6 +209,6 @@ func (b *Broker) repair(ctx context.Context, image *meta.Image, id kafka.TopicID
 	}
 	b.o.Log.Warn("a log that cannot be opened was set aside, and the replica fetches everything from its leader",
 		"topic", t.Name, "partition", id.Partition, "error", b.mu.damaged[id].err)
-	b.mu.damaged.Emptied(id)
+	b.mu.damaged.NoteEmptied(id)
 	delete(b.mu.failed, id)
 }

@@ -21,7 +21,7 @@ import (
 //
 // Damage is always reported before a log is rebuilt. The controller then marks the replica as lost. Until a marked
 // replica rejoins the ISR, it counts as empty and cannot be elected.
-type Damages map[kafka.TopicIDPartition]*damage
+type DamagedReplicas map[kafka.TopicIDPartition]*damage
 
 // damage describes what is wrong with one replica, and whether the controller has been informed.
 type damage struct {
@@ -41,7 +41,7 @@ type damage struct {
 	// epoch is the last leader epoch in which this replica may have reported its log end offset to the leader.
 	epoch kafka.LeaderEpoch
 	// leaderReadyEpoch is the last leader epoch in which the leader was confirmed to have its own log open.
-	served kafka.LeaderEpoch
+	leaderReadyEpoch kafka.LeaderEpoch
 	// short describes the loss if this is the partition's only replica. Such a replica is not marked as lost, and
 	// continues without the records.
 	short *controller.ShortReplica
@@ -52,7 +52,7 @@ func (d *damage) replica(id kafka.TopicIDPartition) controller.DamagedReplica {
 }
 
 // isReflectedIn reports whether the metadata image includes the controller's decision on the reported loss.
-func (d *damage) isKnownTo(image *meta.Image) bool {
+func (d *damage) isReflectedIn(image *meta.Image) bool {
 	return d.reported && image.Offset() >= d.reportedAt
 }
 
@@ -90,7 +90,7 @@ func compareIDs(x, y kafka.TopicIDPartition) int {
 //
 // DetectLoss returns nil for a partition's only replica, because no other replica could take over. See shortCopy
 // for that case.
-func Lacks(self kafka.BrokerID, p *partition.Partition, state meta.Partition, mayLack bool) *LostError {
+func DetectLoss(self kafka.BrokerID, p *partition.Partition, state meta.Partition, mayLack bool) *LostError {
 	high, lost := p.Lost()
 	// A replica that is already marked as lost need not be reported for a possible loss.
 	if !lost && !slices.Contains(state.Lost, self) {
@@ -104,7 +104,7 @@ func Lacks(self kafka.BrokerID, p *partition.Partition, state meta.Partition, ma
 
 // NoteOpened records that a replica's log is open. The argument `lacks` describes the missing records, and is nil
 // if there are none.
-func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *LostError) {
+func (s DamagedReplicas) NoteOpened(id kafka.TopicIDPartition, state meta.Partition, lacks *LostError) {
 	if s.IsClosed(id) { // The log has opened after an earlier failure, so forget that failure.
 		delete(s, id)
 	}
@@ -116,23 +116,23 @@ func (s Damages) Opened(id kafka.TopicIDPartition, state meta.Partition, lacks *
 // NoteMissed records that a follower has learned from its leader that it lacks committed records below the offset
 // `below`. NoteMissed returns the loss, or nil if the replica is already known to be damaged or is in neither the
 // ISR nor the ELR.
-func (s Damages) Missed(self kafka.BrokerID, p *partition.Partition, state meta.Partition, below kafka.Offset) *LostError {
+func (s DamagedReplicas) NoteMissed(self kafka.BrokerID, p *partition.Partition, state meta.Partition, below kafka.Offset) *LostError {
 	if s[p.ID()] != nil || !isElectable(state, self) {
 		return nil
 	}
 	lacks := &LostError{HighWatermark: kafka.NoOffset, End: p.Log().End(), Reaped: below}
-	s.Opened(p.ID(), state, lacks)
+	s.NoteOpened(p.ID(), state, lacks)
 	return lacks
 }
 
 // NoteOpenFailed handles a log that failed to open with `err`. It records the failure and returns true if the log
 // is corrupt and can be rebuilt from another replica. Other failures may be temporary and are not recorded.
-func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image, err error) bool {
+func (s DamagedReplicas) NoteOpenFailed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image, err error) bool {
 	if _, rot := errors.AsType[*log.CorruptionError](err); !rot && !vfs.BadSector(err) || len(state.Replicas) < 2 {
 		return false
 	}
 	if !s.IsClosed(id) {
-		d := &damage{err: err, closed: true, epoch: state.LeaderEpoch, served: kafka.NoLeaderEpoch}
+		d := &damage{err: err, closed: true, epoch: state.LeaderEpoch, leaderReadyEpoch: kafka.NoLeaderEpoch}
 		d.mustReport = d.replica(id).IsNews(self, image)
 		s[id] = d
 	}
@@ -140,7 +140,7 @@ func (s Damages) Closed(self kafka.BrokerID, id kafka.TopicIDPartition, state me
 }
 
 // IsClosed reports whether the replica's log failed to open because it is corrupt.
-func (s Damages) IsClosed(id kafka.TopicIDPartition) bool {
+func (s DamagedReplicas) IsClosed(id kafka.TopicIDPartition) bool {
 	d := s[id]
 	return d != nil && d.closed
 }
@@ -148,21 +148,21 @@ func (s Damages) IsClosed(id kafka.TopicIDPartition) bool {
 // StayClosed reports whether a corrupt log is going to be rebuilt, so that opening it is pointless. Until the
 // replica is marked as lost, each reconciliation of the topic tries to open the log again, in case an operator has
 // repaired it.
-func (s Damages) StayClosed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition) bool {
+func (s DamagedReplicas) StayClosed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition) bool {
 	return s.IsClosed(id) && slices.Contains(state.Lost, self)
 }
 
 // MayNotLead reports whether this broker must refuse to lead the partition. That is so if the replica has lost
 // records and the controller may have chosen the leader without knowing of the loss.
-func (s Damages) MayNotLead(id kafka.TopicIDPartition, state meta.Partition, image *meta.Image) bool {
+func (s DamagedReplicas) MayNotLead(id kafka.TopicIDPartition, state meta.Partition, image *meta.Image) bool {
 	d := s[id]
-	return d != nil && !d.closed && (state.LeaderEpoch <= d.epoch || !d.isKnownTo(image))
+	return d != nil && !d.closed && (state.LeaderEpoch <= d.epoch || !d.isReflectedIn(image))
 }
 
 // Report builds the command that reports damaged replicas to the controller. It includes unreported losses, and
 // unopenable logs on which the controller can act with the current metadata. The caller fills in the broker id and
 // epoch.
-func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
+func (s DamagedReplicas) Report(image *meta.Image) (report controller.ReportLost) {
 	// Below this feature level, the controller may run a version that does not understand reports of unopenable
 	// logs.
 	known := image != nil && image.FeatureLevel() >= meta.LevelRoles
@@ -185,7 +185,7 @@ func (s Damages) Report(image *meta.Image) (report controller.ReportLost) {
 
 // NoteReported records that the controller has decided on the report at the metadata offset `at`. It returns the
 // replicas to reconcile again, because that metadata may have arrived before the controller's reply.
-func (s Damages) NoteReported(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
+func (s DamagedReplicas) NoteReported(report controller.ReportLost, at kafka.Offset) []kafka.TopicIDPartition {
 	list := slices.Clone(report.Replicas)
 	for _, c := range report.Short {
 		list = append(list, c.ID)
@@ -209,17 +209,17 @@ func (s Damages) NoteReported(report controller.ReportLost, at kafka.Offset) []k
 // The result `ready` lists the corrupt logs to set aside and replace with empty logs: each is marked as lost, and
 // its leader is confirmed to have a log. The result `news` is true if there may be something to report to the
 // controller.
-func (s Damages) Reconcile(self kafka.BrokerID, image *meta.Image) (ready []kafka.TopicIDPartition, news bool) {
+func (s DamagedReplicas) Reconcile(self kafka.BrokerID, image *meta.Image) (ready []kafka.TopicIDPartition, news bool) {
 	for id, d := range s {
 		state, ok := image.Partition(id)
 		switch {
-		case !ok || !state.HasReplica(self), !d.closed && d.isKnownTo(image) && state.InSync(self):
+		case !ok || !state.HasReplica(self), !d.closed && d.isReflectedIn(image) && state.InSync(self):
 			delete(s, id)
 		case !d.closed:
 		case !d.replica(id).CanBeMadeAnew(self, state):
 			d.mustReport = image.Offset() > d.reportedAt && d.replica(id).IsNews(self, image)
 			news = news || d.mustReport
-		case d.served == state.LeaderEpoch: // Until the leader is confirmed to have its log, AwaitingLeader lists the replica.
+		case d.leaderReadyEpoch == state.LeaderEpoch: // Until the leader is confirmed to have its log, AwaitingLeader lists the replica.
 			ready = append(ready, id)
 		}
 	}
@@ -229,9 +229,9 @@ func (s Damages) Reconcile(self kafka.BrokerID, image *meta.Image) (ready []kafk
 
 // AwaitingLeader returns the replicas that can be rebuilt as soon as their leader is confirmed to have its log
 // open. If the leader's log fails to open too, the corrupt local log may be all that is left.
-func (s Damages) Unserved(self kafka.BrokerID, image *meta.Image) (ids []kafka.TopicIDPartition) {
+func (s DamagedReplicas) AwaitingLeader(self kafka.BrokerID, image *meta.Image) (ids []kafka.TopicIDPartition) {
 	for id, d := range s {
-		if state, ok := image.Partition(id); ok && d.closed && d.served != state.LeaderEpoch && d.replica(id).CanBeMadeAnew(self, state) {
+		if state, ok := image.Partition(id); ok && d.closed && d.leaderReadyEpoch != state.LeaderEpoch && d.replica(id).CanBeMadeAnew(self, state) {
 			ids = append(ids, id)
 		}
 	}
@@ -240,21 +240,21 @@ func (s Damages) Unserved(self kafka.BrokerID, image *meta.Image) (ids []kafka.T
 }
 
 // NoteLeaderReady records that the leader of the given epoch has its log open.
-func (s Damages) Served(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
+func (s DamagedReplicas) NoteLeaderReady(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	if d := s[id]; d != nil {
-		d.served = epoch
+		d.leaderReadyEpoch = epoch
 	}
 }
 
 // isReady reports whether a corrupt log has been cleared to be set aside, because a leader was confirmed to have
 // its own log.
-func (s Damages) isReady(id kafka.TopicIDPartition) bool {
-	return s.IsClosed(id) && s[id].served != kafka.NoLeaderEpoch
+func (s DamagedReplicas) isReady(id kafka.TopicIDPartition) bool {
+	return s.IsClosed(id) && s[id].leaderReadyEpoch != kafka.NoLeaderEpoch
 }
 
 // NoteEmptied records that a corrupt log was set aside. The replica is then empty and marked as lost, and counts as
 // damaged until it rejoins the ISR.
-func (s Damages) Emptied(id kafka.TopicIDPartition) {
+func (s DamagedReplicas) NoteEmptied(id kafka.TopicIDPartition) {
 	d := s[id]
 	s[id] = &damage{err: d.err, mustReport: true, reported: true, epoch: d.epoch}
 }

@@ -131,8 +131,8 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 		state, known := image.Partition(id)
 		if !known || state.HasReplica(b.o.Self) {
 			b.mu.Lock()
-			delete(b.mu.witnesses.lacking, id)
-			if s := b.mu.spares[id]; s != nil && s.disposition != stays {
+			delete(b.mu.witnesses.unverified, id)
+			if s := b.mu.spares[id]; s != nil && s.disposition != keepInPlace {
 				delete(b.mu.spares, id)
 			}
 			b.mu.Unlock()
@@ -162,8 +162,8 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	}
 	b.mu.Lock()
 	for _, r := range list {
-		delete(b.mu.witnesses.lacking, r.ID)
-		if s := b.mu.spares[r.ID]; s != nil && (s.disposition != stays || r.Stray) {
+		delete(b.mu.witnesses.unverified, r.ID)
+		if s := b.mu.spares[r.ID]; s != nil && (s.disposition != keepInPlace || r.Stray) {
 			delete(b.mu.spares, r.ID)
 		}
 	}
@@ -190,11 +190,11 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.mu.spares[id]
-	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.disposition == isSetAside
-	if s != nil && s.disposition == stays && isEmpty {
-		s.disposition = isDeleted
+	r.Stray = r.Log == nil && b.mu.witnesses.unverified[id] || s != nil && s.disposition == setDirAside
+	if s != nil && s.disposition == keepInPlace && isEmpty {
+		s.disposition = deleteDir
 	}
-	if s != nil && s.disposition == stays && !r.Stray {
+	if s != nil && s.disposition == keepInPlace && !r.Stray {
 		s.isUnreadable = s.isUnreadable || isUnreadable
 		if r.Log != nil && s.removed > b.mu.done { // runRetained has not begun with it
 			s.ownEnd = r.Log.End()

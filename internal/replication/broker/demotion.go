@@ -13,7 +13,7 @@ import (
 func demotion(image *meta.Image, state meta.Partition) *isr.Demotion {
 	d := image.Demoted()
 	if d != nil && state.HasReplica(d.Broker) {
-		return &isr.Demotion{Broker: d.Broker, Going: d.Departing, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
+		return &isr.Demotion{Broker: d.Broker, Departing: d.Departing, Kept: state.IsReassigning() || isSecondRack(image, state, d)}
 	}
 	for _, id := range state.Replicas {
 		// A broker whose demotion an operator has ended may still be slow, and might never catch up closely enough

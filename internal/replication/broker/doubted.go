@@ -12,8 +12,8 @@ import (
 // InvalidSettings caches the topic settings that cannot be applied as written, so that a health check need not
 // resolve the settings of every topic.
 type InvalidSettings struct {
-	mu sync.Mutex
-	of map[kafka.TopicID][]config.InvalidSetting
+	mu      sync.Mutex
+	byTopic map[kafka.TopicID][]config.InvalidSetting
 }
 
 // note replaces the list of a topic's invalid settings. It reports whether the new list is non-empty and differs
@@ -22,14 +22,14 @@ func (d *InvalidSettings) note(id kafka.TopicID, doubts []config.InvalidSetting)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(doubts) == 0 {
-		delete(d.of, id)
+		delete(d.byTopic, id)
 		return false
 	}
-	if d.of == nil {
-		d.of = map[kafka.TopicID][]config.InvalidSetting{}
+	if d.byTopic == nil {
+		d.byTopic = map[kafka.TopicID][]config.InvalidSetting{}
 	}
-	news = !slices.EqualFunc(d.of[id], doubts, func(x, y config.InvalidSetting) bool { return *x.Err == *y.Err })
-	d.of[id] = doubts
+	news = !slices.EqualFunc(d.byTopic[id], doubts, func(x, y config.InvalidSetting) bool { return *x.Err == *y.Err })
+	d.byTopic[id] = doubts
 	return news
 }
 
@@ -37,5 +37,5 @@ func (d *InvalidSettings) note(id kafka.TopicID, doubts []config.InvalidSetting)
 func (d *InvalidSettings) All() map[kafka.TopicID][]config.InvalidSetting {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return maps.Clone(d.of)
+	return maps.Clone(d.byTopic)
 }

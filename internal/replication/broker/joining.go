@@ -26,7 +26,7 @@ const joiningRetry = 2 * time.Second
 
 // JoiningReplica describes a replica that a reassignment adds to this broker and that is still verifying its
 // existing files.
-type Joining struct {
+type JoiningReplica struct {
 	ID    kafka.TopicIDPartition
 	Since time.Time
 	// [Next, End) is the range of offsets that has not been verified yet.
@@ -34,24 +34,24 @@ type Joining struct {
 	Err       error // error of the last attempt, or nil
 }
 
-func (j *Joining) isRead() bool { return j.Next >= j.End }
+func (j *JoiningReplica) isVerified() bool { return j.Next >= j.End }
 
 // joinState is the verification state of a replica that a reassignment adds. Only runJoining modifies it, while
 // holding Broker.mu.
-type joining struct {
-	Joining
+type joinState struct {
+	JoiningReplica
 	p   *partition.Partition
 	due time.Time
 }
 
 // pausedFetch is a FetchControl that lets a partition become a follower without fetching from its leader.
-type notFetching struct{ Fetching }
+type pausedFetch struct{ FetchControl }
 
-func (f notFetching) Follow(p *partition.Partition, _ kafka.BrokerID) { f.Forget(p) }
+func (f pausedFetch) Follow(p *partition.Partition, _ kafka.BrokerID) { f.Forget(p) }
 
 // mustVerifyFirst reports whether a replica that a reassignment adds must verify its existing records before it may
 // fetch. It starts or drops that verification according to the partition's new metadata.
-func (b *Broker) mustReadFirst(p *partition.Partition, state meta.Partition) bool {
+func (b *Broker) mustVerifyFirst(p *partition.Partition, state meta.Partition) bool {
 	start, end := p.Log().Start(), p.Log().End()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -60,27 +60,27 @@ func (b *Broker) mustReadFirst(p *partition.Partition, state meta.Partition) boo
 		return false
 	}
 	if state.InSync(b.o.Self) { // A replica that has reached the ISR need not verify its log again if it falls behind later.
-		b.mu.joining[p.ID()] = &joining{p: p}
+		b.mu.joining[p.ID()] = &joinState{p: p}
 	}
 	j := b.mu.joining[p.ID()]
 	if j == nil || j.p != p {
-		j = &joining{p: p, Joining: Joining{ID: p.ID(), Since: b.o.Env.Clock.Now(), Next: start, End: end}}
+		j = &joinState{p: p, JoiningReplica: JoiningReplica{ID: p.ID(), Since: b.o.Env.Clock.Now(), Next: start, End: end}}
 		b.mu.joining[p.ID()] = j
 		clock.Signal(b.joiningKick)
 	}
-	return !j.isRead()
+	return !j.isVerified()
 }
 
 // JoiningReplicas returns the added replicas that are still verifying their existing files, sorted by partition id.
-func (b *Broker) Joining() (list []Joining) {
+func (b *Broker) JoiningReplicas() (list []JoiningReplica) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, j := range b.mu.joining {
-		if !j.isRead() {
-			list = append(list, j.Joining)
+		if !j.isVerified() {
+			list = append(list, j.JoiningReplica)
 		}
 	}
-	slices.SortFunc(list, func(x, y Joining) int { return compareIDs(x.ID, y.ID) })
+	slices.SortFunc(list, func(x, y JoiningReplica) int { return compareIDs(x.ID, y.ID) })
 	return list
 }
 
@@ -96,13 +96,13 @@ func (b *Broker) runJoining(ctx context.Context) {
 	})
 }
 
-func (b *Broker) dueJoining() (due []*joining, waiting bool) {
+func (b *Broker) dueJoining() (due []*joinState, waiting bool) {
 	now := b.o.Env.Clock.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(b.mu.joining), compareIDs) {
 		switch j := b.mu.joining[id]; {
-		case j.isRead():
+		case j.isVerified():
 		case j.due.After(now):
 			waiting = true
 		default:
@@ -112,7 +112,7 @@ func (b *Broker) dueJoining() (due []*joining, waiting bool) {
 	return due, waiting
 }
 
-func (b *Broker) advanceJoining(ctx context.Context, j *joining) {
+func (b *Broker) advanceJoining(ctx context.Context, j *joinState) {
 	l := j.p.Log()
 	next, end := max(j.Next, l.Start()), min(j.End, l.End())
 	var err error
@@ -131,7 +131,7 @@ func (b *Broker) advanceJoining(ctx context.Context, j *joining) {
 	if err != nil {
 		j.due = b.o.Env.Clock.Now().Add(joiningRetry)
 	}
-	if j.isRead() {
+	if j.isVerified() {
 		b.againLocked([]kafka.TopicIDPartition{j.ID})
 		b.poke()
 	}
@@ -152,7 +152,7 @@ func (b *Broker) firstNeeded(ctx context.Context, p *partition.Partition, from k
 	if _, _, err := b.o.Followers.Copy(ctx, state.Leader, p.ID(), from, 1); !errors.Is(err, kafka.ErrOffsetOutOfRange) {
 		return from
 	}
-	switch held, ok := b.logOf(ctx, state.Leader, p.ID()); {
+	switch held, ok := b.replicaOffsets(ctx, state.Leader, p.ID()); {
 	case !ok:
 		return from
 	case held.End < from:

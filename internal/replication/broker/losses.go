@@ -29,7 +29,7 @@ func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, 
 
 // NoteOpenedShort records that a partition's only replica has lost records. The replica does not lead until the
 // loss is in the loss ledger.
-func (s Damages) OpenedShort(c *controller.ShortReplica) {
+func (s DamagedReplicas) NoteOpenedShort(c *controller.ShortReplica) {
 	err := fmt.Errorf("the only copy ends at offset %d, and later records may have been acknowledged: "+
 		"it continues when the loss ledger says so", c.Missing.From)
 	s[c.ID] = &damage{err: err, mustReport: true, epoch: kafka.NoLeaderEpoch, short: c}
@@ -50,7 +50,7 @@ func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *
 			"topic", p.Topic(), "partition", c.ID.Partition, "end", c.Missing.From, "high_watermark", c.Missing.To)
 	}
 	b.mu.Lock()
-	b.mu.damaged.OpenedShort(c)
+	b.mu.damaged.NoteOpenedShort(c)
 	b.mu.Unlock()
 	b.proposals.poke()
 }
@@ -58,7 +58,7 @@ func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *
 // lowerHighWatermarks lowers the stored high watermark to the log end offset for replicas whose losses are in the
 // loss ledger. Otherwise every restart would detect the same loss again, until the log has grown past the old high
 // watermark.
-func (b *Broker) closeLosses(copies []controller.ShortReplica) error {
+func (b *Broker) lowerHighWatermarks(copies []controller.ShortReplica) error {
 	var logs []*log.Log
 	for _, c := range copies {
 		if p, _ := b.ByID(c.ID.TopicID, c.ID.Partition); p != nil && !c.Cached {

@@ -66,9 +66,9 @@ func TestLosses_TheOnlyCopyIsShort(t *testing.T) {
 
 func TestLosses_AShortCopyIsNotLedBeforeTheLedgerHasIt(t *testing.T) {
 	inBubble(t, func(r *rig) {
-		id, damages := r.create("t", "1", 1), broker.Damages{}
+		id, damages := r.create("t", "1", 1), broker.DamagedReplicas{}
 		state, before := r.state(id), r.controller.Image()
-		damages.OpenedShort(&controller.ShortReplica{ID: id, Missing: controller.Span{From: 2, To: 9}})
+		damages.NoteOpenedShort(&controller.ShortReplica{ID: id, Missing: controller.Span{From: 2, To: 9}})
 		untold := damages.MayNotLead(id, state, before)
 		report := damages.Report(before)
 		report.Broker, report.Epoch = self, r.controller.epochOf(self)

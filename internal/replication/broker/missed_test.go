@@ -95,8 +95,8 @@ func TestMissed_ElectedAfterTheReport(t *testing.T) {
 // The answer about a log that did not open says nothing of a loss that was found in it since.
 func TestTold_OnlyOfWhatWasReported(t *testing.T) {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}
-	damages := broker.Damages{}
-	damages.Opened(id, meta.Partition{PartitionRecord: &meta.PartitionRecord{}}, &broker.LostError{HighWatermark: 5, End: 1})
+	damages := broker.DamagedReplicas{}
+	damages.NoteOpened(id, meta.Partition{PartitionRecord: &meta.PartitionRecord{}}, &broker.LostError{HighWatermark: 5, End: 1})
 	damages.NoteReported(controller.ReportLost{Damaged: []controller.DamagedReplica{{ID: id}}}, 7)
 	if report := damages.Report(nil); len(report.Replicas) != 1 {
 		t.Errorf("expected that the loss is still to be reported, got %+v", report)

@@ -24,15 +24,15 @@ import (
 // dropOldCopies deletes the set-aside log directories that are not needed any more. An old copy is normally deleted
 // when its replica has rejoined the ISR. If the replica was removed or the disk is full, the old copy is deleted
 // once every record has been read from the other replicas.
-func (b *Broker) dropAside() {
+func (b *Broker) dropOldCopies() {
 	full := b.o.Dir.Full()
 	b.dropDamaged(func(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
-		mayGo := func() bool { return !b.isKeptForGood(id, renewed) }
+		mayGo := func() bool { return !b.isKeptPermanently(id, renewed) }
 		_, state, _ := b.stateOf(id)
 		isInTheWay := !state.HasReplica(b.o.Self) || full && len(state.ISR) > 1
 		// Call mayGo a second time, because the read check may have just finished and read past a loss that the
 		// first call did not know of.
-		return mayGo() && (state.InSync(b.o.Self) || isInTheWay && b.haveOthersAll(id) && mayGo())
+		return mayGo() && (state.InSync(b.o.Self) || isInTheWay && b.pollReadCheck(id) && mayGo())
 	})
 }
 
@@ -44,12 +44,12 @@ func (b *Broker) dropDamaged(done func(kafka.TopicIDPartition, kafka.LeaderEpoch
 
 // isKeptPermanently reports whether a set-aside log must stay because it may hold records that the partition has
 // lost. The log of an unknown partition also stays, because the metadata may be older than the data.
-func (b *Broker) isKeptForGood(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
+func (b *Broker) isKeptPermanently(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
 	image, state, exists := b.stateOf(id)
-	return !exists || state.Forced != nil && state.Forced.LeaderEpoch > renewed || hasGivenUp(image, id)
+	return !exists || state.Forced != nil && state.Forced.LeaderEpoch > renewed || hasDeclaredLoss(image, id)
 }
 
-func hasGivenUp(image *meta.Image, id kafka.TopicIDPartition) bool {
+func hasDeclaredLoss(image *meta.Image, id kafka.TopicIDPartition) bool {
 	return hasLoss(image, id, func(x *meta.Incident) bool { return x.Cause == meta.RecordsDeclaredLost })
 }
 
@@ -57,7 +57,7 @@ func hasGivenUp(image *meta.Image, id kafka.TopicIDPartition) bool {
 // on this broker, or if the log is kept permanently.
 func (b *Broker) isStray(c datadir.OldCopy) bool {
 	_, state, _ := b.stateOf(c.ID)
-	return !state.HasReplica(b.o.Self) || b.isKeptForGood(c.ID, c.Renewed)
+	return !state.HasReplica(b.o.Self) || b.isKeptPermanently(c.ID, c.Renewed)
 }
 
 // OldCopies returns the set-aside log directories that the last scan of the data directory found.
@@ -65,20 +65,20 @@ func (b *Broker) OldCopies() []datadir.OldCopy { return b.strays.Load().oldCopie
 
 // renewStorage is the partition.Storage of this broker. If the disk has no room to set a log aside for a rebuild,
 // renewStorage discards the log only after every record has been read from the other replicas.
-type renewing struct {
+type renewStorage struct {
 	*datadir.Dir
 	b *Broker
 }
 
 // Renew implements partition.Storage.
-func (r renewing) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
+func (r renewStorage) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	defer r.b.setAsideSince.Store(true)
 	// With at most one other in-sync replica, Renew keeps the old log or fails.
 	cut, err = r.Dir.Renew(l, epoch, min(inSync, 1))
 	if inSync <= 1 || !errors.Is(err, vfs.ErrNoSpace) {
 		return cut, err
 	}
-	if !r.b.haveOthersAll(kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}) {
+	if !r.b.pollReadCheck(kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}) {
 		return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside, and stays "+
 			"until every record was read from the other replicas; free %d bytes if that lasts: %w", l.Dir(), l.Size(), vfs.ErrNoSpace)
 	}
@@ -87,13 +87,13 @@ func (r renewing) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut fu
 
 // readChecks holds the running read checks. A read check verifies that every record of a partition can be read from
 // other replicas, before a local old copy is deleted.
-type readings struct {
-	kick chan struct{}
-	mu   sync.Mutex
-	of   map[kafka.TopicIDPartition]*reading
+type readChecks struct {
+	kick        chan struct{}
+	mu          sync.Mutex
+	byPartition map[kafka.TopicIDPartition]*readCheck
 }
 
-type reading struct {
+type readCheck struct {
 	progress    RetainedReplica // used only by runReadChecks
 	due         time.Time       // due is the time of the next attempt. Only runReadChecks uses it.
 	requestedAt time.Time
@@ -103,30 +103,30 @@ type reading struct {
 
 // pollReadCheck reports whether every record of the partition has been read from the other replicas, and starts
 // that check if none is running. A finished check returns true only once. pollReadCheck never blocks.
-func (b *Broker) haveOthersAll(id kafka.TopicIDPartition) bool {
+func (b *Broker) pollReadCheck(id kafka.TopicIDPartition) bool {
 	all := &b.readings
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	r := all.of[id]
+	r := all.byPartition[id]
 	if r == nil {
-		r = &reading{progress: RetainedReplica{ID: id, Next: kafka.NoOffset, End: kafka.NoOffset}}
-		all.of[id] = r
+		r = &readCheck{progress: RetainedReplica{ID: id, Next: kafka.NoOffset, End: kafka.NoOffset}}
+		all.byPartition[id] = r
 		clock.Signal(all.kick)
 	}
 	r.requestedAt = b.o.Env.Clock.Now()
 	if r.isDone {
-		delete(all.of, id)
+		delete(all.byPartition, id)
 	}
 	return r.isDone
 }
 
 // runReadChecks reads partitions from other replicas so that old copies can be deleted, one step for each partition
 // in turn, until ctx ends.
-func (b *Broker) runReadings(ctx context.Context) {
+func (b *Broker) runReadChecks(ctx context.Context) {
 	b.workThrough(ctx, b.readings.kick, func() (worked, waiting bool) {
-		due, waiting := b.dueReadings()
+		due, waiting := b.dueReadChecks()
 		for _, r := range due {
-			b.advanceReading(ctx, r)
+			b.advanceReadCheck(ctx, r)
 		}
 		return len(due) > 0, waiting
 	})
@@ -134,22 +134,22 @@ func (b *Broker) runReadings(ctx context.Context) {
 
 // dueReadChecks returns the read checks that can take a step now, and whether other checks are waiting. It drops
 // checks whose result has not been polled for a long time.
-func (b *Broker) dueReadings() (due []*reading, waiting bool) {
+func (b *Broker) dueReadChecks() (due []*readCheck, waiting bool) {
 	all, now := &b.readings, b.o.Env.Clock.Now()
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	for _, id := range slices.SortedFunc(maps.Keys(all.of), compareIDs) {
-		switch r := all.of[id]; {
+	for _, id := range slices.SortedFunc(maps.Keys(all.byPartition), compareIDs) {
+		switch r := all.byPartition[id]; {
 		case now.Sub(r.requestedAt)/3 > max(b.Settings().RetentionCheckInterval, time.Minute):
-			delete(all.of, id)
+			delete(all.byPartition, id)
 		case !r.isDone && !r.due.After(now):
 			due = append(due, r)
 		}
 	}
-	return due, len(all.of) > len(due)
+	return due, len(all.byPartition) > len(due)
 }
 
-func (b *Broker) advanceReading(ctx context.Context, r *reading) {
+func (b *Broker) advanceReadCheck(ctx context.Context, r *readCheck) {
 	p := &r.progress
 	b.throttleReads(ctx, b.readStep(ctx, p))
 	// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
@@ -168,12 +168,12 @@ func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 
 // FailedReadChecks returns the partitions whose last read from the other replicas failed. Their set-aside logs are
 // kept until the read succeeds.
-func (b *Broker) FailedReadings() (list []RetainedReplica) {
+func (b *Broker) FailedReadChecks() (list []RetainedReplica) {
 	all := &b.readings
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	for _, id := range slices.SortedFunc(maps.Keys(all.of), compareIDs) {
-		if last := all.of[id].last; last.Err != nil {
+	for _, id := range slices.SortedFunc(maps.Keys(all.byPartition), compareIDs) {
+		if last := all.byPartition[id].last; last.Err != nil {
 			list = append(list, last)
 		}
 	}
@@ -181,9 +181,9 @@ func (b *Broker) FailedReadings() (list []RetainedReplica) {
 }
 
 // PermanentOldCopies returns the directories of the set-aside logs that only an operator may remove.
-func (b *Broker) KeptForGood() (dirs []string) {
+func (b *Broker) PermanentOldCopies() (dirs []string) {
 	for _, c := range b.OldCopies() {
-		if b.isKeptForGood(c.ID, c.Renewed) {
+		if b.isKeptPermanently(c.ID, c.Renewed) {
 			dirs = append(dirs, c.Dir)
 		}
 	}

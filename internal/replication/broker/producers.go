@@ -14,8 +14,8 @@ const (
 	ProducersKeptFor = 15 * time.Minute
 	// shedFirstIdle is the idle time after which producers are evicted in the first round. Each further round
 	// halves that time.
-	shedFirst = 64 * ProducersKeptFor
-	shedEvery = 5 * time.Second
+	shedFirstIdle = 64 * ProducersKeptFor
+	shedEvery     = 5 * time.Second
 )
 
 // ProducerMemory describes the memory, in bytes, that producer state uses in all partitions of a broker.
@@ -31,7 +31,7 @@ func (m ProducerMemory) IsHigh() bool { return m.Bytes > m.Max/2 }
 
 // shouldShed reports whether idle producers should be evicted. Eviction starts at three quarters of the limit, so
 // that new producers need not wait while idle producers remain.
-func (m ProducerMemory) isShort() bool { return m.Bytes > m.Max/4*3 }
+func (m ProducerMemory) shouldShed() bool { return m.Bytes > m.Max/4*3 }
 
 // IsFull reports whether producer state exceeds its limit, so that new producers have to wait.
 func (m ProducerMemory) IsFull() bool { return m.Bytes > m.Max }
@@ -44,14 +44,14 @@ func (b *Broker) ProducerMemory() ProducerMemory {
 // shedProducers evicts the state of idle producers until enough memory is free, starting with the producers that
 // have been idle longest.
 func (b *Broker) shedProducers(ctx context.Context) {
-	for silence := shedFirst; silence >= ProducersKeptFor && b.ProducerMemory().isShort(); silence /= 2 {
+	for silence := shedFirstIdle; silence >= ProducersKeptFor && b.ProducerMemory().shouldShed(); silence /= 2 {
 		now, err := b.Confirmer().Now()
 		if err != nil {
 			return // Idle times are unknown without a trusted clock. The health check reports the cause.
 		}
 		for p := range b.slowly(ctx) {
 			b.shed.Add(int64(p.ShedProducers(now - kafka.Timestamp(silence.Milliseconds()))))
-			if !b.ProducerMemory().isShort() {
+			if !b.ProducerMemory().shouldShed() {
 				return
 			}
 		}

@@ -77,7 +77,7 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 	}
 	limited, cancel := context.WithTimeout(ctx, proposalTimeout)
 	defer cancel()
-	reply, err := b.o.Controller.Submit(limited, Command(b.o.Self, broker, list))
+	reply, err := b.o.Controller.Submit(limited, AlterISRCommand(b.o.Self, broker, list))
 	if ctx.Err() != nil {
 		return false
 	}
@@ -85,7 +85,7 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 		err = errors.New("the answer has another number of partitions")
 	}
 	if err != nil {
-		b.proposals.with(func(of Proposals) { of.Failed(list, err) })
+		b.proposals.with(func(of Proposals) { of.NoteFailed(list, err) })
 		b.o.Log.Warn("the in-sync replicas cannot be changed; trying again", "partitions", len(list), "error", err)
 		return true
 	}
@@ -93,13 +93,13 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 		refused, resend, r := false, false, reply.ISR[i]
 		b.proposals.with(func(of Proposals) { refused, resend = of.HandleResult(x, r) })
 		if refused {
-			b.o.Log.Info("a change of the in-sync replicas was refused", "topic", x.Of.Topic(), "partition", x.Of.ID().Partition,
+			b.o.Log.Info("a change of the in-sync replicas was refused", "topic", x.Partition.Topic(), "partition", x.Partition.ID().Partition,
 				"code", r.Code, "reason", r.Message)
 			x.Refuse()
 		}
 		again = again || resend
 	}
-	if len(list) == proposalsAtOnce { // the next ones need no pause
+	if len(list) == maxProposalsPerCommand { // the next ones need no pause
 		b.proposals.poke()
 	}
 	return again

@@ -20,7 +20,7 @@ type Proposals map[kafka.TopicIDPartition]*Proposal
 // definitely rejects it. If a request gets no reply, the proposal is sent again. A later rejection then proves
 // nothing, because the first request may have been applied.
 type Proposal struct {
-	Of           *partition.Partition
+	Partition    *partition.Partition
 	Change       isr.Proposal
 	epoch        kafka.LeaderEpoch
 	maybeApplied bool // maybeApplied is true if an unanswered request may have been applied, or may still be.
@@ -31,7 +31,7 @@ type Proposal struct {
 // partition's pending proposal, unless that proposal has a newer partition epoch.
 func (s Proposals) Add(p *partition.Partition, epoch kafka.LeaderEpoch, change isr.Proposal) {
 	if old := s[p.ID()]; old == nil || old.Change.PartitionEpoch <= change.PartitionEpoch {
-		s[p.ID()] = &Proposal{Of: p, Change: change, epoch: epoch}
+		s[p.ID()] = &Proposal{Partition: p, Change: change, epoch: epoch}
 	}
 }
 
@@ -44,7 +44,7 @@ func (s Proposals) Settle(id kafka.TopicIDPartition, state meta.Partition) {
 }
 
 // maxProposalsPerCommand is the maximum number of ISR changes in one AlterISR command.
-const proposalsAtOnce = 1000
+const maxProposalsPerCommand = 1000
 
 // Next returns the proposals to send to the controller in the next command, sorted by partition id.
 func (s Proposals) Next() (list []*Proposal) {
@@ -53,15 +53,15 @@ func (s Proposals) Next() (list []*Proposal) {
 			list = append(list, x)
 		}
 	}
-	slices.SortFunc(list, func(x, y *Proposal) int { return compareIDs(x.Of.ID(), y.Of.ID()) })
-	return list[:min(len(list), proposalsAtOnce)]
+	slices.SortFunc(list, func(x, y *Proposal) int { return compareIDs(x.Partition.ID(), y.Partition.ID()) })
+	return list[:min(len(list), maxProposalsPerCommand)]
 }
 
 // AlterISRCommand builds the controller command that requests the listed ISR changes.
-func Command(self kafka.BrokerID, epoch kafka.BrokerEpoch, list []*Proposal) controller.AlterISR {
+func AlterISRCommand(self kafka.BrokerID, epoch kafka.BrokerEpoch, list []*Proposal) controller.AlterISR {
 	c := controller.AlterISR{Broker: self, Epoch: epoch}
 	for _, x := range list {
-		id := x.Of.ID()
+		id := x.Partition.ID()
 		change := controller.ISRChange{TopicID: id.TopicID, Partition: id.Partition, LeaderEpoch: x.epoch,
 			PartitionEpoch: x.Change.PartitionEpoch}
 		for _, m := range x.Change.ISR {
@@ -74,7 +74,7 @@ func Command(self kafka.BrokerID, epoch kafka.BrokerEpoch, list []*Proposal) con
 
 // NoteFailed records that the command with the listed proposals failed. Their outcome is then unknown, unless the
 // controller rejected the command as a whole.
-func (s Proposals) Failed(list []*Proposal, err error) {
+func (s Proposals) NoteFailed(list []*Proposal, err error) {
 	var refusal *controller.Error
 	if errors.As(err, &refusal) {
 		return
@@ -88,11 +88,11 @@ func (s Proposals) Failed(list []*Proposal, err error) {
 // broker applies the metadata that contains it. If `refused` is true, the caller must notify the partition with
 // Proposal.Refuse. If `again` is true, the proposal must be sent again.
 func (s Proposals) HandleResult(x *Proposal, r controller.ISRResult) (refused, again bool) {
-	current := s[x.Of.ID()] == x
+	current := s[x.Partition.ID()] == x
 	refused = r.Refused() && !x.maybeApplied
 	switch {
 	case refused && current:
-		delete(s, x.Of.ID())
+		delete(s, x.Partition.ID())
 	case r.Code == kafka.ErrInvalidRequest, r.Code == kafka.ErrNotController:
 		again = current // Retry, because the controller is behind or an earlier request may still be in flight.
 	default: // The partition epoch has already advanced, or advances with this change.
@@ -103,5 +103,5 @@ func (s Proposals) HandleResult(x *Proposal, r controller.ISRResult) (refused, a
 
 // Refuse notifies the partition that the controller has rejected its ISR change.
 func (x *Proposal) Refuse() {
-	x.Of.ISRAnswered(isr.Answer{LeaderEpoch: x.Change.LeaderEpoch, Number: x.Change.Number, Refused: true})
+	x.Partition.ISRAnswered(isr.Answer{LeaderEpoch: x.Change.LeaderEpoch, Number: x.Change.Number, Refused: true})
 }

@@ -72,7 +72,7 @@ func (b *Broker) againLocked(ids []kafka.TopicIDPartition) {
 
 // Start reconciles the first image before the doors open: every topic.
 func (b *Broker) Start(ctx context.Context, image *meta.Image) {
-	b.stater.state(ctx, image) // so that the first client sees what the file says; Run tries again
+	b.stater.report(ctx, image) // so that the first client sees what the file says; Run tries again
 	b.mu.Lock()
 	// The metadata may have moved on since the caller looked.
 	if b.mu.next == nil || b.mu.next.Offset() < image.Offset() {
@@ -216,7 +216,7 @@ func (b *Broker) forgetFailures(t *topic) {
 // must never be tried again.
 func (b *Broker) retryOpens(ctx context.Context) {
 	if b.o.Dir.Full() {
-		b.dropAside()
+		b.dropOldCopies()
 	}
 	b.mu.Lock()
 	for id, err := range b.mu.failed {
@@ -434,7 +434,7 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 	p.Log().SetConfig(c)
 	p.SetConfig(o.settings)
 	if o.settings.Groups != "" {
-		b.waiting.named.Store(true)
+		b.waiting.hasGroups.Store(true)
 	}
 	p.SyncCopies(o.syncsCopies)
 	if b.o.Configured != nil {
@@ -447,13 +447,13 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 // nil while a loss keeps it from leading, or unread records from fetching: both may end with the same metadata.
 func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
 	b.proposals.settle(p.ID(), state)
-	defer b.yields.Settle(p.ID(), state.LeaderEpoch) // when the old leadership has ended
+	defer b.yields.ForgetEnded(p.ID(), state.LeaderEpoch) // when the old leadership has ended
 	standing := LocalState{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
-	if b.mustReadFirst(p, state) {
-		standing.Assume(p, state, image, notFetching{b.o.Followers})
+	if b.mustVerifyFirst(p, state) {
+		standing.ApplyRole(p, state, image, pausedFetch{b.o.Followers})
 		return nil
 	}
-	standing.Assume(p, state, image, b.o.Followers)
+	standing.ApplyRole(p, state, image, b.o.Followers)
 	if standing.Lost && state.Leader == b.o.Self {
 		return nil
 	}

@@ -16,13 +16,13 @@ func nameOf(t *meta.Topic) partition.Name { return partition.Name{Topic: t.Name,
 // undelete.
 func (b *Broker) ServedByID(id kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	ahead := b.renamed.Load() // Load b.renamed before the table. Once b.renamed is nil, the table contains every rename.
-	return pick(served(b.table.Load().topic(id), ahead), index, kafka.ErrUnknownTopicID)
+	return pick(servedTopic(b.table.Load().topic(id), ahead), index, kafka.ErrUnknownTopicID)
 }
 
 // servedTopic returns t, or nil if t is deleted or has another name in `ahead`, the metadata that the partition
 // table does not reflect yet. A topic name can be reused before this broker has reconciled the change, and records
 // produced under that name must not go to the old topic.
-func served(t *topic, ahead *meta.Image) *topic {
+func servedTopic(t *topic, ahead *meta.Image) *topic {
 	if t == nil || t.deleted {
 		return nil
 	}

@@ -18,7 +18,7 @@ type (
 	// ScrubAge describes how long corruption in a closed segment may have gone undetected.
 	ScrubAge = repair.ScrubAge
 	// UnrepairedRange is a range of corrupt records that is not repaired yet.
-	Unmended = repair.Unmended
+	UnrepairedRange = repair.Unmended
 	// Decision is an operator's decision to continue a partition without its lost records.
 	Decision = repair.Decision
 	// ElsewhereError is the error of GoOn when other replicas may still have the records.
@@ -37,7 +37,7 @@ func (b *Broker) Corrupt() map[string]error { return b.repairer.Corrupt() }
 func (b *Broker) Suspect() []datadir.ScrubSpot { return b.repairer.Suspect() }
 
 // Unrepaired returns the corrupt ranges that are not repaired yet, in the order of partition and offset.
-func (b *Broker) Unmended() []Unmended { return b.repairer.Unmended() }
+func (b *Broker) Unrepaired() []UnrepairedRange { return b.repairer.Unmended() }
 
 // Scrubbed returns the number of bytes that the scrub has verified since the broker started.
 func (b *Broker) Scrubbed() int64 { return b.repairer.Scrubbed() }

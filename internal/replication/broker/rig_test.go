@@ -37,7 +37,7 @@ type rig struct {
 	*broker.Broker
 	controller *memController
 	followers  *followers
-	readers    broker.Readers
+	readers    broker.GroupQuerier
 	logs       func(context.Context, kafka.TopicIDPartition) []controller.StartedLog
 	stop       context.CancelFunc
 	done       chan struct{}

@@ -22,7 +22,7 @@ type LocalState struct {
 }
 
 // FetchControl starts and stops the replica fetching of follower partitions. Neither method blocks.
-type Fetching interface {
+type FetchControl interface {
 	// Follow starts fetching the partition from the leader. If the partition is already being fetched, Follow picks
 	// up its new follower state.
 	Follow(p *partition.Partition, leader kafka.BrokerID)
@@ -31,7 +31,7 @@ type Fetching interface {
 }
 
 // ApplyRole makes a partition a leader, a follower or neither, according to the metadata.
-func (s LocalState) Assume(p *partition.Partition, state meta.Partition, image *meta.Image, fetching Fetching) {
+func (s LocalState) ApplyRole(p *partition.Partition, state meta.Partition, image *meta.Image, fetching FetchControl) {
 	if len(state.ISR) == len(state.Replicas) {
 		p.Tail().AllInSync()
 	}
@@ -45,8 +45,8 @@ func (s LocalState) Assume(p *partition.Partition, state meta.Partition, image *
 		p.Suspend(s.Isolated && (len(state.ISR)+len(state.ELR) > 1 || p.Proposes()))
 	default:
 		p.Follow(partition.Following{Epoch: state.LeaderEpoch, Leader: leader, PartitionEpoch: state.PartitionEpoch, Copies: len(state.ISR),
-			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: surrender(state, s.Self),
-			Paced: isPaced(state, s.Self), Demoted: image.IsDemoted(s.Self)})
+			InSync: state.InSync(s.Self), Electable: isElectable(state, s.Self), Surrender: allowedTruncation(state, s.Self),
+			Paced: isThrottled(state, s.Self), Demoted: image.IsDemoted(s.Self)})
 		fetching.Follow(p, leader)
 	}
 }
@@ -73,7 +73,7 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 // isThrottled reports whether the reassignment throttle applies to this broker's replica, which is being added and
 // is not in sync yet. There is no throttle while the ISR is below min.insync.replicas, because writes then wait for
 // this replica.
-func isPaced(state meta.Partition, self kafka.BrokerID) bool {
+func isThrottled(state meta.Partition, self kafka.BrokerID) bool {
 	return state.Move != meta.NotPlanned && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
 }
 
@@ -84,7 +84,7 @@ func isElectable(state meta.Partition, self kafka.BrokerID) bool {
 // allowedTruncation returns how far the last forced recovery allows this replica to truncate committed records. A
 // replica in the ISR or ELR has matched a leader's log since that recovery and may truncate none. The metadata has
 // to decide this, because an empty log does not show whether it has matched.
-func surrender(state meta.Partition, self kafka.BrokerID) isr.Surrender {
+func allowedTruncation(state meta.Partition, self kafka.BrokerID) isr.Surrender {
 	if state.Forced == nil || isElectable(state, self) {
 		return isr.Surrender{}
 	}

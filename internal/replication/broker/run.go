@@ -25,12 +25,12 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runTicks(ctx) })
 	group.Go(func() { b.runShedding(ctx) })
 	group.Go(func() { b.runRetained(ctx) })
-	group.Go(func() { b.runReadings(ctx) })
+	group.Go(func() { b.runReadChecks(ctx) })
 	group.Go(func() { b.runJoining(ctx) })
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })
-		group.Go(func() { b.keepReportingTails(ctx) })
+		group.Go(func() { b.runTailReports(ctx) })
 	}
 	b.runReconcile(ctx)
 	// Not deferred: a failed assertion has to end the process, and nobody waits for that.

@@ -47,11 +47,11 @@ func (s RetainedReplica) isRead() bool { return s.End != kafka.NoOffset && s.Nex
 type disposition int
 
 const (
-	stays disposition = iota
-	isDeleted
+	keepInPlace disposition = iota
+	deleteDir
 	// setDirAside keeps the directory under another name. The partition has continued without some records, so
 	// reading the other replicas proves nothing.
-	isSetAside
+	setDirAside
 )
 
 // retainedState is the broker's state for one retained replica. Broker.mu guards changes, and only runRetained
@@ -71,7 +71,7 @@ type retainedState struct {
 }
 
 // hasLaterLoss reports whether the partition may have lost records since this replica was removed.
-func (s *retainedState) isOutlived(image *meta.Image, state meta.Partition) bool {
+func (s *retainedState) hasLaterLoss(image *meta.Image, state meta.Partition) bool {
 	isLater := func(x *meta.Incident) bool { return x.Number > s.incident && x.Cause < meta.MirrorSkipped }
 	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || hasLoss(image, s.ID, isLater)
 }
@@ -118,15 +118,15 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 //
 // Forced recoveries do not count. After one, the replica would truncate its log and save the truncated records,
 // like any other replica.
-func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image) {
-	if !hasGivenUp(image, id) {
+func (b *Broker) setAsideAfterLoss(id kafka.TopicIDPartition, image *meta.Image) {
+	if !hasDeclaredLoss(image, id) {
 		return
 	}
 	s := &retainedState{RetainedReplica: RetainedReplica{ID: id}, dir: image.TopicByID(id.TopicID).Dir()}
 	b.mu.Lock()
 	b.mu.spares[id] = s
 	b.mu.Unlock()
-	b.updateRetained(s, s.RetainedReplica, isSetAside)
+	b.updateRetained(s, s.RetainedReplica, setDirAside)
 }
 
 // unpark returns the still open partition of a retained replica that is assigned to this broker again, or nil if
@@ -153,12 +153,12 @@ func (b *Broker) RetainedReplicas() (list []RetainedReplica) {
 
 // KeptInPlace returns the partitions that have no replica on this broker, but whose files are still in place and
 // could repair the other replicas.
-func (b *Broker) Kept() []kafka.TopicIDPartition {
+func (b *Broker) KeptInPlace() []kafka.TopicIDPartition {
 	ids := slices.Clone(b.strays.Load().inPlace)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id, s := range b.mu.spares {
-		if s.disposition == stays && !s.isUnreadable {
+		if s.disposition == keepInPlace && !s.isUnreadable {
 			ids = append(ids, id)
 		}
 	}
@@ -185,7 +185,7 @@ func (b *Broker) dueRetained() (due []*retainedState, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(b.mu.spares), compareIDs) {
-		if s := b.mu.spares[id]; s.disposition == stays && s.removed <= b.mu.done && !s.due.After(now) {
+		if s := b.mu.spares[id]; s.disposition == keepInPlace && s.removed <= b.mu.done && !s.due.After(now) {
 			due = append(due, s)
 		}
 	}
@@ -207,22 +207,22 @@ func (b *Broker) throttleReads(ctx context.Context, read int) {
 // directory stays. It returns the number of bytes read.
 func (b *Broker) advanceRetained(ctx context.Context, s *retainedState) (read int) {
 	progress := s.RetainedReplica
-	outcome := b.dispositionOf(s, stays)
-	if outcome == stays {
+	outcome := b.dispositionOf(s, keepInPlace)
+	if outcome == keepInPlace {
 		read = b.readStep(ctx, &progress)
 		progress.End = min(progress.End, s.ownEnd)
 	}
-	if outcome == stays && progress.isRead() {
+	if outcome == keepInPlace && progress.isRead() {
 		// Wait for current metadata, because the batches just read may be gaps that replace records declared lost a
 		// moment ago.
 		if progress.Err = b.Confirmer().AwaitCommitted(ctx); progress.Err == nil {
-			outcome = b.dispositionOf(s, isDeleted)
+			outcome = b.dispositionOf(s, deleteDir)
 		}
 	}
 	// Checkpoint before the directory is set aside, because some of its records may exist only in the journal.
-	if outcome == isSetAside {
+	if outcome == setDirAside {
 		if progress.Err = b.o.Dir.Checkpoint(ctx); progress.Err != nil {
-			outcome = stays
+			outcome = keepInPlace
 		}
 	}
 	b.updateRetained(s, progress, outcome)
@@ -235,9 +235,9 @@ func (b *Broker) advanceRetained(ctx context.Context, s *retainedState) (read in
 func (b *Broker) dispositionOf(s *retainedState, otherwise disposition) disposition {
 	switch image, state, exists := b.stateOf(s.ID); {
 	case !exists || state.HasReplica(b.o.Self):
-		return isDeleted
-	case s.isOutlived(image, state):
-		return isSetAside
+		return deleteDir
+	case s.hasLaterLoss(image, state):
+		return setDirAside
 	}
 	return otherwise
 }
@@ -250,7 +250,7 @@ func (b *Broker) updateRetained(s *retainedState, progress RetainedReplica, outc
 		s.due = b.o.Env.Clock.Now().Add(retainedRetry)
 	}
 	// A different entry in the map means that the replica has been removed a second time.
-	if outcome != stays && b.mu.spares[s.ID] == s {
+	if outcome != keepInPlace && b.mu.spares[s.ID] == s {
 		b.mu.dropped[s.ID] = s.dir
 		b.onceMoreLocked()
 		b.poke()
@@ -271,7 +271,7 @@ func (b *Broker) readStep(ctx context.Context, s *RetainedReplica) (read int) {
 // refreshReadRange updates the range that is left to read from the leader's offsets. Retention and DeleteRecords
 // may have raised the log start offset, and truncation may have lowered the end.
 func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leader kafka.BrokerID) {
-	switch held, ok := b.logOf(ctx, leader, s.ID); {
+	switch held, ok := b.replicaOffsets(ctx, leader, s.ID); {
 	case !ok:
 		s.Err = errors.Join(errNoLeaderOffsets, s.Err)
 	case s.End == kafka.NoOffset:
@@ -285,7 +285,7 @@ func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leade
 
 // replicaOffsets requests the offset range of another broker's replica. The second result is false if that broker
 // did not reply.
-func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, ok bool) {
+func (b *Broker) replicaOffsets(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, ok bool) {
 	if b.o.Logs == nil {
 		return held, false
 	}

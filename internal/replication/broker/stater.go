@@ -12,25 +12,25 @@ import (
 )
 
 // defaultsRetry is the delay between two attempts to report this broker's topic defaults to the controller.
-const statePause = 250 * time.Millisecond
+const defaultsRetry = 250 * time.Millisecond
 
 // defaultsReporter sends the controller the topic policy defaults, such as retention, from this broker's
 // configuration file. The broker deletes nothing until the metadata shows those defaults.
-type stater struct {
+type defaultsReporter struct {
 	o     *Options
 	image atomic.Pointer[meta.Image] // newest image that changed a setting
 	kick  chan struct{}
 }
 
 // setImage passes a new metadata image to the reporter and wakes it. setImage never blocks.
-func (s *stater) setImage(image *meta.Image) {
+func (s *defaultsReporter) setImage(image *meta.Image) {
 	s.image.Store(image)
 	clock.Signal(s.kick)
 }
 
 // report sends the topic defaults to the controller once, if the image shows that a report is due. It returns true
 // if another attempt is needed.
-func (s *stater) state(ctx context.Context, image *meta.Image) (again bool) {
+func (s *defaultsReporter) report(ctx context.Context, image *meta.Image) (again bool) {
 	if s.o.Controller == nil || !policy.MustReportFile(s.o.Config, s.o.Self, image) {
 		return false
 	}
@@ -49,15 +49,15 @@ func (s *stater) state(ctx context.Context, image *meta.Image) (again bool) {
 }
 
 // run reports the topic defaults whenever a report is due, until ctx ends.
-func (s *stater) run(ctx context.Context) {
+func (s *defaultsReporter) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.kick:
 		}
-		for s.state(ctx, s.image.Load()) {
-			if !clock.Wait(ctx, s.o.Env.Clock, statePause, nil) {
+		for s.report(ctx, s.image.Load()) {
+			if !clock.Wait(ctx, s.o.Env.Clock, defaultsRetry, nil) {
 				return
 			}
 		}

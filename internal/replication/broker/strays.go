@@ -16,10 +16,10 @@ import (
 
 // strayScanInterval is how often the data directory is rescanned while stray directories exist. An operator may
 // delete them or assign their partitions to this broker.
-const straysEvery = 5 * time.Second
+const strayScanInterval = 5 * time.Second
 
 // strayScan is the result of one scan of the data directory for stray partition directories. It is immutable.
-type strays struct {
+type strayScan struct {
 	at    time.Time
 	dirs  map[string]bool // stray directories that were already logged
 	count int
@@ -56,7 +56,7 @@ func (b *Broker) scanStrays() {
 	for t := range image.EachTopic() {
 		byDir[t.Dir()] = t
 	}
-	before, found := b.strays.Load(), &strays{at: b.o.Env.Clock.Now(), dirs: map[string]bool{}, oldCopies: oldCopies}
+	before, found := b.strays.Load(), &strayScan{at: b.o.Env.Clock.Now(), dirs: map[string]bool{}, oldCopies: oldCopies}
 	for _, x := range dirs {
 		id, isInPlace := partitionOfDir(x, byDir[x.Name.Topic])
 		if x.Dir == quorum.LogDirectory || isInPlace && b.hasUseFor(id, image) {
@@ -71,7 +71,7 @@ func (b *Broker) scanStrays() {
 		}
 		if isInPlace {
 			found.inPlace = append(found.inPlace, id)
-			b.setAsideIfOutlived(id, image)
+			b.setAsideAfterLoss(id, image)
 		}
 	}
 	for _, c := range oldCopies {
@@ -89,7 +89,7 @@ func (b *Broker) scanStrays() {
 func (b *Broker) rescanStrays() {
 	last := b.strays.Load()
 	mayHaveSome := last.count+len(last.oldCopies) > 0 || last.err != nil
-	if b.setAsideSince.Load() || mayHaveSome && b.o.Env.Clock.Since(last.at) >= straysEvery {
+	if b.setAsideSince.Load() || mayHaveSome && b.o.Env.Clock.Since(last.at) >= strayScanInterval {
 		b.scanStrays()
 	}
 }

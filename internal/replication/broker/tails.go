@@ -17,7 +17,7 @@ import (
 // InitialBlindSpot returns the isr.BlindSpot with which replicas start, given how the previous process ended. A
 // blind spot means that a replica cannot rule out having lost acknowledged records. There is none after a clean
 // shutdown with Run.Complete set.
-func BlindAfter(last datadir.Run) isr.BlindSpot {
+func InitialBlindSpot(last datadir.Run) isr.BlindSpot {
 	switch {
 	case last.Complete:
 		return isr.BlindSpot{}
@@ -26,11 +26,11 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 	case last.Stamp == 0:
 		return isr.BlindStart(math.MaxInt64)
 	}
-	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.CheckpointInterval + noteDelay).Milliseconds()))
+	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.CheckpointInterval + lastRunWriteDelay).Milliseconds()))
 }
 
 // lastRunWriteDelay is how much a slow disk is assumed to delay the periodic write of the last-run file.
-const noteDelay = 15 * time.Second
+const lastRunWriteDelay = 15 * time.Second
 
 // TailsReport builds the command that records tails in the loss ledger. A tail is a range of possibly acknowledged
 // records that a follower had and its leader lacks.
@@ -45,14 +45,14 @@ func TailsReport(self kafka.BrokerID, epoch kafka.BrokerEpoch, tails []datadir.T
 // The log tails that followers set aside within one tailReportInterval form one entry of the loss ledger, with at
 // most maxTailsPerReport partitions.
 const (
-	tailsEvery  = time.Second
-	tailsAtOnce = 5000
+	tailReportInterval = time.Second
+	maxTailsPerReport  = 5000
 )
 
 // runTailReports periodically reports to the controller the truncated log tails that this broker has set aside,
 // until ctx ends.
-func (b *Broker) keepReportingTails(ctx context.Context) {
-	for b.pause(ctx, clock.ToNext(b.o.Env.Clock, tailsEvery)) {
+func (b *Broker) runTailReports(ctx context.Context) {
+	for b.pause(ctx, clock.ToNext(b.o.Env.Clock, tailReportInterval)) {
 		if err := b.reportTails(ctx); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("cannot put records that were set aside into the loss ledger; trying again", "error", err)
 		}
@@ -72,7 +72,7 @@ func (b *Broker) reportTails(ctx context.Context) error {
 		tails.ForgetRemoved()
 		return nil
 	}
-	list = list[:min(len(list), tailsAtOnce)]
+	list = list[:min(len(list), maxTailsPerReport)]
 	ctx, cancel := context.WithTimeout(ctx, proposalTimeout)
 	defer cancel()
 	reply, err := b.o.Controller.Submit(ctx, TailsReport(b.o.Self, b.o.Epoch(), list))

@@ -15,28 +15,28 @@ import (
 
 // GroupQuerier fetches the committed offsets of consumer groups from their coordinators. *groupquery.Querier is the
 // implementation.
-type Readers interface {
+type GroupQuerier interface {
 	// Positions returns the committed offsets for each query. It sends one request to each coordinator, with the
 	// coordinator's leader epoch from the image, and returns within a bounded time.
-	Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position
+	Positions(ctx context.Context, image *meta.Image, questions []unread.OffsetQuery) [][]unread.GroupOffset
 }
 
 // lowDiskInterval is how often retention runs while a disk is so full that topics with retention.groups may have to
 // reject producers.
-const crowdedEvery = 10 * time.Second
+const lowDiskInterval = 10 * time.Second
 
 // metadataWaitTimeout limits the wait for current metadata, which identifies the group coordinators.
-const currentLimit = 2 * time.Second
+const metadataWaitTimeout = 2 * time.Second
 
 // groupRetentionState is the state that retention keeps for topics that set retention.groups.
-type waiting struct {
-	named atomic.Bool // hasGroups is true if any topic on this broker has set retention.groups since the broker started.
-	last  atomic.Pointer[waitingPass]
-	trend unread.Trend // used only by the upkeep goroutine
+type groupRetentionState struct {
+	hasGroups atomic.Bool // hasGroups is true if any topic on this broker has set retention.groups since the broker started.
+	last      atomic.Pointer[groupRetentionPass]
+	trend     unread.Trend // used only by the upkeep goroutine
 }
 
 // groupRetentionPass is the result of one retention pass over the topics that set retention.groups.
-type waitingPass struct {
+type groupRetentionPass struct {
 	report unread.Report
 	led    []*partition.Partition // led lists the partitions that this broker leads and whose topics set retention.groups.
 }
@@ -44,8 +44,8 @@ type waitingPass struct {
 // Release says how far the consumer groups in retention.groups allow a partition's records to be deleted.
 type Release struct {
 	Released  permit.Released
-	Least     unread.Position
-	positions []unread.Position
+	Least     unread.GroupOffset
+	positions []unread.GroupOffset
 }
 
 // Releases fetches the committed offsets of the groups in each partition's retention.groups, and returns how far
@@ -68,10 +68,10 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
 		asked     []*partition.Partition
-		questions []unread.Question
+		questions []unread.OffsetQuery
 	)
 	for _, p := range list {
-		if q, ok := p.Question(); ok {
+		if q, ok := p.OffsetQuery(); ok {
 			asked, questions = append(asked, p), append(questions, q)
 		}
 	}
@@ -79,7 +79,7 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 		return nil
 	}
 	releases := make(map[*partition.Partition]Release, len(asked))
-	for i, positions := range b.positions(ctx, committed, questions) {
+	for i, positions := range b.committedOffsets(ctx, committed, questions) {
 		released, least := asked[i].Release(confirmed, positions)
 		releases[asked[i]] = Release{Released: released, Least: least, positions: positions}
 	}
@@ -89,8 +89,8 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 // committedOffsets fetches the groups' offsets after the local metadata has reached the offset `committed`, so that
 // a deposed coordinator is never queried. A deposed coordinator could return offset 1,000 after its successor has
 // stored a reset to 0.
-func (b *Broker) positions(ctx context.Context, committed kafka.Offset, questions []unread.Question) [][]unread.Position {
-	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, currentLimit)
+func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset, questions []unread.OffsetQuery) [][]unread.GroupOffset {
+	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, metadataWaitTimeout)
 	defer cancel()
 	if b.o.Readers == nil || b.AwaitApplied(bounded, committed) != nil {
 		return unread.Unanswered(questions)
@@ -103,29 +103,29 @@ func (b *Broker) positions(ctx context.Context, committed kafka.Offset, question
 
 // recordGroupHolds ends a retention pass. It passes each partition the offset that its consumer groups have
 // released, and stores a summary for health checks.
-func (b *Broker) heed(ctx context.Context, at kafka.Timestamp, releases map[*partition.Partition]Release) {
+func (b *Broker) recordGroupHolds(ctx context.Context, at kafka.Timestamp, releases map[*partition.Partition]Release) {
 	var tally unread.Tally
-	pass := &waitingPass{}
+	pass := &groupRetentionPass{}
 	for p, r := range releases {
 		if ctx.Err() != nil {
 			return
 		}
-		backlog, overdue := p.Heed(r.Released, r.Least)
+		backlog, overdue := p.RecordGroupHold(r.Released, r.Least)
 		if p.Name().IsDeleted() {
 			continue
 		}
 		pass.led = append(pass.led, p)
-		tally.Heard(p.Topic(), r.positions)
+		tally.AddOffsets(p.Topic(), r.positions)
 		if overdue {
-			tally.Overdue(p.Topic(), r.Least, backlog.Bytes, time.Duration(at-backlog.Oldest)*time.Millisecond)
+			tally.AddOverdue(p.Topic(), r.Least, backlog.Bytes, time.Duration(at-backlog.Oldest)*time.Millisecond)
 		}
 	}
-	pass.report = tally.Report(b.waiting.trend.Left(b.o.Env.Clock.Now(), b.Fills.Disk()))
+	pass.report = tally.Report(b.waiting.trend.TimeLeft(b.o.Env.Clock.Now(), b.Fills.Disk()))
 	b.waiting.last.Store(pass)
 }
 
 // GroupRetentionReport returns the last retention pass's summary of the topics that set retention.groups.
-func (b *Broker) Unread() unread.Report {
+func (b *Broker) GroupRetentionReport() unread.Report {
 	if pass := b.waiting.last.Load(); pass != nil {
 		return pass.report
 	}
@@ -134,15 +134,15 @@ func (b *Broker) Unread() unread.Report {
 
 // RefusingPartitions counts the partitions that currently reject producers because unread records fill the disk.
 // The counts are keyed by topic and by a description of the lagging group.
-func (b *Broker) Refusing() map[unread.Name]int {
+func (b *Broker) RefusingPartitions() map[unread.TopicGroup]int {
 	pass := b.waiting.last.Load()
-	if pass == nil || b.Fills.AreRoomy() {
+	if pass == nil || b.Fills.AllHaveRoom() {
 		return nil
 	}
-	counts := map[unread.Name]int{}
+	counts := map[unread.TopicGroup]int{}
 	for _, p := range pass.led {
 		if group := p.RefusesFor(); group != "" && !p.Name().IsDeleted() {
-			counts[unread.Name{Topic: p.Topic(), Group: group}]++
+			counts[unread.TopicGroup{Topic: p.Topic(), Group: group}]++
 		}
 	}
 	return counts
@@ -151,11 +151,11 @@ func (b *Broker) Refusing() map[unread.Name]int {
 // awaitUpkeep waits for the next retention pass, and returns false if ctx has ended. The wait ends early if a disk
 // is nearly full and some topic has set retention.groups.
 func (b *Broker) awaitUpkeep(ctx context.Context, wait time.Duration) bool {
-	for ; wait > 0; wait -= crowdedEvery {
-		if !b.pause(ctx, min(wait, crowdedEvery)) {
+	for ; wait > 0; wait -= lowDiskInterval {
+		if !b.pause(ctx, min(wait, lowDiskInterval)) {
 			return false
 		}
-		if b.waiting.named.Load() && !b.Fills.AreRoomy() {
+		if b.waiting.hasGroups.Load() && !b.Fills.AllHaveRoom() {
 			break
 		}
 	}

@@ -57,7 +57,7 @@ func waitingRig(t testing.TB, partitions int) (*rig, *coordinators) {
 	for i := range kafka.PartitionIndex(partitions) {
 		r.produce(kafka.TopicIDPartition{TopicID: made.ID, Partition: i}, 10)
 	}
-	for len(r.Unread().Waits) == 0 || r.Unread().Waits[0].Partitions < partitions { // segments roll as checkpoints close files
+	for len(r.GroupRetentionReport().Waits) == 0 || r.GroupRetentionReport().Waits[0].Partitions < partitions { // segments roll as checkpoints close files
 		<-time.After(50 * time.Millisecond)
 		r.pass()
 	}

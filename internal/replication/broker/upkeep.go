@@ -13,7 +13,7 @@ import (
 // upkeep applies retention and forgets producers that have been silent for too
 // long, one partition after the other.
 func (b *Broker) upkeep(ctx context.Context) {
-	b.dropAside()
+	b.dropOldCopies()
 	now, err := b.Confirmer().Now()
 	if err != nil {
 		b.o.Log.Info("retention waits until the next check", "reason", err)
@@ -34,13 +34,13 @@ func (b *Broker) upkeep(ctx context.Context) {
 		if done.Due > 0 {
 			due = append(due, expiring{p, done.Due})
 		}
-		if _, asks := p.Question(); asks { // also with nothing due: tombstones wait, and a misspelt name shows early
+		if _, asks := p.OffsetQuery(); asks { // also with nothing due: tombstones wait, and a misspelt name shows early
 			named = append(named, p)
 		}
 		p.ExpireProducers(now, b.Settings().ProducerIDExpiration)
 	}
 	if len(named) == 0 {
-		b.heed(ctx, now, nil)
+		b.recordGroupHolds(ctx, now, nil)
 	}
 	if len(due)+len(named) > 0 {
 		b.expire(ctx, now, due, named)
@@ -75,7 +75,7 @@ func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring,
 		b.sayUpkeep(x.p, done, err)
 	}
 	if len(named) > 0 {
-		b.heed(ctx, at, releases)
+		b.recordGroupHolds(ctx, at, releases)
 	}
 }
 

@@ -40,7 +40,7 @@ func TestVanished(t *testing.T) {
 		}
 		<-time.After(90 * time.Second)
 		synctest.Wait()
-		if n := len(r.Corrupt()); n != deleted-1 || deleted < 2 || len(r.Unmended()) == 0 {
+		if n := len(r.Corrupt()); n != deleted-1 || deleted < 2 || len(r.Unrepaired()) == 0 {
 			t.Errorf("%d files are deleted, %d of them were closed and are named as damaged", deleted, n)
 		}
 		if _, err := r.ground.Disk.Stat(active); err != nil {

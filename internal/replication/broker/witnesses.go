@@ -24,29 +24,29 @@ type replacedReplicas struct {
 	late map[kafka.TopicIDPartition][]kafka.BrokerID
 	// unverified holds the replaced replicas whose records are not known to exist on another broker. An entry stays
 	// until the directory is set aside.
-	lacking map[kafka.TopicIDPartition]bool
+	unverified map[kafka.TopicIDPartition]bool
 }
 
 func newReplacedReplicas(o *Options) replacedReplicas {
 	return replacedReplicas{self: o.Self, complete: o.LastRun.Complete, peers: o.LastPeers,
-		late: map[kafka.TopicIDPartition][]kafka.BrokerID{}, lacking: map[kafka.TopicIDPartition]bool{}}
+		late: map[kafka.TopicIDPartition][]kafka.BrokerID{}, unverified: map[kafka.TopicIDPartition]bool{}}
 }
 
 // note processes a metadata change of a partition that had a replica on this broker.
 func (w *replacedReplicas) note(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
-	delete(w.lacking, id)
+	delete(w.unverified, id)
 	switch {
 	case after.InSync(w.self):
 		delete(w.late, id)
 	case after.HasReplica(w.self):
 		joined := slices.DeleteFunc(slices.Clone(after.ISR), before.InSync)
 		w.late[id] = append(w.late[id], joined...)
-	case !w.isVouchedFor(id, before, image):
-		w.lacking[id] = true
+	case !w.isSafeToDelete(id, before, image):
+		w.unverified[id] = true
 	}
 }
 
-func (w *replacedReplicas) isVouchedFor(id kafka.TopicIDPartition, before meta.Partition, image *meta.Image) bool {
+func (w *replacedReplicas) isSafeToDelete(id kafka.TopicIDPartition, before meta.Partition, image *meta.Image) bool {
 	hasRecords := func(peer kafka.BrokerID) bool {
 		now := image.Broker(peer)
 		switch {
@@ -64,8 +64,8 @@ func (w *replacedReplicas) isVouchedFor(id kafka.TopicIDPartition, before meta.P
 
 // HasPendingSetAside reports whether the directory of a replaced replica still has to be set aside. While it
 // returns true, the stored value of Options.LastPeers must not be overwritten.
-func (b *Broker) HasUnwitnessed() bool {
+func (b *Broker) HasPendingSetAside() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.mu.witnesses.lacking) > 0
+	return len(b.mu.witnesses.unverified) > 0
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // logReader reads the raw bytes of a log's batches in the offset range [from, to).
-type logBytes struct {
+type logReader struct {
 	l        *log.Log
 	from, to kafka.Offset
 }
 
 // Read implements io.Reader and returns only whole batches. If p is too small for the next batch, it returns a
 // *shortBufferError.
-func (r *logBytes) Read(p []byte) (int, error) {
+func (r *logReader) Read(p []byte) (int, error) {
 	if r.from >= r.to {
 		return 0, io.EOF
 	}
@@ -32,45 +32,47 @@ func (r *logBytes) Read(p []byte) (int, error) {
 	}
 	defer rng.Source.Release()
 	if rng.Length > int64(len(p)) {
-		return 0, &needsRoom{int(rng.Length)}
+		return 0, &shortBufferError{int(rng.Length)}
 	}
 	if n, err := rng.Source.ReadAt(p[:rng.Length], rng.Position); n < int(rng.Length) {
-		return 0, errors.Join(&wrongBytes{r.from, rng.End}, err)
+		return 0, errors.Join(&corruptBatchError{r.from, rng.End}, err)
 	}
 	r.from = rng.End
 	return int(rng.Length), nil
 }
 
 // shortBufferError reports the buffer size that the next batch needs.
-type needsRoom struct{ bytes int }
+type shortBufferError struct{ bytes int }
 
-func (e *needsRoom) Error() string { return fmt.Sprintf("a batch of %d bytes", e.bytes) }
+func (e *shortBufferError) Error() string { return fmt.Sprintf("a batch of %d bytes", e.bytes) }
 
 // corruptBatchError reports that a batch in the offset range [from, to) is unreadable or invalid.
-type wrongBytes struct{ from, to kafka.Offset }
+type corruptBatchError struct{ from, to kafka.Offset }
 
-func (e *wrongBytes) Error() string { return fmt.Sprintf("the batch at offset %d is damaged", e.from) }
+func (e *corruptBatchError) Error() string {
+	return fmt.Sprintf("the batch at offset %d is damaged", e.from)
+}
 
 // batchReader implements compaction.Batches. It verifies each batch's checksum, and that the batches cover the
 // offsets up to `end` without a gap.
-type batches struct {
+type batchReader struct {
 	source    io.Reader
 	next, end kafka.Offset
 	begun     bool // begun is false until the first batch is read, which may start before `next`.
-	pace      func(bytes int) error
+	throttle  func(bytes int) error
 	buffer    []byte
 	rest      []byte // rest is the part of `buffer` that has been read but not yet returned.
 	header    record.Header
 }
 
 // open resets the reader to a new source that holds the offsets [from, to).
-func (b *batches) open(source io.Reader, from, to kafka.Offset) *batches {
+func (b *batchReader) open(source io.Reader, from, to kafka.Offset) *batchReader {
 	b.source, b.next, b.end, b.begun, b.rest = source, from, to, false, nil
 	return b
 }
 
 // Next implements compaction.Batches.
-func (b *batches) Next() (batch []byte, h *record.Header, err error) {
+func (b *batchReader) Next() (batch []byte, h *record.Header, err error) {
 	if b.next >= b.end {
 		return nil, nil, nil
 	}
@@ -79,44 +81,44 @@ func (b *batches) Next() (batch []byte, h *record.Header, err error) {
 	}
 	h = &b.header
 	if *h, err = record.ParseHeader(b.rest); err != nil {
-		return nil, nil, b.wrong(err)
+		return nil, nil, b.corrupt(err)
 	}
 	if h.BaseOffset > b.next || b.begun && h.BaseOffset < b.next || h.End() <= b.next || h.End() > b.end {
-		return nil, nil, b.wrong(fmt.Errorf("it holds [%d, %d)", h.BaseOffset, h.End()))
+		return nil, nil, b.corrupt(fmt.Errorf("it holds [%d, %d)", h.BaseOffset, h.End()))
 	}
 	if err := b.fill(h.Size()); err != nil {
 		return nil, nil, err
 	}
 	batch, b.rest = b.rest[:h.Size()], b.rest[h.Size():]
 	if record.Checksum(batch) != h.CRC {
-		return nil, nil, b.wrong(record.ErrChecksum)
+		return nil, nil, b.corrupt(record.ErrChecksum)
 	}
 	b.next, b.begun = h.End(), true
 	return batch, h, nil
 }
 
-func (b *batches) wrong(cause error) error {
-	return fmt.Errorf("%w: %w", &wrongBytes{b.next, b.end}, cause)
+func (b *batchReader) corrupt(cause error) error {
+	return fmt.Errorf("%w: %w", &corruptBatchError{b.next, b.end}, cause)
 }
 
 // fill reads until b.rest holds at least n bytes. The buffer grows with the bytes actually read, so a corrupt
 // length in a header cannot cause a huge allocation.
-func (b *batches) fill(n int) error {
+func (b *batchReader) fill(n int) error {
 	for room := 1; len(b.rest) < n; {
 		held := copy(b.buffer, b.rest)
 		b.buffer = slices.Grow(b.buffer[:held], room)
 		b.buffer = b.buffer[:cap(b.buffer)]
 		got, err := b.source.Read(b.buffer[held:])
 		b.rest = b.buffer[:held+got]
-		switch more, large := errors.AsType[*needsRoom](err); {
+		switch more, large := errors.AsType[*shortBufferError](err); {
 		case large:
 			room = more.bytes
 		case errors.Is(err, io.EOF) && got == 0:
-			return b.wrong(record.ErrTruncated)
+			return b.corrupt(record.ErrTruncated)
 		case err != nil && !errors.Is(err, io.EOF):
 			return err
 		}
-		if err := b.pace(got); err != nil {
+		if err := b.throttle(got); err != nil {
 			return err
 		}
 	}
@@ -124,7 +126,7 @@ func (b *batches) fill(n int) error {
 }
 
 // each calls fn for every remaining batch and stops at the first error.
-func (b *batches) each(fn func(batch []byte, h *record.Header) error) error {
+func (b *batchReader) each(fn func(batch []byte, h *record.Header) error) error {
 	for {
 		batch, h, err := b.Next()
 		if err == nil && batch != nil {

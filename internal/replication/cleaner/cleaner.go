@@ -57,7 +57,7 @@ type Cleaner struct {
 	kick       chan struct{}
 	counts     counts
 	estimating chan struct{} // estimating is a semaphore that lets one Estimate run at a time.
-	known      atomic.Int64  // lastNow is the last known cluster time; see now.
+	lastNow    atomic.Int64  // lastNow is the last known cluster time; see now.
 
 	mu struct {
 		sync.Mutex // The mutex is never held during a call into a partition.
@@ -78,7 +78,7 @@ type Cleaner struct {
 type entry struct {
 	c       *Cleaner
 	p       *partition.Partition
-	stirred atomic.Bool
+	changed atomic.Bool
 	state   // guarded by Cleaner.mu
 }
 
@@ -87,7 +87,7 @@ type state struct {
 	requested   kafka.Offset
 	next        kafka.Timestamp // next is when the replica's plan must be recomputed.
 	ratio       float64
-	since       time.Time // dueSince is when compaction became due, or zero if it is not due.
+	dueSince    time.Time // dueSince is when compaction became due, or zero if it is not due.
 	running     bool
 	failures    int  // failures counts consecutive failed rounds.
 	interrupted bool // interrupted is true if the last round was interrupted.
@@ -124,7 +124,7 @@ func (c *Cleaner) Watch(p *partition.Partition) {
 // Changed implements partition.Subscriber and queues the replica for a new compaction plan. While the replica is
 // queued, further calls cost only one atomic load.
 func (e *entry) Changed(partition.Change) {
-	if e.stirred.Load() || e.stirred.Swap(true) {
+	if e.changed.Load() || e.changed.Swap(true) {
 		return
 	}
 	e.c.mu.Lock()
@@ -191,9 +191,9 @@ func (c *Cleaner) wake() { clock.Signal(c.kick) }
 func (c *Cleaner) now() kafka.Timestamp {
 	now, err := c.o.Confirmer().Now()
 	if err != nil {
-		return kafka.Timestamp(c.known.Load())
+		return kafka.Timestamp(c.lastNow.Load())
 	}
-	c.known.Store(int64(now))
+	c.lastNow.Store(int64(now))
 	return now
 }
 
@@ -204,14 +204,14 @@ func (c *Cleaner) job(asked kafka.Offset) Job {
 
 // takeChanged dequeues the replicas that need a new compaction plan, because they changed, their planned time has
 // come, or the disk has just become full.
-func (c *Cleaner) takeStirred() []*entry {
+func (c *Cleaner) takeChanged() []*entry {
 	now, full := c.now(), c.o.Disk.Full()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := c.mu.stirred
 	if full && !c.mu.full {
 		for _, e := range c.mu.all {
-			if !e.stirred.Swap(true) {
+			if !e.changed.Swap(true) {
 				list = append(list, e)
 			}
 		}
@@ -224,7 +224,7 @@ func (c *Cleaner) takeStirred() []*entry {
 	for e := range c.mu.timed {
 		if e.next > now {
 			c.mu.next = min(c.mu.next, e.next)
-		} else if !e.stirred.Swap(true) {
+		} else if !e.changed.Swap(true) {
 			list = append(list, e)
 		}
 	}
@@ -233,8 +233,8 @@ func (c *Cleaner) takeStirred() []*entry {
 
 // replan recomputes a replica's compaction plan and schedules the next check. It reports whether a requested
 // compaction is pending but not yet due.
-func (c *Cleaner) consider(e *entry) (awaited bool) {
-	e.stirred.Store(false) // Clear the flag before planning, so that any later change queues the replica again.
+func (c *Cleaner) replan(e *entry) (awaited bool) {
+	e.changed.Store(false) // Clear the flag before planning, so that any later change queues the replica again.
 	c.mu.Lock()
 	job, known := c.job(e.requested), c.mu.all[e.p] == e
 	c.mu.Unlock()
@@ -266,16 +266,16 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	}
 	// If the active segment cannot be rolled, schedule a round anyway, so that the failure is reported.
 	switch due := err == nil && x.plan.Run != "" || errors.Is(err, errNotClosed); {
-	case due && e.since.IsZero():
-		e.since, c.mu.due[e] = c.o.Env.Clock.Now(), struct{}{}
+	case due && e.dueSince.IsZero():
+		e.dueSince, c.mu.due[e] = c.o.Env.Clock.Now(), struct{}{}
 	case !due && !e.running:
-		e.since, e.failures, e.failure = time.Time{}, 0, nil
+		e.dueSince, e.failures, e.failure = time.Time{}, 0, nil
 		delete(c.mu.due, e)
 		if e.requested == job.Requested && (x.plan.Dirty >= x.RequestedEnd || x.plan.Held == compaction.HeldByLag) {
 			e.requested = 0
 		}
 	}
-	return e.requested > 0 && err == nil && e.since.IsZero()
+	return e.requested > 0 && err == nil && e.dueSince.IsZero()
 }
 
 // rollWaiting rolls the segments that were waiting for the open file limit, as far as the limit allows, and reports
@@ -285,7 +285,7 @@ func (c *Cleaner) rollWaiting() (left bool) {
 		if !e.p.Log().MayRoll() {
 			return true
 		}
-		if c.consider(e) {
+		if c.replan(e) {
 			e.Changed(0)
 			c.wake()
 		}
@@ -340,7 +340,7 @@ func (c *Cleaner) takeDue() (list []*entry) {
 		if full {
 			return cmp.Compare(y.ratio, x.ratio)
 		}
-		return cmp.Or(cmp.Compare(min(y.requested, 1), min(x.requested, 1)), x.since.Compare(y.since), cmp.Compare(y.ratio, x.ratio))
+		return cmp.Or(cmp.Compare(min(y.requested, 1), min(x.requested, 1)), x.dueSince.Compare(y.dueSince), cmp.Compare(y.ratio, x.ratio))
 	})
 	list = list[:min(len(list), threads-c.mu.running)]
 	for _, e := range list {
@@ -352,11 +352,11 @@ func (c *Cleaner) takeDue() (list []*entry) {
 
 // retryBackoffMax caps the delay after a failed compaction round. The delay starts at log.cleaner.backoff.ms and
 // doubles with each failure.
-const retryMost = 10 * time.Minute
+const retryBackoffMax = 10 * time.Minute
 
 // finishRound records the outcome of a compaction round and sets the retry time after a failure or interruption.
-func (c *Cleaner) ended(e *entry, failure error, interrupted bool) {
-	now, backoff := c.o.Env.Clock.Now(), min(c.o.Settings().Backoff, retryMost)
+func (c *Cleaner) finishRound(e *entry, failure error, interrupted bool) {
+	now, backoff := c.o.Env.Clock.Now(), min(c.o.Settings().Backoff, retryBackoffMax)
 	c.mu.Lock()
 	e.running, e.interrupted = false, interrupted
 	c.mu.running--
@@ -364,10 +364,10 @@ func (c *Cleaner) ended(e *entry, failure error, interrupted bool) {
 	case interrupted:
 		e.retry = now.Add(min(backoff, time.Second))
 	case failure != nil:
-		e.retry = now.Add(min(backoff<<min(e.failures, 16), retryMost))
+		e.retry = now.Add(min(backoff<<min(e.failures, 16), retryBackoffMax))
 		e.failures, e.failure = e.failures+1, failure
 	default:
-		e.since, e.failures, e.failure = time.Time{}, 0, nil
+		e.dueSince, e.failures, e.failure = time.Time{}, 0, nil
 		delete(c.mu.due, e)
 	}
 	c.mu.Unlock()

@@ -37,14 +37,14 @@ func (c *Cleaner) Estimate(ctx context.Context, l *log.Log, high kafka.Offset, u
 // Estimate samples offset ranges of the log in random order while keepGoing returns true. Evenly spaced ranges
 // would be biased: in a topic into which the same table was loaded twice, each range would hold the same keys as
 // another range.
-func (j *Job) Estimate(l *log.Log, high kafka.Offset, goOn func() bool) (compaction.Estimate, error) {
+func (j *Job) Estimate(l *log.Log, high kafka.Offset, keepGoing func() bool) (compaction.Estimate, error) {
 	start := l.Start()
 	all, covered := max(high-start, 0), kafka.Offset(0)
 	width := all/kafka.Offset(max(l.Size()/rangeBytes, rangesMin)) + 1
-	ranges := deck{left: uint64((all + width - 1) / width), moved: map[uint64]uint64{}}
-	s := sampler{l: l, high: high, goOn: goOn, sample: compaction.NewSample(j.secret(), estimateKeys),
-		in: batches{buffer: make([]byte, 64<<10), pace: func(int) error { return nil }}}
-	for ranges.left > 0 && goOn() {
+	ranges := shuffler{left: uint64((all + width - 1) / width), moved: map[uint64]uint64{}}
+	s := sampler{l: l, high: high, keepGoing: keepGoing, sample: compaction.NewSample(j.secret(), estimateKeys),
+		in: batchReader{buffer: make([]byte, 64<<10), throttle: func(int) error { return nil }}}
+	for ranges.left > 0 && keepGoing() {
 		from := start + width*kafka.Offset(ranges.draw(j.Rand))
 		reached, err := s.read(from, min(from+width, high))
 		if err != nil {
@@ -57,19 +57,19 @@ func (j *Job) Estimate(l *log.Log, high kafka.Offset, goOn func() bool) (compact
 
 // sampler reads a log's records into a compaction.Sample.
 type sampler struct {
-	l      *log.Log
-	high   kafka.Offset
-	goOn   func() bool
-	sample *compaction.Sample
-	in     batches
-	cursor record.Cursor
+	l         *log.Log
+	high      kafka.Offset
+	keepGoing func() bool
+	sample    *compaction.Sample
+	in        batchReader
+	cursor    record.Cursor
 }
 
 // read adds the records in [from, to) to the sample and returns the offset that it reached. It may stop early when
 // time runs out, because a range can be large if most of the log's bytes are in a few offsets.
 func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) {
 	unasked := 0
-	err = s.in.open(&logBytes{s.l, from, s.high}, from, s.high).each(func(batch []byte, h *record.Header) error {
+	err = s.in.open(&logReader{s.l, from, s.high}, from, s.high).each(func(batch []byte, h *record.Header) error {
 		var x record.Record
 		for s.cursor.Open(batch, h); s.cursor.Next(&x) && x.Offset < to; {
 			if x.Offset >= from {
@@ -80,7 +80,7 @@ func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) 
 			return err
 		}
 		reached, unasked = min(h.End(), to), unasked+len(batch)
-		if reached == to || unasked >= rangeBytes && !s.goOn() {
+		if reached == to || unasked >= rangeBytes && !s.keepGoing() {
 			return errEnough
 		}
 		unasked %= rangeBytes
@@ -94,19 +94,19 @@ func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) 
 
 // shuffler returns the numbers below the initial value of `left` in random order. Its memory grows only with the
 // count of numbers drawn.
-type deck struct {
+type shuffler struct {
 	left  uint64
 	moved map[uint64]uint64 // moved maps a position to its number, for positions whose number has been swapped.
 }
 
-func (d *deck) at(place uint64) uint64 {
+func (d *shuffler) at(place uint64) uint64 {
 	if number, ok := d.moved[place]; ok {
 		return number
 	}
 	return place
 }
 
-func (d *deck) draw(dice env.Rand) uint64 {
+func (d *shuffler) draw(dice env.Rand) uint64 {
 	place := dice.Uint64() % d.left
 	number := d.at(place)
 	d.left--

@@ -30,7 +30,7 @@ type Faults struct {
 }
 
 // inject applies the selected faults to the parameters of a compaction round and of its verification.
-func (f Faults) bend(round, receipt *compaction.Terms) {
+func (f Faults) inject(round, receipt *compaction.Terms) {
 	round.Secret.Blurred = f.Collide
 	if f.ReceiptFromMap {
 		receipt.Secret = round.Secret

@@ -15,12 +15,12 @@ import (
 // input reaches groupBytesMax or its output reaches half of segment.bytes, because the output needs extra disk
 // space until the swap.
 const (
-	pieceSegments = 256
-	pieceBytes    = 1 << 30
+	groupSegmentsMax = 256
+	groupBytesMax    = 1 << 30
 )
 
 // segmentGroup is a run of consecutive segments that compaction replaces in one swap.
-type piece struct {
+type segmentGroup struct {
 	rewrite  *log.Rewrite // rewrite is nil if the disk had no room for the output.
 	from, to kafka.Offset
 	segments int
@@ -29,7 +29,7 @@ type piece struct {
 }
 
 // compactGroup compacts the next group of segments and removes them from r.todo.
-func (r *Round) piece() error {
+func (r *Round) compactGroup() error {
 	start := r.p.Log().Start() // Retention may have moved the log start.
 	if r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.End <= start }); len(r.todo) == 0 {
 		return nil
@@ -50,7 +50,7 @@ func (r *Round) piece() error {
 			r.reapOnlyBelow(0)
 		}
 		r.Summary.After += x.bytes
-		return r.receipt.Compare(r.read(x.from, x.to), r.out.open(&logBytes{r.p.Log(), x.from, x.to}, x.from, x.to))
+		return r.receipt.Compare(r.read(x.from, x.to), r.out.open(&logReader{r.p.Log(), x.from, x.to}, x.from, x.to))
 	}
 	if err := x.rewrite.EndAt(x.to); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (r *Round) piece() error {
 		return err
 	}
 	r.receipt.ReapedEnd = 0
-	err = r.receipt.Compare(r.read(x.from, x.to), written{r.out.open(files, x.rewrite.From(), x.to)})
+	err = r.receipt.Compare(r.read(x.from, x.to), outputReader{r.out.open(files, x.rewrite.From(), x.to)})
 	if r.job.Faults.noReceipt() {
 		err = nil
 	}
@@ -73,12 +73,12 @@ func (r *Round) piece() error {
 
 // outputReader reads the batches of newly written segments. It reports corruption as a verification mismatch,
 // because the log itself is not damaged.
-type written struct{ *batches }
+type outputReader struct{ *batchReader }
 
 // Next implements compaction.Batches.
-func (w written) Next() ([]byte, *record.Header, error) {
-	batch, h, err := w.batches.Next()
-	if wrong, ok := errors.AsType[*wrongBytes](err); ok {
+func (w outputReader) Next() ([]byte, *record.Header, error) {
+	batch, h, err := w.batchReader.Next()
+	if wrong, ok := errors.AsType[*corruptBatchError](err); ok {
 		err = &compaction.MismatchError{Offset: wrong.from, Why: "what was written cannot be read back"}
 	}
 	return batch, h, err
@@ -103,19 +103,19 @@ func (r *Round) replace(rewrite *log.Rewrite) error {
 
 // write writes the retained records of the next group of segments in r.todo to new files, skipping offsets below
 // the log start `start`.
-func (r *Round) write(start kafka.Offset) (x piece, err error) {
+func (r *Round) write(start kafka.Offset) (x segmentGroup, err error) {
 	spare, err := r.job.WritableBytes()
 	if err != nil {
 		return x, err
 	}
-	list := r.sameAge(r.todo[:min(len(r.todo), pieceSegments)])
+	list := r.sameAge(r.todo[:min(len(r.todo), groupSegmentsMax)])
 	x.from = max(list[0].Base, start)
 	if x.rewrite, err = r.p.Log().Rewrite(list[0].Base, list[len(list)-1].End); err != nil {
 		return x, err
 	}
 	enough := r.p.Config().SegmentBytes / 2
 	for _, s := range list {
-		if x.segments > 0 && (x.rewrite == nil || x.rewrite.Size() >= enough || x.rewrite.Size()+s.Size > spare || x.bytes >= pieceBytes) {
+		if x.segments > 0 && (x.rewrite == nil || x.rewrite.Size() >= enough || x.rewrite.Size()+s.Size > spare || x.bytes >= groupBytesMax) {
 			break
 		}
 		err = r.read(max(s.Base, x.from), s.End).each(func(batch []byte, h *record.Header) error {
@@ -135,7 +135,7 @@ func (r *Round) write(start kafka.Offset) (x piece, err error) {
 			if err := x.rewrite.Add(left); err != nil {
 				return err
 			}
-			r.unpaid += len(left)
+			r.unthrottled += len(left)
 			return nil
 		})
 		if err != nil {

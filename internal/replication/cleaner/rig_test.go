@@ -83,8 +83,8 @@ func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
 	r.topic.SegmentBytes = 1000
 	r.job = cleaner.Job{Settings: config.Cleaner{KeyMemory: 1 << 20, ReadBytes: 300}, Rand: env.NewSeededRand(seed),
 		Now: func() kafka.Timestamp { return r.now }, WritableBytes: func() (int64, error) { return 1 << 40, nil },
-		Pace:    func(int) error { return nil },
-		Confirm: func(at kafka.Timestamp) (permit.Confirmed, error) { return permit.Confirm(at, 0, 0) }}
+		Throttle: func(int) error { return nil },
+		Confirm:  func(at kafka.Timestamp) (permit.Confirmed, error) { return permit.Confirm(at, 0, 0) }}
 	r.log, err = log.Create(r.options())
 	must(t, err)
 	return r
@@ -107,11 +107,11 @@ func (r *replica) reopen(disk *vfs.Mem) log.Report {
 	return report
 }
 
-func (r *replica) Log() *log.Log             { return r.log }
-func (r *replica) Config() *config.Topic     { return &r.topic }
-func (r *replica) CloseSegment(string) error { return r.log.Roll() }
-func (r *replica) Ripen(kafka.Timestamp)     {}
-func (r *replica) Unreadable(err error)      { r.unreadable = err }
+func (r *replica) Log() *log.Log                         { return r.log }
+func (r *replica) Config() *config.Topic                 { return &r.topic }
+func (r *replica) CloseSegment(string) error             { return r.log.Roll() }
+func (r *replica) UpdateTombstoneExpiry(kafka.Timestamp) {}
+func (r *replica) ReportUnreadable(err error)            { r.unreadable = err }
 
 func (r *replica) Cleanable(time.Duration) (partition.Cleanable, error) {
 	high := max(r.log.End()-r.uncommitted, 0)

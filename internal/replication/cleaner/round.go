@@ -21,10 +21,10 @@ import (
 type Replica interface {
 	Log() *log.Log
 	Config() *config.Topic
-	Ripen(now kafka.Timestamp)
+	UpdateTombstoneExpiry(now kafka.Timestamp)
 	Cleanable(patience time.Duration) (partition.Cleanable, error)
 	CloseSegment(file string) error
-	Unreadable(error)
+	ReportUnreadable(error)
 }
 
 // Job holds the settings and callbacks for one compaction round.
@@ -43,7 +43,7 @@ type Job struct {
 	WritableBytes func() (int64, error)
 	// Throttle is called with the number of bytes read or written. It may block, and an error from it ends the
 	// round.
-	Pace func(bytes int) error
+	Throttle func(bytes int) error
 	// Requested is the offset below which compaction was explicitly requested, and Full is true if the disk is
 	// full. Both are passed to compaction.View.
 	Requested kafka.Offset
@@ -75,7 +75,7 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 		return x, ErrNotCompacted
 	}
 	now := j.Now()
-	p.Ripen(now)
+	p.UpdateTombstoneExpiry(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
 	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested, Copied: c.Copied,
 		Wanted: marks.Wanted, Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
@@ -92,12 +92,12 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 }
 
 // maxOffset is higher than any real offset.
-const everything kafka.Offset = 1<<63 - 1
+const maxOffset kafka.Offset = 1<<63 - 1
 
 // prepare computes the replica's compaction plan, after rolling the active segment if that is due.
 func (j *Job) prepare(p Replica) (assessment, error) {
 	writes := p.Log().Writes()
-	x, err := j.assess(p, everything)
+	x, err := j.assess(p, maxOffset)
 	if err != nil || !x.plan.Roll {
 		return x, err
 	}
@@ -108,7 +108,7 @@ func (j *Job) prepare(p Replica) (assessment, error) {
 	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" {
 		return x, fmt.Errorf("%w: %w", errNotClosed, err)
 	}
-	return j.assess(p, everything)
+	return j.assess(p, maxOffset)
 }
 
 var errNotClosed = errors.New("cannot close the segment that is being written")
@@ -137,10 +137,10 @@ type Round struct {
 	reapBelow kafka.Offset
 	skipped   bool // skipped is true if a segment was left uncompacted for lack of disk space.
 
-	round   *compaction.Round
-	receipt *compaction.Receipt
-	in, out batches
-	unpaid  int // unthrottled counts written bytes that have not been reported to Job.Throttle yet.
+	round       *compaction.Round
+	receipt     *compaction.Receipt
+	in, out     batchReader
+	unthrottled int // unthrottled counts written bytes that have not been reported to Job.Throttle yet.
 }
 
 // Begin starts a compaction round and reads the keys of the dirty records. It returns nil if no compaction is due.
@@ -156,21 +156,21 @@ func Begin(p Replica, j Job) (*Round, error) {
 	if r.began, err = j.assess(p, r.cleaning.Sealed); err != nil || r.began.plan.Run == "" {
 		return nil, err
 	}
-	r.in, r.out = j.batches(), j.batches()
-	r.in.pace = func(read int) error {
-		written := r.unpaid
-		r.unpaid = 0
-		return j.Pace(read + written)
+	r.in, r.out = j.newBatchReader(), j.newBatchReader()
+	r.in.throttle = func(read int) error {
+		written := r.unthrottled
+		r.unthrottled = 0
+		return j.Throttle(read + written)
 	}
-	err = r.note(nil)
+	err = r.buildKeyMaps(nil)
 	if errors.Is(err, errTransactions) {
 		t := compaction.Transactions{Below: r.began.plan.Limit}
-		if err = r.decide(&t); err == nil {
-			err = r.note(&t)
+		if err = r.resolveTransactions(&t); err == nil {
+			err = r.buildKeyMaps(&t)
 		}
 	}
 	if err != nil {
-		return nil, explain(p, err)
+		return nil, handleReadError(p, err)
 	}
 	return r, nil
 }
@@ -178,7 +178,7 @@ func Begin(p Replica, j Job) (*Round, error) {
 // resolveTransactions reads the dirty part of the log to learn which transactions were aborted. Earlier rounds have
 // removed the aborted records before that part. If there are more aborted transactions than the key map has
 // entries, the round ends at the current segment.
-func (r *Round) decide(t *compaction.Transactions) error {
+func (r *Round) resolveTransactions(t *compaction.Transactions) error {
 	err := r.read(r.began.plan.Dirty, r.began.HighWatermark).each(func(batch []byte, h *record.Header) error {
 		if t.Decided(h.BaseOffset) {
 			return errEnough
@@ -195,8 +195,8 @@ func (r *Round) decide(t *compaction.Transactions) error {
 	return err
 }
 
-func (j *Job) batches() batches {
-	return batches{pace: j.Pace, buffer: make([]byte, j.Settings.ReadBytes)}
+func (j *Job) newBatchReader() batchReader {
+	return batchReader{throttle: j.Throttle, buffer: make([]byte, j.Settings.ReadBytes)}
 }
 
 func (j *Job) keys() int { return int(max(j.Settings.KeyMemory/compaction.KeyBytes, 1)) }
@@ -206,8 +206,8 @@ func (j *Job) secret() compaction.Secret {
 }
 
 // read returns a reader for the log's batches, from the batch that contains `from` up to `to`.
-func (r *Round) read(from, to kafka.Offset) *batches {
-	return r.in.open(&logBytes{r.p.Log(), from, to}, from, to)
+func (r *Round) read(from, to kafka.Offset) *batchReader {
+	return r.in.open(&logReader{r.p.Log(), from, to}, from, to)
 }
 
 var (
@@ -218,7 +218,7 @@ var (
 // buildKeyMaps reads the records that the round and its verification need before they can filter. If t is nil, it
 // fails with errTransactions at the first transactional batch, so that the usual log without transactions is never
 // scanned for markers.
-func (r *Round) note(t *compaction.Transactions) error {
+func (r *Round) buildKeyMaps(t *compaction.Transactions) error {
 	plan, limit := r.began.plan, r.began.plan.Limit
 	terms := compaction.Terms{Keys: r.job.keys(), Repeatable: r.p.Log().Repeatable(), ReapFrom: plan.ReapFrom, ReapBelow: plan.ReapBelow}
 	if t != nil {
@@ -233,7 +233,7 @@ func (r *Round) note(t *compaction.Transactions) error {
 	limit = r.todo[len(r.todo)-1].End
 	own, other := terms, terms
 	own.Secret, other.Secret = r.job.secret(), r.job.secret()
-	r.job.Faults.bend(&own, &other)
+	r.job.Faults.inject(&own, &other)
 	r.round, r.receipt = compaction.NewRound(own), compaction.NewReceipt(other, plan.Dirty, limit)
 	r.Passes, r.reapBelow = 0, min(plan.ReapBelow, limit)
 	err := r.records(plan.ReapFrom, r.reapBelow, nil, func(h *record.Header, x *record.Record) bool {
@@ -293,8 +293,8 @@ func (r *Round) Step() (done bool, err error) {
 	if err := r.confirm(); err != nil {
 		return false, err
 	}
-	if err := r.piece(); err != nil || len(r.todo) > 0 {
-		return false, explain(r.p, err)
+	if err := r.compactGroup(); err != nil || len(r.todo) > 0 {
+		return false, handleReadError(r.p, err)
 	}
 	r.Summary.At, r.Summary.Tally, r.Summary.Current = r.job.Now(), r.receipt.Tally, !r.job.Faults.noReceipt()
 	r.Summary.Millis = int64(r.Summary.At - r.began.Now)
@@ -334,7 +334,7 @@ func (r *Round) confirm() error {
 // reassess recomputes the replica's compaction plan. It fails if min.compaction.lag.ms or delete.retention.ms was
 // raised since the round began.
 func (r *Round) reassess() (assessment, error) {
-	now, err := r.job.assess(r.p, everything)
+	now, err := r.job.assess(r.p, maxOffset)
 	was := r.began.settings
 	if err == nil && (now.settings.MinLag > was.MinLag || now.settings.DeleteRetention > was.DeleteRetention) {
 		err = fmt.Errorf("min.compaction.lag.ms or delete.retention.ms was raised: %w", log.ErrChanged)
@@ -344,8 +344,8 @@ func (r *Round) reassess() (assessment, error) {
 
 // handleReadError reports corruption that a round ran into, so that the replica gets repaired. It also wraps an
 // out-of-range offset in log.ErrChanged, the common error for concurrent changes to the log.
-func explain(p Replica, err error) error {
-	if wrong, ok := errors.AsType[*wrongBytes](err); ok {
+func handleReadError(p Replica, err error) error {
+	if wrong, ok := errors.AsType[*corruptBatchError](err); ok {
 		// A verified read makes the log diagnose the corruption.
 		rng, rot := p.Log().ReadVerified(wrong.from, wrong.to, 0, true)
 		if rng.Source != nil {
@@ -354,7 +354,7 @@ func explain(p Replica, err error) error {
 		err = errors.Join(err, rot)
 	}
 	if _, rot := errors.AsType[*log.CorruptionError](err); rot {
-		p.Unreadable(err)
+		p.ReportUnreadable(err)
 	}
 	if errors.Is(err, log.ErrOffsetOutOfRange) {
 		return fmt.Errorf("%w: %w", log.ErrChanged, err)

@@ -99,7 +99,7 @@ func TestPasses(t *testing.T) {
 			r.append(record.Options{}, batch...)
 		}
 		must(t, r.log.Roll())
-		r.job.Settings.KeyMemory, r.job.Pace = fit*compaction.KeyBytes, func(n int) error { bytes += n; return nil }
+		r.job.Settings.KeyMemory, r.job.Throttle = fit*compaction.KeyBytes, func(n int) error { bytes += n; return nil }
 		round, err := r.clean()
 		must(t, err)
 		if _, left := r.read(); len(left) != keys || left[0].Offset != keys || r.log.Ledger().Cleaned != 2*keys {
@@ -329,7 +329,7 @@ func TestCutAtAnyMoment(t *testing.T) {
 		r.put(slices.Repeat([]string{"a=1", "b=1"}, 20)...)
 		must(t, r.log.Roll())
 		anew := slices.Repeat([]string{"a=2", "b=2", "c=" + strings.Repeat("x", 50)}, 15)
-		cut, r.job.Pace = false, func(int) error {
+		cut, r.job.Throttle = false, func(int) error {
 			if reads++; reads == k+1 {
 				cut = true
 				must(t, r.log.TruncateSuffix(0))

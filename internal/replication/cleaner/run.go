@@ -15,10 +15,10 @@ import (
 
 // requestPollInterval is how often the cleaner replans while a requested compaction waits for its last records to
 // be committed, or while a segment roll waits for the open file limit.
-const awaitedEvery = 50 * time.Millisecond
+const requestPollInterval = 50 * time.Millisecond
 
 // clockPollInterval is how often the cleaner checks whether the cluster time has become known.
-const timePause = 250 * time.Millisecond
+const clockPollInterval = 250 * time.Millisecond
 
 // Run compacts logs until ctx ends, and then waits for the interrupted rounds to stop.
 func (c *Cleaner) Run(ctx context.Context) {
@@ -31,17 +31,17 @@ func (c *Cleaner) Run(ctx context.Context) {
 			continue
 		}
 		if _, err := c.o.Confirmer().Now(); err != nil {
-			wait = min(wait, timePause)
+			wait = min(wait, clockPollInterval)
 			continue
 		}
-		for _, e := range c.takeStirred() {
-			if c.consider(e) {
+		for _, e := range c.takeChanged() {
+			if c.replan(e) {
 				e.Changed(0)
-				wait = min(wait, awaitedEvery)
+				wait = min(wait, requestPollInterval)
 			}
 		}
 		if c.rollWaiting() {
-			wait = min(wait, awaitedEvery)
+			wait = min(wait, requestPollInterval)
 		}
 		if stopped == nil {
 			for _, e := range c.takeDue() {
@@ -55,8 +55,8 @@ func (c *Cleaner) Run(ctx context.Context) {
 // forgetClosed unregisters closed replicas. It is the cleaner's only work while the feature level does not allow
 // compaction.
 func (c *Cleaner) forgetClosed() {
-	for _, e := range c.takeStirred() {
-		if e.stirred.Store(false); !c.forget(e) {
+	for _, e := range c.takeChanged() {
+		if e.changed.Store(false); !c.forget(e) {
 			e.Changed(0)
 		}
 	}
@@ -67,10 +67,10 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	c.mu.Lock()
 	job := c.job(e.requested)
 	c.mu.Unlock()
-	turns := turns{clock: c.o.Env.Clock, appended: c.o.Disk.Appended, began: c.o.Env.Clock.Now()}
-	job.Pace = func(bytes int) error {
-		turns.giveWay(ctx)
-		return c.pace(ctx, bytes)
+	turns := cpuYielder{clock: c.o.Env.Clock, appended: c.o.Disk.Appended, began: c.o.Env.Clock.Now()}
+	job.Throttle = func(bytes int) error {
+		turns.yield(ctx)
+		return c.throttle(ctx, bytes)
 	}
 	job.Confirm = func(at kafka.Timestamp) (permit.Confirmed, error) { return c.awaitConfirmed(ctx, e, at) }
 	r, err := Begin(e.p, job)
@@ -99,7 +99,7 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 		say.Info("log compacted", "reason", r.Why, "to", s.To, "bytes_before", s.Before, "bytes_after", s.After, "keys", s.Keys,
 			"removed", s.Removed, "removed_tombstones", s.Reaped, "passes", r.Passes, "took", time.Duration(s.Millis)*time.Millisecond)
 	}
-	c.ended(e, err, interrupted)
+	c.finishRound(e, err, interrupted)
 }
 
 // confirmPause is how long a compaction round waits before it retries a request to the controller.
@@ -125,12 +125,12 @@ func (c *Cleaner) awaitConfirmed(ctx context.Context, e *entry, at kafka.Timesta
 // throttleBurst is how much unused time the compaction throttle accumulates. throttleStep is the step in which a
 // round waits, so that it notices changed settings.
 const (
-	paceBurst = 100 * time.Millisecond
-	paceStep  = time.Second
+	throttleBurst = 100 * time.Millisecond
+	throttleStep  = time.Second
 )
 
 // throttle blocks until the compaction I/O rate limit allows the given number of bytes.
-func (c *Cleaner) pace(ctx context.Context, bytes int) error {
+func (c *Cleaner) throttle(ctx context.Context, bytes int) error {
 	c.counts.bytes.Add(int64(bytes))
 	for left := float64(bytes); ; {
 		if err := c.stopped(); err != nil {
@@ -140,9 +140,9 @@ func (c *Cleaner) pace(ctx context.Context, bytes int) error {
 			return ctx.Err()
 		}
 		rate, now := c.o.Settings().BytesPerSecond, c.o.Env.Clock.Now()
-		step := min(left, rate*paceStep.Seconds())
+		step := min(left, rate*throttleStep.Seconds())
 		c.mu.Lock()
-		if oldest := now.Add(-paceBurst); c.mu.paid.Before(oldest) {
+		if oldest := now.Add(-throttleBurst); c.mu.paid.Before(oldest) {
 			c.mu.paid = oldest
 		}
 		c.mu.paid = c.mu.paid.Add(time.Duration(step / rate * float64(time.Second)))

@@ -22,7 +22,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	}
 	job := c.job(e.requested)
 	c.mu.Unlock()
-	x, held := job.assess(p, everything)
+	x, held := job.assess(p, maxOffset)
 	if !p.Config().Compact {
 		return compaction.Report{}, false
 	}
@@ -47,13 +47,13 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	case x.plan.Dirty < x.RequestedEnd && x.plan.Held != compaction.HeldByLag:
 		s.Busy, s.State = true, "a round waits for "+x.plan.Held
 	default:
-		s.State = x.waitsFor(p.Config().MinDirtyRatio)
+		s.State = x.idleReason(p.Config().MinDirtyRatio)
 	}
 	return s, true
 }
 
 // idleReason explains to the operator why no compaction is due.
-func (x *assessment) waitsFor(ratio float64) string {
+func (x *assessment) idleReason(ratio float64) string {
 	switch p := &x.plan; {
 	case p.Unreaped && x.behind != kafka.NoBroker:
 		return fmt.Sprintf("tombstones stay until broker %d has compacted up to them, and delete.retention.ms more", x.behind)
@@ -68,7 +68,7 @@ func (x *assessment) waitsFor(ratio float64) string {
 }
 
 func (c *Cleaner) isLate(e *state) bool {
-	return e.failure != nil || (!e.running || e.interrupted) && !e.since.IsZero() && c.o.Env.Clock.Since(e.since) > lateAfter
+	return e.failure != nil || (!e.running || e.interrupted) && !e.dueSince.IsZero() && c.o.Env.Clock.Since(e.dueSince) > lateAfter
 }
 
 // Late returns the replicas whose compaction has failed or has been due for too long. It visits only replicas that

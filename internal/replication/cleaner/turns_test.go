@@ -14,11 +14,11 @@ func TestTurns_PauseOnlyBesideWrites(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var appended int64
 			began := time.Now()
-			x := turns{clock: env.NewReal().Clock, appended: func() int64 { return appended }, began: began}
+			x := cpuYielder{clock: env.NewReal().Clock, appended: func() int64 { return appended }, began: began}
 			for range 40 {
-				<-time.After(turnMin / 2)
+				<-time.After(workSliceMin / 2)
 				appended += int64(writes)
-				x.giveWay(t.Context())
+				x.yield(t.Context())
 			}
 			if took := time.Since(began); took != want {
 				t.Errorf("%d writes in each step: took %v, expected %v", writes, took, want)

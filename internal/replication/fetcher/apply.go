@@ -109,7 +109,7 @@ func (l *leader) noteSession(list []answer) {
 			l.cutLocked(a)
 		default:
 			a.n.failures = 0
-			l.mu.touch.heard(a.n)
+			l.mu.touch.gotResponse(a.n)
 			l.mu.touched = append(l.mu.touched, a.n)
 		}
 	}
@@ -131,7 +131,7 @@ func (l *leader) noteAside(list []answer) {
 			l.cutLocked(a)
 		default:
 			a.n.failures = 0
-			l.mu.touch.heard(a.n)
+			l.mu.touch.gotResponse(a.n)
 			due := now
 			if a.n.quick++; a.read == 0 || a.n.quick%asideQuick == 0 {
 				a.n.quick, due = 0, now.Add(asideEvery)
@@ -202,7 +202,7 @@ func (l *leader) runCuts() {
 				l.punishLocked(c.n, now)
 			} else {
 				c.n.failures = 0
-				l.mu.touch.heard(c.n)
+				l.mu.touch.gotResponse(c.n)
 				l.waitLocked(c.n, now, true)
 			}
 		}

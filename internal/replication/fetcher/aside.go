@@ -71,7 +71,7 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	s.request.Default() // no session, and no wait
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
 	l.f.o.tellDisk(&s.request)
-	s.request.MaxBytes = int32(min(asideResponseBytes, l.f.budget.own()))
+	s.request.MaxBytes = int32(min(asideResponseBytes, l.f.budget.baseShare()))
 	s.request.Topics = appendTopics(topics, s.list, min(asidePartitionBytes, l.f.o.PartitionBytes))
 	return 0, true
 }

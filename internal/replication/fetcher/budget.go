@@ -27,20 +27,20 @@ type loan struct {
 	bytes  int
 }
 
-func (b *budget) countLeaders(n int) {
+func (b *budget) setLeaderCount(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.leaders = n
 }
 
 // baseShare returns how many bytes each of a leader's two fetch connections may request without borrowing.
-func (b *budget) own() int {
+func (b *budget) baseShare() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.ownLocked()
+	return b.baseShareLocked()
 }
 
-func (b *budget) ownLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.leaders)) }
+func (b *budget) baseShareLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.leaders)) }
 
 // renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
 // borrows again if its last response, of `answered` bytes, was large.
@@ -48,7 +48,7 @@ func (b *budget) renew(x *loan, answered, most int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.repayLocked(x)
-	own := min(most, b.ownLocked())
+	own := min(most, b.baseShareLocked())
 	if answered < own/2 {
 		return own
 	}

@@ -11,16 +11,16 @@ func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := budget{total: budgetDefault}
 		leaders := rapid.IntRange(1, 200).Draw(t, "leaders")
-		b.countLeaders(leaders)
+		b.setLeaderCount(leaders)
 		loans, asked := make([]loan, leaders), make([]int, leaders)
 		for range 500 {
 			i := rapid.IntRange(0, leaders-1).Draw(t, "leader")
 			asked[i] = b.renew(&loans[i], asked[i]*rapid.IntRange(0, 1).Draw(t, "full"), responseBytesDefault)
-			sum := leaders * b.own() // beside the sessions
+			sum := leaders * b.baseShare() // beside the sessions
 			for _, n := range asked {
 				sum += n
 			}
-			if sum > budgetDefault || asked[i] < min(b.own(), responseBytesDefault) {
+			if sum > budgetDefault || asked[i] < min(b.baseShare(), responseBytesDefault) {
 				t.Fatalf("%d bytes are asked for in all, and %d of leader %d", sum, asked[i], i)
 			}
 		}
@@ -29,7 +29,7 @@ func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 
 func TestBudget_IdleLeadersHoldNoLoan(t *testing.T) {
 	b := budget{total: budgetDefault}
-	b.countLeaders(99)
+	b.setLeaderCount(99)
 	loans := make([]loan, 99)
 	for _, answered := range []int{responseBytesDefault, 0} {
 		for i := range loans {

@@ -134,7 +134,7 @@ func (f *Fetcher) Follow(p *partition.Partition, from kafka.BrokerID) {
 			lane.wake = f.driver.Drive(lane)
 		}
 		f.mu.leaders[from] = l
-		f.budget.countLeaders(len(f.mu.leaders))
+		f.budget.setLeaderCount(len(f.mu.leaders))
 	}
 	n := &follower{p: p, id: p.ID(), leader: l, place: waiting}
 	f.mu.followers[n.id] = n
@@ -156,7 +156,7 @@ func (f *Fetcher) dropLocked(old *follower) {
 	if old.leader.remove(old) == 0 {
 		delete(f.mu.leaders, old.leader.id)
 		old.leader.cancel()
-		f.budget.countLeaders(len(f.mu.leaders))
+		f.budget.setLeaderCount(len(f.mu.leaders))
 		old.leader.repay()
 	}
 }

@@ -13,13 +13,13 @@ import (
 const (
 	// bytesPerWorker is the response size that justifies another goroutine. Appending it takes ten times as long as
 	// waking a thread.
-	bytesPerHand = 256 << 10
-	handsMax     = 8
+	bytesPerWorker = 256 << 10
+	workersMax     = 8
 )
 
 // workerCount returns how many goroutines may apply one fetch response. It leaves half of the CPUs for other
 // leaders and for clients.
-func handsOfMachine() int { return min(max(2, runtime.GOMAXPROCS(0)/2), handsMax) }
+func workerCount() int { return min(max(2, runtime.GOMAXPROCS(0)/2), workersMax) }
 
 // applyAll applies each partition's part of a fetch response, in parallel if the response is large. The caller must
 // start the flush afterwards.
@@ -28,7 +28,7 @@ func (l *leader) applyAll(q *wire.FetchRequest, answers []answer) {
 	for i := range answers {
 		bytes += len(answers[i].part.RecordBatches)
 	}
-	hands := min(l.f.hands, len(answers), bytes/bytesPerHand)
+	hands := min(l.f.hands, len(answers), bytes/bytesPerWorker)
 	if hands < 2 {
 		for i := range answers {
 			l.apply(q, &answers[i], true)

@@ -90,7 +90,7 @@ type leader struct {
 		hushed    bool        // the next fetch of the session, which comes at once, reports it
 		cuts      []cut
 		cutters   int
-		touch     touch
+		touch     leaderContact
 		loan      loan
 		err       error // of the last fetch
 	}
@@ -101,7 +101,7 @@ func newLeader(f *Fetcher, id kafka.BrokerID) *leader {
 	l := &leader{f: f, id: id}
 	l.ctx, l.cancel = context.WithCancel(f.ctx)
 	l.mu.followers = make(map[kafka.TopicIDPartition]*follower)
-	l.mu.touch = touch{lastResponse: l.clock().Now(), outside: make(map[*follower]time.Time)}
+	l.mu.touch = leaderContact{lastResponse: l.clock().Now(), outside: make(map[*follower]time.Time)}
 	lane := func(s steps) Lane { return Lane{l: l, steps: s, wake: func() {}} }
 	l.session, l.progress = lane(&session{l: l}), lane(&progress{l: l})
 	l.aside = lane(&aside{l: l, asked: make(map[*follower]partition.FetchPosition)})
@@ -179,7 +179,7 @@ func (l *leader) waitLocked(n *follower, due time.Time, calm bool) {
 		return
 	}
 	l.leaveLocked(n)
-	l.mu.touch.left(n, l.clock().Now())
+	l.mu.touch.leftSession(n, l.clock().Now())
 	n.place, n.due, n.calm = waiting, due, calm
 	if !n.listed {
 		n.listed = true
@@ -262,7 +262,7 @@ const noHurry = time.Minute
 func (l *leader) positionLocked(n *follower, now time.Time) (partition.FetchPosition, bool) {
 	pos, ok := n.p.FetchPosition()
 	if pos.Pushed { // the leader may not have heard the last report on that stream
-		n.p.Pushes().Recall()
+		n.p.Pushes().ResetReporter()
 		l.reportLocked(n)
 		l.progress.wake()
 	}

@@ -21,7 +21,7 @@ func New(o Options) *Fetcher {
 	}
 	f := &Fetcher{o: o, budget: budget{total: budgetDefault}, hands: 1}
 	if f.driver = o.Driver; f.driver == nil {
-		f.driver, f.hands = &goroutines{o: &f.o, group: &f.group}, handsOfMachine()
+		f.driver, f.hands = &goroutines{o: &f.o, group: &f.group}, workerCount()
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.leaders = make(map[kafka.BrokerID]*leader)
@@ -34,7 +34,7 @@ func New(o Options) *Fetcher {
 
 // runTouch is a goroutine of its own, because the lanes may wait for an answer for longer than consumers should.
 func (f *Fetcher) runTouch() {
-	for clock.Wait(f.ctx, f.o.Clock, clock.ToNext(f.o.Clock, touchEvery), nil) {
+	for clock.Wait(f.ctx, f.o.Clock, clock.ToNext(f.o.Clock, contactCheckInterval), nil) {
 		f.checkContact()
 	}
 }

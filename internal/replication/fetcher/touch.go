@@ -10,12 +10,12 @@ import (
 
 // contactCheckInterval is how often the fetcher looks for follower replicas that no longer get responses from their
 // leader.
-const touchEvery = time.Second
+const contactCheckInterval = time.Second
 
 // leaderContact tracks which local follower replicas get fetch responses from one leader. Only complete responses
 // count, because a network that drops large packets delivers requests but never the records. It is guarded by
 // leader.mu.
-type touch struct {
+type leaderContact struct {
 	// lastResponse is the time of the fetch session's last response, which counts for all partitions in the
 	// session.
 	lastResponse time.Time
@@ -25,14 +25,14 @@ type touch struct {
 }
 
 // leftSession records that a follower replica is waiting outside the fetch session.
-func (t *touch) left(n *follower, now time.Time) {
+func (t *leaderContact) leftSession(n *follower, now time.Time) {
 	if _, known := t.outside[n]; !known {
 		t.outside[n] = now
 	}
 }
 
 // gotResponse records that a follower replica has applied a fetch response.
-func (t *touch) heard(n *follower) {
+func (t *leaderContact) gotResponse(n *follower) {
 	delete(t.outside, n)
 	n.setOutOfTouch(t.silent)
 }

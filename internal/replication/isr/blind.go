@@ -30,14 +30,14 @@ func (b BlindSpot) Exists() bool { return b.Below > 0 }
 
 // AsLeader returns the blind spot that remains when the replica becomes leader in `epoch`. A leader has every
 // record that it acknowledges itself, so only earlier epochs remain.
-func (b BlindSpot) Leading(epoch kafka.LeaderEpoch) BlindSpot {
+func (b BlindSpot) AsLeader(epoch kafka.LeaderEpoch) BlindSpot {
 	b.Below = min(b.Below, epoch)
 	return b
 }
 
 // AfterFetch returns a follower's blind spot after a fetch response. A follower may lack whatever its leader lacks,
 // and once it has caught up it lacks nothing else.
-func (b BlindSpot) Following(leader BlindSpot, caughtUp bool) BlindSpot {
+func (b BlindSpot) AfterFetch(leader BlindSpot, caughtUp bool) BlindSpot {
 	if caughtUp || leader.Below > b.Below {
 		return leader
 	}
@@ -46,7 +46,7 @@ func (b BlindSpot) Following(leader BlindSpot, caughtUp bool) BlindSpot {
 
 // MayHideAcked reports whether a record of this leader epoch that the leader lacks may nevertheless have been
 // acknowledged.
-func (b BlindSpot) Hides(epoch kafka.LeaderEpoch) bool { return b.Exists() && epoch < b.Below }
+func (b BlindSpot) MayHideAcked(epoch kafka.LeaderEpoch) bool { return b.Exists() && epoch < b.Below }
 
 // IsRestore reports whether the leader must have been restored from a backup, given that it lacks a record appended
 // at the time `appended`. A crash cannot explain a missing record from after the leader's process stopped, because

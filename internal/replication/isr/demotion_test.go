@@ -21,7 +21,7 @@ func wrongSpares(mutant Mutant) (wrong int) {
 		isr, live, going := subsets[state&3], subsets[state>>2&3], subsets[state>>4&3]
 		minISR, kept := 1+state>>6&3, state>>8 == 1
 		l := NewLeader(Term{Replicas: ids(0, 1, 2, 3), ISR: append(ids(0, 3), isr...), MinISR: minISR, LagMax: lagMax, Now: now,
-			Candidates: candidates(7, append(ids(0, 3), live...)...), Demotion: &Demotion{Broker: 3, Kept: kept, Going: going}})
+			Candidates: candidates(7, append(ids(0, 3), live...)...), Demotion: &Demotion{Broker: 3, Kept: kept, Departing: going}})
 		l.Tick(now)
 		l.Bend(mutant)
 		stay := 1
@@ -52,7 +52,7 @@ func TestDemotion_IsWaitedForUntilItHasLeft(t *testing.T) {
 	r.demoted(d, 6, 0, 1)
 	r.wantHighWatermark(12)
 	r.wantProposal(r.follow(2))
-	if !r.l.Rests(r.s) {
+	if !r.l.IsIdle(r.s) {
 		t.Error("an idle partition costs work")
 	}
 	r.wantProposal(r.demoted(d, 7, 0), 0, 1, 2)
@@ -65,7 +65,7 @@ func TestDemotion_JoinsFromFurtherBehind(t *testing.T) {
 	r.append(12)
 	r.follow(1)
 	r.pass(2 * time.Second)
-	r.wantProposal(r.demoted(Demotion{Broker: 2, Going: ids(1)}, 5, 0, 1))
+	r.wantProposal(r.demoted(Demotion{Broker: 2, Departing: ids(1)}, 5, 0, 1))
 	r.append(14)
 	r.follow(1)
 	r.wantHighWatermark(12)

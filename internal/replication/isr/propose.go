@@ -104,7 +104,7 @@ func (l *Leader) keepWriters(now time.Time) {
 
 // isNear reports whether an outsider was at the leader's end a moment ago.
 func (l *Leader) isNear(r *replica, now time.Time) bool {
-	return r.fetch.end >= 0 && !r.fetch.behind(l.end, now, l.joinMaxOf(r)) && !l.trailOf(r).behind(l.end, now, l.joinMaxOf(r))
+	return r.fetch.end >= 0 && !r.fetch.behind(l.end, now, l.expandWindow(r)) && !l.trailOf(r).behind(l.end, now, l.expandWindow(r))
 }
 
 // joins reports whether an outsider is ready for the ISR, and holds the high
@@ -124,7 +124,7 @@ func (l *Leader) joins(r *replica, now time.Time) bool {
 		return true
 	}
 	if r.holdUntil.IsZero() && !now.Before(r.restUntil) {
-		r.holdUntil = now.Add(l.joinMaxOf(r))
+		r.holdUntil = now.Add(l.expandWindow(r))
 	}
 	return false
 }

@@ -4,8 +4,8 @@ import "time"
 
 // IsIdle reports whether no ISR shrink or expand can become due through time alone, so that Tick would do nothing
 // until the next event. This is the usual state of a partition without writes.
-func (l *Leader) Rests(now time.Time) bool {
-	if l.Defers(now) {
+func (l *Leader) IsIdle(now time.Time) bool {
+	if l.IsBackingOff(now) {
 		return false
 	}
 	for i := range l.replicas {
@@ -28,4 +28,4 @@ func (l *Leader) Rests(now time.Time) bool {
 // IsBackingOff reports whether ISR shrink and expand proposals are delayed because the controller just rejected
 // one. During the backoff, even a repeated fetch matters, because it may trigger the delayed proposal. At other
 // times, a repeated fetch from a caught-up follower changes nothing.
-func (l *Leader) Defers(now time.Time) bool { return !l.pending && now.Before(l.quietUntil) }
+func (l *Leader) IsBackingOff(now time.Time) bool { return !l.pending && now.Before(l.quietUntil) }

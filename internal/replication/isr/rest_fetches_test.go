@@ -112,7 +112,7 @@ func (w *restWorld) fetch(id int) {
 	if e := l.Fetched(f, w.now); e.Moved {
 		w.listed = [lagMembers]bool{true, true, true}
 	}
-	w.listed[id] = l.Defers(w.now) || l.HighWatermark() < w.end || w.from[id] < w.end
+	w.listed[id] = l.IsBackingOff(w.now) || l.HighWatermark() < w.end || w.from[id] < w.end
 }
 
 // views is what others see of the leaders.

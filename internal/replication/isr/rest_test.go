@@ -47,7 +47,7 @@ func TestRests_TicksChangeNothing(t *testing.T) {
 			default:
 				r.pass(time.Duration(rapid.IntRange(1, 3).Draw(t, "pass")) * lagMax / joinShare)
 			}
-			if r.l.Rests(r.s) {
+			if r.l.IsIdle(r.s) {
 				rested++
 				checkTickIsNothing(t, r.l, r.s)
 			}
@@ -75,20 +75,20 @@ func checkTickIsNothing(t *rapid.T, l Leader, at time.Time) {
 func TestRests_IdlePartitions(t *testing.T) {
 	r := newRig(t, 2, 0, 1, 2)
 	r.follow(1)
-	if r.l.Rests(r.s) {
+	if r.l.IsIdle(r.s) {
 		t.Error("a follower has said nothing yet")
 	}
 	r.follow(2)
-	if !r.l.Rests(r.s) {
+	if !r.l.IsIdle(r.s) {
 		t.Error("all have everything")
 	}
 	r.append(11)
-	if r.l.Rests(r.s) {
+	if r.l.IsIdle(r.s) {
 		t.Error("the followers lack a record")
 	}
 	r.follow(1)
 	r.pass(2 * lagMax)
-	if e := r.l.Tick(r.s); e.Propose == nil || !r.l.Rests(r.s) {
+	if e := r.l.Tick(r.s); e.Propose == nil || !r.l.IsIdle(r.s) {
 		t.Errorf("%+v: who is asked waits for the answer", e)
 	}
 }

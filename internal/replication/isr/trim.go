@@ -20,9 +20,9 @@ type TrimState uint8
 
 const (
 	// TrimPending means that a leader election could still bring the deleted records back.
-	TrimWaits TrimState = iota
+	TrimPending TrimState = iota
 	// TrimCommitted means that every replica that could be elected has applied the deletion.
-	TrimHolds
+	TrimCommitted
 	// TrimLacksReplicas means that the deletion cannot be committed until more replicas are in sync.
 	TrimLacksReplicas
 )
@@ -47,13 +47,13 @@ func (l *Leader) TrimState(t Trim) TrimState {
 	counts := func(r replica) bool { return (r.committed || r.proposed) && lacks(r) }
 	switch {
 	case !slices.ContainsFunc(l.replicas, lacks):
-		return TrimHolds
+		return TrimCommitted
 	case !l.CanAppend():
 		return TrimLacksReplicas
 	case slices.ContainsFunc(l.replicas, counts), l.highWatermark < t.End:
-		return TrimWaits
+		return TrimPending
 	}
-	return TrimHolds
+	return TrimCommitted
 }
 
 // lacksTrim reports whether the replica's log starts before the leader's, so that it could serve deleted records.

@@ -128,13 +128,13 @@ func (p *Partition) append(r AppendRequest) AppendResult {
 	for {
 		var a after
 		p.mu.Lock()
-		result, admitted := p.admitOthersLocked(&a)
+		result, admitted := p.admitNonMirrorLocked(&a)
 		if admitted {
 			result = p.appendLocked(r, c, header, sums, now)
 		}
 		if result.compare != nil {
 			p.release(&a)
-			r.twin = p.compare(*result.compare, r.Records, rules)
+			r.twin = p.compareDuplicate(*result.compare, r.Records, rules)
 			continue
 		}
 		if result.Code == kafka.ErrNone {
@@ -157,7 +157,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	if p.Name().IsDeleted() { // since the request has found it
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the topic is deleted"}
 	}
-	r.Wait = p.waitLocked(r.Wait)
+	r.Wait = p.effectiveWaitLocked(r.Wait)
 	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
 		return refusal
 	}
@@ -177,12 +177,12 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.CompactionState().Used)
 	switch {
 	case verdict.Duplicate:
-		return p.repeatedLocked(r, c, h, verdict)
+		return p.duplicateLocked(r, c, h, verdict)
 	case p.mu.term.IsClosed: // after the duplicates: who is refused a batch that is stored would write it again at the source
 		return closedRefusal
 	case !producers.Admits(h, r.Owner):
 		return p.refuseProducer("somebody else writes with this producer id and epoch")
-	case isBegun(h, err) && !ownerKnown(producers, h, r.Owner):
+	case isEpochInUse(h, err) && !ownerKnown(producers, h, r.Owner):
 		return p.refuseProducer("somebody has begun this epoch of the producer id")
 	case err != nil:
 		return refuse(err)
@@ -315,7 +315,7 @@ func (p *Partition) Outcome(r Receipt, wait Wait) kafka.ErrorCode {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case p.waitLocked(wait) == WaitLocal && p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.durable >= r.End:
+	case p.effectiveWaitLocked(wait) == WaitLocal && p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.durable >= r.End:
 		return kafka.ErrNone
 	case p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.lead.HighWatermark() >= r.End:
 		return kafka.ErrNone

@@ -14,16 +14,16 @@ import (
 
 // tombstoneState is what a replica needs to know about the other replicas before it may remove tombstones. It is
 // allocated on demand, because most partitions do not need it.
-type reaping struct {
+type tombstoneState struct {
 	// everywhere is the offset below which all replicas allow tombstones to be removed, and wanted is how far the
 	// leader wants followers to compact. The leader computes both and sends them to followers in compaction.PeerState.
 	everywhere, wanted kafka.Offset
 	epoch              kafka.LeaderEpoch // epoch is the leader epoch in which the leader computed these offsets.
 	// expiredBelow is the offset below which this replica's tombstones have outlived delete.retention.ms, or
 	// NoOffset before the first check.
-	ripe   kafka.Offset
-	ripes  map[kafka.BrokerID]ripeIn
-	behind map[kafka.BrokerID]laggard
+	expiredBelow   kafka.Offset
+	followerExpiry map[kafka.BrokerID]expiryReport
+	behind         map[kafka.BrokerID]laggingReplica
 	// began identifies the state of the leader's log from which this follower started copying.
 	began compaction.Source
 	// inherited is the last leader epoch in which this follower adopted the leader's compaction ledger.
@@ -32,20 +32,20 @@ type reaping struct {
 	// ledger could not be written.
 	orphaned kafka.Offset
 	// pins counts the backups that are reading the log. No tombstone is removed while it is positive.
-	spared int
+	pins int
 }
 
 // laggingReplica is the fetch offset of an out-of-sync replica, and the time since which that offset has not
 // changed. Unlike the replica's reported progress, the fetch offset goes back when the replica discards its log and
 // starts over.
-type laggard struct {
+type laggingReplica struct {
 	at    kafka.Offset
 	since time.Time
 }
 
-func (p *Partition) reapingLocked() *reaping {
+func (p *Partition) tombstonesLocked() *tombstoneState {
 	if p.mu.reaping == nil {
-		p.mu.reaping = &reaping{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch, ripe: kafka.NoOffset}
+		p.mu.reaping = &tombstoneState{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch, expiredBelow: kafka.NoOffset}
 	}
 	return p.mu.reaping
 }
@@ -66,8 +66,8 @@ func (p *Partition) wantedLocked() kafka.Offset {
 
 // These errors say why a replica may not be compacted at the moment.
 var (
-	ErrNoRole      = errors.New("the partition has no leader")
-	ErrSurrendered = errors.New("the replica has not followed the forced recovery of its partition yet")
+	ErrNoRole          = errors.New("the partition has no leader")
+	ErrRecoveryPending = errors.New("the replica has not followed the forced recovery of its partition yet")
 )
 
 // Cleanable holds the replication state that limits how far the log cleaner may compact a replica.
@@ -97,14 +97,14 @@ func (p *Partition) Cleanable(replicaWait time.Duration) (Cleanable, error) {
 	case p.mu.role == idle:
 		return c, ErrNoRole
 	case p.mu.role == leads:
-		c.Behind = p.countLocked(o.HighWatermark, replicaWait)
+		c.Behind = p.updateHorizonLocked(o.HighWatermark, replicaWait)
 	case f.rules.Surrenders(history{p.log}):
 		if _, matched := f.rules.Progress(0); !matched {
-			return c, ErrSurrendered
+			return c, ErrRecoveryPending
 		}
 	}
 	c.Everywhere = min(p.everywhereLocked(), o.HighWatermark)
-	if r := p.mu.reaping; r != nil && r.spared > 0 {
+	if r := p.mu.reaping; r != nil && r.pins > 0 {
 		c.Everywhere = 0
 	}
 	if p.mu.role == follows {
@@ -115,14 +115,14 @@ func (p *Partition) Cleanable(replicaWait time.Duration) (Cleanable, error) {
 
 // updateHorizonLocked computes, on the leader, the offset below which all replicas allow tombstones to be removed.
 // It returns the replica that holds this offset back, or NoBroker.
-func (p *Partition) countLocked(high kafka.Offset, replicaWait time.Duration) kafka.BrokerID {
-	r, now, slowest := p.reapingLocked(), p.clock.Now(), kafka.NoBroker
+func (p *Partition) updateHorizonLocked(high kafka.Offset, replicaWait time.Duration) kafka.BrokerID {
+	r, now, slowest := p.tombstonesLocked(), p.clock.Now(), kafka.NoBroker
 	before := r.behind
 	if r.epoch != p.mu.epoch {
 		before = nil
 	}
 	r.everywhere, r.wanted, r.epoch, r.behind = high, p.log.Ledger().Wanted(), p.mu.epoch, nil
-	if own := p.ripeLocked(); own != kafka.NoOffset {
+	if own := p.expiredBelowLocked(); own != kafka.NoOffset {
 		r.everywhere = min(high, own)
 	}
 	// A group in retention.groups that has read a key's value must also see the key's tombstone.
@@ -135,21 +135,21 @@ func (p *Partition) countLocked(high kafka.Offset, replicaWait time.Duration) ka
 		if !x.InSync { // An in-sync replica has all committed records and needs no such check.
 			l, known := before[x.ID]
 			if !known {
-				l = laggard{x.FetchEnd, now}
+				l = laggingReplica{x.FetchEnd, now}
 			}
 			end := min(l.at, x.FetchEnd)
 			if !p.IsPageCached() {
 				end = min(end, x.DurableEnd)
 			}
 			if r.behind == nil {
-				r.behind = make(map[kafka.BrokerID]laggard)
+				r.behind = make(map[kafka.BrokerID]laggingReplica)
 			}
 			r.behind[x.ID], patient = l, now.Sub(l.since) < replicaWait
 			if patient && end < r.everywhere {
 				r.everywhere, slowest = max(end, 0), x.ID
 			}
 		}
-		if ripe, counts := p.ripeOfLocked(x); counts && ripe < r.everywhere && (patient || p.mayLeadLocked(x)) {
+		if ripe, counts := p.followerExpiryLocked(x); counts && ripe < r.everywhere && (patient || p.mayLeadLocked(x)) {
 			r.everywhere = ripe
 			if ripe < r.wanted { // The replica counts as slowest only if a tombstone is waiting for it.
 				slowest = x.ID
@@ -164,16 +164,16 @@ func (p *Partition) countLocked(high kafka.Offset, replicaWait time.Duration) ka
 func (p *Partition) PinTombstones() (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.reapingLocked().spared++
+	p.tombstonesLocked().pins++
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.reapingLocked().spared--
+		p.tombstonesLocked().pins--
 	}
 }
 
 // ReportUnreadable reports that another component, such as the log cleaner, failed to read this replica's records.
-func (p *Partition) Unreadable(err error) { p.tellUnreadable(err) }
+func (p *Partition) ReportUnreadable(err error) { p.tellUnreadable(err) }
 
 // readWithCompaction serves a follower's fetch and adds the leader's compaction state, which the follower needs in
 // order to detect missed tombstones.
@@ -216,7 +216,7 @@ const (
 
 // noteFollowerFetchLocked records a follower's fetch offset, and adds the leader's tombstone state and the
 // follower's electability to the result.
-func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
+func (p *Partition) noteFollowerFetchLocked(r ReadRequest, result *ReadResult) {
 	result.Told.Everywhere, result.Told.Wanted = p.everywhereLocked(), p.wantedLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
 		switch {
@@ -231,7 +231,7 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 	if x := p.mu.reaping; x != nil {
 		result.orphaned = x.orphaned
 		if l, behind := x.behind[r.Replica]; behind && l.at != r.From {
-			x.behind[r.Replica] = laggard{r.From, p.clock.Now()}
+			x.behind[r.Replica] = laggingReplica{r.From, p.clock.Now()}
 		}
 	}
 }
@@ -239,7 +239,7 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 // adoptLedger adjusts the compaction ledger before this replica becomes leader. After a forced recovery, the log
 // may end below the offsets in the ledger inherited from the old leader, and new records will reuse those offsets.
 // The caller holds the partition's turn lock.
-func (p *Partition) ownLedger() {
+func (p *Partition) adoptLedger() {
 	end := p.log.End()
 	if p.log.CompactionState().Used <= end {
 		return
@@ -247,7 +247,7 @@ func (p *Partition) ownLedger() {
 	if err := p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Orphaned(end) }); err != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		r := p.reapingLocked()
+		r := p.tombstonesLocked()
 		r.orphaned = max(r.orphaned, end+1) // The disk is full, so keep the value in memory.
 	}
 }
@@ -258,8 +258,8 @@ func (p *Partition) isCompacted(r Replicated) bool {
 	return r.Told.Used > 0 || r.From < p.log.CompactionState().Used
 }
 
-func (p *Partition) copyLocked() compaction.Copy {
-	r, rules, own := p.reapingLocked(), &p.mu.following.rules, p.log.Ledger()
+func (p *Partition) copyStateLocked() compaction.Copy {
+	r, rules, own := p.tombstonesLocked(), &p.mu.following.rules, p.log.Ledger()
 	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: r.began, Cleaned: own.Cleaned, Used: own.Used, Reaped: own.Reaped,
 		Overtaken: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
@@ -275,7 +275,7 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	anew, inherited := p.copyRulesLocked(p.copyLocked(), r)
+	anew, inherited := p.copyRulesLocked(p.copyStateLocked(), r)
 	own := p.log.Ledger()
 	return anew || !inherited(own).Equal(own)
 }
@@ -308,7 +308,7 @@ func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 		return false, nil
 	}
 	p.mu.Lock()
-	c := p.copyLocked()
+	c := p.copyStateLocked()
 	if c.Start == c.End {
 		p.mu.reaping.began = r.Told.Source(r.Epoch)
 	}
@@ -331,7 +331,7 @@ var ErrStillElectable = errors.New("this replica has missed deleted keys, and co
 // resetLog empties the log of a follower that has missed tombstones. A follower that can still be elected keeps its
 // log until the metadata rules that out, because it would otherwise lead with an empty log. The caller holds the
 // partition's turn lock.
-func (p *Partition) beginAnew(r Replicated, a *after) error {
+func (p *Partition) resetLog(r Replicated, a *after) error {
 	p.mu.Lock()
 	electable, copies := p.mu.following.electable, p.mu.following.copies
 	p.mu.Unlock()
@@ -344,11 +344,11 @@ func (p *Partition) beginAnew(r Replicated, a *after) error {
 
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch
 // response.
-func (p *Partition) hearLocked(told compaction.PeerState) {
+func (p *Partition) noteHorizonLocked(told compaction.PeerState) {
 	if told.Everywhere == 0 && told.Wanted == 0 && p.mu.reaping == nil {
 		return
 	}
-	r := p.reapingLocked()
+	r := p.tombstonesLocked()
 	r.everywhere, r.wanted = told.Everywhere, told.Wanted
 }
 

@@ -12,7 +12,7 @@ import (
 
 // DiskFills tracks how full this broker's disk and its followers' disks are, for topics with retention.groups. A
 // nil *DiskFills reports that all disks have room. It is safe for concurrent use.
-type Fills struct {
+type DiskFills struct {
 	room    datadir.Room
 	percent func() int
 	own     atomic.Int32 // own is the local disk's groupretention.Fill at the last check.
@@ -23,20 +23,20 @@ type Fills struct {
 
 // NewDiskFills returns a DiskFills for the data directory `room`. `percent` returns
 // retention.groups.disk.max.percent.
-func NewFills(room datadir.Room, percent func() int) *Fills {
-	f := &Fills{room: room, percent: percent}
+func NewDiskFills(room datadir.Room, percent func() int) *DiskFills {
+	f := &DiskFills{room: room, percent: percent}
 	f.others.Store(&map[kafka.BrokerID]unread.Fill{})
 	return f
 }
 
 // Disk returns the size, free space and limits of this broker's disk.
-func (f *Fills) Disk() unread.Disk {
+func (f *DiskFills) Disk() unread.Disk {
 	free, total := f.room.Space()
 	return unread.Disk{Free: free, Total: total, Reserve: datadir.ReserveOf(f.room), Percent: f.percent()}
 }
 
 // Own recomputes and returns the fill level of this broker's disk. It never blocks.
-func (f *Fills) Own() unread.Fill {
+func (f *DiskFills) Own() unread.Fill {
 	was := unread.Fill(f.own.Load())
 	is := was.Next(f.Disk())
 	if is != was {
@@ -46,28 +46,28 @@ func (f *Fills) Own() unread.Fill {
 }
 
 // SetFollower records the disk fill level that a follower reported in its fetch request.
-func (f *Fills) Heard(id kafka.BrokerID, fill unread.Fill) {
+func (f *DiskFills) SetFollower(id kafka.BrokerID, fill unread.Fill) {
 	if (*f.others.Load())[id] == fill {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	next := maps.Clone(*f.others.Load())
-	if next[id] = fill; fill == unread.Roomy {
+	if next[id] = fill; fill == unread.HasRoom {
 		delete(next, id)
 	}
 	f.others.Store(&next)
 }
 
 // AllHaveRoom reports whether this broker's disk and all followers' disks are below their fill limits.
-func (f *Fills) AreRoomy() bool {
-	return f == nil || f.Own() == unread.Roomy && len(*f.others.Load()) == 0
+func (f *DiskFills) AllHaveRoom() bool {
+	return f == nil || f.Own() == unread.HasRoom && len(*f.others.Load()) == 0
 }
 
 // worst returns the highest fill level among this broker's disk and the disks of the given brokers.
-func (f *Fills) worst(brokers []kafka.BrokerID) unread.Fill {
+func (f *DiskFills) worst(brokers []kafka.BrokerID) unread.Fill {
 	if f == nil {
-		return unread.Roomy
+		return unread.HasRoom
 	}
 	worst, others := f.Own(), *f.others.Load()
 	for _, id := range brokers {

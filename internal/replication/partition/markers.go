@@ -11,7 +11,7 @@ import (
 
 // MarkerResult is the result of writing a transaction marker. If Code is ErrNone, the transaction has ended in this
 // partition once Partition.Outcome(Receipt, WaitISR) reports success, and not before.
-type Ending struct {
+type MarkerResult struct {
 	Code    kafka.ErrorCode
 	Receipt Receipt
 	Waiting bool // Waiting is true if the waiter was registered.
@@ -21,52 +21,52 @@ type Ending struct {
 // End appends a transaction marker for the coordinator. A retried request does not write a second marker. The
 // waiter w, which may be nil, is notified when the outcome is known. The caller must start the flush, so that many
 // partitions can share one.
-func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) Ending {
+func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) MarkerResult {
 	var a after
 	p := t.p
 	p.mu.Lock()
 	defer p.release(&a)
 	if !t.leadsLocked() {
-		return Ending{Code: kafka.ErrNotLeaderOrFollower}
+		return MarkerResult{Code: kafka.ErrNotLeaderOrFollower}
 	}
-	if refusal, admitted := p.admitOthersLocked(&a); !admitted {
-		return Ending{Code: refusal.Code}
+	if refusal, admitted := p.admitNonMirrorLocked(&a); !admitted {
+		return MarkerResult{Code: refusal.Code}
 	}
 	term, table := t.termLocked()
 	d := term.Decide(table, m, p.log.End())
 	switch {
 	case d.Code != kafka.ErrNone:
-		return Ending{Code: d.Code}
+		return MarkerResult{Code: d.Code}
 	case d.Write:
 		return t.writeLocked(m, w, &a)
 	case p.mu.failed != nil:
-		return Ending{Code: kafka.ErrKafkaStorageError}
+		return MarkerResult{Code: kafka.ErrKafkaStorageError}
 	}
 	waiting := p.parkLocked(d.Await, AppendRequest{Wait: WaitISR, Waiter: w})
-	return Ending{Receipt: Receipt{Epoch: p.mu.epoch, Base: d.Await, End: d.Await}, Waiting: waiting}
+	return MarkerResult{Receipt: Receipt{Epoch: p.mu.epoch, Base: d.Await, End: d.Await}, Waiting: waiting}
 }
 
 // Resolve is like End, but for a transaction in doubt that starts at offset `first`. It returns INVALID_TXN_STATE
 // for any other transaction.
-func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bool, w *purgatory.Waiter) Ending {
+func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bool, w *purgatory.Waiter) MarkerResult {
 	var a after
 	t.p.mu.Lock()
 	defer t.p.release(&a)
 	if !t.leadsLocked() {
-		return Ending{Code: kafka.ErrNotLeaderOrFollower}
+		return MarkerResult{Code: kafka.ErrNotLeaderOrFollower}
 	}
 	term, table := t.termLocked()
 	m, ok := term.Resolve(table, id, first, commit)
 	if !ok {
-		return Ending{Code: kafka.ErrInvalidTxnState}
+		return MarkerResult{Code: kafka.ErrInvalidTxnState}
 	}
 	return t.writeLocked(m, w, &a)
 }
 
-func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *after) Ending {
+func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *after) MarkerResult {
 	p := t.p
 	if refusal, ok := p.admitLocked(true, !p.planted.Plants(p.planted.MarkersNeedSpace)); !ok {
-		return Ending{Code: refusal.Code}
+		return MarkerResult{Code: refusal.Code}
 	}
 	at, marker := p.clock.Now(), record.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 	r := AppendRequest{Later: true, Wait: WaitISR, Waiter: w}
@@ -75,10 +75,10 @@ func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *aft
 	invariant.Check(err == nil, "the header of a marker: %v", err)
 	result := p.storeLocked(&r, h, log.Sums{}, p.outward.appendTime(at))
 	if result.Code != kafka.ErrNone {
-		return Ending{Code: result.Code}
+		return MarkerResult{Code: result.Code}
 	}
 	term, table := t.termLocked()
 	term.Marked(table, m, result.Receipt.End)
 	p.appendedLocked(at, a)
-	return Ending{Receipt: result.Receipt, Waiting: result.Waiting, Written: true}
+	return MarkerResult{Receipt: result.Receipt, Waiting: result.Waiting, Written: true}
 }

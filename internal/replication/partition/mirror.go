@@ -73,7 +73,7 @@ func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Wai
 		return AppendResult{Code: kafka.ErrOffsetOutOfRange, Message: "the copy does not begin where the log ends"}
 	}
 	for result.Code == kafka.ErrNone && len(headers) > 0 {
-		n, size := fitting(headers, p.config.Load().SegmentBytes)
+		n, size := batchesThatFit(headers, p.config.Load().SegmentBytes)
 		result = p.storeCopyLocked(batches[:size], headers[:n], p.outward.appendTime(at))
 		batches, headers = batches[size:], headers[n:]
 	}
@@ -87,7 +87,7 @@ func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Wai
 
 // batchesThatFit returns the number and total size of the leading batches that fit in one segment. It always
 // includes the first batch.
-func fitting(headers []record.Header, segmentBytes int64) (n, size int) {
+func batchesThatFit(headers []record.Header, segmentBytes int64) (n, size int) {
 	for n < len(headers) {
 		h := &headers[n]
 		if n > 0 && (int64(size+h.Size()) > segmentBytes || h.End()-headers[0].BaseOffset > math.MaxInt32) {
@@ -144,7 +144,7 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 // admitNonMirrorLocked reports whether producers and coordinators may append, which they may not while the topic is
 // a mirror. After a promotion, it first pads the log with filler batches up to the first offset that producers may
 // use.
-func (p *Partition) admitOthersLocked(a *after) (AppendResult, bool) {
+func (p *Partition) admitNonMirrorLocked(a *after) (AppendResult, bool) {
 	if p.mu.term.IsMirror && p.mu.suspended { // This replica may have missed the promotion, so return a retriable error.
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
 	}
@@ -188,7 +188,7 @@ type sourcePolicy struct {
 }
 
 // clockSkewMillis is the assumed maximum difference between two brokers' views of the cluster time.
-const stampsApart = 2000
+const clockSkewMillis = 2000
 
 func (s *sourcePolicy) confirmedEnd() kafka.Offset {
 	if s == nil {
@@ -206,7 +206,7 @@ func (p *Partition) NotePolicyRead(readAt, now kafka.Timestamp) (more bool) {
 		p.mu.policy = &sourcePolicy{}
 	}
 	s := p.mu.policy
-	if readAt > s.seenAt+stampsApart {
+	if readAt > s.seenAt+clockSkewMillis {
 		more, s.confirmed = s.seen > s.confirmed, s.seen
 	}
 	if s.confirmed == s.seen {

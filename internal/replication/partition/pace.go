@@ -10,30 +10,30 @@ import (
 const (
 	// reassignBurst is how much unused time the reassignment throttle accumulates. Copying a whole second's worth
 	// of bytes at once would delay producers.
-	paceWindow = 50 * time.Millisecond
+	reassignBurst = 50 * time.Millisecond
 	// throttledFetchMin is the minimum size of a throttled fetch, so that fetches stay efficient at low rates.
-	pieceMin = 16 << 10
+	throttledFetchMin = 16 << 10
 )
 
 // NewReassignThrottle returns the throttle for reassignments that the automatic planner started.
-func NewPace(c clock.Clock, rate func() int64) *Throttle {
-	return &Throttle{clock: c, rate: rate, bucket: bucket{window: paceWindow}}
+func NewReassignThrottle(c clock.Clock, rate func() int64) *Throttle {
+	return &Throttle{clock: c, rate: rate, bucket: bucket{window: reassignBurst}}
 }
 
 // reassignThrottle is the throttle state of a follower that is catching up for a planned reassignment. The follower
 // may copy as many offsets as the leader appends meanwhile without being charged. Otherwise it could never catch up
 // on a partition whose write rate exceeds the throttle.
-type pacing struct {
-	state paceState
+type reassignThrottle struct {
+	state throttleState
 	high  kafka.Offset // high is the leader's high watermark in the last fetch response.
 	free  int64        // free is the number of offsets that may still be copied without charge.
 }
 
-type paceState uint8
+type throttleState uint8
 
 const (
-	unpaced  paceState = iota
-	starting           // No fetch response has arrived yet.
+	unthrottled throttleState = iota
+	starting                  // No fetch response has arrived yet.
 	copying
 	// arrived means that the follower has caught up, and is not throttled again in this leader epoch. The leader
 	// may expand the ISR, making acknowledgements wait for this replica, before the local metadata shows that.
@@ -42,24 +42,24 @@ const (
 
 // setEnabled turns throttling on or off according to the metadata. It has no effect once the follower has caught
 // up.
-func (c *pacing) want(paced bool) {
+func (c *reassignThrottle) setEnabled(paced bool) {
 	switch {
 	case c.state == arrived:
 	case !paced:
-		*c = pacing{}
-	case c.state == unpaced:
+		*c = reassignThrottle{}
+	case c.state == unthrottled:
 		c.state = starting
 	}
 }
 
 // limit applies the throttle to the next fetch, by setting its delay and its maximum size in pos.
-func (c *pacing) limit(t *Throttle, pos *FetchPosition) {
-	if t == nil || c.state == unpaced || c.state == arrived {
+func (c *reassignThrottle) limit(t *Throttle, pos *FetchPosition) {
+	if t == nil || c.state == unthrottled || c.state == arrived {
 		return
 	}
 	_, pause := t.room()
 	pos.Pause = max(pos.Pause, pause)
-	piece := int(min(max(pieceMin, t.rate()/int64(time.Second/paceWindow)), 1<<30))
+	piece := int(min(max(throttledFetchMin, t.rate()/int64(time.Second/reassignBurst)), 1<<30))
 	if pos.Room == 0 || piece < pos.Room {
 		pos.Room = piece
 	}
@@ -67,8 +67,8 @@ func (c *pacing) limit(t *Throttle, pos *FetchPosition) {
 
 // charge charges the throttle for a fetch response that extended the log to `end`, and stops throttling once the
 // follower reaches the high watermark.
-func (c *pacing) pay(t *Throttle, r Replicated, end kafka.Offset) {
-	if t == nil || c.state == unpaced || c.state == arrived {
+func (c *reassignThrottle) charge(t *Throttle, r Replicated, end kafka.Offset) {
+	if t == nil || c.state == unthrottled || c.state == arrived {
 		return
 	}
 	if c.state == copying {

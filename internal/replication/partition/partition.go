@@ -107,7 +107,7 @@ type Options struct {
 	// FullFollowers, when set, are those of all leaders on this broker.
 	FullFollowers *FullFollowers
 	// Fills, when set, say when topics that name groups refuse producers.
-	Fills *Fills
+	Fills *DiskFills
 	// Yields are the leaderships that the broker has agreed to give up; nil: none.
 	Yields *Yields
 	// Listener, when set, hears what retention and trims take while this replica leads.
@@ -165,13 +165,13 @@ type Partition struct {
 		txns    *producer.Term // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
-		pushes    *pushes // of a leader; nil before the first small append of its epoch
+		pushes    *pushState // of a leader; nil before the first small append of its epoch
 		sent      lastSent
 		blind     isr.BlindSpot
-		lastCut   *Cut          // since the partition was opened; nil without one
-		reaping   *reaping      // nil where compaction has never mattered
-		policy    *sourcePolicy // nil where it was never a compacted mirror
-		heeded    *heeded       // nil where no group was ever named
+		lastCut   *Cut            // since the partition was opened; nil without one
+		reaping   *tombstoneState // nil where compaction has never mattered
+		policy    *sourcePolicy   // nil where it was never a compacted mirror
+		heeded    *groupHold      // nil where no group was ever named
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset
@@ -190,7 +190,7 @@ type Partition struct {
 		// subscribers are told of changes, and know of what shown says. The list only grows: who
 		// leaves has it replaced.
 		subscribers []Subscriber
-		shown       face
+		shown       fetchView
 	}
 }
 
@@ -203,7 +203,7 @@ type outward struct {
 	unreadable func(*Partition, error)
 	missed     func(*Partition, kafka.Offset)
 	full       *FullFollowers
-	fills      *Fills
+	fills      *DiskFills
 	yields     *Yields
 	listener   Listener
 	totals     *Totals

@@ -46,15 +46,15 @@ const (
 )
 
 // pushState is a leader's state for pushing batches to its followers during one leader epoch.
-type pushes struct {
+type pushState struct {
 	run  int       // run counts consecutive small appends, up to pushAfter.
 	last time.Time // last is the time of the latest append.
-	list []pushed
+	list []pushTarget
 }
 
 // pushTarget tracks one follower from the start of pushing until its fetch offset has caught up with the pushed
 // batches.
-type pushed struct {
+type pushTarget struct {
 	replica  kafka.BrokerID
 	by       Pusher       // by is nil once pushing has stopped.
 	parkedAt kafka.Offset // parkedAt is the offset of the follower's parked fetch, or NoOffset once that fetch is answered.
@@ -62,7 +62,7 @@ type pushed struct {
 	start    kafka.Offset // start is the follower's log start offset.
 }
 
-func (s *pushes) of(replica kafka.BrokerID) *pushed {
+func (s *pushState) of(replica kafka.BrokerID) *pushTarget {
 	for i := range s.list {
 		if s.list[i].replica == replica {
 			return &s.list[i]
@@ -71,7 +71,7 @@ func (s *pushes) of(replica kafka.BrokerID) *pushed {
 	return nil
 }
 
-func (x *pushed) end(a *after) {
+func (x *pushTarget) end(a *after) {
 	x.by = nil
 	a.change |= Unpushed
 }
@@ -85,7 +85,7 @@ func (p *Partition) Pushes() Pushes { return Pushes{p} }
 // isPushable reports whether the topic can be replicated by pushing. Topics in page-cache mode cannot, because the
 // leader counts their fetches as progress. Compacted topics cannot, because their followers need the compaction
 // state in fetch responses.
-func (x Pushes) suits() bool {
+func (x Pushes) isPushable() bool {
 	c := x.p.config.Load()
 	return !c.Compact && !x.p.pageCache(c)
 }
@@ -95,12 +95,12 @@ func (x Pushes) suits() bool {
 // must be fetched anyway, and markers in one fetch response share one flush.
 func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 	p := x.p
-	small := span.Length <= PushedMax && !marker && len(p.mu.term.ISR) > 1 && x.suits()
+	small := span.Length <= PushedMax && !marker && len(p.mu.term.ISR) > 1 && x.isPushable()
 	if p.mu.pushes == nil {
 		if !small {
 			return
 		}
-		p.mu.pushes = &pushes{}
+		p.mu.pushes = &pushState{}
 	}
 	s, now := p.mu.pushes, p.clock.Now()
 	switch {
@@ -145,13 +145,13 @@ func (x Pushes) changedLocked(a *after) {
 }
 
 // pushVerdict says how push replication affects the handling of a follower's fetch.
-type readTurn uint8
+type pushVerdict uint8
 
 const (
-	fetches  readTurn = iota // The fetch is served normally.
-	isPushed                 // The fetch stays parked, because pushes deliver everything.
+	serveFetch pushVerdict = iota // The fetch is served normally.
+	isPushed                      // The fetch stays parked, because pushes deliver everything.
 	// The fetch offset is behind the pushes. An empty response makes the follower fetch again from its log end.
-	overtaken
+	staleFetch
 	// The follower has all pushed batches. It gets a full response, because it discarded the responses sent
 	// meanwhile.
 	caughtUp
@@ -159,14 +159,14 @@ const (
 
 // fetchedLocked runs before a follower's fetch is read. It updates the push state and returns how to handle the
 // fetch.
-func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
+func (x Pushes) fetchedLocked(r ReadRequest, a *after) pushVerdict {
 	s := x.p.mu.pushes
 	if s == nil || r.CurrentEpoch != x.p.mu.epoch {
-		return fetches
+		return serveFetch
 	}
 	to := s.of(r.Replica)
 	if to == nil {
-		return fetches
+		return serveFetch
 	}
 	parked := r.From == to.parkedAt
 	if to.by != nil && to.by == r.Pusher && parked {
@@ -178,12 +178,12 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
 	to.parkedAt = kafka.NoOffset
 	switch {
 	case r.From >= to.next:
-		s.list = slices.DeleteFunc(s.list, func(y pushed) bool { return y.replica == r.Replica })
+		s.list = slices.DeleteFunc(s.list, func(y pushTarget) bool { return y.replica == r.Replica })
 		return caughtUp
 	case parked:
-		return overtaken
+		return staleFetch
 	}
-	return fetches
+	return serveFetch
 }
 
 // beginLocked tries to start pushing to a follower whose fetch matched the leader's log, and reports whether
@@ -195,13 +195,13 @@ func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	}
 	lacks := r.From != p.log.End() || r.LogStart < p.log.Start()
 	counts := p.mu.lead.InSync(r.Replica) && slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
-	if lacks || !counts || p.mu.failed != nil || p.mu.lead.Defers(now) || !x.suits() || p.log.CompactionState().Used > 0 {
+	if lacks || !counts || p.mu.failed != nil || p.mu.lead.IsBackingOff(now) || !x.isPushable() || p.log.CompactionState().Used > 0 {
 		return false
 	}
 	if !r.Pusher.Begin(p, Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked()}) {
 		return false
 	}
-	s.list = append(s.list, pushed{replica: r.Replica, by: r.Pusher, parkedAt: r.From, next: r.From, start: r.LogStart})
+	s.list = append(s.list, pushTarget{replica: r.Replica, by: r.Pusher, parkedAt: r.From, next: r.From, start: r.LogStart})
 	return true
 }
 
@@ -217,7 +217,7 @@ func (x Pushes) End(replica kafka.BrokerID) {
 		return
 	}
 	if s.of(replica) == nil {
-		s.list = append(s.list, pushed{replica: replica, parkedAt: kafka.NoOffset})
+		s.list = append(s.list, pushTarget{replica: replica, parkedAt: kafka.NoOffset})
 	}
 	s.run = 0
 	s.of(replica).end(&a)
@@ -266,13 +266,13 @@ func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 	_, matched := p.mu.following.rules.Progress(0)
 	fits := p.freshLocked(r) && matched && p.mu.following.leader == leader
 	p.mu.Unlock()
-	taken := fits && x.suits() && !p.isCompacted(r) && p.examine(r) == nil
+	taken := fits && x.isPushable() && !p.isCompacted(r) && p.examine(r) == nil
 	p.mu.Lock()
 	if taken && len(r.Records) > 0 {
 		p.mu.following.reporter = to
 	}
 	taken = taken && p.takeOverLocked(r, &a) == nil
-	p.noticeLocked(&a)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.forgetReceived()
 	p.endTurn()
@@ -282,7 +282,7 @@ func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 
 // ResetReporter sends the follower's progress to Options.Progressed again. The caller must repeat any report that
 // the previous Reporter may have lost.
-func (x Pushes) Recall() {
+func (x Pushes) ResetReporter() {
 	x.p.mu.Lock()
 	defer x.p.mu.Unlock()
 	x.p.mu.following.reporter = nil

@@ -236,17 +236,17 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	}
 	result := p.matchLocked(r, now, &a)
 	matched := result.Code == kafka.ErrNone && result.Diverging == nil
-	begun := matched && turn == fetches && Pushes{p}.beginLocked(r, now)
+	begun := matched && turn == serveFetch && Pushes{p}.beginLocked(r, now)
 	throttle := p.sendThrottleLocked(r.Replica)
 	r.Again = r.Again || p.mu.sent.isRepeated(r)
-	result.KeepReserve = matched && diskReserve{p}.isKeptByLocked(r)
+	result.KeepReserve = matched && diskReserve{p}.keepReserveLocked(r)
 	result.Blind = p.mu.blind
 	p.release(&a)
 	if begun {
 		return ReadResult{Pushed: true}
 	}
-	result.Urgent = turn != fetches
-	if !matched || turn == overtaken {
+	result.Urgent = turn != serveFetch
+	if !matched || turn == staleFetch {
 		return result
 	}
 	if throttle == nil {
@@ -282,9 +282,9 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 	}
 	result.Offsets = p.offsetsLocked()
 	if result.Code == kafka.ErrNone {
-		p.hearFollowerLocked(r, &result)
+		p.noteFollowerFetchLocked(r, &result)
 	}
-	result.More = p.mu.role == leads && p.mu.lead.Defers(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
+	result.More = p.mu.role == leads && p.mu.lead.IsBackingOff(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
 	return result
 }
 
@@ -318,7 +318,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):
 		return false
-	case wait.SendsBack && p.isStrandedLocked():
+	case wait.SendsBack && p.mustRedirectLocked():
 		return false
 	case wait.Replica == kafka.NoBroker && high <= wait.From:
 		p.mu.readers.Add(w)

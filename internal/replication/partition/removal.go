@@ -26,20 +26,20 @@ type Listener interface {
 }
 
 // pendingRemoval is a Removal that is prepared before the deletion, while the records can still be read.
-type removing struct {
+type pendingRemoval struct {
 	Removal
 	start kafka.Offset // start is the new log start offset, or 0 if no notification is to be sent.
 }
 
 // beforeRemoval prepares the notification for raising the log start offset to `start`, and must be called before
 // that happens. It blocks on disk I/O.
-func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) removing {
+func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) pendingRemoval {
 	from := p.log.Start()
 	if start <= from || !p.isListenedTo() {
-		return removing{}
+		return pendingRemoval{}
 	}
 	p.log.Hollows().BeforeRemoval(start)
-	return removing{Removal{ID: p.id, From: from, To: p.log.RecordsEnd(from, start), ByTrim: byTrim}, start}
+	return pendingRemoval{Removal{ID: p.id, From: from, To: p.log.RecordsEnd(from, start), ByTrim: byTrim}, start}
 }
 
 func (p *Partition) isListenedTo() bool {
@@ -48,13 +48,13 @@ func (p *Partition) isListenedTo() bool {
 }
 
 // beforeRetention calls beforeRemoval for the records that RetainReleased is about to delete.
-func (p *Partition) beforeRetention(at kafka.Timestamp, below kafka.Offset, released permit.Released) removing {
+func (p *Partition) beforeRetention(at kafka.Timestamp, below kafka.Offset, released permit.Released) pendingRemoval {
 	return p.beforeRemoval(p.log.Due(at, min(below, p.log.ReleasedEnd(released))), false)
 }
 
 // afterRemoval notifies the listener of the records that were actually deleted, which may be fewer than planned
 // after an error.
-func (p *Partition) afterRemoval(r removing) {
+func (p *Partition) afterRemoval(r pendingRemoval) {
 	if r.To = min(r.To, p.log.Start()); r.start > 0 && r.To > r.From {
 		p.outward.listener.Removed(r.Removal)
 	}
@@ -63,7 +63,7 @@ func (p *Partition) afterRemoval(r removing) {
 // RemainingAfter returns the offset range that a group with this committed offset has yet to read. The range is
 // empty if it holds no data records, and both results are kafka.NoOffset if this replica is not the leader. It
 // blocks on disk I/O.
-func (p *Partition) RestBehind(offset kafka.Offset) (from, to kafka.Offset) {
+func (p *Partition) RemainingAfter(offset kafka.Offset) (from, to kafka.Offset) {
 	o := p.snapshot()
 	if !o.Leading {
 		return kafka.NoOffset, kafka.NoOffset

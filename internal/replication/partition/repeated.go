@@ -12,10 +12,10 @@ import (
 
 // duplicateMatch is the result of comparing a produced batch with the stored batch that has the same producer id,
 // epoch and sequence numbers.
-type likeness uint8
+type duplicateMatch uint8
 
 const (
-	notCompared likeness = iota
+	notCompared duplicateMatch = iota
 	alike
 	different  // The records differ: another client guessed the producer id, or the producer reused its sequence numbers.
 	gone       // The stored batch was deleted, declared lost, or lost records to compaction.
@@ -28,12 +28,12 @@ const (
 type storedDuplicate struct {
 	epoch      kafka.LeaderEpoch
 	base, last kafka.Offset
-	likeness   likeness
+	match      duplicateMatch
 }
 
 // compareDuplicate reads the stored batch t, compares it with the produced batch `sent`, and returns t with the
 // result. It runs without the partition lock, because the disk may be slow and both batches may need decompression.
-func (p *Partition) compare(t storedDuplicate, sent []byte, rules record.Rules) storedDuplicate {
+func (p *Partition) compareDuplicate(t storedDuplicate, sent []byte, rules record.Rules) storedDuplicate {
 	stored, err := p.readBatch(t)
 	equal := false
 	if err == nil && hasSameSequences(stored, sent) {
@@ -43,14 +43,14 @@ func (p *Partition) compare(t storedDuplicate, sent []byte, rules record.Rules) 
 	}
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange):
-		t.likeness = gone
+		t.match = gone
 	case err != nil:
 		p.tellUnreadable(err)
-		t.likeness = unreadable
+		t.match = unreadable
 	case equal:
-		t.likeness = alike
+		t.match = alike
 	default:
-		t.likeness = different
+		t.match = different
 	}
 	return t
 }
@@ -85,17 +85,17 @@ func hasSameSequences(stored, sent []byte) bool {
 // duplicateLocked handles a produced batch whose sequence numbers are already in the log. For a true retry, it
 // returns the original offsets, and the response waits until they are committed. The result may instead ask the
 // caller to run compareDuplicate and to repeat the append with the outcome in the request.
-func (p *Partition) repeatedLocked(r AppendRequest, c *config.Topic, h record.Header, v producer.Verdict) AppendResult {
+func (p *Partition) duplicateLocked(r AppendRequest, c *config.Topic, h record.Header, v producer.Verdict) AppendResult {
 	producers, epoch := p.producersLocked(), p.mu.lead.Epoch()
-	if r.twin.likeness == notCompared || r.twin.epoch != epoch || r.twin.base != v.Base {
+	if r.twin.match == notCompared || r.twin.epoch != epoch || r.twin.base != v.Base {
 		return AppendResult{compare: &storedDuplicate{epoch: epoch, base: v.Base, last: v.Last}}
 	}
 	known := ownerKnown(producers, h, r.Owner)
 	switch {
-	case r.twin.likeness == different, r.twin.likeness == gone && !known:
+	case r.twin.match == different, r.twin.match == gone && !known:
 		return p.refuseProducer("another batch has this producer id, epoch and sequence")
 	// Fail even for the producer id's known owner, because the corrupt batch may be the only copy.
-	case r.twin.likeness == unreadable:
+	case r.twin.match == unreadable:
 		return AppendResult{Code: kafka.ErrKafkaStorageError,
 			Message: "the batch may be a retry, and the stored one that it has to be compared with is damaged"}
 	}
@@ -119,7 +119,7 @@ func ownerKnown(producers *producer.Table, h record.Header, who producer.Owner) 
 
 // isEpochInUse reports whether a batch with sequence 0 was rejected as out of order, which means that this producer
 // epoch already has batches.
-func isBegun(h record.Header, err error) bool {
+func isEpochInUse(h record.Header, err error) bool {
 	return h.BaseSequence == 0 && errors.Is(err, kafka.ErrOutOfOrderSequenceNumber)
 }
 

@@ -23,7 +23,7 @@ type following struct {
 	rules   isr.Follower
 	// reporter hears of progress since records were pushed; see Pushes.Take.
 	reporter Reporter
-	pacing   pacing
+	pacing   reassignThrottle
 }
 
 // history is the log as the rules of matching see it.
@@ -60,7 +60,7 @@ type FetchPosition struct {
 	Pause time.Duration
 	// Room is how many bytes it lets through at once; 0: any number.
 	Room int
-	// Pushed: records were pushed since the last fetch. See Pushes.Recall.
+	// Pushed: records were pushed since the last fetch. See Pushes.ResetReporter.
 	Pushed bool
 }
 
@@ -167,7 +167,7 @@ func (p *Partition) Replicate(r Replicated) error {
 	p.takeTurn()
 	err := p.replicate(r, &a)
 	p.mu.Lock()
-	p.noticeLocked(&a)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()
 	p.finish(&a)
@@ -202,7 +202,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	if anew, err := p.prepare(r); err != nil {
 		return err
 	} else if anew {
-		return p.beginAnew(r, a)
+		return p.resetLog(r, a)
 	}
 	if err := r.clip(); err != nil {
 		return p.unfit(r.From, err)
@@ -222,7 +222,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 	}
 	p.mu.Lock()
 	err := p.takeOverLocked(r, a)
-	p.mu.blind = p.mu.blind.Following(r.Blind, p.log.End() >= r.HighWatermark)
+	p.mu.blind = p.mu.blind.AfterFetch(r.Blind, p.log.End() >= r.HighWatermark)
 	p.mu.Unlock()
 	p.forgetReceived()
 	if err != nil {
@@ -280,10 +280,10 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 		return p.mu.failed
 	}
 	before := p.highLocked()
-	p.hearLocked(r.Told)
+	p.noteHorizonLocked(r.Told)
 	err := p.appendReceivedLocked(r)
 	a.starved = errors.Is(err, log.ErrNoSpace)
-	p.mu.following.pacing.pay(p.mu.throttles.pace, r, p.log.End())
+	p.mu.following.pacing.charge(p.mu.throttles.pace, r, p.log.End())
 	first := p.mu.following.rules.Matched(p.log.End(), r.HighWatermark)
 	if first {
 		p.coverCopiesLocked()
@@ -300,7 +300,7 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 
 // appendReceivedLocked appends in runs that fit into a segment.
 func (p *Partition) appendReceivedLocked(r Replicated) error {
-	if len(p.received) > 0 && p.storage.Full() && !(diskReserve{p}).takes(r) {
+	if len(p.received) > 0 && p.storage.Full() && !(diskReserve{p}).mayAppend(r) {
 		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.Topic(), p.id.Partition, log.ErrNoSpace)
 	}
 	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())
@@ -519,7 +519,7 @@ func (p *Partition) Progress() (Progress, bool) {
 	// Never more than that, whatever this replica knows of the topic's mode: the leader may
 	// know better, and counts fetches where that is enough.
 	end, ok := p.bendProgressLocked(p.mu.following.rules.Progress(p.mu.durable))
-	return Progress{Epoch: p.mu.epoch, Durable: end, Ripe: p.ripeLocked()}, ok
+	return Progress{Epoch: p.mu.epoch, Durable: end, Ripe: p.expiredBelowLocked()}, ok
 }
 
 // Holding is what this replica brings into a recovery election.

@@ -70,7 +70,7 @@ func (x diskReserve) refusesPlainLocked(needISR bool) bool {
 // keepReserveLocked computes ReadResult.KeepReserve, which forbids a full follower to use its disk reserve. The
 // flag is set while the leader accepts ordinary records, or if the follower lacks committed records, because the
 // amount to copy is then unbounded.
-func (x diskReserve) isKeptByLocked(r ReadRequest) bool {
+func (x diskReserve) keepReserveLocked(r ReadRequest) bool {
 	if !slices.Contains(x.p.outward.full.list(), r.Replica) {
 		return false
 	}
@@ -80,7 +80,7 @@ func (x diskReserve) isKeptByLocked(r ReadRequest) bool {
 
 // mayAppend reports whether a follower with a full disk may use its reserve to append the fetched records. The
 // caller holds the partition's turn lock.
-func (x diskReserve) takes(r Replicated) bool {
+func (x diskReserve) mayAppend(r Replicated) bool {
 	p := x.p
 	ofCoordinator := p.Topic() == kafka.TransactionsTopic
 	transactional := ofCoordinator || p.log.Producers().HadTransactions() ||

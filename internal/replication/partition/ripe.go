@@ -9,18 +9,18 @@ import (
 
 // UpdateTombstoneExpiry recomputes the offset below which this replica's tombstones have outlived
 // delete.retention.ms. A follower reports a change to its leader. `now` is the cluster time that retention uses.
-func (p *Partition) Ripen(now kafka.Timestamp) {
+func (p *Partition) UpdateTombstoneExpiry(now kafka.Timestamp) {
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
-	r, ripe := p.reapingLocked(), p.log.Ledger().Ripe(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
-	a.progressed = ripe != r.ripe && p.mu.role == follows
-	r.ripe = ripe
+	r, ripe := p.tombstonesLocked(), p.log.Ledger().Ripe(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
+	a.progressed = ripe != r.expiredBelow && p.mu.role == follows
+	r.expiredBelow = ripe
 }
 
 // expiredBelowLocked returns the offset below which this replica is compacted and its tombstones have expired, or
 // NoOffset if the topic is not compacted.
-func (p *Partition) ripeLocked() kafka.Offset {
+func (p *Partition) expiredBelowLocked() kafka.Offset {
 	switch {
 	case !p.config.Load().Compact:
 		return kafka.NoOffset
@@ -28,38 +28,38 @@ func (p *Partition) ripeLocked() kafka.Offset {
 		return 0
 	}
 	// Limit the cached value, because the log may have been truncated or repaired since it was computed.
-	return max(0, min(p.mu.reaping.ripe, max(p.log.Ledger().Cleaned, p.log.Start())))
+	return max(0, min(p.mu.reaping.expiredBelow, max(p.log.Ledger().Cleaned, p.log.Start())))
 }
 
 // noteFollowerExpiryLocked records the offset below which a follower reports that its tombstones have expired.
-func (p *Partition) hearRipeLocked(replica kafka.BrokerID, ripe kafka.Offset, a *after) {
+func (p *Partition) noteFollowerExpiryLocked(replica kafka.BrokerID, ripe kafka.Offset, a *after) {
 	if ripe < 0 && p.mu.reaping == nil {
 		return
 	}
-	r := p.reapingLocked()
-	if r.ripes == nil {
-		r.ripes = make(map[kafka.BrokerID]ripeIn)
+	r := p.tombstonesLocked()
+	if r.followerExpiry == nil {
+		r.followerExpiry = make(map[kafka.BrokerID]expiryReport)
 	}
-	if heard := (ripeIn{p.mu.epoch, ripe}); r.ripes[replica] != heard {
-		r.ripes[replica] = heard
+	if heard := (expiryReport{p.mu.epoch, ripe}); r.followerExpiry[replica] != heard {
+		r.followerExpiry[replica] = heard
 		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
 }
 
 // expiryReport is a follower's report, in one leader epoch, of the offset below which its tombstones have expired.
-type ripeIn struct {
-	epoch kafka.LeaderEpoch
-	ripe  kafka.Offset
+type expiryReport struct {
+	epoch        kafka.LeaderEpoch
+	expiredBelow kafka.Offset
 }
 
 // followerExpiryLocked returns the offset below which a follower allows tombstones to be removed. `counts` is false
 // for a follower that reports its progress but no such offset, as brokers of release 0.1.0 do.
-func (p *Partition) ripeOfLocked(x isr.ReplicaState) (ripe kafka.Offset, counts bool) {
+func (p *Partition) followerExpiryLocked(x isr.ReplicaState) (ripe kafka.Offset, counts bool) {
 	if x.DurableEnd == kafka.NoOffset {
 		return 0, p.config.Load().Compact
 	}
-	heard, ok := p.mu.reaping.ripes[x.ID]
-	return heard.ripe, ok && heard.epoch == p.mu.epoch && heard.ripe >= 0
+	heard, ok := p.mu.reaping.followerExpiry[x.ID]
+	return heard.expiredBelow, ok && heard.epoch == p.mu.epoch && heard.expiredBelow >= 0
 }
 
 // mayLeadLocked reports whether the replica could be elected leader now or soon: it is in the ISR or the ELR, or in

@@ -37,13 +37,13 @@ func (c *cluster) mayGo(now kafka.Timestamp, followers ...*node) bool {
 	c.t.Helper()
 	for _, n := range followers {
 		n.fetch()
-		n.Ripen(now)
+		n.UpdateTombstoneExpiry(now)
 		p, _ := n.Progress()
 		if code := c.leader.ReplicaProgress(n.id, n.epoch, p); code != kafka.ErrNone {
 			c.t.Fatal(code)
 		}
 	}
-	c.leader.Ripen(now)
+	c.leader.UpdateTombstoneExpiry(now)
 	marks, err := c.leader.Cleanable(patience)
 	c.must(err)
 	return marks.Everywhere > 1

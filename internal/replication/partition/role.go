@@ -142,14 +142,14 @@ func (p *Partition) Lead(t Leadership) {
 	}
 	var a after
 	p.takeTurn()
-	p.ownLedger()
+	p.adoptLedger()
 	p.mu.Lock()
 	if p.mu.role == leads && t.Epoch == p.mu.epoch {
 		p.changeLocked(t, &a)
 	} else {
 		p.beginLocked(t, &a)
 	}
-	p.noticeLocked(&a)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()
 	p.coverLate()
@@ -180,7 +180,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	p.assignLocked(t)
 	c, end := p.config.Load(), p.log.End()
 	p.mu.term, p.mu.role = &t, leads
-	p.mu.blind = p.mu.blind.Leading(t.Epoch)
+	p.mu.blind = p.mu.blind.AsLeader(t.Epoch)
 	p.presumeWeakLocked(c)
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
@@ -188,7 +188,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion,
 		Unreached: t.Unreached})
 	p.watchTimeLocked(a)
-	p.admitOthersLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
+	p.admitNonMirrorLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
 }
 
 // assignLocked notes in the log that the epoch begins at its end (KIP-101), where
@@ -221,9 +221,9 @@ func (p *Partition) Follow(f Following) {
 	}
 	p.mu.following.leader, p.mu.following.unthrottled, p.mu.following.electable = f.Leader, f.InSync || f.Demoted, f.Electable
 	p.mu.following.copies, p.mu.following.inSync = f.Copies, f.InSync
-	p.wakeStrandedLocked(&a)
-	p.mu.following.pacing.want(f.Paced)
-	p.noticeLocked(&a)
+	p.wakeRedirectedLocked(&a)
+	p.mu.following.pacing.setEnabled(f.Paced)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()
 	p.coverLate()
@@ -238,7 +238,7 @@ func (p *Partition) Resign() {
 	p.takeTurn()
 	p.mu.Lock()
 	p.endTermLocked(p.mu.epoch, idle, &a)
-	p.noticeLocked(&a)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()
 	p.finish(&a)
@@ -363,7 +363,7 @@ func (p *Partition) applyLocked(e isr.Effects, a *after) {
 // watchTimeLocked asks for ticks where time may change what the leader wants. A partition
 // that nobody writes to needs none.
 func (p *Partition) watchTimeLocked(a *after) {
-	if !p.mu.ticks && !p.mu.lead.Rests(p.clock.Now()) {
+	if !p.mu.ticks && !p.mu.lead.IsIdle(p.clock.Now()) {
 		p.mu.ticks, a.ticks = true, true
 	}
 }
@@ -378,7 +378,7 @@ func (p *Partition) Tick(now time.Time) (again bool) {
 	if p.mu.role == leads && p.mu.failed == nil {
 		p.applyLocked(p.mu.lead.Tick(now), &a)
 	}
-	p.noticeLocked(&a)
+	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	again, a.ticks = a.ticks, false
 	p.finish(&a)
@@ -428,7 +428,7 @@ func (p *Partition) ReplicaProgress(replica kafka.BrokerID, brokerEpoch kafka.Br
 	defer p.release(&a)
 	code := p.reportedLocked(isr.Report{Replica: replica, Epoch: brokerEpoch, Durable: x.Durable}, x.Epoch, now, &a)
 	if code == kafka.ErrNone {
-		p.hearRipeLocked(replica, x.Ripe, &a)
+		p.noteFollowerExpiryLocked(replica, x.Ripe, &a)
 	}
 	return code
 }

@@ -30,7 +30,7 @@ func (t Tail) AllInSync() {
 // follower must use setAside.
 func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
 	p := t.p
-	return from < p.log.End() && leader.Hides(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.CutsInSilence
+	return from < p.log.End() && leader.MayHideAcked(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.CutsInSilence
 }
 
 // setAside saves the records from offset `from` on to a separate file and then truncates the log. The caller holds

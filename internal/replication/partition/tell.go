@@ -38,13 +38,13 @@ func (c Change) IsPushed() bool { return c&^(Grown|Committed) == 0 }
 
 // fetchView is the partition state on which a fetch response depends. Comparing two views shows what to report to
 // subscribers.
-type face struct {
+type fetchView struct {
 	start, high, end   kafka.Offset
 	stable             kafka.Offset
 	everywhere, wanted kafka.Offset
 	epoch              kafka.LeaderEpoch
 	role               role
-	failed, stranded   bool
+	failed, redirects  bool
 }
 
 // Subscribe registers s for all later changes of the partition. A caller that reads the partition after subscribing
@@ -53,7 +53,7 @@ func (p *Partition) Subscribe(s Subscriber) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.mu.subscribers) == 0 {
-		p.mu.shown = p.faceLocked()
+		p.mu.shown = p.fetchViewLocked()
 	}
 	// Appending is safe, because concurrent readers of the old slice do not see the new element.
 	p.mu.subscribers = append(p.mu.subscribers, s)
@@ -68,16 +68,16 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 	p.mu.subscribers = slices.DeleteFunc(slices.Clone(p.mu.subscribers), func(x Subscriber) bool { return x == s })
 }
 
-func (p *Partition) faceLocked() face {
-	return face{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(),
+func (p *Partition) fetchViewLocked() fetchView {
+	return fetchView{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(),
 		everywhere: p.everywhereLocked(), wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil,
-		stranded: p.isStrandedLocked()}
+		redirects: p.mustRedirectLocked()}
 }
 
 // release completes a change of the partition. It unlocks p.mu and then notifies the affected waiters and
 // subscribers.
 func (p *Partition) release(a *after) {
-	p.noticeLocked(a)
+	p.detectChangesLocked(a)
 	p.mu.Unlock()
 	p.finish(a)
 }
@@ -93,13 +93,13 @@ func (p *Partition) notify(c Change) {
 
 // detectChangesLocked compares the partition with the state last reported to subscribers, and adds the differences
 // to a.change. It runs at the end of every change.
-func (p *Partition) noticeLocked(a *after) {
+func (p *Partition) detectChangesLocked(a *after) {
 	if len(p.mu.subscribers) == 0 {
 		a.change |= Altered // Stop pushing, because no follower has a fetch session any more.
 		Pushes{p}.changedLocked(a)
 		return
 	}
-	was, is := p.mu.shown, p.faceLocked()
+	was, is := p.mu.shown, p.fetchViewLocked()
 	p.mu.shown = is
 	if is.end > was.end {
 		a.change, was.end = a.change|Grown, is.end

@@ -20,7 +20,7 @@ func (p *Partition) SetOutOfTouch(out bool) {
 	p.mu.Lock()
 	defer p.release(&a)
 	p.mu.outOfTouch = out
-	p.wakeStrandedLocked(&a)
+	p.wakeRedirectedLocked(&a)
 }
 
 // RedirectTarget returns the leader to which this follower redirects consumers that have read all of its records.
@@ -29,7 +29,7 @@ func (p *Partition) SetOutOfTouch(out bool) {
 func (p *Partition) RedirectTarget() kafka.BrokerID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isStrandedLocked() {
+	if !p.mustRedirectLocked() {
 		return kafka.NoBroker
 	}
 	return p.mu.following.leader
@@ -37,14 +37,14 @@ func (p *Partition) RedirectTarget() kafka.BrokerID {
 
 // mustRedirectLocked reports whether this replica is a follower that may not get new records promptly, because it
 // is out of the ISR or has lost contact with its leader.
-func (p *Partition) isStrandedLocked() bool {
+func (p *Partition) mustRedirectLocked() bool {
 	return p.mu.role == follows && (p.mu.outOfTouch || !p.mu.following.inSync)
 }
 
 // wakeRedirectedLocked wakes the waiting consumer fetches that have no fetch session, if they must be redirected to
 // the leader. Fetch sessions are notified as subscribers.
-func (p *Partition) wakeStrandedLocked(a *after) {
-	if p.isStrandedLocked() {
+func (p *Partition) wakeRedirectedLocked(a *after) {
+	if p.mustRedirectLocked() {
 		a.wake = p.mu.readers.TakeAll(a.wake)
 	}
 }

@@ -86,7 +86,7 @@ func (t Transactions) appendLocked(r AppendRequest, c *config.Topic, h record.He
 			return refuse(err)
 		}
 		if verdict.Duplicate {
-			return t.p.repeatedLocked(r, c, h, verdict)
+			return t.p.duplicateLocked(r, c, h, verdict)
 		}
 	}
 	result := t.p.storeLocked(&r, h, sums, now)
@@ -176,7 +176,7 @@ func (t Transactions) Open() []OpenTransaction {
 	term, table := t.termLocked()
 	open := term.Describe(table)
 	for i := range open {
-		if open[i].Doubt != "" && t.Held() {
+		if open[i].Doubt != "" && t.IsLSOBlocked() {
 			open[i].Doubt = HiddenMarker
 		}
 	}
@@ -189,11 +189,11 @@ const HiddenMarker = "corrupt records may hide its marker; first wait for their 
 
 // IsLSOBlocked reports whether the last stable offset is held back by corrupt records that may hide a transaction
 // marker.
-func (t Transactions) Held() bool { return t.p.log.Transactions().Damage() != nil }
+func (t Transactions) IsLSOBlocked() bool { return t.p.log.Transactions().Damage() != nil }
 
 // MarkInDoubt records `why` the outcome of a producer's open transaction, which starts at offset `first`, is
 // unknown. An empty reason clears the mark. The mark lasts for the current leader epoch.
-func (t Transactions) Doubt(id kafka.ProducerID, first kafka.Offset, why string) {
+func (t Transactions) MarkInDoubt(id kafka.ProducerID, first kafka.Offset, why string) {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	if t.p.mu.role == leads {

@@ -292,7 +292,7 @@ func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
 	if len(open) != 2 || open[0].First != 1 || open[0].Doubt != producer.DoubtTruncated || open[1].Doubt != "" {
 		t.Fatalf("the next leader, after a restart, has %+v", open)
 	}
-	b.txns().Doubt(7, 1, "")
+	b.txns().MarkInDoubt(7, 1, "")
 	b.produceIn(txnOf(2), 1, "joins").want(kafka.ErrConcurrentTransactions)
 	b.end(txnOf(2), true).want(kafka.ErrConcurrentTransactions)
 	if e := b.txns().Resolve(8, open[1].First, true, nil); e.Code != kafka.ErrInvalidTxnState {

@@ -28,7 +28,7 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 		return kafka.ErrNotLeaderOrFollower
 	}
 	switch p.mu.lead.TrimState(t) {
-	case isr.TrimHolds:
+	case isr.TrimCommitted:
 		return kafka.ErrNone
 	case isr.TrimLacksReplicas:
 		return kafka.ErrNotEnoughReplicasAfterAppend

@@ -13,7 +13,7 @@ import (
 // groupHold caches what the last retention pass learned about the groups in retention.groups. It is used only for
 // tombstone removal and for rejecting producers. Anything that raises the log start offset queries the groups
 // again.
-type heeded struct {
+type groupHold struct {
 	epoch   kafka.LeaderEpoch
 	groups  config.GroupList
 	below   kafka.Offset // below is the offset below which the groups allow deletion (log.ReleasedEnd).
@@ -24,32 +24,32 @@ type heeded struct {
 
 // OffsetQuery returns the query for the committed offsets of the groups in the topic's retention.groups. The second
 // result is false if the setting is empty or this replica is not the leader.
-func (p *Partition) Question() (unread.Question, bool) {
+func (p *Partition) OffsetQuery() (unread.OffsetQuery, bool) {
 	groups := p.config.Load().Groups
-	return unread.Question{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
+	return unread.OffsetQuery{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
 }
 
 // Release returns the permit to delete the records that all groups in retention.groups have committed, and the
 // offset of the group that is furthest behind. `positions` must answer an OffsetQuery that was sent after
 // `confirmed` was obtained.
-func (p *Partition) Release(confirmed permit.Confirmed, positions []unread.Position) (permit.Released, unread.Position) {
+func (p *Partition) Release(confirmed permit.Confirmed, positions []unread.GroupOffset) (permit.Released, unread.GroupOffset) {
 	groups := make([]string, len(positions))
 	for i, x := range positions {
 		groups[i] = x.Group
 	}
-	least := unread.Least(positions, readLog{p})
+	least := unread.Slowest(positions, retentionLog{p})
 	return permit.Release(confirmed, p.id, string(config.GroupsOf(groups)), least.Offset), least
 }
 
 // retentionLog adapts a leader's log to the interface groupretention.Log.
-type readLog struct{ p *Partition }
+type retentionLog struct{ p *Partition }
 
 // Start implements groupretention.Log.
-func (l readLog) Start() kafka.Offset { return l.p.log.Start() }
+func (l retentionLog) Start() kafka.Offset { return l.p.log.Start() }
 
 // EndOf implements groupretention.Log. It honours the epoch only if records that consumers had read may have been
 // truncated since, because the sarama client keeps committing the leader epoch with which it started.
-func (l readLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
+func (l retentionLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 	l.p.mu.Lock()
 	mayBeCut := epoch < l.p.mu.term.Forced || l.p.config.Load().Durability == config.DurabilityPageCache
 	l.p.mu.Unlock()
@@ -66,7 +66,7 @@ func (l readLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 // RecordGroupHold ends a retention pass, after Expire, by caching how far the groups have released the log;
 // tombstones may be removed up to that offset. It returns the data that is kept only for the slowest group,
 // `least`, and whether that data includes records. It blocks on disk I/O.
-func (p *Partition) Heed(released permit.Released, least unread.Position) (backlog log.Backlog, overdue bool) {
+func (p *Partition) RecordGroupHold(released permit.Released, least unread.GroupOffset) (backlog log.Backlog, overdue bool) {
 	at, err := released.Time()
 	o, groups := p.snapshot(), p.config.Load().Groups
 	if err != nil || !o.Leading {
@@ -84,7 +84,7 @@ func (p *Partition) Heed(released permit.Released, least unread.Position) (backl
 	if below != p.releasedLocked() && p.config.Load().Compact {
 		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
-	p.mu.heeded = &heeded{epoch: o.Epoch, groups: groups, below: below, from: from, group: least.Group, overdue: overdue}
+	p.mu.heeded = &groupHold{epoch: o.Epoch, groups: groups, below: below, from: from, group: least.Group, overdue: overdue}
 	return backlog, overdue
 }
 
@@ -94,13 +94,13 @@ func (p *Partition) Heed(released permit.Released, least unread.Position) (backl
 func (p *Partition) isOverdueFrom(from kafka.Offset) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := p.heededLocked()
+	h := p.groupHoldLocked()
 	return h != nil && h.overdue && h.from == from && !p.config.Load().Compact
 }
 
 // groupHoldLocked returns the cached state of the groups in retention.groups, or nil if the leader epoch or the
 // setting has changed since the last retention pass.
-func (p *Partition) heededLocked() *heeded {
+func (p *Partition) groupHoldLocked() *groupHold {
 	if h := p.mu.heeded; h != nil && h.epoch == p.mu.epoch && h.groups == p.config.Load().Groups {
 		return h
 	}
@@ -113,7 +113,7 @@ func (p *Partition) releasedLocked() kafka.Offset {
 	if p.config.Load().Groups == "" {
 		return permit.Everything
 	}
-	if h := p.heededLocked(); h != nil {
+	if h := p.groupHoldLocked(); h != nil {
 		return h.below
 	}
 	return 0
@@ -132,7 +132,7 @@ func (p *Partition) refusesForLocked() string {
 	if groups == "" || p.mu.role != leads {
 		return ""
 	}
-	h := p.heededLocked()
+	h := p.groupHoldLocked()
 	switch {
 	case !p.outward.fills.worst(p.mu.term.ISR).Refuses(h != nil && h.overdue):
 		return ""

@@ -36,7 +36,7 @@ func (y *Yields) Withdraw(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 }
 
 // ForgetEnded removes the partition's entry if the yielded leader epoch is older than `epoch`.
-func (y *Yields) Settle(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
+func (y *Yields) ForgetEnded(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	if !y.used.Load() {
 		return
 	}
@@ -55,7 +55,7 @@ func (y *Yields) has(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) bool {
 
 // effectiveWaitLocked returns what a produce request must wait for. It upgrades acks=1 to a wait for the ISR if the
 // broker has agreed to hand over this leadership.
-func (p *Partition) waitLocked(asked Wait) Wait {
+func (p *Partition) effectiveWaitLocked(asked Wait) Wait {
 	if asked == WaitLocal && p.outward.yields.has(p.id, p.mu.epoch) {
 		return WaitISR
 	}

@@ -162,7 +162,7 @@ func (x *pair) fetchAll() bool {
 	x.t.Helper()
 	for range 4 {
 		x.asked, _ = x.follower.FetchPosition()
-		x.follower.Partition.Pushes().Recall()
+		x.follower.Partition.Pushes().ResetReporter()
 		x.must(x.follower.dir.Barrier(x.t.Context()))
 		if p, matched := x.follower.Progress(); matched {
 			x.succeeds(x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable))
@@ -186,7 +186,7 @@ func (x *pair) deliver() int {
 }
 
 // report carries the follower's reports back.
-func (x *pair) report() { x.sender.Hear(x.receiver.Next(nil)) }
+func (x *pair) report() { x.sender.HandleReports(x.receiver.Next(nil)) }
 
 func (x *pair) flush() { x.must(x.follower.dir.Barrier(x.t.Context())) }
 

@@ -88,7 +88,7 @@ func (r *Receiver) Progressed(p *partition.Partition) {
 
 // SuppressWakeups stops progress from waking the reporting goroutine until the next call of Next. The caller must
 // be about to flush and then call Next itself.
-func (r *Receiver) Hush() {
+func (r *Receiver) SuppressWakeups() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.hushed = true

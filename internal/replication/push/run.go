@@ -101,7 +101,7 @@ func (l *outgoing) Open() { clock.Signal(l.wanted) }
 func (l *outgoing) Send() { clock.Signal(l.ready) }
 
 // SendSoon implements Driver.
-func (l *outgoing) SendSoon() { l.alarm.Reset(NewsWait) }
+func (l *outgoing) SendSoon() { l.alarm.Reset(HighWatermarkDelay) }
 
 func (l *outgoing) run() {
 	s, follower := l.s, l.sender.follower
@@ -133,7 +133,7 @@ func (l *outgoing) serve(nc net.Conn) error {
 	var unheard, unsent error
 	go func() {
 		defer close(ended)
-		unheard = l.listen(nc)
+		unheard = l.readReports(nc)
 		_ = nc.Close() // Closing unblocks a pending write.
 	}()
 	var out []byte
@@ -155,14 +155,14 @@ func (l *outgoing) serve(nc net.Conn) error {
 
 // readReports reads the follower's progress reports until the stream fails. The read deadline also serves as the
 // timer for Sweep.
-func (l *outgoing) listen(nc net.Conn) error {
+func (l *outgoing) readReports(nc net.Conn) error {
 	in, have := make([]byte, 128*reportSize), 0
 	for {
 		err := nc.SetReadDeadline(l.s.o.Clock.Now().Add(SweepEvery))
 		for err == nil {
 			var n int
 			n, err = nc.Read(in[have:])
-			have = copy(in, in[l.sender.Hear(in[:have+n]):have+n])
+			have = copy(in, in[l.sender.HandleReports(in[:have+n]):have+n])
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
@@ -197,7 +197,7 @@ func (s *Streams) Serve(leader kafka.BrokerID, nc net.Conn) {
 			}
 		}
 	})
-	err := l.listen()
+	err := l.readPieces()
 	s.o.Log.Debug("a leader has stopped pushing", "broker", leader, "error", err)
 	_ = nc.Close() // Closing unblocks a pending write.
 	close(over)
@@ -217,24 +217,24 @@ type incoming struct {
 // A stream's read buffer starts small and grows when a read fills it, because a broker may have many leaders that
 // each push little.
 const (
-	inFirst = 16 << 10
-	inMost  = pieceHead + recordsMax
+	readBufferMin = 16 << 10
+	readBufferMax = pieceHead + recordsMax
 )
 
-func (l *incoming) listen() error {
-	in, have := make([]byte, inFirst), 0
+func (l *incoming) readPieces() error {
+	in, have := make([]byte, readBufferMin), 0
 	for {
 		n, unread := l.nc.Read(in[have:])
 		used, taken, err := l.receiver.Take(in[:have+n])
 		rest := in[used : have+n]
-		if have+n == len(in) && len(in) < inMost {
-			in = make([]byte, min(4*len(in), inMost))
+		if have+n == len(in) && len(in) < readBufferMax {
+			in = make([]byte, min(4*len(in), readBufferMax))
 		}
 		have = copy(in, rest)
 		l.s.taken.Add(int64(taken))
 		switch {
 		case taken > 0 && have == 0:
-			l.receiver.Hush()
+			l.receiver.SuppressWakeups()
 			l.s.o.Flusher.FlushHere()
 			l.report()
 		case used > 0: // Flush in the background, because more data is coming or a rejected piece was partly written.

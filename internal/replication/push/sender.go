@@ -17,7 +17,7 @@ const (
 	SweepEvery = 500 * time.Millisecond
 	// HighWatermarkDelay is how long a new high watermark waits to be sent together with records before it is sent
 	// alone.
-	NewsWait = 5 * time.Millisecond
+	HighWatermarkDelay = 5 * time.Millisecond
 	// RetryAfter is the delay before a failed push stream is opened again.
 	RetryAfter = time.Second
 	// queuedMax is the maximum number of bytes queued for one follower. The driver may be writing up to the same
@@ -174,7 +174,7 @@ func (s *Sender) Next(spare []byte) []byte {
 }
 
 // HandleReports processes the complete report frames at the start of b, and returns the number of bytes consumed.
-func (s *Sender) Hear(b []byte) (used int) {
+func (s *Sender) HandleReports(b []byte) (used int) {
 	for ; len(b)-used >= reportSize; used += reportSize {
 		r := readReport(b[used:])
 		p := s.partition(r.id)

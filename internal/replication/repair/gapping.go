@@ -16,40 +16,40 @@ import (
 
 // gapWriter carries out an operator's decision to accept a loss in an open log. It replaces unrepairable ranges
 // with gaps, which are batches that cover offsets and hold no records.
-type gapping struct {
-	*givingUp
+type gapWriter struct {
+	*lossRecorder
 	p          *partition.Partition
-	kept       string       // gapReason is the text of the operator's decision that is stored in each gap.
+	gapReason  string       // gapReason is the text of the operator's decision that is stored in each gap.
 	checkedEnd kafka.Offset // checkedEnd is the offset below which the corrupt ranges are confirmed to be on no other replica.
-	given      []log.Wound
+	dropped    []log.Wound
 }
 
 // run replaces the unrepairable ranges with gaps and returns the offsets that were dropped. These may be fewer than
 // were corrupt at first, because the replicas keep repairing each other.
-func (x *gapping) run(ctx context.Context) (log.Losses, error) {
-	err := x.all(ctx)
+func (x *gapWriter) run(ctx context.Context) (log.Losses, error) {
+	err := x.replaceAll(ctx)
 	if err == nil {
-		x.b.mendNow(ctx, x.p) // No corrupt range is left, so this call clears the recorded corruption.
+		x.repairer.mendNow(ctx, x.p) // No corrupt range is left, so this call clears the recorded corruption.
 		err = x.p.ResumeStable()
 	}
-	if err = errors.Join(err, x.p.Log().SealClosed()); len(x.given) == 0 {
+	if err = errors.Join(err, x.p.Log().SealClosed()); len(x.dropped) == 0 {
 		return nil, cmp.Or(err, ErrNothingMissing)
 	}
-	slices.SortFunc(x.given, func(a, b log.Wound) int { return cmp.Compare(a.From, b.From) })
-	given := offsetsOf(x.given)
-	x.b.o.Log.Warn("an operator gave up corrupt records", "topic", x.p.Topic(), "partition", x.id.Partition, "offsets", given.String(),
+	slices.SortFunc(x.dropped, func(a, b log.Wound) int { return cmp.Compare(a.From, b.From) })
+	dropped := offsetsOf(x.dropped)
+	x.repairer.o.Log.Warn("an operator gave up corrupt records", "topic", x.p.Topic(), "partition", x.id.Partition, "offsets", dropped.String(),
 		"reason", x.Reason)
 	if err != nil {
-		err = fmt.Errorf("%w. Given up so far: %s", err, given)
+		err = fmt.Errorf("%w. Given up so far: %s", err, dropped)
 	}
-	return given, err
+	return dropped, err
 }
 
 func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
 
 // replaceAll replaces the corrupt ranges with gaps in offset order, because the transaction markers that a gap
 // needs depend on the records before it.
-func (x *gapping) all(ctx context.Context) (err error) {
+func (x *gapWriter) replaceAll(ctx context.Context) (err error) {
 	for err == nil && ctx.Err() == nil {
 		switch corrupt := x.p.Log().Destroyed(); {
 		case len(corrupt) == 0:
@@ -70,7 +70,7 @@ func (x *gapping) all(ctx context.Context) (err error) {
 
 // prepare records in the loss ledger the leading corrupt ranges that no replica can repair. If a gap would not fit
 // into the bytes of its range, prepare rewrites the first corrupt segment instead.
-func (x *gapping) prepare(ctx context.Context, corrupt []log.Wound) error {
+func (x *gapWriter) prepare(ctx context.Context, corrupt []log.Wound) error {
 	err := x.p.Log().Transactions().CheckLostMarkers(x.Undecided)
 	if errors.Is(err, record.ErrGapSize) || slices.ContainsFunc(corrupt, isTooSmallForGap) {
 		return x.remakeFirst(ctx, corrupt)
@@ -78,17 +78,17 @@ func (x *gapping) prepare(ctx context.Context, corrupt []log.Wound) error {
 	if err != nil {
 		return err
 	}
-	lost, err := x.b.unrepairable(ctx, x.p, corrupt)
+	lost, err := x.repairer.unrepairable(ctx, x.p, corrupt)
 	if len(lost) == 0 {
 		return err
 	}
 	x.checkedEnd = lost[len(lost)-1].To // If an error cut the list short, a later iteration runs into that error again.
-	return x.note(ctx, offsetsOf(lost))
+	return x.commit(ctx, offsetsOf(lost))
 }
 
 // checkUnchanged returns log.ErrMoreCorruption if the log's corrupt ranges differ from the given list. It is called
 // after a search for transaction markers, because that search skips ranges that were found after the list was made.
-func (x *gapping) checkStill(corrupt []log.Wound) error {
+func (x *gapWriter) checkUnchanged(corrupt []log.Wound) error {
 	if !slices.Equal(offsetsOf(corrupt), offsetsOf(x.p.Log().Destroyed())) {
 		return log.ErrMoreCorruption
 	}
@@ -96,24 +96,24 @@ func (x *gapping) checkStill(corrupt []log.Wound) error {
 }
 
 // fillInPlace overwrites the first corrupt range with a gap.
-func (x *gapping) fillInPlace(corrupt []log.Wound) error {
+func (x *gapWriter) fillInPlace(corrupt []log.Wound) error {
 	w := &corrupt[0]
-	gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
-	if err = cmp.Or(x.checkStill(corrupt), err); err == nil {
+	gap, err := x.p.Log().Gap(w, x.gapReason, x.Undecided)
+	if err = cmp.Or(x.checkUnchanged(corrupt), err); err == nil {
 		err = x.countAsReaped(w)
 	}
 	if err == nil {
-		err = x.b.heal(x.p, w, gap)
+		err = x.repairer.heal(x.p, w, gap)
 	}
 	if err != nil {
 		return err
 	}
-	x.p.Log().NoteGap(gap, x.kept)
-	x.given = append(x.given, log.Wound{From: w.From, To: ValidEnd(gap)})
+	x.p.Log().NoteGap(gap, x.gapReason)
+	x.dropped = append(x.dropped, log.Wound{From: w.From, To: ValidEnd(gap)})
 	return nil
 }
 
-func (x *gapping) countAsReaped(w *log.Wound) error {
+func (x *gapWriter) countAsReaped(w *log.Wound) error {
 	committed := min(w.To, x.p.Offsets().HighWatermark)
 	if committed <= w.From {
 		return nil
@@ -123,13 +123,13 @@ func (x *gapping) countAsReaped(w *log.Wound) error {
 
 // remakeFirst rewrites the segment that holds the first corrupt range, with gaps in place of the corrupt ranges. In
 // a rewritten segment, a gap may be larger than the bytes that it replaces.
-func (x *gapping) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
-	if unrepairable, err := x.b.unrepairable(ctx, x.p, corrupt); len(unrepairable) < len(corrupt) {
+func (x *gapWriter) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
+	if unrepairable, err := x.repairer.unrepairable(ctx, x.p, corrupt); len(unrepairable) < len(corrupt) {
 		return err // If err is nil, one of the ranges has just been repaired.
 	}
 	l := x.p.Log()
-	gaps, err := l.GapsForRemake(corrupt, x.kept, x.Undecided)
-	if err := cmp.Or(x.checkStill(corrupt), err); err != nil {
+	gaps, err := l.GapsForRemake(corrupt, x.gapReason, x.Undecided)
+	if err := cmp.Or(x.checkUnchanged(corrupt), err); err != nil {
 		return err
 	}
 	if err := x.countAsReaped(&corrupt[len(corrupt)-1]); err != nil {
@@ -156,13 +156,13 @@ func (x *gapping) remakeFirst(ctx context.Context, corrupt []log.Wound) error {
 		}
 	}
 	lost := offsetsOf(corrupt[:used])
-	if err := x.note(ctx, lost); err != nil {
+	if err := x.commit(ctx, lost); err != nil {
 		return err
 	}
 	if err := r.Replace(); err != nil {
 		return err
 	}
-	l.NoteGivenUp(lost, x.kept)
-	x.given = append(x.given, corrupt[:used]...)
+	l.NoteGivenUp(lost, x.gapReason)
+	x.dropped = append(x.dropped, corrupt[:used]...)
 	return nil
 }

@@ -36,7 +36,7 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 			return "", err
 		}
 	}
-	g, reason := &givingUp{b: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
+	g, reason := &lossRecorder{repairer: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
 	p, _ := b.host.ByID(id.TopicID, id.Partition)
 	if p != nil {
 		return b.giveUp(ctx, p, state, g, do)
@@ -61,7 +61,7 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 		}
 	}
 	if err == nil && do {
-		if err := g.note(ctx, lost); err != nil {
+		if err := g.commit(ctx, lost); err != nil {
 			return "", err
 		}
 		lost, err = b.o.Dir.Salvage(topic.Dir(), id, b.host.LogConfig(&settings), kept, true)
@@ -128,7 +128,7 @@ func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 
 // giveUp puts gaps in the place of corrupt records that no replica has. One that does not
 // answer may have them.
-func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
+func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *lossRecorder, do bool) (string, error) {
 	if err := b.recheckNow(ctx, p); err != nil {
 		return "", err
 	}
@@ -156,7 +156,7 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 		}
 		text = fmt.Sprintf("%s (%s)", text, e.who())
 	} else if !do {
-		if err := b.checkNobodyHas(ctx, p.ID(), lost...); err != nil {
+		if err := b.checkAllLack(ctx, p.ID(), lost...); err != nil {
 			text = fmt.Sprintf("%s (%s)", text, err)
 		}
 	}
@@ -169,7 +169,7 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 	if !do {
 		return text, ctx.Err()
 	}
-	x := &gapping{givingUp: g, p: p, kept: log.Decision(b.o.Env.Clock.Now(), g.Reason)}
+	x := &gapWriter{lossRecorder: g, p: p, gapReason: log.Decision(b.o.Env.Clock.Now(), g.Reason)}
 	given, err := x.run(ctx)
 	if len(given) < 2 {
 		return given.String(), err

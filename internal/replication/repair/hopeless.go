@@ -23,23 +23,23 @@ func (b *Repairer) unrepairable(ctx context.Context, p *partition.Partition, cor
 			return corrupt[:i], ctx.Err()
 		}
 		if unfit, is := errors.AsType[*unfitError](err); is {
-			return corrupt[:i], heldBy(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
+			return corrupt[:i], heldByError(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
 		}
-		if err := b.checkNobodyHas(ctx, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
+		if err := b.checkAllLack(ctx, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
 			return corrupt[:i], err
 		}
 	}
 	return corrupt, nil
 }
 
-func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
+func heldByError(donor kafka.BrokerID, lost log.Lost, what string) error {
 	return fmt.Errorf("the damage at %s is not given up: %s. Let it lead with `holdfast topic elect` and --leader %d, and recover again. "+
 		"If that fails too, save its records with `holdfast log dump`, stop it, and add --without %[3]d", lost, what, donor)
 }
 
 // checkAllLack returns an error unless every other replica confirms that it has none of the lost records. Replicas
 // that are not live must confirm too, because they would copy the gap over their records when they return.
-func (b *Repairer) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
+func (b *Repairer) checkAllLack(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
 	_, state, exists := b.stateOf(id)
 	if !exists {
 		return kafka.ErrUnknownTopicOrPartition
@@ -70,7 +70,7 @@ func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id ka
 				"and add --without %[2]d", at, replica, err.Error())
 		}
 		if next <= at {
-			return heldBy(replica, lost, fmt.Sprintf("broker %d has offset %d", replica, at))
+			return heldByError(replica, lost, fmt.Sprintf("broker %d has offset %d", replica, at))
 		}
 		at = next
 	}

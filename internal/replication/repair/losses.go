@@ -22,35 +22,35 @@ type Decision struct {
 }
 
 // lossRecorder writes the offsets that an operator's decision drops to the loss ledger in the cluster metadata.
-type givingUp struct {
-	b     *Repairer
-	id    kafka.TopicIDPartition
-	level meta.FeatureLevel
+type lossRecorder struct {
+	repairer *Repairer
+	id       kafka.TopicIDPartition
+	level    meta.FeatureLevel
 	Decision
-	noted log.Losses
+	recorded log.Losses
 }
 
 // covers reports whether the offsets may be dropped, which requires that they are in the loss ledger or that the
 // feature level has no ledger.
-func (g *givingUp) covers(x log.Lost) bool {
-	return g.level < meta.LevelDeletion || slices.ContainsFunc(g.noted, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
+func (g *lossRecorder) covers(x log.Lost) bool {
+	return g.level < meta.LevelDeletion || slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
 }
 
 // commit writes to the loss ledger those ranges of `lost` that are not recorded yet, and then notifies the group
 // coordinators.
-func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
+func (g *lossRecorder) commit(ctx context.Context, lost log.Losses) error {
 	news := slices.DeleteFunc(slices.Clone(lost), g.covers)
 	if len(news) == 0 {
 		return ctx.Err()
 	}
-	command := controller.DeclareRecordsLost{Broker: g.b.o.Self, Epoch: g.b.o.Epoch(), ID: g.id, Reason: g.Reason}
+	command := controller.DeclareRecordsLost{Broker: g.repairer.o.Self, Epoch: g.repairer.o.Epoch(), ID: g.id, Reason: g.Reason}
 	for _, x := range news {
 		command.Missing = append(command.Missing, controller.Span{From: x.From, To: x.To})
 	}
-	if _, err := g.b.o.Controller.Submit(ctx, controller.WithPrincipal(command, g.By, g.level)); err != nil {
+	if _, err := g.repairer.o.Controller.Submit(ctx, controller.WithPrincipal(command, g.By, g.level)); err != nil {
 		return fmt.Errorf("%s were not given up, because the loss ledger could not be written: %w", news, err)
 	}
-	g.noted = append(g.noted, news...)
+	g.recorded = append(g.recorded, news...)
 	g.notifyGroups(news)
 	return nil
 }
@@ -58,8 +58,8 @@ func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 // notifyGroups reports lost offsets to the group coordinators, and must run before a consumer can read past those
 // offsets. Nothing is sent below meta.LevelReach, because an older coordinator would mistake the report for a new
 // log start offset.
-func (g *givingUp) notifyGroups(lost log.Losses) {
-	l := g.b.o.Listener
+func (g *lossRecorder) notifyGroups(lost log.Losses) {
+	l := g.repairer.o.Listener
 	if l == nil || g.level < meta.LevelReach || !l.Listens() {
 		return
 	}
@@ -71,8 +71,8 @@ func (g *givingUp) notifyGroups(lost log.Losses) {
 // notifyNewStart notifies the group coordinators if salvaging a log has raised its start offset past the first lost
 // range. Consumers then cannot read across that range. If the stored log start offset cannot be read, it is assumed
 // to have been raised.
-func (g *givingUp) notifyNewStart(dir string, first log.Lost) {
-	if start, err := g.b.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
+func (g *lossRecorder) notifyNewStart(dir string, first log.Lost) {
+	if start, err := g.repairer.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
 		g.notifyGroups(log.Losses{{From: first.To, To: first.To}})
 	}
 }

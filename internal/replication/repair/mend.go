@@ -88,7 +88,7 @@ func (s *scrub) mendAll(ctx context.Context) {
 		}
 		s.b.forgetCorruption(key)
 		if place != nil {
-			s.again(p, *place)
+			s.scheduleRecheck(p, *place)
 		}
 	}
 }

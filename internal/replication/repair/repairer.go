@@ -107,10 +107,10 @@ type Repairer struct {
 	scrubbed atomic.Int64 // bytes verified since the broker started
 	// savedProgress is the scrub progress that the previous process stored. lastTotals is this process's latest
 	// count of the bytes to scrub.
-	scrubMark  datadir.ScrubMark
-	scrubStock atomic.Pointer[scrubStock]
+	savedProgress datadir.ScrubMark
+	lastTotals    atomic.Pointer[scrubTotals]
 
-	missed atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.
+	fileMissing atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.
 	// repairs.kick wakes RunScrub when a reader is waiting for corrupt records to be repaired.
 	repairs struct{ kick chan struct{} }
 }
@@ -119,9 +119,9 @@ type Repairer struct {
 func New(host Host, o Options) *Repairer {
 	b := &Repairer{o: o, host: host}
 	b.repairs.kick = make(chan struct{}, 1)
-	b.scrubMark = b.readScrubMark()
+	b.savedProgress = b.loadProgress()
 	b.mu.Locker = o.Mutex
-	b.mu.suspect = slices.Clone(b.scrubMark.Corrupt)
+	b.mu.suspect = slices.Clone(b.savedProgress.Corrupt)
 	b.mu.corrupt = make(map[corruptBlock]*corruption)
 	return b
 }

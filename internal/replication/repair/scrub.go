@@ -35,7 +35,7 @@ type corruptBlock struct {
 type scrub struct {
 	b *Repairer
 	// stock has the mark that the scrub goes by, and is taken anew at restock. stored is the mark on the disk.
-	stock   scrubStock
+	stock   scrubTotals
 	restock time.Time
 	stored  datadir.ScrubMark
 	offered []datadir.ScrubSpot // the rot of the last write, even if that failed: it is tried again with the next stock
@@ -48,7 +48,7 @@ type scrub struct {
 	suspectsDue time.Time
 	failures    int // of those, since the last pause
 
-	disk    diskWatch
+	disk    loadTracker
 	ticked  time.Time
 	before  datadir.Activity // at the last tick
 	flushed int64            // bytes, likewise
@@ -60,8 +60,8 @@ type scrub struct {
 }
 
 func newScrub(b *Repairer) *scrub {
-	mark := b.scrubMark
-	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Corrupt, ticked: b.o.Env.Clock.Now()}
+	mark := b.savedProgress
+	return &scrub{b: b, stock: scrubTotals{mark: mark}, stored: mark, offered: mark.Corrupt, ticked: b.o.Env.Clock.Now()}
 }
 
 // tick reads what one tick is worth.
@@ -85,13 +85,13 @@ func (s *scrub) tick(ctx context.Context) {
 	}
 	const budgetMost = 1 << 50 // whatever the setting
 	budget := int64(min(math.Ceil(pace.rate(s.stock.left, lasted, load)*worth.Seconds()), budgetMost))
-	s.pressed = float64(s.read(ctx, budget)) > pace.least()*worth.Seconds()+logfile.BlockSize
+	s.pressed = float64(s.read(ctx, budget)) > pace.minRate()*worth.Seconds()+logfile.BlockSize
 }
 
 // load judges what was written since the last tick.
 func (s *scrub) load() diskLoad {
 	now, bytes := s.b.o.Dir.Activity(), s.b.o.Dir.Stats().Bytes.Load()
-	f := flushed{bytes: bytes - s.flushed, rounds: now.Round.Count - s.before.Round.Count, took: now.InRounds - s.before.InRounds,
+	f := flushStats{bytes: bytes - s.flushed, rounds: now.Round.Count - s.before.Round.Count, took: now.InRounds - s.before.InRounds,
 		underWay: now.Round.Busy}
 	s.before, s.flushed = now, bytes
 	return s.disk.classify(f, s.pressed)
@@ -99,12 +99,12 @@ func (s *scrub) load() diskLoad {
 
 // takeStock counts anew, shows that to health, and stores the mark. It is false while the logs are not open.
 func (s *scrub) takeStock() bool {
-	stock, opened := s.b.takeStock(s.stock.mark)
+	stock, opened := s.b.countTotals(s.stock.mark)
 	if !opened {
 		return false
 	}
 	s.stock, s.restock = stock, s.b.o.Env.Clock.Now().Add(stockEvery)
-	s.b.scrubStock.Store(&stock)
+	s.b.lastTotals.Store(&stock)
 	s.store()
 	return true
 }
@@ -269,8 +269,8 @@ func (b *Repairer) NoteUnreadable(p *partition.Partition, err error) {
 		b.mu.Unlock()
 		return
 	}
-	if missesFile(err) {
-		b.missed.Store(true)
+	if isFileMissing(err) {
+		b.fileMissing.Store(true)
 	}
 	now := b.o.Env.Clock.Now()
 	b.mu.Lock()

@@ -13,21 +13,21 @@ import (
 type ScrubAge struct {
 	// Age is the longest time for which any closed segment may have been neither verified nor written. MaxAge is
 	// the highest Age that is expected while the scrub keeps up.
-	Age, AgeMost time.Duration
+	Age, MaxAge time.Duration
 	// Stored is the total size of the closed segments in bytes. Left is the number of bytes that the current scrub
 	// pass has yet to verify.
 	Stored, Left int64
 	// Progress is the position and stage of the current scrub pass.
-	Mark datadir.ScrubMark
-	Off  bool
+	Progress datadir.ScrubMark
+	Off      bool
 }
 
 // IsOverdue reports whether the scrub has fallen behind its schedule.
-func (a ScrubAge) IsOverdue() bool { return a.Age > a.AgeMost }
+func (a ScrubAge) IsOverdue() bool { return a.Age > a.MaxAge }
 
 // scrubTotals holds the total bytes of closed segments, and the bytes that are left to verify after the scrub
 // position `mark`.
-type scrubStock struct {
+type scrubTotals struct {
 	mark         datadir.ScrubMark
 	stored, left int64
 	oldest       kafka.Timestamp // last append time of the oldest closed segment
@@ -35,9 +35,9 @@ type scrubStock struct {
 
 // countTotals sums the sizes of the closed segments of all open logs, in total and after the scrub position `mark`.
 // The second result is false until the broker has opened its logs.
-func (b *Repairer) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
+func (b *Repairer) countTotals(mark datadir.ScrubMark) (scrubTotals, bool) {
 	opened := b.host.LastImage() != nil
-	stock := scrubStock{mark: mark, oldest: math.MaxInt64}
+	stock := scrubTotals{mark: mark, oldest: math.MaxInt64}
 	reached := datadir.ScrubSpot{TopicPartition: mark.At.TopicPartition}
 	for _, p := range b.partitions() {
 		stored, oldest := p.Log().Sealed(log.ScrubPlace{})
@@ -61,16 +61,16 @@ func (b *Repairer) scrubPace(stored int64) scrubPace {
 // ScrubAge returns the progress of the scrub. The second result is false until the logs are open. ScrubAge does not
 // wait for the disk, so the age keeps growing while the scrub is blocked on I/O.
 func (b *Repairer) ScrubAge() (ScrubAge, bool) {
-	stock := b.scrubStock.Load()
+	stock := b.lastTotals.Load()
 	if stock == nil {
-		first, opened := b.takeStock(b.scrubMark)
+		first, opened := b.countTotals(b.savedProgress)
 		if !opened {
 			return ScrubAge{}, false
 		}
 		stock = &first
 	}
 	pace, now := b.scrubPace(stock.stored), b.o.Env.Clock.Now()
-	a := ScrubAge{AgeMost: pace.ageMost(), Stored: stock.stored, Left: stock.left, Mark: stock.mark, Off: pace.limit == 0}
+	a := ScrubAge{MaxAge: pace.maxAge(), Stored: stock.stored, Left: stock.left, Progress: stock.mark, Off: pace.limit == 0}
 	if stock.stored > 0 {
 		a.Age = max(0, now.Sub(time.UnixMilli(int64(max(stock.mark.Proven, stock.oldest)))))
 	}
@@ -79,7 +79,7 @@ func (b *Repairer) ScrubAge() (ScrubAge, bool) {
 
 // loadProgress returns the scrub progress that the previous process stored. Progress that is unreadable is
 // discarded. So is progress with a start time in the future, which came from a wrong clock.
-func (b *Repairer) readScrubMark() datadir.ScrubMark {
+func (b *Repairer) loadProgress() datadir.ScrubMark {
 	mark, err := b.o.Dir.Runs().Scrub()
 	if err != nil {
 		b.o.Log.Warn("cannot read how far the scrub has come; it begins anew", "error", err)

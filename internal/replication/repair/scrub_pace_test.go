@@ -15,11 +15,11 @@ const (
 // simulatedPass is how long a pass takes beside 5 MB/s of writes, and the most that it reads in a second. syncTime says how long a
 // sync takes in a second of the pass, given what the scrub reads then.
 func simulatedPass(pace scrubPace, syncTime func(second int, rate float64) time.Duration) (took time.Duration, fastest float64) {
-	var watch diskWatch
+	var watch loadTracker
 	rate, second := 0.0, 0
 	for left := float64(pace.stored); left > 0; second++ {
 		const rounds = 200
-		load := watch.classify(flushed{bytes: 5e6, rounds: rounds, took: rounds * syncTime(second, rate)}, rate > pace.least())
+		load := watch.classify(flushStats{bytes: 5e6, rounds: rounds, took: rounds * syncTime(second, rate)}, rate > pace.minRate())
 		rate = pace.rate(int64(left), time.Duration(second)*time.Second, load)
 		left, fastest = left-rate, max(fastest, rate)
 	}
@@ -47,10 +47,10 @@ func TestScrubPace_APassUnderLoadEndsInTime(t *testing.T) {
 		{scrubPace{limitHere, 30 * day, sixTB}, 30 * day, 28 * day, limitHere},
 		{scrubPace{limitHere, day, 1e12}, 36 * time.Hour, day, limitHere},
 		{scrubPace{limitHere, day, 200e9}, day, 20 * time.Hour, limitHere},
-		{scrubPace{limitHere, day, 1e9}, time.Hour, 0, limitHere / leastPart},
+		{scrubPace{limitHere, day, 1e9}, time.Hour, 0, limitHere / minRateDivisor},
 	} {
 		took, fastest := simulatedPass(c.pace, noisyDisk())
-		if took > c.within || took < c.atLeast || fastest > c.fastest || 2*took > c.pace.ageMost()*11/10 {
+		if took > c.within || took < c.atLeast || fastest > c.fastest || 2*took > c.pace.maxAge()*11/10 {
 			t.Errorf("%+v: a pass takes %v, with up to %.0f bytes a second", c.pace, took, fastest)
 		}
 	}

@@ -44,7 +44,7 @@ func (b *Repairer) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, ka
 
 // scheduleRecheck makes the scrub verify a repaired segment again from the given position, because the segment may
 // have more corruption.
-func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
+func (s *scrub) scheduleRecheck(p *partition.Partition, place log.ScrubPlace) {
 	if spot := corruptSpot(p, place); !slices.Contains(s.rechecks, spot) {
 		s.rechecks = append(s.rechecks, spot)
 	}

@@ -16,21 +16,21 @@ import (
 // fileCheckInterval, at fileChecksPerTick partitions per tick. With thousands of partitions, a round takes longer
 // than the interval.
 const (
-	vanishedWithin = time.Minute
-	vanishedAtOnce = 16
+	fileCheckInterval = time.Minute
+	fileChecksPerTick = 16
 )
 
 // checkFiles checks the next few partitions for deleted segment files. It checks all partitions at once if a read
 // has failed on a missing file.
 func (s *scrub) checkFiles() {
-	n, now := vanishedAtOnce, s.b.o.Env.Clock.Now()
-	if s.b.missed.Swap(false) {
+	n, now := fileChecksPerTick, s.b.o.Env.Clock.Now()
+	if s.b.fileMissing.Swap(false) {
 		s.looked, n = kafka.TopicPartition{}, math.MaxInt
 	} else if s.looked == (kafka.TopicPartition{}) {
 		if now.Before(s.lookAgain) {
 			return
 		}
-		s.lookAgain = now.Add(vanishedWithin)
+		s.lookAgain = now.Add(fileCheckInterval)
 	}
 	var list []*partition.Partition
 	list, s.looked = s.b.host.PartitionsFrom(s.looked, n)
@@ -62,4 +62,4 @@ func (b *Repairer) restoreFiles(p *partition.Partition) {
 }
 
 // isFileMissing reports whether a read failed because the file does not exist.
-func missesFile(err error) bool { return errors.Is(err, fs.ErrNotExist) }
+func isFileMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }

@@ -13,11 +13,11 @@ type Fill int8
 
 // These are the fill levels of a disk, from emptiest to fullest.
 const (
-	Roomy   Fill = 0
-	Crowded Fill = 1 // At OverLimit, partitions that keep expired records only for a group reject producers.
+	HasRoom   Fill = 0
+	OverLimit Fill = 1 // At OverLimit, partitions that keep expired records only for a group reject producers.
 	// At NearlyFull, all partitions with retention.groups reject producers. The remaining space is for offset
 	// commits, which free space.
-	Cramped Fill = 2
+	NearlyFull Fill = 2
 )
 
 // Disk describes the file system of a data directory. Sizes are in bytes.
@@ -36,17 +36,17 @@ func (f Fill) Next(d Disk) Fill {
 	switch {
 	case d.Total <= 0:
 		return f
-	case d.Free < 2*d.Reserve, f == Cramped && d.Free < 2*d.Reserve+d.Reserve/4:
-		return Cramped
-	case d.Free <= d.freeAt(d.Percent), f != Roomy && d.Free <= d.freeAt(d.Percent-config.ReopenPercent):
-		return Crowded
+	case d.Free < 2*d.Reserve, f == NearlyFull && d.Free < 2*d.Reserve+d.Reserve/4:
+		return NearlyFull
+	case d.Free <= d.freeAt(d.Percent), f != HasRoom && d.Free <= d.freeAt(d.Percent-config.ReopenPercent):
+		return OverLimit
 	}
-	return Roomy
+	return HasRoom
 }
 
 // Refuses reports whether a partition with retention.groups rejects producers at this fill level. `overdue` is true
 // if the partition keeps expired records only for a group.
-func (f Fill) Refuses(overdue bool) bool { return f >= Cramped || f == Crowded && overdue }
+func (f Fill) Refuses(overdue bool) bool { return f >= NearlyFull || f == OverLimit && overdue }
 
 // Refusal returns the error message for a producer that is rejected because of retention.groups. `group` describes
 // the group that is furthest behind, or all groups if that is unknown.
@@ -66,13 +66,13 @@ type sample struct {
 // Trend keeps a disk sample every trendSpan. It makes no forecast from less than trendMin of data, which says
 // nothing about the next hours.
 const (
-	trendSpan  = time.Hour
-	trendLeast = time.Minute
+	trendSpan = time.Hour
+	trendMin  = time.Minute
 )
 
 // TimeLeft records a disk sample and estimates the time until partitions that keep expired records for a group
 // start to reject producers. It returns 0 if the disk is not filling.
-func (t *Trend) Left(now time.Time, d Disk) time.Duration {
+func (t *Trend) TimeLeft(now time.Time, d Disk) time.Duration {
 	switch s := (sample{now, d.Free}); {
 	case t.older.at.IsZero() || d.Free > t.older.free:
 		t.older, t.newer = s, s
@@ -81,7 +81,7 @@ func (t *Trend) Left(now time.Time, d Disk) time.Duration {
 	}
 	const year = 365 * 24 * time.Hour
 	taken, room := t.older.free-d.Free, d.Free-max(d.freeAt(d.Percent), 2*d.Reserve)
-	if taken <= 0 || room <= 0 || now.Sub(t.older.at) < trendLeast {
+	if taken <= 0 || room <= 0 || now.Sub(t.older.at) < trendMin {
 		return 0
 	}
 	if left := float64(now.Sub(t.older.at)) * float64(room) / float64(taken); left < float64(year) {

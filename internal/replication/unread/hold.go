@@ -23,16 +23,16 @@ type OffsetStatus uint8
 // These are the statuses of a group's offset. Every status except Committed blocks retention for the whole
 // partition.
 const (
-	Silent    OffsetStatus = iota // The group's coordinator has not replied.
-	NoGroup                       // No group with that name exists.
-	NoOffset                      // The group has no committed offset for this partition and topic id.
-	BeyondLog                     // The committed offset refers to records lost in a forced recovery.
+	NoResponse OffsetStatus = iota // The group's coordinator has not replied.
+	NoGroup                        // No group with that name exists.
+	NoOffset                       // The group has no committed offset for this partition and topic id.
+	BeyondLog                      // The committed offset refers to records lost in a forced recovery.
 	Committed
 )
 
 // GroupOffset is one group's committed offset in a partition. The zero value has the status NoResponse, which
 // blocks retention.
-type Position struct {
+type GroupOffset struct {
 	Group  string
 	Status OffsetStatus
 	// Offset is the committed offset, or an offset pending in a transaction if that is lower. Epoch is the leader
@@ -43,7 +43,7 @@ type Position struct {
 
 // OffsetQuery asks for the committed offsets of some groups in one partition. The reply has one GroupOffset per
 // group, in the same order.
-type Question struct {
+type OffsetQuery struct {
 	ID     kafka.TopicIDPartition
 	Groups []string
 }
@@ -58,7 +58,7 @@ type Log interface {
 
 // Slowest returns the offset of the group that holds back the most records. A group without a usable committed
 // offset counts as being at offset 0.
-func Least(positions []Position, log Log) (least Position) {
+func Slowest(positions []GroupOffset, log Log) (least GroupOffset) {
 	for i, p := range positions {
 		// Reject an offset beyond the end of its leader epoch. If a forced recovery truncates the log to 90 and it
 		// grows again, an old commit of 120 would release 30 unread records.
@@ -76,9 +76,9 @@ func Least(positions []Position, log Log) (least Position) {
 }
 
 // Why returns a clause for operator messages that explains why retention is waiting for the group.
-func (p Position) Why() string {
+func (p GroupOffset) Why() string {
 	switch p.Status {
-	case Silent:
+	case NoResponse:
 		return fmt.Sprintf("the coordinator of group %q has not answered", p.Group)
 	case NoGroup:
 		return fmt.Sprintf("there is no group %q", p.Group)
@@ -93,10 +93,10 @@ func (p Position) Why() string {
 
 // Unanswered returns the replies to the queries as if no coordinator had responded: every group has the status
 // NoResponse.
-func Unanswered(questions []Question) [][]Position {
-	answers := make([][]Position, len(questions))
+func Unanswered(questions []OffsetQuery) [][]GroupOffset {
+	answers := make([][]GroupOffset, len(questions))
 	for i, q := range questions {
-		answers[i] = make([]Position, len(q.Groups))
+		answers[i] = make([]GroupOffset, len(q.Groups))
 		for k, group := range q.Groups {
 			answers[i][k].Group = group
 		}

@@ -13,19 +13,19 @@ import (
 // broker leads.
 type Wait struct {
 	Topic      string
-	For        Position // For gives the group and its status. Its offset is not set.
+	For        GroupOffset // For gives the group and its status. Its offset is not set.
 	Partitions int
 	Bytes      int64
 	Age        time.Duration // Age is the age of the oldest segment.
 }
 
 // TopicGroup is a topic together with one group from its retention.groups.
-type Name struct{ Topic, Group string }
+type TopicGroup struct{ Topic, Group string }
 
 // Report summarizes what a retention pass found out about the topics with retention.groups.
 type Report struct {
-	Waits   []Wait // Waits is sorted by size, largest first.
-	Unknown []Name // Unknown lists the groups in retention.groups that do not exist.
+	Waits   []Wait       // Waits is sorted by size, largest first.
+	Unknown []TopicGroup // Unknown lists the groups in retention.groups that do not exist.
 	// Left is the estimated time until the local disk is so full that the topics in Waits reject producers. It is 0
 	// if the disk is not filling.
 	Left time.Duration
@@ -33,31 +33,31 @@ type Report struct {
 
 // Tally accumulates the per-partition results of a retention pass into a Report. The zero value is ready to use.
 type Tally struct {
-	waits   map[Name]*Wait
-	unknown map[Name]bool
+	waits   map[TopicGroup]*Wait
+	unknown map[TopicGroup]bool
 }
 
 // AddOffsets processes the group offsets of one partition, and records the groups that do not exist.
-func (t *Tally) Heard(topic string, positions []Position) {
+func (t *Tally) AddOffsets(topic string, positions []GroupOffset) {
 	for _, p := range positions {
 		if p.Status != NoGroup {
 			continue
 		}
 		if t.unknown == nil {
-			t.unknown = map[Name]bool{}
+			t.unknown = map[TopicGroup]bool{}
 		}
-		t.unknown[Name{topic, p.Group}] = true
+		t.unknown[TopicGroup{topic, p.Group}] = true
 	}
 }
 
 // AddOverdue records a partition that keeps records past their retention only for the group in `least`.
-func (t *Tally) Overdue(topic string, least Position, bytes int64, age time.Duration) {
+func (t *Tally) AddOverdue(topic string, least GroupOffset, bytes int64, age time.Duration) {
 	if t.waits == nil {
-		t.waits = map[Name]*Wait{}
+		t.waits = map[TopicGroup]*Wait{}
 	}
-	name := Name{topic, least.Group}
+	name := TopicGroup{topic, least.Group}
 	if t.waits[name] == nil {
-		t.waits[name] = &Wait{Topic: topic, For: Position{Group: least.Group, Status: least.Status}}
+		t.waits[name] = &Wait{Topic: topic, For: GroupOffset{Group: least.Group, Status: least.Status}}
 	}
 	w := t.waits[name]
 	w.Partitions, w.Bytes, w.Age = w.Partitions+1, w.Bytes+bytes, max(w.Age, age)
@@ -77,7 +77,7 @@ func (t *Tally) Report(left time.Duration) Report {
 	for name := range t.unknown {
 		r.Unknown = append(r.Unknown, name)
 	}
-	slices.SortFunc(r.Unknown, func(a, b Name) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group)) })
+	slices.SortFunc(r.Unknown, func(a, b TopicGroup) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group)) })
 	return r
 }
 
@@ -94,13 +94,13 @@ func (w Wait) Text(left time.Duration) string {
 		return text + fmt.Sprintf(". Tell it where to go on, for example with `%s`", seek)
 	case NoOffset, Committed:
 		return text + fmt.Sprintf(". See `%s`", shell.Holdfast("group describe", w.For.Group))
-	case Silent, NoGroup:
+	case NoResponse, NoGroup:
 	}
 	return text
 }
 
 // Text returns the cluster health warning about a group in retention.groups that does not exist.
-func (n Name) Text() string {
+func (n TopicGroup) Text() string {
 	return fmt.Sprintf("topic %s deletes nothing, because retention.groups names %q, and there is no such group: start its consumers, "+
 		"or correct the name", n.Topic, n.Group)
 }

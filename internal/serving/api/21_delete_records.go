@@ -92,7 +92,7 @@ const transactionPause = 20 * time.Millisecond
 
 func (t *trimming) try() {
 	t.trim, t.code = t.part.Trim(t.before, t.Released)
-	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Status == unread.Silent {
+	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Status == unread.NoResponse {
 		t.code = kafka.ErrCoordinatorNotAvailable
 	}
 }
