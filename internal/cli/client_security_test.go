@@ -278,7 +278,7 @@ func TestDoctor_ConnectNamesTheIssuerThatEndsFirst(t *testing.T) {
 		time.Hour:  {0, `when its authority "CN=issuer" ends`},
 		-time.Hour: {10, `the authority "CN=issuer" in the chain of`},
 	} {
-		cert := root.Below(t, "issuer", valid).IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
+		cert := root.Intermediate(t, "issuer", valid).IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
 			c.IPAddresses = forThisMachine().IPAddresses
 		}).TLS()
 		file := properties(t, "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password="+password,
@@ -327,7 +327,7 @@ func TestDoctor_WrongAdvertisedAddress(t *testing.T) {
 
 // The broker sends only its own certificate, and is asked by its name.
 func TestDoctor_ConnectNamesAnAuthorityThatOnlyTheClientHas(t *testing.T) {
-	authority := certstest.New(t).Below(t, "brief", time.Hour)
+	authority := certstest.New(t).Intermediate(t, "brief", time.Hour)
 	cert := authority.IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
 		c.DNSNames = forThisMachine().DNSNames
 	}).TLS()

@@ -19,7 +19,7 @@ func TestConfigCheck_OpensCertificates(t *testing.T) {
 		return i.KeyPEM(t) + i.PEM()
 	}
 	for name, text := range map[string]string{"good.pem": pair(time.Hour), "old.pem": pair(-time.Minute), "ca.pem": authority.PEM(),
-		"old-ca.pem": authority.Below(t, "old", -time.Minute).PEM()} {
+		"old-ca.pem": authority.Intermediate(t, "old", -time.Minute).PEM()} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

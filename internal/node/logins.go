@@ -24,7 +24,7 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 			continue
 		}
 		keys, err := jwks.New(jwks.Options{URL: t.Keys, Refresh: t.Refresh, FS: n.o.Env.FS, Net: n.o.Env.Net,
-			Clock: n.o.Env.Clock, Log: n.o.Log, Authorities: providerAuthorities(n.o.Env.FS, t.Truststore),
+			Clock: n.o.Env.Clock, Log: n.o.Log, RootCAs: providerAuthorities(n.o.Env.FS, t.Truststore),
 			Proxy: http.ProxyFromEnvironment})
 		if err != nil {
 			return logins.Options{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
@@ -33,10 +33,10 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 		n.group.Go(func() { keys.Run(ctx) })
 	}
 	n.tokenKeys = all
-	key, written := n.loginKey(), map[string]login.Written{}
+	key, written := n.loginKey(), map[string]login.StaticUsers{}
 	for listener, passwords := range n.o.Config.Container.ScramUsers {
 		var err error
-		if written[listener], err = login.NewWritten(key, passwords); err != nil {
+		if written[listener], err = login.NewStaticUsers(key, passwords); err != nil {
 			return logins.Options{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
 		}
 	}

@@ -23,7 +23,7 @@ func ineffectiveACLs(image *meta.Image, mode string) (reasons []string) {
 	if n := rules.ForNetworks(); n > 0 && image.FeatureLevel() < meta.LevelDeletion {
 		reasons = append(reasons, fmt.Sprintf("%d are for networks, and match nobody until `holdfast cluster upgrade`", n))
 	}
-	if n := rules.Idle(); n > 0 {
+	if n := rules.Unmatchable(); n > 0 {
 		reasons = append(reasons, fmt.Sprintf("%d can match no request; `holdfast acl list` says which, and why", n))
 	}
 	return reasons

@@ -73,7 +73,7 @@ func (n *Node) oldCertificates() (expired, aged []string) {
 			switch {
 			case refuses:
 				expired = append(expired, line)
-			case now.After(e.AgedAt) && (len(aged) < room || e.Role != certs.OneAuthority):
+			case now.After(e.RenewBy) && (len(aged) < room || e.Role != certs.OtherClientCA):
 				aged = append(aged, line)
 			}
 		}

@@ -31,7 +31,7 @@ func (n *Node) openAuditLog(background context.Context) {
 	follow := func(image *meta.Image) {
 		was := on
 		on = c.WithSecurityMode(image.Config(meta.ClusterResource())).Access.Mode != config.SecurityOff
-		n.trail.Switch(on)
+		n.trail.SetEnabled(on)
 		if on && !was {
 			n.o.Log.Info("access, logins and changes are audited", "file", o.File)
 		}
@@ -45,7 +45,7 @@ func (n *Node) openAuditLog(background context.Context) {
 // log discards all events.
 func (n *Node) auditLog() audit.Log {
 	if n.trail == nil {
-		return audit.Nobody{}
+		return audit.NopLog{}
 	}
 	return n.trail
 }

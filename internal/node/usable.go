@@ -40,7 +40,7 @@ func (n *Node) groupChecks(image *meta.Image) []verdict.Check {
 func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
 	for _, listener := range slices.Sorted(maps.Keys(byListener)) {
 		keys := byListener[listener]
-		list = append(list, verdict.TokenKeys(listener, keys.Now().Len(), keys.IsFailing()))
+		list = append(list, verdict.TokenKeys(listener, keys.Current().Len(), keys.IsFailing()))
 	}
 	return list
 }

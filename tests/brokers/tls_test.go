@@ -17,7 +17,7 @@ import (
 
 func TestTLS_AnIssuerEndsTheChain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		issuer := certstest.New(t).Below(t, "issuer", time.Minute)
+		issuer := certstest.New(t).Intermediate(t, "issuer", time.Minute)
 		own := issuer.Issue(t, pkix.Name{CommonName: "broker"}, 100*24*time.Hour)
 		r := newRig(t, 1, "admin.listen", adminAddress, "listeners", "PLAIN://broker:9092,SSL://broker:9093",
 			"listener.security.protocol.map", "PLAIN:PLAINTEXT,SSL:SSL",

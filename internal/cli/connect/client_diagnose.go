@@ -172,7 +172,7 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	if chains, err := leaf.Verify(trusted); err == nil {
 		chain = slices.Concat(chains...)
 	}
-	first := certs.FirstToEnd(leaf, chain)
+	first := certs.FirstToExpire(leaf, chain)
 	until := day(first.NotAfter)
 	if !first.Equal(leaf) {
 		until += fmt.Sprintf(", when its authority %q ends", first.Subject.String())
@@ -212,10 +212,10 @@ func (d *diagnosis) login(ctx context.Context) bool {
 	m, err := ops.MetadataOf(ctx, d.client.Secured, d.address, []kmsg.MetadataRequestTopic{})
 	if err == nil {
 		d.Metadata = m
-		if !s.LogsIn() && s.HasCertificate() {
+		if !s.UsesSASL() && s.HasCertificate() {
 			return d.good(checkLogin, "by this client's certificate (mTLS), if the listener asks for one")
 		}
-		if !s.LogsIn() {
+		if !s.UsesSASL() {
 			return d.good(checkLogin, "none: security.protocol is %s", s.Protocol())
 		}
 		who := "with a token"
@@ -257,11 +257,11 @@ func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err err
 		return problem{unsigned.Error(), sideClient, "Check where the keys come from: aws.credentials, or sasl.jaas.config."}, true
 	case errors.As(err, &token):
 		return problem{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
-	case !s.LogsIn() && len(seen.mechanisms) > 0:
+	case !s.UsesSASL() && len(seen.mechanisms) > 0:
 		return problem{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, sasl.username and sasl.password.", seen.protocol(),
 				preferredMechanism(seen.mechanisms))}, true
-	case !s.LogsIn():
+	case !s.UsesSASL():
 		return problem{}, false
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), len(seen.mechanisms) > 0 && !slices.Contains(seen.mechanisms, s.Mechanism()):
 		return problem{fmt.Sprintf("%s does not take %s; it takes %s", address, s.Mechanism(), strings.Join(seen.mechanisms, ", ")),

@@ -83,12 +83,12 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); !refused {
 		a.operatorErr = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
 	}
-	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.LogsIn() {
+	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.UsesSASL() {
 		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
 			return adm, nil
 		}
 	}
-	if managesAccess(cmd) && !c.Security.LogsIn() {
+	if managesAccess(cmd) && !c.Security.UsesSASL() {
 		adm, err := a.ConnectAsOperator(ctx, c)
 		if err == nil {
 			return adm, nil
@@ -100,7 +100,7 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 	if barred && a.operatorErr != nil {
 		return nil, a.addSecretHint(plainErr)
 	}
-	mayTry := showsCluster(cmd) && !c.Security.LogsIn() && a.operatorErr == nil
+	mayTry := showsCluster(cmd) && !c.Security.UsesSASL() && a.operatorErr == nil
 	if !mayTry || plainErr != nil && !barred || plainErr == nil && mayDescribeConfigs(ctx, adm) {
 		return adm, plainErr
 	}

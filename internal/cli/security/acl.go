@@ -117,7 +117,7 @@ func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []righ
 		return err
 	}
 	for _, r := range rules {
-		if why := r.WhyIdle(); why != "" {
+		if why := r.WhyUnmatchable(); why != "" {
 			a.Talk("warning: the rule that %s can match no request: %s", r, why)
 		}
 	}

@@ -137,8 +137,8 @@ func (w *desiredState) addRule(s *subject, r access.Rule, at *command.Node) erro
 		return at.Errorf("more than %d access rules: one for a prefix can replace many", rulesMax)
 	case len(r.Name) > ruleBytesMax || len(r.Host) > ruleBytesMax:
 		return at.Errorf("a name or a host has more than %d bytes", ruleBytesMax)
-	case r.WhyIdle() != "":
-		return at.Errorf("the rule that %s could match no request: %s", r, r.WhyIdle())
+	case r.WhyUnmatchable() != "":
+		return at.Errorf("the rule that %s could match no request: %s", r, r.WhyUnmatchable())
 	}
 	s.rules = append(s.rules, r)
 	return nil
@@ -159,7 +159,7 @@ func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
 		return field.Errorf("%s: expected a number, such as 50 or 10MiB", field.Key)
 	case kind.Check(value) != "":
 		return field.Errorf("%s: %s", field.Key, kind.Check(value))
-	case !kind.Suits(s.entity):
+	case !kind.AppliesTo(s.entity):
 		return field.Errorf("%s: addresses have %s, and users and client ids have the other quotas", field.Key, quota.Connections)
 	case s.entity.User.Text == access.Wildcard || s.entity.ClientID.Text == access.Wildcard:
 		return field.Errorf("a quota for * would limit nobody: use default_user or default_client_id below the file's quotas")

@@ -38,7 +38,7 @@ func (a *App) topicAccountCommand() *cobra.Command {
 		source := account.Source{Timeout: ops.RequestTimeout}
 		// Use the broker secret for the backup figures, as the archive commands do. That needs a second connection,
 		// because the secret does not permit describing groups.
-		if !own.Security.LogsIn() {
+		if !own.Security.UsesSASL() {
 			source.Operator = func(ctx context.Context) (*ops.Conn, error) {
 				second := connect.New(a.Program)
 				_, err := second.ConnectAsOperator(ctx, own)

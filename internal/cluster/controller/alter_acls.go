@@ -107,7 +107,7 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 	if err := checkACL(r); err != nil || d.image.Rules().Has(r) {
 		return err
 	}
-	if why := r.WhyIdle(); why != "" {
+	if why := r.WhyUnmatchable(); why != "" {
 		return refuse(kafka.ErrInvalidRequest, "the access rule could match no request: %s", why)
 	}
 	if r.IsForNetwork() {

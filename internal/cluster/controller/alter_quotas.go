@@ -96,7 +96,7 @@ func (d *decision) alterQuota(x QuotaChange, count int) (records []meta.Record, 
 		case v.Remove && (!known || now[kind] == 0): // The quota to remove does not exist.
 		case v.Remove:
 			records, more = append(records, &meta.Quota{Of: x.Of, Limits: kind}), more-1
-		case !known || !kind.Suits(x.Of):
+		case !known || !kind.AppliesTo(x.Of):
 			return nil, 0, refuse(kafka.ErrInvalidRequest, "there is no quota %q for %s; "+
 				"addresses have %s, and users and client ids have %s, %s, %s and %s", clip(v.Key), x.Of,
 				quota.Connections, quota.ProducedBytes, quota.ConsumedBytes, quota.RequestTime, quota.Mutations)

@@ -186,11 +186,11 @@ type Permissions struct {
 }
 
 // Allow reports whether the request q is authorized. `decide` is Rules.Decide or Rules.DecideAnywhere.
-func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.Question) access.Decision) bool {
+func (p Permissions) Allow(q access.Request, decide func(*access.Rules, access.Request) access.Decision) bool {
 	if slices.Contains(p.SuperUsers, q.Principal) {
 		return true
 	}
 	q.Networks = p.Image.FeatureLevel() >= LevelDeletion
 	answer := decide(p.Image.Rules(), q)
-	return answer == access.Allowed || answer == access.Unruled && p.AllowIfNoACL
+	return answer == access.Allowed || answer == access.NoACL && p.AllowIfNoACL
 }

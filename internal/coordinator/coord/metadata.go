@@ -78,7 +78,7 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	if s.Mode != config.SecurityEnforce {
 		return true
 	}
-	q := access.Question{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
+	q := access.Request{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
 		Operation: access.Describe, Resource: access.Topic, Name: topic}
 	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, (*access.Rules).Decide)
 }

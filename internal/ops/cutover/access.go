@@ -64,8 +64,8 @@ func whyUnsupported(r access.Rule) string {
 	switch {
 	case !r.IsValid() || ruleFields[r.Resource] == "":
 		return "Holdfast has no such resource or operation"
-	case r.WhyIdle() != "":
-		return r.WhyIdle()
+	case r.WhyUnmatchable() != "":
+		return r.WhyUnmatchable()
 	case r.Resource == access.Cluster && !(r.Pattern == access.Literal && (r.Name == access.ClusterName || r.Name == access.Wildcard)):
 		return "the cluster has the name " + access.ClusterName
 	case r.Name == "" || access.ParseName(name.String()) != name || max(len(r.Name), len(r.Host), len(r.Principal)) > textMax,
@@ -92,7 +92,7 @@ func (g *grants) addQuota(q source.Quota) {
 	e.IP.Text = quota.Address(e.IP.Text)
 	for _, key := range slices.Sorted(maps.Keys(q.Values)) {
 		kind, known := quota.KindOf(key)
-		if !isValid || !e.IsValid() || !known || !kind.Suits(e) || kind.Check(q.Values[key]) != "" {
+		if !isValid || !e.IsValid() || !known || !kind.AppliesTo(e) || kind.Check(q.Values[key]) != "" {
 			g.unsupported = append(g.unsupported, fmt.Sprintf("the quota %s=%v of %s: Holdfast has none like it", key, q.Values[key], e))
 			continue
 		}

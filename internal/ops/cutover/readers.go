@@ -86,9 +86,9 @@ type reader struct {
 
 func (g readPolicy) allows(r reader, topic string) bool {
 	host, _, _ := strings.Cut(r.host, "/") // a network is represented by its first address
-	answer := g.rules.Decide(access.Question{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
+	answer := g.rules.Decide(access.Request{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
 		Networks: true})
-	return slices.Contains(g.supers, r.who) || answer == access.Allowed || answer == access.Unruled && g.everyone
+	return slices.Contains(g.supers, r.who) || answer == access.Allowed || answer == access.NoACL && g.everyone
 }
 
 // extraReaders lists the principals that g allows to read one of the topics while `other` does not. It tests only

@@ -39,7 +39,7 @@ func ACLLines(ctx context.Context, cl *kgo.Client, c ACLFilter) (lines []ACLLine
 	rows, idle := ACLRows(rules, ""), map[ACLRow]string{}
 	for i, r := range rows {
 		r.Operation = ""
-		idle[r] = rules[i].WhyIdle()
+		idle[r] = rules[i].WhyUnmatchable()
 	}
 	joined, operations := JoinRows(rows)
 	for _, r := range joined {

@@ -18,7 +18,7 @@ func BenchmarkDecide(b *testing.B) {
 		rules := e.Rules()
 		for name, host := range map[string]string{"IPv4": "10.0.0.7", "IPv6": "fd00::7"} {
 			b.Run(fmt.Sprintf("%d/%s", size, name), func(b *testing.B) {
-				q := Question{Principal: "User:app-4", Host: host, Operation: Write, Resource: Topic, Name: "team-4-orders"}
+				q := Request{Principal: "User:app-4", Host: host, Operation: Write, Resource: Topic, Name: "team-4-orders"}
 				b.ReportAllocs()
 				for b.Loop() {
 					if rules.Decide(q) != Allowed {

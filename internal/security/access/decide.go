@@ -6,7 +6,7 @@ import (
 )
 
 // Request is an authorization request: may the principal perform the operation on the named resource?
-type Question struct {
+type Request struct {
 	Principal kafka.Principal
 	Host      string // the client's IP address
 	Operation Operation
@@ -24,12 +24,12 @@ type Decision uint8
 // request unless allow.everyone.if.no.acl.found is set.
 const (
 	Refused Decision = iota
-	Unruled
+	NoACL
 	Allowed
 )
 
 // Decide evaluates the ACLs for the authorization request q.
-func (r *Rules) Decide(q Question) Decision {
+func (r *Rules) Decide(q Request) Decision {
 	c := r.collector(q)
 	c.add(resourcePattern{q.Resource, Literal, q.Name})
 	c.add(resourcePattern{q.Resource, Literal, Wildcard})
@@ -39,15 +39,15 @@ func (r *Rules) Decide(q Question) Decision {
 
 // DecideAnywhere decides whether the operation is allowed on at least one resource of the type, and ignores q.Name.
 // For example, an idempotent producer needs write permission on some topic.
-func (r *Rules) DecideAnywhere(q Question) Decision {
-	q.Name = someName
+func (r *Rules) DecideAnywhere(q Request) Decision {
+	q.Name = placeholderName
 	answer := r.Decide(q)
 	if answer == Allowed {
 		return Allowed
 	}
 	from := r.originOf(q)
 	for _, principal := range []kafka.Principal{q.Principal, Everybody} {
-		first := subject{resourcePattern: resourcePattern{resource: q.Resource}, principal: principal}
+		first := aclKey{resourcePattern: resourcePattern{resource: q.Resource}, principal: principal}
 		for about, s := range ordered.From(r.byPrincipal, first) {
 			if about.principal != principal || about.resource != q.Resource {
 				break
@@ -62,10 +62,10 @@ func (r *Rules) DecideAnywhere(q Question) Decision {
 
 // placeholderName is the resource name that Apache Kafka uses in authorization checks for which the name does not
 // matter.
-const someName = "hardcode"
+const placeholderName = "hardcode"
 
 // deniesAll reports whether DENY ACLs forbid the request's operation on every resource that the pattern p matches.
-func (r *Rules) deniesAll(q Question, p resourcePattern) bool {
+func (r *Rules) deniesAll(q Request, p resourcePattern) bool {
 	c := r.collector(q)
 	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	if p.pattern == Literal {
@@ -74,50 +74,50 @@ func (r *Rules) deniesAll(q Question, p resourcePattern) bool {
 	if p.pattern == Prefixed || p.name != Wildcard {
 		c.addPrefixes(q.Resource, p.name)
 	}
-	return c.said.denied&(q.Operation.bit()|All.bit()) != 0
+	return c.ops.denied&(q.Operation.bit()|All.bit()) != 0
 }
 
 // collector accumulates the allowed and denied operations from all ACLs that apply to one principal, client address
 // and resource.
 type collector struct {
-	rules *Rules
-	who   [2]kafka.Principal
-	from  origin
-	said  said
-	ruled bool // hasACL is true if the resource has an ACL for any principal.
+	rules      *Rules
+	principals [2]kafka.Principal
+	from       origin
+	ops        operationSet
+	hasACL     bool // hasACL is true if the resource has an ACL for any principal.
 }
 
-func (r *Rules) collector(q Question) collector {
-	return collector{rules: r, who: [2]kafka.Principal{q.Principal, Everybody}, from: r.originOf(q)}
+func (r *Rules) collector(q Request) collector {
+	return collector{rules: r, principals: [2]kafka.Principal{q.Principal, Everybody}, from: r.originOf(q)}
 }
 
 // linearScanMax is how many entries of a resource pattern are scanned in order before collector.add switches to
 // direct lookups.
-const few = 8
+const linearScanMax = 8
 
 // add accumulates the ACLs of the resource pattern p that apply to the request's principal and address.
 func (c *collector) add(p resourcePattern) {
-	at := ordered.Seek(c.rules.byResource, subject{resourcePattern: p})
-	for range few {
+	at := ordered.Seek(c.rules.byResource, aclKey{resourcePattern: p})
+	for range linearScanMax {
 		about, s, ok := at.Next()
 		if !ok || about.resourcePattern != p {
 			return
 		}
-		c.ruled = true
-		if (about.principal == c.who[0] || about.principal == c.who[1]) && c.from.has(about.host) {
-			c.said.allowed |= s.allowed
-			c.said.denied |= s.denied
+		c.hasACL = true
+		if (about.principal == c.principals[0] || about.principal == c.principals[1]) && c.from.has(about.host) {
+			c.ops.allowed |= s.allowed
+			c.ops.denied |= s.denied
 		}
 	}
-	about := subject{resourcePattern: p}
-	for _, about.principal = range c.who {
-		for _, about.host = range c.from.spellings {
+	about := aclKey{resourcePattern: p}
+	for _, about.principal = range c.principals {
+		for _, about.host = range c.from.forms {
 			if about.host == "" {
 				continue
 			}
 			s, _ := ordered.Get(c.rules.byResource, about)
-			c.said.allowed |= s.allowed
-			c.said.denied |= s.denied
+			c.ops.allowed |= s.allowed
+			c.ops.denied |= s.denied
 		}
 		if c.from.address.IsValid() {
 			c.addNetworks(p, about.principal)
@@ -128,15 +128,15 @@ func (c *collector) add(p resourcePattern) {
 // addNetworks accumulates the principal's ACLs on the resource pattern p whose host is a CIDR network that contains
 // the client's address.
 func (c *collector) addNetworks(p resourcePattern, principal kafka.Principal) {
-	at := ordered.Seek(c.rules.byResource, subject{resourcePattern: p, principal: principal})
+	at := ordered.Seek(c.rules.byResource, aclKey{resourcePattern: p, principal: principal})
 	for {
 		about, s, ok := at.Next()
 		if !ok || about.resourcePattern != p || about.principal != principal {
 			return
 		}
 		if c.from.isIn(about.host) {
-			c.said.allowed |= s.allowed
-			c.said.denied |= s.denied
+			c.ops.allowed |= s.allowed
+			c.ops.denied |= s.denied
 		}
 	}
 }
@@ -146,7 +146,7 @@ func (c *collector) addNetworks(p resourcePattern, principal kafka.Principal) {
 // common, because no longer prefix can have an ACL.
 func (c *collector) addPrefixes(resource Resource, name string) {
 	for name != "" {
-		found, ok := ordered.Below(c.rules.byResource, subject{resourcePattern: resourcePattern{resource, Prefixed, name}, after: true})
+		found, ok := ordered.Below(c.rules.byResource, aclKey{resourcePattern: resourcePattern{resource, Prefixed, name}, after: true})
 		if !ok || found.resource != resource || found.pattern != Prefixed {
 			return
 		}
@@ -165,19 +165,19 @@ func (c *collector) addPrefixes(resource Resource, name string) {
 func (c *collector) decide(op Operation) Decision {
 	exactly := op.bit() | All.bit()
 	switch {
-	case c.said.denied&exactly != 0:
+	case c.ops.denied&exactly != 0:
 		return Refused
-	case c.said.allowed&(exactly|implying(op)) != 0:
+	case c.ops.allowed&(exactly|impliedBy(op)) != 0:
 		return Allowed
-	case c.ruled:
+	case c.hasACL:
 		return Refused
 	}
-	return Unruled
+	return NoACL
 }
 
 // impliedBy returns the bit set of operations whose ALLOW ACL also allows `op`. For example, Read implies Describe.
 // A DENY ACL implies nothing about other operations.
-func implying(op Operation) uint16 {
+func impliedBy(op Operation) uint16 {
 	switch op {
 	case Describe:
 		return Read.bit() | Write.bit() | Delete.bit() | Alter.bit()

@@ -24,8 +24,8 @@ func TestDecide_AsApacheKafka(t *testing.T) {
 		op    access.Operation
 		want  access.Decision
 	}{
-		"nothing is known":  {nil, read, access.Unruled},
-		"another topic":     {[]access.Rule{rule(allow, alice, read, access.Literal, "order")}, read, access.Unruled},
+		"nothing is known":  {nil, read, access.NoACL},
+		"another topic":     {[]access.Rule{rule(allow, alice, read, access.Literal, "order")}, read, access.NoACL},
 		"allowed":           {[]access.Rule{orders(allow, alice, read)}, read, access.Allowed},
 		"another operation": {[]access.Rule{orders(allow, alice, read)}, access.Write, access.Refused},
 		"somebody else":     {[]access.Rule{orders(allow, bob, read)}, read, access.Refused},
@@ -43,7 +43,7 @@ func TestDecide_AsApacheKafka(t *testing.T) {
 		for _, r := range c.rules {
 			rules = rules.With(r)
 		}
-		q := access.Question{Principal: alice, Host: "10.0.0.1", Operation: c.op, Resource: access.Topic, Name: "orders"}
+		q := access.Request{Principal: alice, Host: "10.0.0.1", Operation: c.op, Resource: access.Topic, Name: "orders"}
 		if got := rules.Decide(q); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}

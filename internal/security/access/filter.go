@@ -77,21 +77,21 @@ func (f Filter) IsBroad() bool { return (f.Name == nil || f.Pattern == Match) &&
 
 // candidates iterates over a superset of the index entries that the filter can match, using an index where
 // possible.
-func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
+func (r *Rules) candidates(f Filter) iter.Seq2[aclKey, operationSet] {
 	switch {
 	case f.IsBroad():
 		return ordered.All(r.byResource)
 	case f.Name == nil || f.Pattern == Match:
-		return r.ofPrincipal(*f.Principal)
+		return r.entriesByPrincipal(*f.Principal)
 	}
-	return r.named(f)
+	return r.entriesByName(f)
 }
 
 // entriesByName iterates over the index entries with the filter's resource name, and with the filter's principal if
 // the filter has one.
-func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
-	return func(yield func(subject, said) bool) {
-		first := subject{resourcePattern: resourcePattern{name: *f.Name}}
+func (r *Rules) entriesByName(f Filter) iter.Seq2[aclKey, operationSet] {
+	return func(yield func(aclKey, operationSet) bool) {
+		first := aclKey{resourcePattern: resourcePattern{name: *f.Name}}
 		if f.Principal != nil {
 			first.principal = *f.Principal
 		}
@@ -114,9 +114,9 @@ func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 }
 
 // entriesByPrincipal iterates over the index entries of one principal.
-func (r *Rules) ofPrincipal(name kafka.Principal) iter.Seq2[subject, said] {
-	return func(yield func(subject, said) bool) {
-		for about, s := range ordered.From(r.byPrincipal, subject{principal: name}) {
+func (r *Rules) entriesByPrincipal(name kafka.Principal) iter.Seq2[aclKey, operationSet] {
+	return func(yield func(aclKey, operationSet) bool) {
+		for about, s := range ordered.From(r.byPrincipal, aclKey{principal: name}) {
 			if about.principal != name || !yield(about, s) {
 				return
 			}

@@ -9,13 +9,13 @@ import (
 
 // origin is a client's address in every form in which the host field of an ACL can match the address.
 type origin struct {
-	spellings spellings
+	forms hostForms
 	// address is the zero value if CIDR ACLs are disabled, if there are none, or if the client has no IP address.
 	address netip.Addr
 }
 
-func (r *Rules) originOf(q Question) origin {
-	o := origin{spellings: hosts(q.Host)}
+func (r *Rules) originOf(q Request) origin {
+	o := origin{forms: hosts(q.Host)}
 	if !q.Networks || r.networks == 0 {
 		return o
 	}
@@ -26,7 +26,7 @@ func (r *Rules) originOf(q Question) origin {
 }
 
 // has reports whether the host field of an ACL matches the client's address.
-func (o *origin) has(host string) bool { return o.spellings.has(host) || o.isIn(host) }
+func (o *origin) has(host string) bool { return o.forms.has(host) || o.isIn(host) }
 
 func (o *origin) isIn(host string) bool {
 	if !o.address.IsValid() || !isNetwork(host) {
@@ -42,7 +42,7 @@ func isNetwork(host string) bool { return strings.Contains(host, "/") }
 func (r Rule) IsForNetwork() bool { return isNetwork(r.Host) }
 
 // whyInvalidHost explains why the host field of an ACL can match no client. It returns "" if the host is valid.
-func whyNoHost(host string) string {
+func whyInvalidHost(host string) string {
 	if host == Wildcard {
 		return ""
 	}
@@ -69,16 +69,16 @@ func whyNoHost(host string) string {
 }
 
 // hostForms holds the strings with which the host field of an ACL can match one address. Unused elements are empty.
-type spellings [3]string
+type hostForms [3]string
 
-func (s spellings) has(host string) bool {
+func (s hostForms) has(host string) bool {
 	return host != "" && (host == s[0] || host == s[1] || host == s[2])
 }
 
 // hosts returns the host strings that match the address: Wildcard, the address itself, and for IPv6 also Java's
 // long form.
-func hosts(address string) spellings {
-	s := spellings{Wildcard, address}
+func hosts(address string) hostForms {
+	s := hostForms{Wildcard, address}
 	if !strings.Contains(address, ":") {
 		return s
 	}
@@ -89,14 +89,14 @@ func hosts(address string) spellings {
 	ip = ip.Unmap()
 	s[1] = ip.String()
 	if ip.Is6() {
-		s[2] = javas(ip)
+		s[2] = javaIPv6(ip)
 	}
 	return s
 }
 
 // javaIPv6 formats an IPv6 address as Java does, such as 0:0:0:0:0:0:0:1. ACLs that come from Apache Kafka use this
 // form.
-func javas(ip netip.Addr) string {
+func javaIPv6(ip netip.Addr) string {
 	b := ip.As16()
 	var text strings.Builder
 	for i := 0; i < len(b); i += 2 {

@@ -20,7 +20,7 @@ func TestNetworks_MatchByTheirBits(t *testing.T) {
 		{"::/0", "10.0.0.1", false}, {"2001:DB8:0:0:0:0:0:0/32", "2001:db8::7", true}, {"fe80::/10", "fe80::1%eth0", true},
 		{"10.0.0.0/33", "10.0.0.0", false}, {"0.0.0.0/0", "nowhere", false},
 	} {
-		for _, others := range []int{0, 3 * few} {
+		for _, others := range []int{0, 3 * linearScanMax} {
 			rules := None()
 			for i := range others {
 				rules = rules.With(writing(fmt.Sprintf("1.1.1.%d", i), Allow))
@@ -29,7 +29,7 @@ func TestNetworks_MatchByTheirBits(t *testing.T) {
 			denying.Principal = Everybody
 			allowed, denied := rules.With(writing(c.network, Allow)), rules.With(writing(Wildcard, Allow)).With(denying)
 			for _, count := range []bool{true, false} {
-				q := Question{Principal: "User:a", Host: c.from, Operation: Write, Resource: Topic, Name: "t", Networks: count}
+				q := Request{Principal: "User:a", Host: c.from, Operation: Write, Resource: Topic, Name: "t", Networks: count}
 				got := [4]bool{allowed.Decide(q) == Allowed, allowed.DecideAnywhere(q) == Allowed,
 					denied.Decide(q) != Allowed, denied.DecideAnywhere(q) != Allowed}
 				if in := c.in && count; got != [4]bool{in, in, in, in} {
@@ -43,10 +43,10 @@ func TestNetworks_MatchByTheirBits(t *testing.T) {
 func TestRules_CountThoseThatMatchNothing(t *testing.T) {
 	idle, network := writing("localhost", Deny), writing("10.0.0.0/8", Deny)
 	rules := None().With(idle).With(network).With(writing("10.0.0.0/8", Allow)).With(writing("::1", Deny))
-	if rules.Idle() != 1 || rules.ForNetworks() != 2 || rules.Len() != 4 {
-		t.Errorf("%d idle, %d for networks of %d", rules.Idle(), rules.ForNetworks(), rules.Len())
+	if rules.Unmatchable() != 1 || rules.ForNetworks() != 2 || rules.Len() != 4 {
+		t.Errorf("%d idle, %d for networks of %d", rules.Unmatchable(), rules.ForNetworks(), rules.Len())
 	}
-	if rules = rules.Without(idle).Without(network); rules.Idle() != 0 || rules.ForNetworks() != 1 {
-		t.Errorf("%d idle, %d for networks", rules.Idle(), rules.ForNetworks())
+	if rules = rules.Without(idle).Without(network); rules.Unmatchable() != 0 || rules.ForNetworks() != 1 {
+		t.Errorf("%d idle, %d for networks", rules.Unmatchable(), rules.ForNetworks())
 	}
 }

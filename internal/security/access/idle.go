@@ -7,36 +7,36 @@ const topicNameMax = 249
 
 // WhyUnmatchable explains why no request can ever match the ACL, or returns "" if a request can. Such an ACL is a
 // mistake, and a DENY ACL of this kind leaves open a resource that the operator believes to be protected.
-func (r Rule) WhyIdle() string { return r.subject().whyIdle() }
+func (r Rule) WhyUnmatchable() string { return r.indexKey().whyUnmatchable() }
 
-func (s subject) whyIdle() string {
+func (s aclKey) whyUnmatchable() string {
 	everyName := s.pattern == Literal && s.name == Wildcard
 	switch user, ok := strings.CutPrefix(string(s.principal), "User:"); {
 	case !ok || user == "":
 		return "the principal of every client is User:NAME"
-	case s.resource == Topic && !everyName && (len(s.name) > topicNameMax || strings.ContainsFunc(s.name, isInNoTopic)):
+	case s.resource == Topic && !everyName && (len(s.name) > topicNameMax || strings.ContainsFunc(s.name, isIllegalInTopic)):
 		return "the name of a topic has at most 249 letters, digits, '.', '_' and '-'; a prefix is a pattern type, and has no *"
 	}
-	return whyNoHost(s.host)
+	return whyInvalidHost(s.host)
 }
 
-func isInNoTopic(r rune) bool {
+func isIllegalInTopic(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
 }
 
 // Unmatchable returns the number of ACLs that no request can match.
-func (r *Rules) Idle() int { return r.idle }
+func (r *Rules) Unmatchable() int { return r.unmatchable }
 
 // ForNetworks returns the number of ACLs whose host is a CIDR network, excluding ACLs that no request can match.
 func (r *Rules) ForNetworks() int { return r.networks }
 
 // tally updates the set's counters after `more` ACLs were added under the key `about`. A negative `more` means that
 // ACLs were removed.
-func (r *Rules) tally(about subject, more int) {
+func (r *Rules) tally(about aclKey, more int) {
 	r.count += more
 	switch {
-	case about.whyIdle() != "":
-		r.idle += more
+	case about.whyUnmatchable() != "":
+		r.unmatchable += more
 	case isNetwork(about.host):
 		r.networks += more
 	}

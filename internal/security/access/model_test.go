@@ -16,16 +16,16 @@ func init() { sizetest.FixRapidSeed() }
 
 // law is how a list of rules is judged, written for reading and not for speed.
 type law struct {
-	about     func(r Rule, q Question) bool // the rule is about the resource of the question
-	who       func(r Rule, q Question) bool
-	operation func(r Rule, q Question) bool
+	about     func(r Rule, q Request) bool // the rule is about the resource of the question
+	who       func(r Rule, q Request) bool
+	operation func(r Rule, q Request) bool
 	denyWins  bool
 }
 
 // kafkas is the law as Apache Kafka has it.
 func kafkas() law {
 	return law{
-		about: func(r Rule, q Question) bool {
+		about: func(r Rule, q Request) bool {
 			if r.Resource != q.Resource {
 				return false
 			}
@@ -34,10 +34,10 @@ func kafkas() law {
 			}
 			return r.Name == q.Name || r.Name == "*"
 		},
-		who: func(r Rule, q Question) bool {
+		who: func(r Rule, q Request) bool {
 			return (r.Principal == q.Principal || r.Principal == "User:*") && (r.Host == q.Host || r.Host == "*")
 		},
-		operation: func(r Rule, q Question) bool {
+		operation: func(r Rule, q Request) bool {
 			if r.Operation == q.Operation || r.Operation == All {
 				return true
 			}
@@ -51,8 +51,8 @@ func kafkas() law {
 	}
 }
 
-func (l law) decide(rules map[Rule]bool, q Question) Decision {
-	answer := Unruled
+func (l law) decide(rules map[Rule]bool, q Request) Decision {
+	answer := NoACL
 	var allowed, denied bool
 	for r := range rules {
 		if !l.about(r, q) {
@@ -77,41 +77,41 @@ func (l law) decide(rules map[Rule]bool, q Question) Decision {
 var mutants = map[string]func(*law){
 	"allowing wins": func(l *law) { l.denyWins = false },
 	"a prefix is a name": func(l *law) {
-		l.about = func(r Rule, q Question) bool {
+		l.about = func(r Rule, q Request) bool {
 			return r.Resource == q.Resource && (r.Name == q.Name || r.Name == "*" && r.Pattern == Literal)
 		}
 	},
 	"a name is a prefix": func(l *law) {
-		l.about = func(r Rule, q Question) bool {
+		l.about = func(r Rule, q Request) bool {
 			return r.Resource == q.Resource && (strings.HasPrefix(q.Name, r.Name) || r.Name == "*" && r.Pattern == Literal)
 		}
 	},
 	"the prefix * is every name": func(l *law) {
 		right := l.about
-		l.about = func(r Rule, q Question) bool { return right(r, q) || r.Resource == q.Resource && r.Name == "*" }
+		l.about = func(r Rule, q Request) bool { return right(r, q) || r.Resource == q.Resource && r.Name == "*" }
 	},
 	"kinds do not count": func(l *law) {
 		right := l.about
-		l.about = func(r Rule, q Question) bool { r.Resource = q.Resource; return right(r, q) }
+		l.about = func(r Rule, q Request) bool { r.Resource = q.Resource; return right(r, q) }
 	},
 	"nobody is everybody": func(l *law) {
-		l.who = func(r Rule, q Question) bool {
+		l.who = func(r Rule, q Request) bool {
 			return r.Principal == q.Principal && (r.Host == q.Host || r.Host == "*")
 		}
 	},
 	"hosts do not count": func(l *law) {
-		l.who = func(r Rule, q Question) bool { return r.Principal == q.Principal || r.Principal == "User:*" }
+		l.who = func(r Rule, q Request) bool { return r.Principal == q.Principal || r.Principal == "User:*" }
 	},
 	"denying implies, too": func(l *law) {
 		right := l.operation
-		l.operation = func(r Rule, q Question) bool { r.Permission = Allow; return right(r, q) }
+		l.operation = func(r Rule, q Request) bool { r.Permission = Allow; return right(r, q) }
 	},
 	"nothing is implied": func(l *law) {
-		l.operation = func(r Rule, q Question) bool { return r.Operation == q.Operation || r.Operation == All }
+		l.operation = func(r Rule, q Request) bool { return r.Operation == q.Operation || r.Operation == All }
 	},
 	"creating implies describing": func(l *law) {
 		right := l.operation
-		l.operation = func(r Rule, q Question) bool {
+		l.operation = func(r Rule, q Request) bool {
 			return right(r, q) || q.Operation == Describe && r.Operation == Create && r.Permission == Allow
 		}
 	},
@@ -131,11 +131,11 @@ func drawRule(t *rapid.T) Rule {
 	}
 }
 
-func drawQuestion(t *rapid.T) Question {
+func drawQuestion(t *rapid.T) Request {
 	r := drawRule(t)
 	name := r.Name + rapid.SampledFrom([]string{"", "", "c", "\x00"}).Draw(t, "more")
 	host := rapid.SampledFrom([]string{"1.1.1.1", "2.2.2.2", "3.3.3.3"}).Draw(t, "from")
-	return Question{Principal: r.Principal, Host: host, Operation: max(r.Operation, Read), Resource: r.Resource, Name: name}
+	return Request{Principal: r.Principal, Host: host, Operation: max(r.Operation, Read), Resource: r.Resource, Name: name}
 }
 
 // TestRules_DecideAsAList: whatever was added and removed, and in whatever steps, the

@@ -9,7 +9,7 @@ import (
 
 // DeniedRequest is an authorization request that the ACLs denied.
 type DeniedRequest struct {
-	Question
+	Request
 	// Clusterwide is true if permission for the same operation on the cluster resource would also have authorized
 	// the request.
 	Clusterwide bool

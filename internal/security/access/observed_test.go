@@ -8,7 +8,7 @@ import (
 )
 
 func ask(name string) DeniedRequest {
-	return DeniedRequest{Question: Question{Principal: "User:a", Host: "h", Operation: Read, Resource: Topic, Name: name}}
+	return DeniedRequest{Request: Request{Principal: "User:a", Host: "h", Operation: Read, Resource: Topic, Name: name}}
 }
 
 func TestObserved_TheSameQuestionIsKeptOnce(t *testing.T) {

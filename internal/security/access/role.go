@@ -73,9 +73,9 @@ func (r Role) Rules(who kafka.Principal, topics, groups []Name, ids ...Name) []R
 		allow(Group, groups, Read)
 	case Streams:
 		allow(Topic, topics, Read, Write)
-		allow(Topic, ofApplications(groups), All)
+		allow(Topic, streamsPrefixes(groups), All)
 		allow(Group, groups, All)
-		allow(TransactionalID, slices.Concat(ofApplications(groups), ids), Write)
+		allow(TransactionalID, slices.Concat(streamsPrefixes(groups), ids), Write)
 	case Admin:
 		if len(topics)+len(groups)+len(ids) == 0 {
 			topics, groups = []Name{{Literal, Wildcard}}, []Name{{Literal, Wildcard}}
@@ -91,7 +91,7 @@ func (r Role) Rules(who kafka.Principal, topics, groups []Name, ids ...Name) []R
 
 // streamsPrefixes returns the name patterns of the internal topics and transactional ids of the given Kafka Streams
 // applications. Those names begin with the application.id and a dash.
-func ofApplications(applications []Name) []Name {
+func streamsPrefixes(applications []Name) []Name {
 	out := make([]Name, len(applications))
 	for i, n := range applications {
 		out[i] = n

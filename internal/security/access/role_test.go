@@ -41,7 +41,7 @@ func TestRole_IsEnough(t *testing.T) {
 		{Admin, []Name{team}, nil, Alter, Cluster, ClusterName, false},
 	} {
 		rules := with(c.role.Rules("User:a", c.topics, c.groups)...)
-		q := Question{Principal: "User:a", Host: "1.1.1.1", Operation: c.op, Resource: c.on, Name: c.name}
+		q := Request{Principal: "User:a", Host: "1.1.1.1", Operation: c.op, Resource: c.on, Name: c.name}
 		if got := rules.Decide(q) == Allowed; got != c.want {
 			t.Errorf("%s of %v, %v: %v on %v %s is %v", c.role, c.topics, c.groups, c.op, c.on, c.name, got)
 		}
@@ -58,7 +58,7 @@ func TestRole_IsEnough(t *testing.T) {
 func TestRole_ProducerGetsItsTransactionalIDs(t *testing.T) {
 	rules := with(Producer.Rules("User:a", []Name{ParseName("orders")}, nil, ParseName("copier-*"))...)
 	for id, want := range map[string]bool{"copier-1": true, "other": false} {
-		q := Question{Principal: "User:a", Host: "1.1.1.1", Operation: Write, Resource: TransactionalID, Name: id}
+		q := Request{Principal: "User:a", Host: "1.1.1.1", Operation: Write, Resource: TransactionalID, Name: id}
 		if got := rules.Decide(q) == Allowed; got != want {
 			t.Errorf("writing as %s: %v", id, got)
 		}

@@ -29,8 +29,8 @@ func with(rules ...Rule) *Rules {
 	return e.Rules()
 }
 
-func writes(who kafka.Principal) Question {
-	return Question{Principal: who, Host: "1.1.1.1", Operation: Write, Resource: Topic}
+func writes(who kafka.Principal) Request {
+	return Request{Principal: who, Host: "1.1.1.1", Operation: Write, Resource: Topic}
 }
 
 // TestDecideAnywhere: an idempotent producer has to be able to write somewhere.
@@ -39,20 +39,20 @@ func TestDecideAnywhere(t *testing.T) {
 		rules []Rule
 		want  Decision
 	}{
-		"none":                     {nil, Unruled},
+		"none":                     {nil, NoACL},
 		"one topic":                {[]Rule{allow("t", Literal, "User:a", Write)}, Allowed},
-		"another user's":           {[]Rule{allow("t", Literal, "User:b", Write)}, Unruled},
-		"reading":                  {[]Rule{allow("t", Literal, "User:a", Read)}, Unruled},
+		"another user's":           {[]Rule{allow("t", Literal, "User:b", Write)}, NoACL},
+		"reading":                  {[]Rule{allow("t", Literal, "User:a", Read)}, NoACL},
 		"everybody":                {[]Rule{allow("t", Prefixed, "User:*", All)}, Allowed},
 		"every topic":              {[]Rule{allow("*", Literal, "User:a", Write)}, Allowed},
 		"all denied":               {[]Rule{allow("t", Literal, "User:a", Write), deny("*", Literal, "User:*", Write)}, Refused},
-		"that one denied":          {[]Rule{allow("t", Literal, "User:a", Write), deny("t", Literal, "User:a", All)}, Unruled},
-		"its prefix denied":        {[]Rule{allow("tt", Prefixed, "User:a", Write), deny("t", Prefixed, "User:a", Write)}, Unruled},
+		"that one denied":          {[]Rule{allow("t", Literal, "User:a", Write), deny("t", Literal, "User:a", All)}, NoACL},
+		"its prefix denied":        {[]Rule{allow("tt", Prefixed, "User:a", Write), deny("t", Prefixed, "User:a", Write)}, NoACL},
 		"one of a prefix denied":   {[]Rule{allow("t", Prefixed, "User:a", Write), deny("t", Literal, "User:a", Write)}, Allowed},
 		"part of a prefix denied":  {[]Rule{allow("t", Prefixed, "User:a", Write), deny("tt", Prefixed, "User:a", Write)}, Allowed},
 		"all, and a prefix denied": {[]Rule{allow("*", Literal, "User:a", Write), deny("h", Prefixed, "User:a", Write)}, Allowed},
-		"another kind of resource": {[]Rule{{Group, Literal, "*", "User:a", Wildcard, All, Allow}}, Unruled},
-		"from elsewhere":           {[]Rule{{Topic, Literal, "t", "User:a", "9.9.9.9", All, Allow}}, Unruled},
+		"another kind of resource": {[]Rule{{Group, Literal, "*", "User:a", Wildcard, All, Allow}}, NoACL},
+		"from elsewhere":           {[]Rule{{Topic, Literal, "t", "User:a", "9.9.9.9", All, Allow}}, NoACL},
 		"denied here, allowed next": {[]Rule{
 			allow("a", Literal, "User:a", Write), deny("a", Literal, "User:a", Write), allow("b", Literal, "User:a", Write),
 		}, Allowed},
@@ -94,7 +94,7 @@ func TestHosts_HaveTwoSpellings(t *testing.T) {
 func TestDecide_HoweverManyOthers(t *testing.T) {
 	q := writes("User:a")
 	q.Name = "t"
-	for n := range 3 * few {
+	for n := range 3 * linearScanMax {
 		var others []Rule
 		for i := range n {
 			others = append(others, allow("t", Literal, kafka.Principal(fmt.Sprint("Group:", i)), Write))
@@ -152,7 +152,7 @@ func decideAmongMany(t *testing.T) {
 		{"User:u4", "topic-4", Allowed},
 		{"User:u5", "shared", Allowed},
 		{"User:u6", "shared", Refused},
-		{"User:u6", "alone", Unruled},
+		{"User:u6", "alone", NoACL},
 	} {
 		q.Principal, q.Name = x.who, x.name
 		if got := rules.Decide(q); got != x.want {

@@ -66,13 +66,13 @@ type Change struct {
 }
 
 // NopLog is a Log that discards all events.
-type Nobody struct{}
+type NopLog struct{}
 
 // Refused implements Log.
-func (Nobody) Refused(Refusal) {}
+func (NopLog) Refused(Refusal) {}
 
 // LoginFailed implements Log.
-func (Nobody) LoginFailed(FailedLogin) {}
+func (NopLog) LoginFailed(FailedLogin) {}
 
 // Changed implements Log.
-func (Nobody) Changed(Change) {}
+func (NopLog) Changed(Change) {}

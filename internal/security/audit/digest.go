@@ -19,26 +19,26 @@ const (
 // value is ready to use. A Digest is not safe for concurrent use.
 type Digest struct {
 	ends    time.Time // ends is the end of the current window, or zero if no window is open.
-	byKind  map[line]*refusals
-	inOrder []*refusals
+	byKind  map[line]*repeatCounter
+	inOrder []*repeatCounter
 	perHost map[string]int
 }
 
 // repeatCounter counts the repeats of one event since the event's last line in the audit log.
-type refusals struct {
+type repeatCounter struct {
 	line  line
 	count int64
 }
 
 // WindowEnd returns the time at which the current aggregation window ends and Close should be called. `open` is
 // false if there is no current window.
-func (d *Digest) Ends() (at time.Time, open bool) { return d.ends, !d.ends.IsZero() }
+func (d *Digest) WindowEnd() (at time.Time, open bool) { return d.ends, !d.ends.IsZero() }
 
 // Refused appends the line for a denied request to dst. A repeat within the current window is only counted.
 func (d *Digest) Refused(dst []byte, now time.Time, r Refusal) []byte {
 	l := lineOf(eventAccess, resultRefused, r.Caller)
 	l.Operation, l.Resource, l.Name = clip(r.Operation), clip(r.Resource), clip(r.Name)
-	return d.repeatable(dst, now, l)
+	return d.appendOrCount(dst, now, l)
 }
 
 // LoginFailed appends the line for a failed authentication to dst. A repeat within the current window is only
@@ -46,7 +46,7 @@ func (d *Digest) Refused(dst []byte, now time.Time, r Refusal) []byte {
 func (d *Digest) LoginFailed(dst []byte, now time.Time, f FailedLogin) []byte {
 	l := lineOf(eventLogin, resultFailed, f.Caller)
 	l.Mechanism, l.Reason = clip(f.Mechanism), clip(f.Reason)
-	return d.repeatable(dst, now, l)
+	return d.appendOrCount(dst, now, l)
 }
 
 // Changed appends the line for an administrative change to dst. Changes are never aggregated.
@@ -76,12 +76,12 @@ func (d *Digest) Close(dst []byte, now time.Time) []byte {
 		l := r.line
 		l.Count = r.count
 		dst = l.append(dst, now)
-		d.know(now, r.line)
+		d.track(now, r.line)
 	}
 	return dst
 }
 
-func (d *Digest) repeatable(dst []byte, now time.Time, l line) []byte {
+func (d *Digest) appendOrCount(dst []byte, now time.Time, l line) []byte {
 	if r := d.byKind[kindOf(l)]; r != nil {
 		r.count++
 		return dst
@@ -96,16 +96,16 @@ func (d *Digest) repeatable(dst []byte, now time.Time, l line) []byte {
 			return dst
 		}
 	}
-	d.know(now, l)
+	d.track(now, l)
 	l.Count = 1
 	return l.append(dst, now)
 }
 
-func (d *Digest) know(now time.Time, l line) {
+func (d *Digest) track(now time.Time, l line) {
 	if d.byKind == nil {
-		d.byKind, d.perHost, d.ends = make(map[line]*refusals), make(map[string]int), now.Add(Window)
+		d.byKind, d.perHost, d.ends = make(map[line]*repeatCounter), make(map[string]int), now.Add(Window)
 	}
-	r := &refusals{line: l}
+	r := &repeatCounter{line: l}
 	d.byKind[kindOf(l)] = r
 	d.inOrder = append(d.inOrder, r)
 	d.perHost[l.Host]++

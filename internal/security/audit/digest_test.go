@@ -31,14 +31,14 @@ func TestDigest_RepeatedRefusalsAreCounted(t *testing.T) {
 		log = d.Refused(log, noon, r)
 	}
 	log = d.Refused(log, noon, refusal("10.0.0.1", "payments"))
-	if ends, open := d.Ends(); !open || !ends.Equal(noon.Add(audit.Window)) {
+	if ends, open := d.WindowEnd(); !open || !ends.Equal(noon.Add(audit.Window)) {
 		t.Error("the window ends", ends, open)
 	}
 	log = d.Close(log, noon.Add(audit.Window))
 	log = d.Refused(log, noon.Add(audit.Window), refusal("10.0.0.1", "orders"))
 	log = d.Close(log, noon.Add(2*audit.Window))
 	log = d.Close(log, noon.Add(3*audit.Window))
-	if _, open := d.Ends(); open {
+	if _, open := d.WindowEnd(); open {
 		t.Error("a window is open though nothing is refused")
 	}
 	const line = `{"time":"2026-01-02T12:0%d:00.000Z","event":"access","result":"refused","principal":"User:ann",` +

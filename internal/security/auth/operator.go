@@ -41,12 +41,12 @@ func ConnectionOf(client, broker string) Connection {
 	if errFrom != nil || errTo != nil {
 		return Connection{}
 	}
-	return Connection{plain(from), plain(to)}
+	return Connection{canonicalAddr(from), canonicalAddr(to)}
 }
 
 // canonicalAddr removes the IPv4-in-IPv6 mapping and the zone from an address, so that both ends of a connection
 // compute the same value.
-func plain(a netip.AddrPort) netip.AddrPort {
+func canonicalAddr(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
@@ -68,13 +68,13 @@ const connectionBytes = 2 * (16 + 2)
 
 func readConnection(b []byte) Connection {
 	read := func(b []byte) netip.AddrPort {
-		return plain(netip.AddrPortFrom(netip.AddrFrom16([16]byte(b)), binary.BigEndian.Uint16(b[16:])))
+		return canonicalAddr(netip.AddrPortFrom(netip.AddrFrom16([16]byte(b)), binary.BigEndian.Uint16(b[16:])))
 	}
 	return Connection{read(b), read(b[connectionBytes/2:])}
 }
 
 // operatorTranscript holds the values that both sides sign when an operator authenticates.
-type login struct {
+type operatorTranscript struct {
 	nonces   [2]Nonce // the operator's nonce, then the broker's nonce
 	cluster  kafka.ClusterID
 	at       Connection
@@ -83,7 +83,7 @@ type login struct {
 
 // prove returns the HMAC of the transcript for the side r. The encoding is unambiguous, because every field except
 // the last has a fixed length.
-func (l login) prove(s Secret, r role) Proof {
+func (l operatorTranscript) prove(s Secret, r role) Proof {
 	b := append(make([]byte, 0, 256), contextOperator...)
 	b = append(b, 0, byte(r))
 	b = append(b, l.nonces[0][:]...)
@@ -97,27 +97,27 @@ func (l login) prove(s Secret, r role) Proof {
 }
 
 // operatorHandshake is the state common to OperatorServer and OperatorClient.
-type loggingIn struct {
+type operatorHandshake struct {
 	secret Secret
-	login  login
+	login  operatorTranscript
 	state  state
 	// prove is operatorTranscript.prove, except in tests that substitute a deliberately weak proof.
-	prove func(login, Secret, role) Proof
+	prove func(operatorTranscript, Secret, role) Proof
 }
 
-func (l *loggingIn) verify(r role, message []byte) bool {
+func (l *operatorHandshake) verify(r role, message []byte) bool {
 	want := l.prove(l.login, l.secret, r)
 	return hmac.Equal(want[:], message) // constant-time comparison
 }
 
 // OperatorServer is the broker's side of one operator authentication. It cannot be reused.
-type OperatorServer struct{ loggingIn }
+type OperatorServer struct{ operatorHandshake }
 
 // NewOperatorServer starts an operator authentication on the connection `at`, which arrived on the named listener.
 // The nonce must never have been used before.
 func NewOperatorServer(secret Secret, cluster kafka.ClusterID, listener string, at Connection, nonce Nonce) *OperatorServer {
-	return &OperatorServer{loggingIn{secret: secret, prove: login.prove,
-		login: login{nonces: [2]Nonce{1: nonce}, cluster: cluster, at: at, listener: listener}}}
+	return &OperatorServer{operatorHandshake{secret: secret, prove: operatorTranscript.prove,
+		login: operatorTranscript{nonces: [2]Nonce{1: nonce}, cluster: cluster, at: at, listener: listener}}}
 }
 
 // Step processes the operator's next message and returns the reply to send. `done` is true once the operator is
@@ -157,14 +157,14 @@ func refuseOperator(format string, args ...any) error {
 // OperatorClient is the operator's side of one authentication. Call Hello, and then Step until Step reports done.
 // The client cannot be reused.
 type OperatorClient struct {
-	loggingIn
+	operatorHandshake
 	isOwn func(Connection) bool
 }
 
 // NewOperatorClient starts an operator authentication. The nonce must never have been used before. `isOwn` must
 // report whether this process has the given connection open.
 func NewOperatorClient(secret Secret, nonce Nonce, isOwn func(Connection) bool) *OperatorClient {
-	return &OperatorClient{loggingIn{secret: secret, state: greeted, prove: login.prove, login: login{nonces: [2]Nonce{nonce}}}, isOwn}
+	return &OperatorClient{operatorHandshake{secret: secret, state: greeted, prove: operatorTranscript.prove, login: operatorTranscript{nonces: [2]Nonce{nonce}}}, isOwn}
 }
 
 // Hello returns the operator's first message: the version and the nonce.
@@ -179,7 +179,7 @@ func (c *OperatorClient) Step(message []byte) (answer []byte, done bool, err err
 	c.state = over
 	switch was {
 	case greeted:
-		if err := c.challenged(message); err != nil {
+		if err := c.readChallenge(message); err != nil {
 			return nil, false, err
 		}
 		c.state = proven
@@ -195,7 +195,7 @@ func (c *OperatorClient) Step(message []byte) (answer []byte, done bool, err err
 
 // readChallenge parses the broker's first message, and checks that the connection that the broker sees belongs to
 // this process.
-func (c *OperatorClient) challenged(b []byte) error {
+func (c *OperatorClient) readChallenge(b []byte) error {
 	const nonceAt, clusterAt = 1, 1 + len(Nonce{})
 	const connectionAt = clusterAt + len(kafka.ClusterID{})
 	const listenerAt = connectionAt + connectionBytes

@@ -32,8 +32,8 @@ var (
 type operatorWorld struct {
 	clients []OperatorClient
 	servers []OperatorServer
-	signed  []*login // by clients
-	proven  []*login // by servers, to whom they have believed
+	signed  []*operatorTranscript // by clients
+	proven  []*operatorTranscript // by servers, to whom they have believed
 	nonces  []Nonce
 	proofs  [][]byte
 	trace   []string
@@ -128,7 +128,7 @@ func (w *operatorWorld) toClient(i int, m []byte) (again bool, err error) {
 		return true, nil
 	}
 	w.note("operator %d believes a proof", i)
-	if !slices.ContainsFunc(w.proven, func(l *login) bool { return l != nil && *l == c.login }) {
+	if !slices.ContainsFunc(w.proven, func(l *operatorTranscript) bool { return l != nil && *l == c.login }) {
 		return false, w.violation("an operator took somebody for a broker")
 	}
 	return true, nil
@@ -146,7 +146,7 @@ func (w *operatorWorld) toServer(i int, m []byte) (again bool, err error) {
 		return true, nil
 	}
 	w.note("broker %d believes a proof", i)
-	if !slices.ContainsFunc(w.signed, func(l *login) bool { return l != nil && *l == s.login }) {
+	if !slices.ContainsFunc(w.signed, func(l *operatorTranscript) bool { return l != nil && *l == s.login }) {
 		return false, w.violation("a broker took somebody for an operator")
 	}
 	l := s.login
@@ -156,7 +156,7 @@ func (w *operatorWorld) toServer(i int, m []byte) (again bool, err error) {
 }
 
 // exploreLogins tries every cast.
-func exploreLogins(prove func(login, Secret, role) Proof) (states int, err error) {
+func exploreLogins(prove func(operatorTranscript, Secret, role) Proof) (states int, err error) {
 	for _, cast := range []struct{ clients, servers []Connection }{
 		{[]Connection{direct, direct}, []Connection{direct}}, // the port is used again
 		{[]Connection{direct}, []Connection{direct, direct}},
@@ -181,21 +181,21 @@ func exploreLogins(prove func(login, Secret, role) Proof) (states int, err error
 }
 
 func TestOperator_NobodyIsMistaken(t *testing.T) {
-	states, err := exploreLogins(login.prove)
+	states, err := exploreLogins(operatorTranscript.prove)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%d states, no violation", states)
-	forget := func(change func(*login)) func(login, Secret, role) Proof {
-		return func(l login, s Secret, r role) Proof { change(&l); return l.prove(s, r) }
+	forget := func(change func(*operatorTranscript)) func(operatorTranscript, Secret, role) Proof {
+		return func(l operatorTranscript, s Secret, r role) Proof { change(&l); return l.prove(s, r) }
 	}
-	mutants := map[string]func(login, Secret, role) Proof{
-		"the role is not covered":             func(l login, s Secret, _ role) Proof { return l.prove(s, roleInitiator) },
-		"the operator's nonce is not covered": forget(func(l *login) { l.nonces[0] = Nonce{} }),
-		"the broker's nonce is not covered":   forget(func(l *login) { l.nonces[1] = Nonce{} }),
-		"the cluster is not covered":          forget(func(l *login) { l.cluster = kafka.ClusterID{} }),
-		"the connection is not covered":       forget(func(l *login) { l.at = Connection{} }),
-		"the listener is not covered":         forget(func(l *login) { l.listener = "" }),
+	mutants := map[string]func(operatorTranscript, Secret, role) Proof{
+		"the role is not covered":             func(l operatorTranscript, s Secret, _ role) Proof { return l.prove(s, roleInitiator) },
+		"the operator's nonce is not covered": forget(func(l *operatorTranscript) { l.nonces[0] = Nonce{} }),
+		"the broker's nonce is not covered":   forget(func(l *operatorTranscript) { l.nonces[1] = Nonce{} }),
+		"the cluster is not covered":          forget(func(l *operatorTranscript) { l.cluster = kafka.ClusterID{} }),
+		"the connection is not covered":       forget(func(l *operatorTranscript) { l.at = Connection{} }),
+		"the listener is not covered":         forget(func(l *operatorTranscript) { l.listener = "" }),
 	}
 	for _, name := range slices.Sorted(maps.Keys(mutants)) {
 		if states, err := exploreLogins(mutants[name]); err == nil {

@@ -30,7 +30,7 @@ const (
 	// renewAhead is how long before expiry a role's credentials are renewed, so that they outlast the request that
 	// they sign.
 	renewAhead     = 5 * time.Minute
-	dialLimit      = 3 * time.Second
+	dialTimeout    = 3 * time.Second
 	requestTimeout = 30 * time.Second
 )
 
@@ -44,7 +44,7 @@ type Environment struct {
 	Region, Profile string
 	Role            Role
 
-	found atomic.Pointer[aws.Config]
+	loaded atomic.Pointer[aws.Config]
 }
 
 // Role is an IAM role to assume with the credentials from the environment. If ARN is empty, no role is assumed.
@@ -52,14 +52,14 @@ type Role struct{ ARN, Session, ExternalID string }
 
 // Keys implements Source.
 func (e *Environment) Keys(ctx context.Context) (Keys, *Error) {
-	if e.found.Load() == nil {
+	if e.loaded.Load() == nil {
 		found, err := e.load(ctx)
 		if err != nil {
 			return Keys{}, e.explain(err)
 		}
-		e.found.CompareAndSwap(nil, &found)
+		e.loaded.CompareAndSwap(nil, &found)
 	}
-	found := e.found.Load()
+	found := e.loaded.Load()
 	current, err := found.Credentials.Retrieve(ctx)
 	if err != nil {
 		return Keys{}, e.explain(err)
@@ -97,14 +97,14 @@ func (r Role) apply(o *stscreds.AssumeRoleOptions) {
 }
 
 // dialError wraps the error of a failed connection attempt, so that explain can recognise the failure.
-type undialled struct{ error }
+type dialError struct{ error }
 
-func (u undialled) Unwrap() error { return u.error }
+func (u dialError) Unwrap() error { return u.error }
 
 func (e *Environment) dial(_ context.Context, _, address string) (net.Conn, error) {
-	conn, err := e.Env.Net.Dial(address, dialLimit)
+	conn, err := e.Env.Net.Dial(address, dialTimeout)
 	if err != nil {
-		return nil, undialled{err}
+		return nil, dialError{err}
 	}
 	return conn, nil
 }
@@ -113,7 +113,7 @@ func (e *Environment) dial(_ context.Context, _, address string) (net.Conn, erro
 // token or the output of a credential_process.
 func (e *Environment) explain(err error) *Error {
 	failed := e.Setting + " gives no keys: "
-	if u, is := errors.AsType[undialled](err); is {
+	if u, is := errors.AsType[dialError](err); is {
 		return &Error{Cause: Unreachable, Text: fmt.Sprintf("%s%v; check the way to the service that hands out the role", failed, u)}
 	}
 	if p, is := errors.AsType[*fs.PathError](err); is {

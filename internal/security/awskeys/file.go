@@ -26,10 +26,10 @@ type File struct {
 	// Name is the path of the file. Setting is the name of the setting that gave the path, for error messages.
 	Setting, Name string
 
-	last atomic.Pointer[reading]
+	last atomic.Pointer[cachedKeys]
 }
 
-type reading struct {
+type cachedKeys struct {
 	keys aws.Credentials
 	at   time.Time
 }
@@ -48,7 +48,7 @@ func (f *File) Keys(context.Context) (Keys, *Error) {
 		return Keys{}, &Error{Cause: Unreadable, Text: fmt.Sprintf("%s: %s needs the lines [default], aws_access_key_id=KEY and "+
 			"aws_secret_access_key=SECRET", f.Setting, f.Name)}
 	}
-	f.last.Store(&reading{found, f.Env.Clock.Now()})
+	f.last.Store(&cachedKeys{found, f.Env.Clock.Now()})
 	return Keys{Credentials: found}, nil
 }
 

@@ -8,10 +8,10 @@ import (
 // element is a parsed ASN.1 value in BER. Go's encoding/asn1 reads only DER, but Bouncy Castle and Windows write
 // PKCS12 in BER, with indefinite lengths and segmented strings. The zero element represents a missing value.
 type element struct {
-	tag   byte
-	whole []byte    // the complete encoding, with tag and length
-	body  []byte    // the content of a primitive value
-	parts []element // the children of a constructed value
+	tag     byte
+	encoded []byte    // the complete encoding, with tag and length
+	body    []byte    // the content of a primitive value
+	parts   []element // the children of a constructed value
 }
 
 const (
@@ -21,8 +21,8 @@ const (
 	bitConstructed = 0x20
 	// lengthIndefinite is the length byte of a value that ends with two zero bytes. In a larger length byte, the
 	// low bits count the length bytes that follow.
-	lengthOpen = 0x80
-	depthMax   = 24 // depthMax limits nesting. A PKCS12 file has about ten levels.
+	lengthIndefinite = 0x80
+	depthMax         = 24 // depthMax limits nesting. A PKCS12 file has about ten levels.
 )
 
 var errMalformed = errors.New("it cannot be read as PKCS12, JKS or PEM: it is something else, damaged, or still being written")
@@ -41,7 +41,7 @@ func readElement(data []byte, depth int) (e element, rest []byte, ok bool) {
 		return element{}, nil, false
 	}
 	e.tag = data[0]
-	if data[1] == lengthOpen {
+	if data[1] == lengthIndefinite {
 		for rest = data[2:]; len(rest) < 2 || rest[0] != 0 || rest[1] != 0; {
 			var part element
 			if part, rest, ok = readElement(rest, depth+1); !ok {
@@ -49,11 +49,11 @@ func readElement(data []byte, depth int) (e element, rest []byte, ok bool) {
 			}
 			e.parts = append(e.parts, part)
 		}
-		e.whole = data[:len(data)-len(rest)+2]
+		e.encoded = data[:len(data)-len(rest)+2]
 		return e, rest[2:], e.tag&bitConstructed != 0
 	}
 	body, rest, ok := cutBody(data[1:])
-	e.whole = data[:len(data)-len(rest)]
+	e.encoded = data[:len(data)-len(rest)]
 	if e.tag&bitConstructed == 0 {
 		e.body = body
 		return e, rest, ok
@@ -70,8 +70,8 @@ func readElement(data []byte, depth int) (e element, rest []byte, ok bool) {
 // remainder.
 func cutBody(data []byte) (body, rest []byte, ok bool) {
 	length, data := uint64(data[0]), data[1:]
-	if length > lengthOpen {
-		size := int(length - lengthOpen)
+	if length > lengthIndefinite {
+		size := int(length - lengthIndefinite)
 		if size > 4 || size > len(data) {
 			return nil, nil, false
 		}
@@ -117,14 +117,14 @@ func (e element) octets() []byte {
 // oid returns the element as an object identifier in dotted form, or "" if the element is not an object identifier.
 func (e element) oid() string {
 	var id asn1.ObjectIdentifier
-	if _, err := asn1.Unmarshal(e.whole, &id); e.tag != tagOID || err != nil {
+	if _, err := asn1.Unmarshal(e.encoded, &id); e.tag != tagOID || err != nil {
 		return ""
 	}
 	return id.String()
 }
 
 // positiveInt returns the element's value if the element is an integer from 1 to `most`, and 0 otherwise.
-func (e element) count(most int) int {
+func (e element) positiveInt(most int) int {
 	if e.tag != tagInteger || len(e.body) > 4 || bigEndian(e.body) > uint64(most) {
 		return 0
 	}

@@ -38,7 +38,7 @@ func readBinary(data []byte, password string) (binaryStore, error) {
 }
 
 // keystoreEntries decrypts the private keys, and returns the keys with their certificate chains.
-func (s binaryStore) own(password, keyPassword string) (entries, error) {
+func (s binaryStore) keystoreEntries(password, keyPassword string) (entries, error) {
 	found := certificatesOf(s.chains)
 	for _, unlock := range s.keys {
 		der, err := unlock(cmp.Or(keyPassword, password))
@@ -65,7 +65,7 @@ func (s binaryStore) own(password, keyPassword string) (entries, error) {
 // trustedEntries returns the certificates that are marked as trusted. As in Java, a CA that appears only in a
 // private key's chain is not trusted. If no certificate is marked, the self-signed certificates of the file's own
 // keys are returned.
-func (s binaryStore) authorities() (entries, error) {
+func (s binaryStore) trustedEntries() (entries, error) {
 	if len(s.trusted) > 0 {
 		return certificatesOf(s.trusted), nil
 	}

@@ -24,7 +24,7 @@ var (
 const roundsMax = 5_000_000
 
 // blockDecrypter is the decrypting half of cipher.Block, which is all that reading a keystore needs.
-type blocks interface {
+type blockDecrypter interface {
 	BlockSize() int
 	Decrypt(dst, src []byte)
 }
@@ -32,15 +32,15 @@ type blocks interface {
 // cipherKind is a block cipher with a fixed key size in bytes.
 type cipherKind struct {
 	keySize int
-	with    func(key []byte) (blocks, error)
+	with    func(key []byte) (blockDecrypter, error)
 }
 
-func withAES(key []byte) (blocks, error) { return aes.NewCipher(key) }
-func withDES(key []byte) (blocks, error) { return des.NewCipher(key) }
-func withRC2(key []byte) (blocks, error) { return newRC2(key), nil }
+func withAES(key []byte) (blockDecrypter, error) { return aes.NewCipher(key) }
+func withDES(key []byte) (blockDecrypter, error) { return des.NewCipher(key) }
+func withRC2(key []byte) (blockDecrypter, error) { return newRC2(key), nil }
 
 // withTripleDES returns a Triple DES cipher. With a 16-byte key, the first DES key is reused as the third.
-func withTripleDES(key []byte) (blocks, error) {
+func withTripleDES(key []byte) (blockDecrypter, error) {
 	return des.NewTripleDESCipher(slices.Concat(key, key)[:24])
 }
 
@@ -53,7 +53,7 @@ const (
 var (
 	pbes1 = map[string]struct {
 		hash   func() hash.Hash
-		cipher func(key []byte) (blocks, error)
+		cipher func(key []byte) (blockDecrypter, error)
 	}{
 		"1.2.840.113549.1.5.3": {md5.New, withDES}, "1.2.840.113549.1.5.6": {md5.New, withRC2},
 		"1.2.840.113549.1.5.10": {sha1.New, withDES}, "1.2.840.113549.1.5.11": {sha1.New, withRC2},
@@ -74,7 +74,7 @@ var (
 
 // decrypt decrypts data with the password-based scheme `algorithm`, and parses the plaintext as an ASN.1 SEQUENCE.
 func decrypt(algorithm element, data []byte, password string) (element, error) {
-	for _, s := range spellings(password) {
+	for _, s := range passwordEncodings(password) {
 		c, iv, err := cipherOf(algorithm, s)
 		if err != nil {
 			return element{}, err
@@ -89,10 +89,10 @@ func decrypt(algorithm element, data []byte, password string) (element, error) {
 // decryptKey decrypts an EncryptedPrivateKeyInfo and returns the private key in PKCS8 form.
 func decryptKey(info element, password string) ([]byte, error) {
 	key, err := decrypt(info.at(0), info.at(1).octets(), password)
-	return key.whole, err
+	return key.encoded, err
 }
 
-func cipherOf(algorithm element, s spelling) (c blocks, iv []byte, err error) {
+func cipherOf(algorithm element, s encodedPassword) (c blockDecrypter, iv []byte, err error) {
 	id, parameters := algorithm.at(0).oid(), algorithm.at(1)
 	if kind, ok := pbes2Ciphers[parameters.at(1, 0).oid()]; ok && id == oidPBES2 {
 		key, err := deriveByPBKDF2(parameters.at(0), s, kind.keySize)
@@ -102,7 +102,7 @@ func cipherOf(algorithm element, s spelling) (c blocks, iv []byte, err error) {
 		c, err = kind.with(key)
 		return c, parameters.at(1, 1).octets(), err
 	}
-	salt, rounds := parameters.at(0).octets(), parameters.at(1).count(roundsMax)
+	salt, rounds := parameters.at(0).octets(), parameters.at(1).positiveInt(roundsMax)
 	if kind, ok := pkcs12Ciphers[id]; ok && rounds > 0 {
 		c, err = kind.with(s.derive(sha1.New(), forKey, salt, rounds, kind.keySize))
 		return c, s.derive(sha1.New(), forIV, salt, rounds, 8), err
@@ -117,9 +117,9 @@ func cipherOf(algorithm element, s spelling) (c blocks, iv []byte, err error) {
 
 // deriveByPBKDF2 derives a key of `size` bytes from the password. `algorithm` holds the PBKDF2 parameters: salt,
 // iteration count, an optional key size and an optional hash.
-func deriveByPBKDF2(algorithm element, s spelling, size int) ([]byte, error) {
+func deriveByPBKDF2(algorithm element, s encodedPassword, size int) ([]byte, error) {
 	parameters, h := algorithm.at(1), sha1.New
-	rounds := parameters.at(1).count(roundsMax)
+	rounds := parameters.at(1).positiveInt(roundsMax)
 	if algorithm.at(0).oid() != oidPBKDF2 || rounds == 0 {
 		return nil, errCipher
 	}
@@ -133,7 +133,7 @@ func deriveByPBKDF2(algorithm element, s spelling, size int) ([]byte, error) {
 
 // decryptCBC decrypts data in CBC mode and removes the padding. It returns nil if the sizes or the padding are
 // invalid.
-func decryptCBC(c blocks, iv, data []byte) []byte {
+func decryptCBC(c blockDecrypter, iv, data []byte) []byte {
 	size := c.BlockSize()
 	if len(iv) != size || len(data) == 0 || len(data)%size != 0 {
 		return nil

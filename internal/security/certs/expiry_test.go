@@ -21,9 +21,9 @@ const day = 24 * time.Hour
 func TestExpiries_TheEarliestMemberCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := certstest.New(t)
-		issuer, clients := root.Below(t, "issuer", day), root.Below(t, "clients", 2*day)
-		upper := root.Below(t, "upper", 3*day)
-		lower := upper.Below(t, "lower", 200*day)
+		issuer, clients := root.Intermediate(t, "issuer", day), root.Intermediate(t, "clients", 2*day)
+		upper := root.Intermediate(t, "upper", 3*day)
+		lower := upper.Intermediate(t, "lower", 200*day)
 		keysOf := func(by *certstest.Authority, rest ...*certstest.Authority) string {
 			own := by.Issue(t, pkix.Name{CommonName: "broker"}, 100*day)
 			text := own.KeyPEM(t) + own.PEM() + by.PEM()
@@ -45,17 +45,17 @@ func TestExpiries_TheEarliestMemberCounts(t *testing.T) {
 			"the issuer's issuer":    {keysOf(lower, root, upper), root.PEM(), certs.Issuer, "upper", 3 * day, true},
 			"a renewed issuer":       {keysOf(issuer, renewed), root.PEM(), certs.Issuer, "issuer", 50 * day, true},
 			"a stranger in the file": {keysOf(root, issuer), root.PEM(), certs.Own, "broker", 100 * day, true},
-			"the clients' authority": {good, clients.PEM(), certs.LastAuthority, "clients", 2 * day, true},
-			"one of two authorities": {good, root.PEM() + clients.PEM(), certs.OneAuthority, "clients", 2 * day, false},
+			"the clients' authority": {good, clients.PEM(), certs.LastClientCA, "clients", 2 * day, true},
+			"one of two authorities": {good, root.PEM() + clients.PEM(), certs.OtherClientCA, "clients", 2 * day, false},
 			"a renewed authority":    {good, renewedClients.PEM() + clients.PEM(), certs.Own, "broker", 100 * day, true},
-			"a leftover":             {good, root.Below(t, "old", -15*day).PEM() + root.PEM(), certs.Own, "broker", 100 * day, true},
-			"nothing but a leftover": {good, root.Below(t, "old", -15*day).PEM(), certs.LastAuthority, "old", -15 * day, true},
+			"a leftover":             {good, root.Intermediate(t, "old", -15*day).PEM() + root.PEM(), certs.Own, "broker", 100 * day, true},
+			"nothing but a leftover": {good, root.Intermediate(t, "old", -15*day).PEM(), certs.LastClientCA, "old", -15 * day, true},
 		} {
 			fs, now := vfs.NewMem(1), time.Now()
 			write(t, fs, "/broker.pem", []byte(x.keystore))
 			write(t, fs, "/ca.pem", []byte(x.truststore))
 			got := listener(t, fs, "ssl.client.auth", "required").Expiries(now)[0]
-			isAged := now.After(got.AgedAt)
+			isAged := now.After(got.RenewBy)
 			if got.Role != x.role || got.Subject != "CN="+x.subject || got.At.Sub(now) != x.left || isAged != (x.left < 14*day) {
 				t.Errorf("%s: %+v", name, got)
 			}
@@ -70,7 +70,7 @@ func TestSource_KeepsAGoodChainAgainstAnExpiredIssuer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root, fs := certstest.New(t), vfs.NewMem(1)
 		// Of two keys, the one whose own certificate lasts longer is no good.
-		old, good := root.Below(t, "old", -day), root.Below(t, "good", 10*day)
+		old, good := root.Intermediate(t, "old", -day), root.Intermediate(t, "good", 10*day)
 		bad := old.Issue(t, pkix.Name{CommonName: "broker"}, 100*day)
 		write(t, fs, "/broker.pem", jks(t, func(k keystore.KeyStore) {
 			for name, i := range map[string]*certstest.Issued{"a": bad, "b": good.Issue(t, pkix.Name{CommonName: "broker"}, 10*day)} {

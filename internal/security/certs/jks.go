@@ -24,8 +24,8 @@ func readJKS(data []byte, password string) (binaryStore, error) {
 	}
 	signed := data[:len(data)-len(r.rest)]
 	sum := r.take(sha1.Size)
-	fits := func(s spelling) bool { return bytes.Equal(sum, jksHash(s, []byte("Mighty Aphrodite"), signed)) }
-	if r.damaged || r.version != 1 && r.version != 2 || password != "" && !slices.ContainsFunc(spellings(password), fits) {
+	fits := func(s encodedPassword) bool { return bytes.Equal(sum, jksHash(s, []byte("Mighty Aphrodite"), signed)) }
+	if r.damaged || r.version != 1 && r.version != 2 || password != "" && !slices.ContainsFunc(passwordEncodings(password), fits) {
 		return binaryStore{}, errPassword
 	}
 	return s, nil
@@ -87,7 +87,7 @@ func unlockJKS(locked []byte, password string) ([]byte, error) {
 		return nil, errMalformed
 	}
 	salt, hidden, sum := data[:sha1.Size], data[sha1.Size:len(data)-sha1.Size], data[len(data)-sha1.Size:]
-	for _, s := range spellings(password) {
+	for _, s := range passwordEncodings(password) {
 		key := make([]byte, len(hidden))
 		for at, pad := 0, salt; at < len(key); at += sha1.Size {
 			pad = jksHash(s, pad)
@@ -100,7 +100,7 @@ func unlockJKS(locked []byte, password string) ([]byte, error) {
 	return nil, errPassword
 }
 
-func jksHash(s spelling, parts ...[]byte) []byte {
+func jksHash(s encodedPassword, parts ...[]byte) []byte {
 	h := sha1.New()
 	h.Write(bytes.TrimSuffix(s.wide, []byte{0, 0}))
 	for _, p := range parts {

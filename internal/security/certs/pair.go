@@ -22,11 +22,11 @@ type Use struct {
 // extended key usage fits, the certificate is not a CA, it is currently valid, and its chain (built from `all`)
 // expires later.
 func (u Use) compare(a, b *x509.Certificate, all []*x509.Certificate) int {
-	return cmp.Or(cmp.Compare(u.merit(a), u.merit(b)), byEnd(FirstToEnd(a, all), FirstToEnd(b, all)), byEnd(a, b))
+	return cmp.Or(cmp.Compare(u.score(a), u.score(b)), byExpiry(FirstToExpire(a, all), FirstToExpire(b, all)), byExpiry(a, b))
 }
 
-func (u Use) merit(c *x509.Certificate) (points int) {
-	if madeFor(c, u.As) {
+func (u Use) score(c *x509.Certificate) (points int) {
+	if allowsUsage(c, u.As) {
 		points += 4
 	}
 	if !c.IsCA {
@@ -38,7 +38,7 @@ func (u Use) merit(c *x509.Certificate) (points int) {
 	return points
 }
 
-func madeFor(c *x509.Certificate, use x509.ExtKeyUsage) bool {
+func allowsUsage(c *x509.Certificate, use x509.ExtKeyUsage) bool {
 	return len(c.ExtKeyUsage) == 0 || slices.Contains(c.ExtKeyUsage, use) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
 }
 
@@ -49,7 +49,7 @@ func pairOf(found entries, use Use) (tls.Certificate, error) {
 	case len(found.keys) == 0:
 		return tls.Certificate{}, errors.New("it has no private key")
 	case len(found.certs) == 0:
-		return tls.Certificate{}, found.lacking(errors.New("it has no certificate"))
+		return tls.Certificate{}, found.explainMissing(errors.New("it has no certificate"))
 	}
 	var pairs []tls.Certificate
 	why := errors.New("its private key cannot sign; use RSA, ECDSA or Ed25519")
@@ -62,7 +62,7 @@ func pairOf(found entries, use Use) (tls.Certificate, error) {
 		if at := slices.IndexFunc(found.certs, func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) }); at >= 0 {
 			pairs = append(pairs, tls.Certificate{PrivateKey: key, Leaf: found.certs[at]})
 		}
-		why = found.lacking(fmt.Errorf("the private key does not belong to the certificate of %q", found.certs[0].Subject.String()))
+		why = found.explainMissing(fmt.Errorf("the private key does not belong to the certificate of %q", found.certs[0].Subject.String()))
 	}
 	if len(pairs) == 0 {
 		return tls.Certificate{}, why

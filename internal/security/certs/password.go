@@ -8,32 +8,32 @@ import (
 )
 
 // encodedPassword holds a password in the byte encodings that the different keystore formats need.
-type spelling struct {
+type encodedPassword struct {
 	narrow []byte // the password's raw bytes, for PKCS5
 	wide   []byte // wide is big-endian UTF-16 followed by two zero bytes, for PKCS12. JKS omits the zero bytes.
 }
 
 // passwordEncodings returns the encodings of a password that the tool that wrote a keystore may have used. Callers
 // try each encoding in turn.
-func spellings(password string) []spelling {
-	all := []spelling{spell(password)}
+func passwordEncodings(password string) []encodedPassword {
+	all := []encodedPassword{encodePassword(password)}
 	latin1 := make([]rune, len(password))
 	for i := range len(password) {
 		latin1[i] = rune(password[i])
 	}
 	switch {
 	case password == "": // Some tools omit even the two terminating zero bytes of an empty password.
-		all = append(all, spelling{})
+		all = append(all, encodedPassword{})
 	// Java reads properties files as ISO 8859-1, as OpenSSL 1.0 does its arguments. The UTF-8 bytes of "ü" then
 	// become "Ã¼".
 	case string(latin1) != password:
-		all = append(all, spell(string(latin1)))
+		all = append(all, encodePassword(string(latin1)))
 	}
 	return all
 }
 
-func spell(password string) spelling {
-	s := spelling{narrow: []byte(password)}
+func encodePassword(password string) encodedPassword {
+	s := encodedPassword{narrow: []byte(password)}
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
 		s.wide = binary.BigEndian.AppendUint16(s.wide, unit)
 	}
@@ -48,14 +48,14 @@ const (
 )
 
 // derive derives `size` bytes from the password with the PKCS12 algorithm in appendix B of RFC 7292.
-func (s spelling) derive(h hash.Hash, purpose byte, salt []byte, rounds, size int) []byte {
+func (s encodedPassword) derive(h hash.Hash, purpose byte, salt []byte, rounds, size int) []byte {
 	width := h.BlockSize()
-	input := append(fill(salt, width), fill(s.wide, width)...)
+	input := append(repeatToMultiple(salt, width), repeatToMultiple(s.wide, width)...)
 	var out []byte
 	for len(out) < size {
 		sum := rehash(h, append(bytes.Repeat([]byte{purpose}, width), input...), rounds)
 		out = append(out, sum...)
-		addend := fill(sum, width)
+		addend := repeatToMultiple(sum, width)
 		// Set each input block to block + addend + 1, as big-endian integers.
 		for start := 0; start < len(input); start += width {
 			carry := 1
@@ -69,7 +69,7 @@ func (s spelling) derive(h hash.Hash, purpose byte, salt []byte, rounds, size in
 }
 
 // repeatToMultiple repeats b until the length reaches the next multiple of `width`.
-func fill(b []byte, width int) []byte {
+func repeatToMultiple(b []byte, width int) []byte {
 	out := make([]byte, (len(b)+width-1)/width*width)
 	for i := range out {
 		out[i] = b[i%len(b)]

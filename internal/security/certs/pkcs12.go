@@ -31,7 +31,7 @@ var digests = map[string]func() hash.Hash{
 // MAC if there is one.
 func readPKCS12(data []byte, password string) (binaryStore, error) {
 	file, err := readSequence(data)
-	if err != nil || file.at(0).count(3) != 3 || file.at(1, 0).oid() != oidData {
+	if err != nil || file.at(0).positiveInt(3) != 3 || file.at(1, 0).oid() != oidData {
 		return binaryStore{}, errMalformed
 	}
 	signed := file.at(1, 1).octets()
@@ -79,7 +79,7 @@ func (s *binaryStore) addBag(bag element) {
 	}
 	switch bag.at(0).oid() {
 	case oidKeyBag:
-		s.keys = append(s.keys, func(string) ([]byte, error) { return value.whole, nil })
+		s.keys = append(s.keys, func(string) ([]byte, error) { return value.encoded, nil })
 	case oidLockedKeyBag:
 		s.keys = append(s.keys, func(password string) ([]byte, error) { return decryptKey(value, password) })
 	case oidCertBag:
@@ -98,7 +98,7 @@ func (s *binaryStore) addBag(bag element) {
 // verifyMAC verifies the MAC of a PKCS12 file over the bytes `signed`. `mac` holds the algorithm and digest, a
 // salt, and an optional iteration count.
 func verifyMAC(mac element, signed []byte, password string) error {
-	for _, s := range spellings(password) {
+	for _, s := range passwordEncodings(password) {
 		h, key, err := macKey(mac, s)
 		if err != nil {
 			return err
@@ -112,13 +112,13 @@ func verifyMAC(mac element, signed []byte, password string) error {
 	return errPassword
 }
 
-func macKey(mac element, s spelling) (h func() hash.Hash, key []byte, err error) {
+func macKey(mac element, s encodedPassword) (h func() hash.Hash, key []byte, err error) {
 	id, parameters := mac.at(0, 0, 0).oid(), mac.at(0, 0, 1)
 	if id == oidPBMAC1 {
 		// These bound the MAC key's size in bytes (RFC 9579). A one-byte key would accept one in 256 wrong
 		// passwords.
 		const least, most = 20, 64
-		size := parameters.at(0, 1, 2).count(most)
+		size := parameters.at(0, 1, 2).positiveInt(most)
 		if h = hmacs[parameters.at(1, 0).oid()]; h == nil || size < least {
 			return nil, nil, errCipher
 		}
@@ -127,7 +127,7 @@ func macKey(mac element, s spelling) (h func() hash.Hash, key []byte, err error)
 	}
 	rounds := 1
 	if len(mac.parts) > 2 {
-		rounds = mac.at(2).count(roundsMax)
+		rounds = mac.at(2).positiveInt(roundsMax)
 	}
 	if h = digests[id]; h == nil || rounds == 0 {
 		return nil, nil, errCipher

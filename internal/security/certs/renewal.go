@@ -19,7 +19,7 @@ func checkRenewal(old, next *x509.Certificate, host string, now time.Time) error
 		return nil
 	case err != nil:
 		return err
-	case madeFor(old, x509.ExtKeyUsageServerAuth) && !madeFor(next, x509.ExtKeyUsageServerAuth):
+	case allowsUsage(old, x509.ExtKeyUsageServerAuth) && !allowsUsage(next, x509.ExtKeyUsageServerAuth):
 		return errNotOfServer
 	case isForHost(old, host) && !isForHost(next, host):
 		return fmt.Errorf("the certificate is not for %s, which the listener advertises; add that name, or restart the broker to use it "+

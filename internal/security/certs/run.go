@@ -26,7 +26,7 @@ func (s *Source) Reload() { clock.Signal(s.reloadNow) }
 
 // testHandshake performs an in-memory TLS handshake with the configuration c, to verify that c works before it is
 // used for clients.
-func (s *Source) rehearse(c *tls.Config) error {
+func (s *Source) testHandshake(c *tls.Config) error {
 	const address = "certificate:1"
 	inside := vnet.NewMem(s.o.Clock, 1)
 	l, err := inside.Listen(address)
@@ -57,7 +57,7 @@ func (s *Source) rehearse(c *tls.Config) error {
 		err = theirs // The server's error is the more informative.
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", errRehearsal, err)
+		return fmt.Errorf("%w: %w", errTestHandshake, err)
 	}
 	return nil
 }

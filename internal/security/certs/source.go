@@ -36,19 +36,19 @@ type Source struct {
 	reloadNow chan struct{} // signals Run to check the files now; capacity 1
 	// lastFailure is the error of the last failed reload, and failureLogged is true once that error has been
 	// logged. Only the goroutine that calls Refresh uses these fields.
-	refused string
-	said    bool
+	lastFailure   string
+	failureLogged bool
 }
 
 // state is one loaded version of a listener's keystore and truststore.
 type state struct {
-	config  *tls.Config
-	leaf    *x509.Certificate
-	files   [2]string // the raw contents of the keystore and the truststore
-	remarks []string  // warnings about unused parts of the files
+	config   *tls.Config
+	leaf     *x509.Certificate
+	files    [2]string // the raw contents of the keystore and the truststore
+	warnings []string  // warnings about unused parts of the files
 
-	firstToEnd  *x509.Certificate   // the certificate whose expiry invalidates the chain
-	authorities []*x509.Certificate // the client CAs, sorted by expiry
+	firstToExpire *x509.Certificate   // the certificate whose expiry invalidates the chain
+	authorities   []*x509.Certificate // the client CAs, sorted by expiry
 }
 
 // Open loads a listener's keystore and truststore. An expired certificate causes only a warning, because a broker
@@ -59,13 +59,13 @@ func Open(o Options) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.rehearse(next.config); err != nil {
+	if err := s.testHandshake(next.config); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(validAt(next.leaf, o.Clock.Now()), validAt(next.firstToEnd, o.Clock.Now())); err != nil {
+	if err := cmp.Or(validAt(next.leaf, o.Clock.Now()), validAt(next.firstToExpire, o.Clock.Now())); err != nil {
 		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", err)
 	}
-	if !madeFor(next.leaf, x509.ExtKeyUsageServerAuth) {
+	if !allowsUsage(next.leaf, x509.ExtKeyUsageServerAuth) {
 		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", errNotOfServer)
 	}
 	s.use(next)
@@ -73,7 +73,7 @@ func Open(o Options) (*Source, error) {
 }
 
 func (s *Source) use(next *state) {
-	for _, remark := range next.remarks {
+	for _, remark := range next.warnings {
 		s.o.Log.Warn("a part of a keystore or truststore is not used", "listener", s.o.Name, "what", remark)
 	}
 	s.current.Store(next)
@@ -104,7 +104,7 @@ func (s *Source) Refresh() {
 	old := s.current.Load()
 	files, err := s.files()
 	if err == nil && files == old.files {
-		s.refused, s.said = "", false
+		s.lastFailure, s.failureLogged = "", false
 		return
 	}
 	var next *state
@@ -114,30 +114,30 @@ func (s *Source) Refresh() {
 	if err == nil {
 		err = checkRenewal(old.leaf, next.leaf, s.o.Host, s.o.Clock.Now())
 	}
-	if err == nil && validAt(old.firstToEnd, s.o.Clock.Now()) == nil {
-		err = validAt(next.firstToEnd, s.o.Clock.Now())
+	if err == nil && validAt(old.firstToExpire, s.o.Clock.Now()) == nil {
+		err = validAt(next.firstToExpire, s.o.Clock.Now())
 	}
 	if err == nil {
-		err = s.rehearse(next.config)
+		err = s.testHandshake(next.config)
 	}
 	if err != nil {
-		s.refuse(err)
+		s.reportFailure(err)
 		return
 	}
 	s.use(next)
-	s.refused, s.said = "", false
-	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.firstToEnd.NotAfter.UTC().Format(time.RFC3339))
+	s.lastFailure, s.failureLogged = "", false
+	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.firstToExpire.NotAfter.UTC().Format(time.RFC3339))
 }
 
 // reportFailure logs once why changed files are not used. It waits until the same error has occurred twice in a
 // row, because the first read may have caught the files while they were being written.
-func (s *Source) refuse(err error) {
-	if why := err.Error(); why != s.refused {
-		s.refused, s.said = why, false
+func (s *Source) reportFailure(err error) {
+	if why := err.Error(); why != s.lastFailure {
+		s.lastFailure, s.failureLogged = why, false
 		return
 	}
-	if !s.said {
-		s.said = true
+	if !s.failureLogged {
+		s.failureLogged = true
 		s.o.Log.Warn("the new certificate is not used, and the one before stays in use", "listener", s.o.Name, "error", err)
 	}
 }
@@ -183,7 +183,7 @@ func (s *Source) read() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &state{config: c, leaf: pair.Leaf, files: files, remarks: remarks, firstToEnd: FirstToEnd(pair.Leaf, chain)}
+	next := &state{config: c, leaf: pair.Leaf, files: files, warnings: remarks, firstToExpire: FirstToExpire(pair.Leaf, chain)}
 	if t.ClientAuth == config.ClientAuthNone {
 		return next, nil
 	}
@@ -191,7 +191,7 @@ func (s *Source) read() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	next.remarks = append(next.remarks, remarks...)
+	next.warnings = append(next.warnings, remarks...)
 	next.authorities = withoutRenewed(authorities)
 	c.ClientCAs = Pool(authorities)
 	c.ClientAuth = tls.VerifyClientCertIfGiven
@@ -201,4 +201,4 @@ func (s *Source) read() (*state, error) {
 	return next, nil
 }
 
-var errRehearsal = errors.New("no connection can be made with this private key and certificate")
+var errTestHandshake = errors.New("no connection can be made with this private key and certificate")

@@ -19,16 +19,16 @@ const fileMax = 1 << 20
 
 // entries holds the private keys and certificates parsed from a file.
 type entries struct {
-	keys  []crypto.PrivateKey
-	certs []*x509.Certificate
-	odd   []error // one error for each certificate that could not be parsed
+	keys    []crypto.PrivateKey
+	certs   []*x509.Certificate
+	skipped []error // one error for each certificate that could not be parsed
 }
 
 // addCertificate parses and adds a DER certificate. A certificate that Go cannot parse, such as one with a negative
 // serial number, is skipped so that the rest of the bundle stays usable.
 func (e *entries) addCertificate(der []byte) {
 	if c, err := x509.ParseCertificate(der); err != nil {
-		e.odd = append(e.odd, fmt.Errorf("certificate %d cannot be read: %w", len(e.certs)+len(e.odd)+1, err))
+		e.skipped = append(e.skipped, fmt.Errorf("certificate %d cannot be read: %w", len(e.certs)+len(e.skipped)+1, err))
 	} else {
 		e.certs = append(e.certs, c)
 	}
@@ -36,9 +36,9 @@ func (e *entries) addCertificate(der []byte) {
 
 // explainMissing returns the error `otherwise`, extended with the parse error of the first skipped certificate if
 // there is one. The skipped certificate may be the reason that something is missing.
-func (e *entries) lacking(otherwise error) error {
-	if len(e.odd) > 0 {
-		return fmt.Errorf("%w: %w", otherwise, e.odd[0])
+func (e *entries) explainMissing(otherwise error) error {
+	if len(e.skipped) > 0 {
+		return fmt.Errorf("%w: %w", otherwise, e.skipped[0])
 	}
 	return otherwise
 }
@@ -59,7 +59,7 @@ func readKeystore(fs vfs.FS, k config.Keystore, use Use) (pair tls.Certificate, 
 	if err != nil {
 		return tls.Certificate{}, nil, fmt.Errorf("%s: %w", where, err)
 	}
-	remarks = found.remarks(where)
+	remarks = found.warnings(where)
 	if len(found.keys) > 1 {
 		remarks = append(remarks, fmt.Sprintf("%s: of %d private keys, only that of %q (serial number %x) is used", where, len(found.keys),
 			pair.Leaf.Subject.String(), pair.Leaf.SerialNumber))
@@ -67,11 +67,11 @@ func readKeystore(fs vfs.FS, k config.Keystore, use Use) (pair tls.Certificate, 
 	return pair, remarks, nil
 }
 
-func (e *entries) remarks(where string) []string {
-	if len(e.odd) == 0 {
+func (e *entries) warnings(where string) []string {
+	if len(e.skipped) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s: %d of its certificates are left out: %v", where, len(e.odd), e.odd[0])}
+	return []string{fmt.Sprintf("%s: %d of its certificates are left out: %v", where, len(e.skipped), e.skipped[0])}
 }
 
 func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err error) {
@@ -80,7 +80,7 @@ func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err
 			return "ssl.keystore.key", found, err
 		}
 		chain, err := parsePEM([]byte(k.Chain), "")
-		found.certs, found.odd = append(found.certs, chain.certs...), append(found.odd, chain.odd...)
+		found.certs, found.skipped = append(found.certs, chain.certs...), append(found.skipped, chain.skipped...)
 		return "ssl.keystore.certificate.chain", found, err
 	}
 	where = "ssl.keystore.location=" + k.Location
@@ -97,7 +97,7 @@ func readEntries(fs vfs.FS, k config.Keystore) (where string, found entries, err
 		err = fmt.Errorf("%w; check ssl.keystore.password", err)
 	}
 	if err == nil {
-		found, err = store.own(k.Password, k.KeyPassword)
+		found, err = store.keystoreEntries(k.Password, k.KeyPassword)
 	}
 	return where, found, err
 }
@@ -131,12 +131,12 @@ func readTruststore(fs vfs.FS, t config.Truststore) (authorities []*x509.Certifi
 	}
 	found, err := readAuthorities(fs, t)
 	if err == nil && len(found.certs) == 0 {
-		err = found.lacking(errors.New("it has no certificate of an authority"))
+		err = found.explainMissing(errors.New("it has no certificate of an authority"))
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", where, err)
 	}
-	return found.certs, found.remarks(where), nil
+	return found.certs, found.warnings(where), nil
 }
 
 func readAuthorities(fs vfs.FS, t config.Truststore) (entries, error) {
@@ -157,7 +157,7 @@ func readAuthorities(fs vfs.FS, t config.Truststore) (entries, error) {
 	if err != nil {
 		return entries{}, err
 	}
-	return store.authorities()
+	return store.trustedEntries()
 }
 
 // Pool returns an x509.CertPool that contains the given CA certificates.

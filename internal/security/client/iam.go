@@ -20,7 +20,7 @@ import (
 const MSKIAM = "AWS_MSK_IAM"
 
 // iamSettings says where the AWS credentials for the AWS_MSK_IAM mechanism come from.
-type iam struct {
+type iamSettings struct {
 	id, secret, token string
 	file              string
 	fromEnvironment   bool
@@ -41,7 +41,7 @@ func setCredentials(s *Settings, v string) error {
 
 // setModule applies the options of an IAMLoginModule. It rejects unknown options, because ignoring an option might
 // make the client authenticate as a different identity.
-func (k *iam) setModule(options map[string]string) error {
+func (k *iamSettings) setModule(options map[string]string) error {
 	k.hasModule, k.profile, k.region = true, options["awsProfileName"], options["awsStsRegion"]
 	k.role = awskeys.Role{ARN: options["awsRoleArn"], Session: options["awsRoleSessionName"], ExternalID: options["awsRoleExternalId"]}
 	for _, name := range slices.Sorted(maps.Keys(options)) {
@@ -57,7 +57,7 @@ func (k *iam) setModule(options map[string]string) error {
 	return nil
 }
 
-func (k iam) check() error {
+func (k iamSettings) check() error {
 	hasKeys, hasFile := k.id != "" || k.secret != "" || k.token != "", k.file != ""
 	needsEnvironment := k.fromEnvironment || k.profile != "" || k.role.ARN != ""
 	switch {
@@ -73,7 +73,7 @@ func (k iam) check() error {
 	return nil
 }
 
-func (k iam) source(fs vfs.FS) awskeys.Source {
+func (k iamSettings) source(fs vfs.FS) awskeys.Source {
 	e := env.NewReal()
 	e.FS = fs
 	switch {
@@ -98,13 +98,13 @@ func (e *SigningError) Unwrap() error { return e.Err }
 
 // iamMechanism is the AWS_MSK_IAM SASL mechanism. It gets credentials from the source for every authentication,
 // because a role's credentials expire.
-type signing struct{ keys awskeys.Source }
+type iamMechanism struct{ keys awskeys.Source }
 
 // Name implements sasl.Mechanism.
-func (signing) Name() string { return MSKIAM }
+func (iamMechanism) Name() string { return MSKIAM }
 
 // Authenticate implements sasl.Mechanism.
-func (s signing) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+func (s iamMechanism) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
 	keys, missing := s.keys.Keys(ctx)
 	if missing != nil {
 		return nil, nil, &SigningError{missing}

@@ -51,7 +51,7 @@ func (s *Settings) setTokenOptions(options map[string]string) {
 		}
 	}
 	if t := config.TruststoreOf(options); !t.IsZero() {
-		s.oauth.authorities = source{file: t.Location, text: t.Certificates, password: t.Password,
+		s.oauth.truststore = certSource{file: t.Location, text: t.Certificates, password: t.Password,
 			property: "the truststore in sasl.jaas.config"}
 	}
 	extensions := maps.Clone(s.oauth.extensions)

@@ -89,7 +89,7 @@ func TestForHost_CommonName(t *testing.T) {
 
 func TestTokens_AuthoritiesOfTheJAASLine(t *testing.T) {
 	s := with(t, `sasl.jaas.config=a.OAuthBearerLoginModule required ssl.truststore.location="/idp.p12" ssl.truststore.password="hush";`)
-	if a := s.oauth.authorities; a.file != "/idp.p12" || a.password != "hush" || !s.authorities.isEmpty() {
-		t.Errorf("for the endpoint %+v, for brokers %+v", a, s.authorities)
+	if a := s.oauth.truststore; a.file != "/idp.p12" || a.password != "hush" || !s.truststore.isEmpty() {
+		t.Errorf("for the endpoint %+v, for brokers %+v", a, s.truststore)
 	}
 }

@@ -20,19 +20,19 @@ import (
 )
 
 // tokenTimeout is the timeout of a request to the OAuth token endpoint.
-const tokenMax = 10 * time.Second
+const tokenTimeout = 10 * time.Second
 
 // tokenFileMax is the maximum size in bytes of a file that holds a token.
 const tokenFileMax = 512 << 10
 
 // oauthSettings says where the client gets its OAUTHBEARER tokens.
-type tokens struct {
+type oauthSettings struct {
 	token            string // a fixed token; if empty, the endpoint supplies tokens
 	endpoint         string // the token endpoint's URL, or file:///PATH for a token file
 	clientID, secret string
 	scope            string
 	extensions       map[string]string
-	authorities      source // the CAs for verifying the token endpoint
+	truststore       certSource // the CAs for verifying the token endpoint
 }
 
 func checkEndpoint(text string) error {
@@ -44,7 +44,7 @@ func checkEndpoint(text string) error {
 	return nil
 }
 
-func (t tokens) check() error {
+func (t oauthSettings) check() error {
 	switch {
 	case t.token != "" || strings.HasPrefix(t.endpoint, "file:"):
 		return nil
@@ -59,7 +59,7 @@ func (t tokens) check() error {
 	return nil
 }
 
-func (t tokens) mechanism(fs vfs.FS) (sasl.Mechanism, error) {
+func (t oauthSettings) mechanism(fs vfs.FS) (sasl.Mechanism, error) {
 	next := func(context.Context) (string, error) { return t.token, nil }
 	if file, ok := strings.CutPrefix(t.endpoint, "file:"); ok && t.token == "" {
 		if strings.HasPrefix(file, "//") {
@@ -75,7 +75,7 @@ func (t tokens) mechanism(fs vfs.FS) (sasl.Mechanism, error) {
 			return strings.TrimSpace(string(data)), err
 		}
 	} else if t.token == "" {
-		fetch, err := t.fetching(fs)
+		fetch, err := t.newFetcher(fs)
 		if err != nil {
 			return nil, err
 		}
@@ -101,13 +101,13 @@ func (e *TokenError) Unwrap() error { return e.Err }
 
 // newFetcher returns a function that requests a token from the endpoint with the client credentials grant, and
 // caches the token while it is valid.
-func (t tokens) fetching(fs vfs.FS) (func(context.Context) (string, error), error) {
-	roots, err := t.authorities.pool(fs)
+func (t oauthSettings) newFetcher(fs vfs.FS) (func(context.Context) (string, error), error) {
+	roots, err := t.truststore.pool(fs)
 	if err != nil {
 		return nil, err
 	}
 	web := &http.Client{
-		Timeout: tokenMax,
+		Timeout: tokenTimeout,
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
 			TLSClientConfig:   &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 			DisableKeepAlives: true},

@@ -97,7 +97,7 @@ var properties = sorted(
 		set: setExtensions},
 	Property{Name: "https.ca.location", Doc: "OAUTHBEARER: PEM file with the authorities of the token endpoint; default: the system's",
 		File: true, set: func(s *Settings, v string) error {
-			s.oauth.authorities = source{file: v, property: "https.ca.location"}
+			s.oauth.truststore = certSource{file: v, property: "https.ca.location"}
 			return nil
 		}},
 
@@ -127,34 +127,34 @@ var properties = sorted(
 
 	Property{Name: "ssl.truststore.location", Doc: "file with the certificate authorities to trust; default: the system's", File: true,
 		set: func(s *Settings, v string) error {
-			s.authorities = source{file: v, password: s.authorities.password, property: "ssl.truststore.location"}
+			s.truststore = certSource{file: v, password: s.truststore.password, property: "ssl.truststore.location"}
 			return nil
 		}},
 	Property{Name: "ssl.truststore.password", Doc: "password of that file", Secret: true, set: func(s *Settings, v string) error {
-		s.authorities.password = v
+		s.truststore.password = v
 		return nil
 	}},
 	Property{Name: "ssl.truststore.certificates", Doc: "certificate authorities to trust, as PEM text",
 		set: func(s *Settings, v string) error {
-			s.authorities = source{text: v, property: "ssl.truststore.certificates"}
+			s.truststore = certSource{text: v, property: "ssl.truststore.certificates"}
 			return nil
 		}},
 	Property{Name: "ssl.ca.location", Doc: "the same as ssl.truststore.location", File: true, set: func(s *Settings, v string) error {
-		s.authorities = source{file: v, property: "ssl.ca.location"}
+		s.truststore = certSource{file: v, property: "ssl.ca.location"}
 		if v == "probe" {
-			s.authorities = source{}
+			s.truststore = certSource{}
 		}
 		return nil
 	}},
 	Property{Name: "ssl.ca.pem", Doc: "the same as ssl.truststore.certificates", set: func(s *Settings, v string) error {
-		s.authorities = source{text: v, property: "ssl.ca.pem"}
+		s.truststore = certSource{text: v, property: "ssl.ca.pem"}
 		return nil
 	}},
 
 	Property{Name: "ssl.keystore.location", Doc: "file with the client's own certificate and key", File: true,
 		set: func(s *Settings, v string) error {
-			s.chain, s.key = source{file: v, password: s.chain.password, property: "ssl.keystore.location"},
-				source{password: s.key.password}
+			s.chain, s.key = certSource{file: v, password: s.chain.password, property: "ssl.keystore.location"},
+				certSource{password: s.key.password}
 			return nil
 		}},
 	Property{Name: "ssl.keystore.password", Doc: "password of that file", Secret: true, set: func(s *Settings, v string) error {
@@ -166,14 +166,14 @@ var properties = sorted(
 	Property{Name: "ssl.certificate.pem", Doc: "the same as ssl.keystore.certificate.chain", set: chainText("ssl.certificate.pem")},
 	Property{Name: "ssl.certificate.location", Doc: "PEM file with the client's own certificate", File: true,
 		set: func(s *Settings, v string) error {
-			s.chain = source{file: v, property: "ssl.certificate.location"}
+			s.chain = certSource{file: v, property: "ssl.certificate.location"}
 			return nil
 		}},
 	Property{Name: "ssl.keystore.key", Doc: "key of the client's certificate, as PEM text", Secret: true, set: keyText("ssl.keystore.key")},
 	Property{Name: "ssl.key.pem", Doc: "the same as ssl.keystore.key", Secret: true, set: keyText("ssl.key.pem")},
 	Property{Name: "ssl.key.location", Doc: "PEM file with the key of the client's certificate", File: true,
 		set: func(s *Settings, v string) error {
-			s.key = source{file: v, password: s.key.password, property: "ssl.key.location"}
+			s.key = certSource{file: v, password: s.key.password, property: "ssl.key.location"}
 			return nil
 		}},
 	Property{Name: "ssl.key.password", Doc: "password of that key", Secret: true, set: func(s *Settings, v string) error {
@@ -184,8 +184,8 @@ var properties = sorted(
 	Property{Name: "ssl.endpoint.identification.algorithm",
 		Doc: "https (default) verifies the broker's name in its certificate; empty or none does not",
 		set: func(s *Settings, v string) error {
-			s.anyName = v == "" || strings.EqualFold(v, "none")
-			if !s.anyName && !strings.EqualFold(v, "https") {
+			s.skipHostCheck = v == "" || strings.EqualFold(v, "none")
+			if !s.skipHostCheck && !strings.EqualFold(v, "https") {
 				return errors.New("expected https, none or nothing")
 			}
 			return nil
@@ -268,14 +268,14 @@ func setExtensions(s *Settings, v string) error {
 
 func chainText(property string) func(*Settings, string) error {
 	return func(s *Settings, v string) error {
-		s.chain = source{text: v, property: property}
+		s.chain = certSource{text: v, property: property}
 		return nil
 	}
 }
 
 func keyText(property string) func(*Settings, string) error {
 	return func(s *Settings, v string) error {
-		s.key = source{text: v, password: s.key.password, property: property}
+		s.key = certSource{text: v, password: s.key.password, property: property}
 		return nil
 	}
 }

@@ -12,7 +12,7 @@ import (
 // SASL returns the SASL mechanisms to try, in order of preference. It returns nil if the security protocol does not
 // use SASL.
 func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
-	if err := s.Check(); err != nil || !s.LogsIn() {
+	if err := s.Check(); err != nil || !s.UsesSASL() {
 		return nil, err
 	}
 	password := scram.Auth{User: s.user, Pass: s.password, IsToken: s.delegated}
@@ -24,7 +24,7 @@ func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
 	case kafka.ScramSHA512:
 		return []sasl.Mechanism{password.AsSha512Mechanism()}, nil
 	case MSKIAM:
-		return []sasl.Mechanism{signing{s.iam.source(fs)}}, nil
+		return []sasl.Mechanism{iamMechanism{s.iam.source(fs)}}, nil
 	case kafka.OAuthBearer:
 		m, err := s.oauth.mechanism(fs)
 		return []sasl.Mechanism{m}, err

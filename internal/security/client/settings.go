@@ -27,28 +27,28 @@ type Settings struct {
 	user, password string
 	delegated      bool // true if `user` is the id of a delegation token
 
-	oauth tokens
-	iam   iam
+	oauth oauthSettings
+	iam   iamSettings
 
-	authorities source // the trusted CAs; empty means the system's CAs
-	chain       source // the client's certificate chain, possibly with the private key
-	key         source // the private key; empty if the key is in `chain`
-	anyName     bool   // Do not verify the broker's host name.
-	unverified  bool   // Do not verify the broker's certificate at all.
-	versions    []string
+	truststore    certSource // the trusted CAs; empty means the system's CAs
+	chain         certSource // the client's certificate chain, possibly with the private key
+	key           certSource // the private key; empty if the key is in `chain`
+	skipHostCheck bool       // Do not verify the broker's host name.
+	unverified    bool       // Do not verify the broker's certificate at all.
+	versions      []string
 
-	last string // lastProperty is the most recently set TLS or SASL property. Check names it if security.protocol is unset.
+	lastProperty string // lastProperty is the most recently set TLS or SASL property. Check names it if security.protocol is unset.
 }
 
 // certSource supplies keys or certificates, either from a file or as inline PEM text.
-type source struct {
+type certSource struct {
 	file     string
 	text     string
 	password string
 	property string // the property that configured this source, for error messages
 }
 
-func (s source) isEmpty() bool { return s.file == "" && s.text == "" }
+func (s certSource) isEmpty() bool { return s.file == "" && s.text == "" }
 
 // With returns a copy of the settings with one property applied. An error describes the values that the property
 // expects.
@@ -62,7 +62,7 @@ func (s Settings) With(name, value string) (Settings, error) {
 	}
 	value = strings.TrimSpace(value)
 	if name != "security.protocol" {
-		s.last = name
+		s.lastProperty = name
 	}
 	return s, p.set(&s, value)
 }
@@ -84,12 +84,12 @@ func (s Settings) HasCertificate() bool {
 }
 
 // UsesSASL reports whether connections authenticate with SASL.
-func (s Settings) LogsIn() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
+func (s Settings) UsesSASL() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
 
 // User returns the user name for PLAIN or SCRAM. It returns "" if the client does not use SASL, or authenticates
 // with an OAuth token or AWS credentials.
 func (s Settings) User() string {
-	if !s.LogsIn() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM {
+	if !s.UsesSASL() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM {
 		return ""
 	}
 	return s.user
@@ -98,7 +98,7 @@ func (s Settings) User() string {
 // Mechanism returns the effective SASL mechanism, or "" if the client does not use SASL.
 func (s Settings) Mechanism() string {
 	switch {
-	case !s.LogsIn():
+	case !s.UsesSASL():
 		return ""
 	case s.mechanism == "":
 		return kafka.ScramSHA512
@@ -109,11 +109,11 @@ func (s Settings) Mechanism() string {
 // Check returns an error if a required property is missing or if properties conflict.
 func (s Settings) Check() error {
 	switch {
-	case s.protocol == "" && s.last != "":
+	case s.protocol == "" && s.lastProperty != "":
 		return fmt.Errorf("%s is set, but security.protocol is not; set it to %s for TLS, to %s for TLS and a login, or to %s for a login "+
 			"without encryption",
-			s.last, SSL, SASLSSL, SASLPlaintext)
-	case !s.LogsIn():
+			s.lastProperty, SSL, SASLSSL, SASLPlaintext)
+	case !s.UsesSASL():
 		return nil
 	case s.mechanism == kafka.OAuthBearer:
 		return s.oauth.check()
@@ -130,7 +130,7 @@ func (s Settings) Check() error {
 // `written` is that protocol and may be empty. As in Kafka's clients, the prefix selects nothing, but a prefix that
 // implies TLS or SASL is an error if the settings lack it, so that the user is not left unprotected without notice.
 func (s Settings) CheckProtocol(written string) error {
-	if expected := (Settings{protocol: written}); expected.Encrypts() && !s.Encrypts() || expected.LogsIn() && !s.LogsIn() {
+	if expected := (Settings{protocol: written}); expected.Encrypts() && !s.Encrypts() || expected.UsesSASL() && !s.UsesSASL() {
 		return fmt.Errorf("the address begins with %s://, but security.protocol is %s; set security.protocol=%[1]s", written, s.Protocol())
 	}
 	return nil

@@ -56,9 +56,9 @@ func TestSettings_TheLastPropertyWins(t *testing.T) {
 		"security.protocol=SASL_SSL"); s.User() != "new" || s.Mechanism() != kafka.ScramSHA512 {
 		t.Errorf("%+v", s)
 	}
-	if s = with(t, "ssl.truststore.password=x", "ssl.truststore.location=a", "ssl.ca.location=b"); s.authorities.file != "b" ||
-		s.authorities.password != "" {
-		t.Errorf("%+v", s.authorities)
+	if s = with(t, "ssl.truststore.password=x", "ssl.truststore.location=a", "ssl.ca.location=b"); s.truststore.file != "b" ||
+		s.truststore.password != "" {
+		t.Errorf("%+v", s.truststore)
 	}
 }
 

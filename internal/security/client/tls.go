@@ -23,7 +23,7 @@ func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	var err error
-	if c.RootCAs, err = s.authorities.pool(fs); err != nil {
+	if c.RootCAs, err = s.truststore.pool(fs); err != nil {
 		return nil, err
 	}
 	if len(s.versions) > 0 {
@@ -44,7 +44,7 @@ func (s Settings) TLS(fs vfs.FS) (*tls.Config, error) {
 	switch {
 	case s.unverified:
 		c.InsecureSkipVerify = true
-	case s.anyName:
+	case s.skipHostCheck:
 		c.InsecureSkipVerify = true // VerifyConnection below still verifies the chain, without the host name.
 		c.VerifyConnection = func(state tls.ConnectionState) error {
 			_, err := verify(state, c.RootCAs, "")
@@ -69,7 +69,7 @@ func verify(state tls.ConnectionState, roots *x509.CertPool, host string) ([][]*
 }
 
 // read returns the contents of the source's file, or the inline text if there is no file.
-func (s source) read(fs vfs.FS) (string, error) {
+func (s certSource) read(fs vfs.FS) (string, error) {
 	if s.file == "" {
 		return s.text, nil
 	}
@@ -83,20 +83,20 @@ func (s source) read(fs vfs.FS) (string, error) {
 
 // pool returns the source's CA certificates as a pool. For an empty source it returns nil, which selects the
 // system's CAs.
-func (s source) pool(fs vfs.FS) (*x509.CertPool, error) {
+func (s certSource) pool(fs vfs.FS) (*x509.CertPool, error) {
 	if s.isEmpty() {
 		return nil, nil
 	}
 	all, err := certs.ReadTruststore(fs, config.Truststore{Location: s.file, Password: s.password, Certificates: s.text})
 	if err != nil {
-		return nil, s.named(err)
+		return nil, s.withPropertyName(err)
 	}
 	return certs.Pool(all), nil
 }
 
 // withPropertyName rewrites an error from package certs so that it names the property that the user set, instead of
 // the equivalent Java property.
-func (s source) named(err error) error {
+func (s certSource) withPropertyName(err error) error {
 	text := err.Error()
 	for _, java := range []string{"ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location",
 		"ssl.keystore.certificate.chain",
@@ -129,7 +129,7 @@ func (s Settings) certificate(fs vfs.FS) (*tls.Certificate, error) {
 	}
 	pair, err := certs.ReadKeystore(fs, store, certs.Use{As: x509.ExtKeyUsageClientAuth, Now: clock.Real{}.Now()})
 	if err != nil {
-		return nil, from.named(err)
+		return nil, from.withPropertyName(err)
 	}
 	return &pair, nil
 }

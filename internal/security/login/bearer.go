@@ -12,7 +12,7 @@ type Bearer struct {
 	validate func(token string) (Identity, error)
 	who      Identity
 	failed   error
-	over     bool
+	finished bool
 }
 
 // NewBearer starts an OAUTHBEARER authentication. `judge` validates a token and returns the identity in the token.
@@ -26,22 +26,22 @@ const separator = "\x01"
 // and returns the error only after the client has acknowledged that reply.
 func (b *Bearer) Step(message []byte) (reply []byte, done bool, err error) {
 	switch {
-	case b.over:
-		return nil, false, errOver
+	case b.finished:
+		return nil, false, errFinished
 	case b.failed != nil:
-		b.over = true
+		b.finished = true
 		return nil, false, b.Refused()
 	}
 	as, token, ok := readBearer(string(message))
 	if !ok {
-		b.over = true
+		b.finished = true
 		return nil, false, &RefusedError{Why: "the message is not one of OAUTHBEARER"}
 	}
 	if b.who, err = b.validate(token); err != nil {
 		b.failed = err
 		return []byte(`{"status":"invalid_token"}`), false, nil
 	}
-	b.over = true
+	b.finished = true
 	if name := strings.TrimPrefix(string(b.who.Principal), "User:"); as != "" && as != name {
 		return nil, false, otherAuthorizationID(name)
 	}
@@ -54,14 +54,14 @@ func (b *Bearer) Refused() *RefusedError {
 	if b.failed == nil {
 		return nil
 	}
-	return &RefusedError{Say: `{"status":"invalid_token"}`, Why: b.failed.Error()}
+	return &RefusedError{ClientMessage: `{"status":"invalid_token"}`, Why: b.failed.Error()}
 }
 
 // Identity implements Exchange.
-func (b *Bearer) Who() Identity { return b.who }
+func (b *Bearer) Identity() Identity { return b.who }
 
 // tokenChars lists the characters that a bearer token may contain.
-const tokenOnly = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
+const tokenChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_."
 
 // readBearer returns the authorization id and the token of an OAUTHBEARER message. The format is
 // n,a=NAME,^Aauth=Bearer TOKEN^AKEY=VALUE^A^A, where ^A is the byte 0x01. SASL extensions are ignored.
@@ -88,7 +88,7 @@ func readBearer(message string) (as, token string, ok bool) {
 		}
 		scheme, text, _ := strings.Cut(value, " ")
 		text = strings.TrimLeft(text, " ")
-		if token != "" || !strings.EqualFold(scheme, "bearer") || text == "" || strings.Trim(text, tokenOnly) != "" {
+		if token != "" || !strings.EqualFold(scheme, "bearer") || text == "" || strings.Trim(text, tokenChars) != "" {
 			return "", "", false
 		}
 		token = text

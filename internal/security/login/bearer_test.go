@@ -110,7 +110,7 @@ func TestJudge(t *testing.T) {
 			}
 			continue
 		}
-		if c.want == "" && (err != nil || who.Principal != "User:alice" || who.Until.IsZero()) || c.want != "" &&
+		if c.want == "" && (err != nil || who.Principal != "User:alice" || who.Expires.IsZero()) || c.want != "" &&
 			(err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %+v, %v", what, who, err)
 		}
@@ -220,7 +220,7 @@ func FuzzBearer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, message []byte) {
 		x := login.NewBearer(func(token string) (login.Identity, error) { return rules.Validate(token, keys, time.Unix(0, 0)) })
 		if _, done, _ := x.Step(message); done {
-			t.Errorf("%q: logged in as %v", message, x.Who())
+			t.Errorf("%q: logged in as %v", message, x.Identity())
 		}
 	})
 }

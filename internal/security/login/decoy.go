@@ -25,7 +25,7 @@ const (
 )
 
 // Imitate sets Iterations and SaltSize to the most common combination among the given real credentials.
-func (d *Decoy) Like(all []*credential.Credential) {
+func (d *Decoy) Imitate(all []*credential.Credential) {
 	type form struct{ iterations, salt int }
 	count := map[form]int{}
 	best, most := form{usualIterations, usualSalt}, 0

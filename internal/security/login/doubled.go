@@ -17,14 +17,14 @@ import (
 // Deviations from Apache Kafka:
 //   - This form is accepted, so that the kcat packages of Debian and Ubuntu can authenticate.
 type doubledNonce struct {
-	hash func() hash.Hash
-	own  string                 // the server's part of the nonce
-	keys *credential.Credential // the user's credential, or a decoy for an unknown user
+	hash        func() hash.Hash
+	serverNonce string                 // the server's part of the nonce
+	keys        *credential.Credential // the user's credential, or a decoy for an unknown user
 
 	// finalPrefix is the expected client-final message without its proof. It is empty if the client-first message
 	// was rejected.
-	last   string
-	signed string // the AuthMessage of RFC 5802, which both proofs sign
+	finalPrefix string
+	authMessage string // the AuthMessage of RFC 5802, which both proofs sign
 }
 
 // begin computes the expected client-final message from the client-first and server-first messages, which the SCRAM
@@ -33,15 +33,15 @@ func (d *doubledNonce) begin(client, server string) {
 	binding, rest, _ := strings.Cut(client, ",")
 	as, bare, _ := strings.Cut(rest, ",")
 	both, _, _ := strings.Cut(strings.TrimPrefix(server, "r="), ",")
-	d.last = "c=" + base64.StdEncoding.EncodeToString([]byte(binding+","+as+",")) + ",r=" + strings.TrimSuffix(both, d.own) + both
-	d.signed = bare + "," + server + "," + d.last
+	d.finalPrefix = "c=" + base64.StdEncoding.EncodeToString([]byte(binding+","+as+",")) + ",r=" + strings.TrimSuffix(both, d.serverNonce) + both
+	d.authMessage = bare + "," + server + "," + d.finalPrefix
 }
 
 // proofIn returns the proof from a client-final message. `ok` is false unless the message has the doubled client
 // nonce.
 func (d *doubledNonce) proofIn(message string) (proof string, ok bool) {
-	proof, ok = strings.CutPrefix(message, d.last+",p=")
-	return proof, ok && d.last != ""
+	proof, ok = strings.CutPrefix(message, d.finalPrefix+",p=")
+	return proof, ok && d.finalPrefix != ""
 }
 
 // verify checks the client's proof as in section 3 of RFC 5802, and returns the server-final message with the
@@ -63,6 +63,6 @@ func (d *doubledNonce) verify(proof string) (reply string, proved bool) {
 
 func (d *doubledNonce) sign(key []byte) []byte {
 	mac := hmac.New(d.hash, key)
-	mac.Write([]byte(d.signed))
+	mac.Write([]byte(d.authMessage))
 	return mac.Sum(nil)
 }

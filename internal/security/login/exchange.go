@@ -14,14 +14,14 @@ type Exchange interface {
 	// authenticated client. Step must not be called again after an error.
 	Step(message []byte) (reply []byte, done bool, err error)
 	// Identity returns the authenticated client. The result is valid only after Step has reported done.
-	Who() Identity
+	Identity() Identity
 }
 
 // Identity describes an authenticated client.
 type Identity struct {
 	Principal kafka.Principal
 	// Expires is when the client's token expires. The zero time means no expiry.
-	Until time.Time
+	Expires time.Time
 	// Credential is the stored SCRAM credential that the password was verified against. It is nil for a token and
 	// for a PLAIN password from the JAAS configuration.
 	Credential *credential.Credential
@@ -31,13 +31,13 @@ type Identity struct {
 type RefusedError struct {
 	// ClientMessage is the error message for the client. It is the same for an unknown user and for a wrong
 	// password. If it is empty, the client learns only that authentication failed.
-	Say string
+	ClientMessage string
 	// Why is the reason for the broker's log. It contains no secret and nothing that helps to guess a secret.
 	Why string
 	// Limited is true if the password was not checked because of too many failed attempts.
 	Limited bool
 	// WrongPassword is true if the password was checked and was wrong, which counts as a failed attempt.
-	Wrong bool
+	WrongPassword bool
 	// User is the unverified user name that the client claimed, or empty if the exchange did not get that far.
 	User string
 }
@@ -46,7 +46,7 @@ type RefusedError struct {
 func (r *RefusedError) Error() string { return r.Why }
 
 // errFinished is returned for a message that arrives after the SASL exchange has ended.
-var errOver = errors.New("the login is over")
+var errFinished = errors.New("the login is over")
 
 // Users gives a PLAIN or SCRAM exchange access to the credentials and to the rate limit for failed attempts.
 type Users struct {
@@ -57,7 +57,7 @@ type Users struct {
 	// Passwords holds the PLAIN passwords from the broker's configuration, by user name.
 	Passwords map[string]string
 	// Cache remembers PLAIN passwords that were verified before. Nil disables caching.
-	Known interface {
+	Cache interface {
 		Knows(c *credential.Credential, password []byte) bool
 		Learn(c *credential.Credential, password []byte)
 	}
@@ -76,13 +76,13 @@ type Guard interface {
 
 // checkPassword calls isRight to verify a password, unless the Guard's rate limit forbids the attempt. It returns a
 // *RefusedError if the attempt is forbidden or the password is wrong.
-func (u *Users) compare(user string, isRight func() bool) error {
+func (u *Users) checkPassword(user string, isRight func() bool) error {
 	if u.Guard != nil && !u.Guard.Begin(user) {
 		return &RefusedError{User: user, Limited: true, Why: "too many failed logins of this user from this address; further ones are " +
 			"not looked at for some seconds"}
 	}
 	if !isRight() {
-		return &RefusedError{User: user, Wrong: true, Why: "unknown user or wrong password"}
+		return &RefusedError{User: user, WrongPassword: true, Why: "unknown user or wrong password"}
 	}
 	if u.Guard != nil {
 		u.Guard.Succeeded(user)
@@ -91,4 +91,4 @@ func (u *Users) compare(user string, isRight func() bool) error {
 }
 
 // principalOf returns the principal "User:NAME" for a user name.
-func user(name string) kafka.Principal { return kafka.Principal("User:" + name) }
+func principalOf(name string) kafka.Principal { return kafka.Principal("User:" + name) }

@@ -1,4 +1,4 @@
 package login
 
 // Remembered is how many addresses are remembered.
-func Remembered(t *Tries) int { return len(t.addresses) }
+func Remembered(t *AttemptLimiter) int { return len(t.addresses) }

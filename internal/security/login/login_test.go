@@ -60,7 +60,7 @@ func users() login.Users {
 			}
 			return nil
 		}}
-	u.Decoy.Like(all)
+	u.Decoy.Imitate(all)
 	return u
 }
 
@@ -86,8 +86,8 @@ func TestSCRAM_RFC7677(t *testing.T) {
 	}
 	reply, done = mustStep(t, x, "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,"+
 		"p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=")
-	if reply != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" || !done || x.Who().Principal != "User:user" {
-		t.Fatalf("final: %q, %v, %+v", reply, done, x.Who())
+	if reply != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" || !done || x.Identity().Principal != "User:user" {
+		t.Fatalf("final: %q, %v, %+v", reply, done, x.Identity())
 	}
 }
 
@@ -134,7 +134,7 @@ func scramTry(u login.Users, m credential.Mechanism, user, password string, chan
 			return first, "", err
 		}
 		if talk.Done() {
-			return first, string(x.Who().Principal), nil
+			return first, string(x.Identity().Principal), nil
 		}
 		if change != nil {
 			message = change(step, message)
@@ -176,7 +176,7 @@ func TestSCRAM_NobodyLearnsWhoExists(t *testing.T) {
 	for _, user := range []string{"alice", "eve", "mallory", "eve"} {
 		first, _, err := scramTry(u, credential.SCRAMSHA256, user, "wrong", nil)
 		refused, ok := errors.AsType[*login.RefusedError](err)
-		if !ok || refused.User != user || refused.Say != "" {
+		if !ok || refused.User != user || refused.ClientMessage != "" {
 			t.Fatalf("%s: %v", user, err)
 		}
 		_, salt, _ := strings.Cut(first, ",s=")
@@ -216,7 +216,7 @@ func TestSCRAM_Refused(t *testing.T) {
 		if !ok || strings.Contains(err.Error(), "p=") {
 			t.Errorf("%s: %q, %v", what, who, err)
 		}
-		if what == "delegation token" && (!ok || !strings.Contains(refused.Say, "delegation tokens are not supported")) {
+		if what == "delegation token" && (!ok || !strings.Contains(refused.ClientMessage, "delegation tokens are not supported")) {
 			t.Errorf("%s: the client hears %+v", what, refused)
 		}
 	}
@@ -245,9 +245,9 @@ func TestPlain(t *testing.T) {
 		x := login.NewPlain(users())
 		_, done, err := x.Step([]byte(c.message))
 		refused, _ := errors.AsType[*login.RefusedError](err)
-		if c.who != "" && (err != nil || !done || string(x.Who().Principal) != c.who) || c.who == "" &&
-			(refused == nil || done || !strings.Contains(refused.Say, c.say)) {
-			t.Errorf("%q: %v, %v, %+v", c.message, done, err, x.Who())
+		if c.who != "" && (err != nil || !done || string(x.Identity().Principal) != c.who) || c.who == "" &&
+			(refused == nil || done || !strings.Contains(refused.ClientMessage, c.say)) {
+			t.Errorf("%q: %v, %v, %+v", c.message, done, err, x.Identity())
 		}
 		if err != nil && strings.Contains(fmt.Sprintf("%+v", refused), "right") {
 			t.Errorf("%q: the error has the password: %+v", c.message, refused)
@@ -261,7 +261,7 @@ func TestPlain(t *testing.T) {
 // TestMemory: a password is known for the credential that it was right for, and for no other.
 func TestMemory(t *testing.T) {
 	u := users()
-	u.Known = login.NewMemory([32]byte{1})
+	u.Cache = login.NewPasswordCache([32]byte{1})
 	old, looked := u.Credential, 0
 	u.Credential = func(user string, m credential.Mechanism) *credential.Credential {
 		c := *old(user, m)
@@ -292,7 +292,7 @@ func TestMemory(t *testing.T) {
 	if try("right") {
 		t.Error("the old password is taken after a change")
 	}
-	full := login.NewMemory([32]byte{1})
+	full := login.NewPasswordCache([32]byte{1})
 	one := old("", 0)
 	for i := range 20_001 {
 		full.Learn(one, []byte{byte(i), byte(i >> 8), byte(i >> 16)})
@@ -304,7 +304,7 @@ func TestMemory(t *testing.T) {
 
 // TestTries_ByAddressAndUser: who guesses is slowed down, and nobody else.
 func TestTries_ByAddressAndUser(t *testing.T) {
-	var tries login.Tries
+	var tries login.AttemptLimiter
 	now := time.Unix(1000, 0)
 	begin := func(address, user string) bool { _, ok := tries.Begin(address, user, now); return ok }
 	count := 0
@@ -363,7 +363,7 @@ func FuzzStep(f *testing.F) {
 				_, done, _ = x.Step(second)
 			}
 			if done && !bytes.HasSuffix(first, []byte("\x00written")) && !bytes.HasSuffix(first, []byte("\x00right")) {
-				t.Errorf("%q, %q: logged in as %v", first, second, x.Who())
+				t.Errorf("%q, %q: logged in as %v", first, second, x.Identity())
 			}
 			if !bytes.Equal(given, first) {
 				t.Error("the message was changed")

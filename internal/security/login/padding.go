@@ -13,7 +13,7 @@ var coordinateSizes = map[string]int{"P-256": 32, "P-384": 48, "P-521": 66}
 // normalizeJWK re-encodes the numbers of a JSON Web Key as RFC 7518 requires. Some identity providers add base64
 // padding, use the standard base64 alphabet, or add or drop leading zeros, and Java accepts all of these. No value
 // changes, and a field that cannot be decoded is left for the JOSE library to reject.
-func tidyKey(raw json.RawMessage) json.RawMessage {
+func normalizeJWK(raw json.RawMessage) json.RawMessage {
 	var key map[string]any
 	if json.Unmarshal(raw, &key) != nil {
 		return raw

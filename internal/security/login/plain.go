@@ -15,10 +15,10 @@ import (
 // PlainLogin is the server side of one SASL PLAIN authentication (RFC 4616), in which the client sends its
 // password. Step may take some milliseconds of CPU time to hash the password.
 type PlainLogin struct {
-	users  Users
-	name   string
-	over   bool
-	proved *credential.Credential
+	users    Users
+	name     string
+	finished bool
+	proved   *credential.Credential
 }
 
 // NewPlain starts a SASL PLAIN authentication.
@@ -29,30 +29,30 @@ const wrongPassword = "Authentication failed: Invalid username or password"
 
 // Step implements Exchange.
 func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
-	if p.over {
-		return nil, false, errOver
+	if p.finished {
+		return nil, false, errFinished
 	}
-	p.over = true
+	p.finished = true
 	parts := bytes.Split(message, []byte{0})
 	if len(parts) != 3 || !utf8.Valid(message) {
-		return nil, false, &RefusedError{Say: "Invalid SASL/PLAIN response: expected an authorization id, a user and a password",
+		return nil, false, &RefusedError{ClientMessage: "Invalid SASL/PLAIN response: expected an authorization id, a user and a password",
 			Why: "the message is not one of PLAIN"}
 	}
 	as, name, password := string(parts[0]), string(parts[1]), parts[2]
 	if len(name) > userMax {
-		return nil, false, &RefusedError{Say: wrongPassword, Why: "the name of the user is too long"}
+		return nil, false, &RefusedError{ClientMessage: wrongPassword, Why: "the name of the user is too long"}
 	}
 	p.name = name
 	switch {
 	case name == "":
-		return nil, false, &RefusedError{Say: "Authentication failed: username not specified", Why: "the client sent no user"}
+		return nil, false, &RefusedError{ClientMessage: "Authentication failed: username not specified", Why: "the client sent no user"}
 	case len(password) == 0:
-		return nil, false, &RefusedError{User: name, Say: "Authentication failed: password not specified",
+		return nil, false, &RefusedError{User: name, ClientMessage: "Authentication failed: password not specified",
 			Why: "the client sent no password"}
 	}
-	if err := p.users.compare(name, func() bool { return p.verifyPassword(name, password) }); err != nil {
+	if err := p.users.checkPassword(name, func() bool { return p.verifyPassword(name, password) }); err != nil {
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
-			refused.Say = wrongPassword
+			refused.ClientMessage = wrongPassword
 		}
 		return nil, false, err
 	}
@@ -81,22 +81,22 @@ func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 		c = p.users.Decoy.credential(name, credential.SCRAMSHA256)
 	}
 	if !known || isWritten {
-		fits(c, password)
+		passwordMatches(c, password)
 		return false
 	}
 	p.proved = c
-	if p.users.Known == nil {
-		return fits(c, password)
+	if p.users.Cache == nil {
+		return passwordMatches(c, password)
 	}
-	right := p.users.Known.Knows(c, password) || fits(c, password)
+	right := p.users.Cache.Knows(c, password) || passwordMatches(c, password)
 	if right {
-		p.users.Known.Learn(c, password)
+		p.users.Cache.Learn(c, password)
 	}
 	return right
 }
 
 // passwordMatches reports whether the SCRAM credential c was derived from the password.
-func fits(c *credential.Credential, password []byte) bool {
+func passwordMatches(c *credential.Credential, password []byte) bool {
 	h := hashOf(c.Mechanism)
 	salted, err := pbkdf2.Key(h, string(password), c.Salt, c.Iterations, h().Size())
 	if err != nil {
@@ -110,4 +110,6 @@ func fits(c *credential.Credential, password []byte) bool {
 }
 
 // Identity implements Exchange.
-func (p *PlainLogin) Who() Identity { return Identity{Principal: user(p.name), Credential: p.proved} }
+func (p *PlainLogin) Identity() Identity {
+	return Identity{Principal: principalOf(p.name), Credential: p.proved}
+}

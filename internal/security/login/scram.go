@@ -15,12 +15,12 @@ import (
 // SCRAM is the server side of one SCRAM authentication (RFC 5802). Client and server prove to each other that they
 // know the user's credential, without sending the password.
 type SCRAM struct {
-	users Users
-	talk  *scram.ServerConversation
-	known *credential.Credential // the user's credential, or nil if the user does not exist
-	name  string
-	step  int
-	old   doubledNonce
+	users        Users
+	conversation *scram.ServerConversation
+	known        *credential.Credential // the user's credential, or nil if the user does not exist
+	name         string
+	step         int
+	legacy       doubledNonce
 }
 
 func hashOf(m credential.Mechanism) func() hash.Hash {
@@ -32,20 +32,20 @@ func hashOf(m credential.Mechanism) func() hash.Hash {
 
 // NewSCRAM starts a SCRAM authentication. The server nonce must be random, printable and free of commas.
 func NewSCRAM(users Users, m credential.Mechanism, nonce string) *SCRAM {
-	s := &SCRAM{users: users, old: doubledNonce{hash: hashOf(m), own: nonce}}
+	s := &SCRAM{users: users, legacy: doubledNonce{hash: hashOf(m), serverNonce: nonce}}
 	server, err := scram.HashGeneratorFcn(hashOf(m)).NewServer(func(name string) (scram.StoredCredentials, error) {
 		c := users.Credential(name, m)
 		if s.known = c; c == nil {
 			c = users.Decoy.credential(name, m)
 		}
-		s.old.keys = c
+		s.legacy.keys = c
 		return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
 			StoredKey: c.StoredKey, ServerKey: c.ServerKey}, nil
 	})
 	if err != nil {
 		panic("login: " + err.Error()) // The library's NewServer never returns an error.
 	}
-	s.talk = server.WithNonceGenerator(func() string { return nonce }).NewConversation()
+	s.conversation = server.WithNonceGenerator(func() string { return nonce }).NewConversation()
 	return s
 }
 
@@ -58,45 +58,45 @@ func (s *SCRAM) Step(message []byte) (reply []byte, done bool, err error) {
 		return reply, false, err
 	case 2:
 		text := ""
-		err := s.users.compare(s.name, func() bool {
+		err := s.users.checkPassword(s.name, func() bool {
 			var proved bool
 			text, proved = s.final(string(message))
 			return proved && s.known != nil
 		})
 		return []byte(text), err == nil, err
 	}
-	return nil, false, errOver
+	return nil, false, errFinished
 }
 
 func (s *SCRAM) first(message string) ([]byte, error) {
-	if isToken(message) {
-		return nil, &RefusedError{Say: "delegation tokens are not supported: log in with a user and a password",
+	if isDelegationToken(message) {
+		return nil, &RefusedError{ClientMessage: "delegation tokens are not supported: log in with a user and a password",
 			Why: "the client uses a delegation token, and these are not supported"}
 	}
-	text, err := s.talk.Step(message)
-	if name := s.talk.Username(); err != nil || !utf8.ValidString(name) || name == "" || len(name) > userMax {
+	text, err := s.conversation.Step(message)
+	if name := s.conversation.Username(); err != nil || !utf8.ValidString(name) || name == "" || len(name) > userMax {
 		return nil, &RefusedError{Why: "the first message is not one of SCRAM"}
 	}
-	s.name = s.talk.Username()
-	if as := s.talk.AuthzID(); as != "" && as != s.name {
+	s.name = s.conversation.Username()
+	if as := s.conversation.AuthzID(); as != "" && as != s.name {
 		return nil, otherAuthorizationID(s.name)
 	}
-	s.old.begin(message, text)
+	s.legacy.begin(message, text)
 	return []byte(text), nil
 }
 
 // final verifies the proof in the client-final message, and returns the server-final message.
 func (s *SCRAM) final(message string) (reply string, proved bool) {
-	if proof, ok := s.old.proofIn(message); ok {
-		return s.old.verify(proof)
+	if proof, ok := s.legacy.proofIn(message); ok {
+		return s.legacy.verify(proof)
 	}
-	reply, err := s.talk.Step(message)
-	return reply, err == nil && s.talk.Valid()
+	reply, err := s.conversation.Step(message)
+	return reply, err == nil && s.conversation.Valid()
 }
 
 // isDelegationToken reports whether a client-first message has the extension tokenauth=true, which marks the user
 // name as a delegation token id (KIP-48).
-func isToken(message string) bool {
+func isDelegationToken(message string) bool {
 	fields := strings.Split(message, ",")
 	for _, f := range fields[min(len(fields), 4):] {
 		if value, ok := strings.CutPrefix(f, "tokenauth="); ok && strings.EqualFold(value, "true") {
@@ -107,11 +107,13 @@ func isToken(message string) bool {
 }
 
 func otherAuthorizationID(name string) *RefusedError {
-	return &RefusedError{User: name, Say: "Authentication failed: Client requested an authorization id that is different from username",
+	return &RefusedError{User: name, ClientMessage: "Authentication failed: Client requested an authorization id that is different from username",
 		Why: "the client asked to act as another user than the one that logs in"}
 }
 
 // Identity implements Exchange.
-func (s *SCRAM) Who() Identity { return Identity{Principal: user(s.name), Credential: s.known} }
+func (s *SCRAM) Identity() Identity {
+	return Identity{Principal: principalOf(s.name), Credential: s.known}
+}
 
 var _ Exchange = (*SCRAM)(nil)

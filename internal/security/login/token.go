@@ -32,7 +32,7 @@ func ParseKeys(text []byte) (KeySet, error) {
 	var s KeySet
 	for _, raw := range set.Keys {
 		var k jose.JSONWebKey
-		if k.UnmarshalJSON(tidyKey(raw)) == nil && k.IsPublic() && k.Valid() && (k.Use == "" || k.Use == "sig") {
+		if k.UnmarshalJSON(normalizeJWK(raw)) == nil && k.IsPublic() && k.Valid() && (k.Use == "" || k.Use == "sig") {
 			s.keys = append(s.keys, k)
 		}
 	}
@@ -89,7 +89,7 @@ func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identit
 	if name == "" || len(name) > userMax {
 		return Identity{}, fmt.Errorf("the token names no user in its claim %q", r.UserClaim)
 	}
-	return Identity{Principal: user(name), Until: standard.Expiry.Time().Add(r.Skew)}, nil
+	return Identity{Principal: principalOf(name), Expires: standard.Expiry.Time().Add(r.Skew)}, nil
 }
 
 // verify checks the token's signature against the key set, and decodes the payload into `claims`. It returns

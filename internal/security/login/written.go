@@ -10,17 +10,17 @@ import (
 
 // StaticUsers holds SCRAM credentials for users whose passwords are in the broker's configuration rather than in
 // the cluster metadata.
-type Written map[writtenFor]*credential.Credential
+type StaticUsers map[staticUserKey]*credential.Credential
 
-type writtenFor struct {
+type staticUserKey struct {
 	user      string
 	mechanism credential.Mechanism
 }
 
 // NewStaticUsers derives SCRAM credentials from the passwords, which takes some milliseconds per user. It uses the
 // salts and iteration counts that a Decoy with `key` would generate, so that these do not reveal which users exist.
-func NewWritten(key [32]byte, passwords map[string]string) (Written, error) {
-	w, decoy := Written{}, Decoy{Key: key}
+func NewStaticUsers(key [32]byte, passwords map[string]string) (StaticUsers, error) {
+	w, decoy := StaticUsers{}, Decoy{Key: key}
 	for name, password := range passwords {
 		for _, m := range []credential.Mechanism{credential.SCRAMSHA256, credential.SCRAMSHA512} {
 			c, h := decoy.credential(name, m), hashOf(m)
@@ -33,13 +33,13 @@ func NewWritten(key [32]byte, passwords map[string]string) (Written, error) {
 			server.Write([]byte("Server Key"))
 			stored.Write(client.Sum(nil))
 			c.StoredKey, c.ServerKey = stored.Sum(nil), server.Sum(nil)
-			w[writtenFor{name, m}] = c
+			w[staticUserKey{name, m}] = c
 		}
 	}
 	return w, nil
 }
 
 // Credential returns the user's credential for the mechanism, or nil if the user is not configured.
-func (w Written) Credential(user string, m credential.Mechanism) *credential.Credential {
-	return w[writtenFor{user, m}]
+func (w StaticUsers) Credential(user string, m credential.Mechanism) *credential.Credential {
+	return w[staticUserKey{user, m}]
 }

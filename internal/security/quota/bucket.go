@@ -9,7 +9,7 @@ const Window = 10 * time.Second
 // ThrottleMax returns the longest single throttle time for the quota type. For RequestTime it is one second, as in
 // Kafka: every request counts against that quota, heartbeats included, and a consumer throttled for Window after
 // each request could be removed from its group.
-func (k Kind) PauseMax() time.Duration {
+func (k Kind) ThrottleMax() time.Duration {
 	if k == RequestTime {
 		return time.Second
 	}
@@ -27,53 +27,53 @@ type Bucket struct {
 	// number. 0 means 1.
 	Sharers int
 
-	left float64 // the available tokens; negative if the bucket is overdrawn
-	at   time.Time
+	tokens float64 // the available tokens; negative if the bucket is overdrawn
+	at     time.Time
 }
 
 // Spend takes `amount` tokens and returns the throttle time, which is at most Window. It never rejects the request.
 func (b *Bucket) Spend(amount, rate float64, now time.Time) time.Duration {
-	b.fill(rate, now)
+	b.refill(rate, now)
 	// Cap the debt at one Window, but keep a larger debt that a controller mutation has already caused.
-	b.left = min(b.left, max(b.left-amount, -rate*Window.Seconds()))
-	return min(b.wait(rate), Window)
+	b.tokens = min(b.tokens, max(b.tokens-amount, -rate*Window.Seconds()))
+	return min(b.throttleTime(rate), Window)
 }
 
 // TrySpend takes `amount` tokens only if the bucket is not overdrawn. Otherwise `ok` is false, and `in` is the time
 // until the debt is repaid.
 func (b *Bucket) TrySpend(amount, rate float64, now time.Time) (in time.Duration, ok bool) {
-	b.fill(rate, now)
-	if b.left < 0 {
-		return max(time.Millisecond, b.wait(rate)), false
+	b.refill(rate, now)
+	if b.tokens < 0 {
+		return max(time.Millisecond, b.throttleTime(rate)), false
 	}
-	b.left = max(b.left-amount, -rate*mutationDebt.Seconds())
+	b.tokens = max(b.tokens-amount, -rate*mutationDebt.Seconds())
 	return 0, true
 }
 
-func (b *Bucket) fill(rate float64, now time.Time) {
-	full := b.full(rate)
+func (b *Bucket) refill(rate float64, now time.Time) {
+	full := b.capacity(rate)
 	if b.at.IsZero() {
-		b.left = full
+		b.tokens = full
 	} else if passed := now.Sub(b.at); passed > 0 {
-		b.left = min(full, b.left+rate*passed.Seconds())
+		b.tokens = min(full, b.tokens+rate*passed.Seconds())
 	}
 	b.at = now
 }
 
-func (b *Bucket) wait(rate float64) time.Duration {
-	if b.left >= 0 {
+func (b *Bucket) throttleTime(rate float64) time.Duration {
+	if b.tokens >= 0 {
 		return 0
 	}
-	return time.Duration(-b.left / rate * float64(time.Second))
+	return time.Duration(-b.tokens / rate * float64(time.Second))
 }
 
 // IsFull reports whether the bucket is at capacity. A full bucket can be discarded, because a new bucket is
 // equivalent.
 func (b *Bucket) IsFull(rate float64, now time.Time) bool {
-	b.fill(rate, now)
-	return b.left >= b.full(rate)
+	b.refill(rate, now)
+	return b.tokens >= b.capacity(rate)
 }
 
-func (b *Bucket) full(rate float64) float64 {
+func (b *Bucket) capacity(rate float64) float64 {
 	return rate * Window.Seconds() / float64(max(1, b.Sharers))
 }

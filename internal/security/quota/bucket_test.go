@@ -73,13 +73,13 @@ func TestShare_ComesToTheQuota(t *testing.T) {
 			for i, w := range wanted {
 				var others []quota.Use
 				for j, g := range given {
-					if j != i && g.Given > 0 {
+					if j != i && g.Consumed > 0 {
 						others = append(others, g)
 					}
 				}
 				share := quota.Share(rate, others)
-				next[i] = quota.Use{Given: min(w, share), Wants: w > share}
-				total += next[i].Given
+				next[i] = quota.Use{Consumed: min(w, share), Throttled: w > share}
+				total += next[i].Consumed
 			}
 			given = next
 		}

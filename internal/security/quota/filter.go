@@ -9,7 +9,7 @@ type Filter struct {
 
 // Matches reports whether the entity satisfies all filters. If `strict` is true, the entity must also have no
 // components other than those in the filters.
-func Choose(e Entity, filters []Filter, strict bool) bool {
+func Matches(e Entity, filters []Filter, strict bool) bool {
 	for _, f := range filters {
 		n := e.Part(f.Type)
 		if n == nil || n.Scope == Absent || f.Name.Scope != Absent && *n != f.Name {

@@ -52,7 +52,7 @@ func (k Kind) IsValid() bool { return k > 0 && k < kinds }
 
 // AppliesTo reports whether the quota type can be set for the entity. The connection rate applies only to IP
 // entities, and all other types only to users and client ids.
-func (k Kind) Suits(e Entity) bool { return (k == Connections) == (e.IP.Scope != Absent) }
+func (k Kind) AppliesTo(e Entity) bool { return (k == Connections) == (e.IP.Scope != Absent) }
 
 // Check returns the reason why the value is invalid for this quota type, or "" if the value is valid.
 func (k Kind) Check(value float64) string {

@@ -11,15 +11,15 @@ type Values [kinds]float64
 
 // Limits is an immutable set of all configured client quotas.
 type Limits struct {
-	all ordered.Map[Entity, *Values]
-	set int // the number of quota values across all entities
+	all   ordered.Map[Entity, *Values]
+	count int // the number of quota values across all entities
 }
 
 // None returns an empty set of quotas.
 func None() *Limits { return &Limits{all: ordered.New[Entity, *Values](Entity.Compare)} }
 
 // Len returns the number of quota values that are set, across all entities.
-func (l *Limits) Len() int { return l.set }
+func (l *Limits) Len() int { return l.count }
 
 // Of returns the quotas that are set for exactly this entity, without falling back to defaults.
 func (l *Limits) Of(e Entity) Values {
@@ -36,12 +36,12 @@ func (l *Limits) All() iter.Seq2[Entity, *Values] { return ordered.All(l.all) }
 // quota.
 func (l *Limits) With(e Entity, k Kind, value float64) *Limits {
 	values := l.Of(e)
-	next := &Limits{all: l.all, set: l.set}
+	next := &Limits{all: l.all, count: l.count}
 	if values[k] > 0 {
-		next.set--
+		next.count--
 	}
 	if value > 0 {
-		next.set++
+		next.count++
 	}
 	values[k] = value
 	if values == (Values{}) {

@@ -104,7 +104,7 @@ func TestChoose(t *testing.T) {
 		"no client":       {of(ann, none), []quota.Filter{user(ann), client}, false, false},
 		"an unknown type": {of(ann, none), []quota.Filter{{Type: "planet"}}, false, false},
 	} {
-		if quota.Choose(x.e, x.filters, false) != x.loose || quota.Choose(x.e, x.filters, true) != x.strict {
+		if quota.Matches(x.e, x.filters, false) != x.loose || quota.Matches(x.e, x.filters, true) != x.strict {
 			t.Errorf("%s: want %v, and %v strictly", name, x.loose, x.strict)
 		}
 	}

@@ -2,9 +2,9 @@ package quota
 
 // Use is a client's recent consumption of a quota on one broker.
 type Use struct {
-	Given float64 // in the quota's units per second
+	Consumed float64 // in the quota's units per second
 	// Throttled is true if the client was throttled on that broker.
-	Wants bool
+	Throttled bool
 }
 
 // Share returns this broker's part of the cluster-wide quota `rate`, given the client's usage on the other brokers.
@@ -14,10 +14,10 @@ type Use struct {
 func Share(rate float64, others []Use) float64 {
 	left, wanting := rate, 1.0
 	for _, x := range others {
-		if x.Wants {
+		if x.Throttled {
 			wanting++
 		} else {
-			left -= x.Given
+			left -= x.Consumed
 		}
 	}
 	return max(left/wanting, rate/float64(1+len(others)))

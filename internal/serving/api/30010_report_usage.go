@@ -12,9 +12,9 @@ import (
 func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageRequest) *Reply {
 	list := make([]usage.Report, 0, len(q.Accounts))
 	for _, x := range q.Accounts {
-		list = append(list, usage.Report{ID: x.ID, Use: quota.Use{Given: x.Given, Wants: x.Wants}})
+		list = append(list, usage.Report{ID: x.ID, Use: quota.Use{Consumed: x.Given, Throttled: x.Wants}})
 	}
-	a.meter.Book.Hear(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
+	a.meter.Book.Receive(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
 	out := wire.NewReportUsageResponse()
 	return respond(r, &out)
 }
@@ -28,7 +28,7 @@ func (a *API) Usage(brokers int) *wire.ReportUsageRequest {
 	}
 	q := wire.NewReportUsageRequest()
 	for _, x := range list {
-		q.Accounts = append(q.Accounts, wire.ReportUsageRequestAccount{ID: x.ID, Given: x.Given, Wants: x.Wants})
+		q.Accounts = append(q.Accounts, wire.ReportUsageRequestAccount{ID: x.ID, Given: x.Consumed, Wants: x.Throttled})
 	}
 	return &q
 }

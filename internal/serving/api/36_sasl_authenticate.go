@@ -6,7 +6,7 @@ package api
 //	2 flexible
 //
 // A failed authentication is answered after connection.failed.authentication.delay.ms, and the connection is
-// closed. Repeated wrong passwords are delayed longer (see login.Tries). A client that has exceeded the limit on
+// closed. Repeated wrong passwords are delayed longer (see login.AttemptLimiter). A client that has exceeded the limit on
 // attempts is disconnected without a response, so that a client with the correct password treats the failure as
 // retriable.
 
@@ -50,8 +50,8 @@ func (a *API) saslAuthenticate(r *Request) (*Reply, Pending) {
 
 // authErrorMessage returns the error message for a failed authentication. Clients show this message to their users.
 func (a *API) said(err error, mechanism string, again bool) string {
-	if refused, ok := errors.AsType[*login.RefusedError](err); ok && refused.Say != "" {
-		return refused.Say
+	if refused, ok := errors.AsType[*login.RefusedError](err); ok && refused.ClientMessage != "" {
+		return refused.ClientMessage
 	}
 	during := "authentication"
 	if again {

@@ -32,7 +32,7 @@ func (a *API) describeClientQuotas(r *Request) (*Reply, Pending) {
 	none := ""
 	out.Entries, out.ErrorMessage = []wire.DescribeClientQuotasResponseEntry{}, &none
 	for of, values := range a.o.Quorum.Image().Quotas().All() {
-		if quota.Choose(of, filters, q.Strict) {
+		if quota.Matches(of, filters, q.Strict) {
 			out.Entries = append(out.Entries, describeQuota(of, values))
 		}
 	}

@@ -344,13 +344,13 @@ func (s *Stats) Requests(key kafka.APIKey) (total, failed int64) {
 // New makes the API of a broker.
 func New(o Options) *API {
 	if o.Audit == nil {
-		o.Audit = audit.Nobody{}
+		o.Audit = audit.NopLog{}
 	}
 	slots := func() int { return o.Broker.Settings().FetchSessions }
 	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
 		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
 		listings: newSharedListings(o.Clock, sharedBytesMax), logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
-	a.meter = throttle.Meter{Book: usage.NewBook(), Clock: o.Clock, Waits: &a.stats.Waits}
+	a.meter = throttle.Meter{Book: usage.NewTracker(), Clock: o.Clock, Waits: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]

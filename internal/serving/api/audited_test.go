@@ -13,7 +13,7 @@ import (
 
 // changes is an audit log that remembers what was changed.
 type changes struct {
-	audit.Nobody
+	audit.NopLog
 	mu   sync.Mutex
 	list []audit.Change
 }

@@ -80,15 +80,15 @@ func operates(x *permission) bool {
 	return x.extra == security || x.extra == guarded || sees && (x.resource == access.Cluster || x.resource == access.Topic)
 }
 
-func question(c *Conn, op access.Operation, resource access.Resource, name string) access.Question {
+func question(c *Conn, op access.Operation, resource access.Resource, name string) access.Request {
 	if resource == access.Cluster {
 		name = access.ClusterName
 	}
-	return access.Question{Principal: c.Principal, Host: c.Host(), Operation: op, Resource: resource, Name: name}
+	return access.Request{Principal: c.Principal, Host: c.Host(), Operation: op, Resource: resource, Name: name}
 }
 
 // satisfied reports whether the rules allow what is asked for, or something as good.
-func (a *API) satisfied(q access.Question, or extra) bool {
+func (a *API) satisfied(q access.Request, or extra) bool {
 	if a.allows(q) {
 		return true
 	}
@@ -104,9 +104,9 @@ func (a *API) satisfied(q access.Question, or extra) bool {
 }
 
 // allows reports whether the rules say yes.
-func (a *API) allows(q access.Question) bool { return a.ruled(q, (*access.Rules).Decide) }
+func (a *API) allows(q access.Request) bool { return a.ruled(q, (*access.Rules).Decide) }
 
-func (a *API) ruled(q access.Question, decide func(*access.Rules, access.Question) access.Decision) bool {
+func (a *API) ruled(q access.Request, decide func(*access.Rules, access.Request) access.Decision) bool {
 	s := &a.settings().Access
 	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, decide)
 }

@@ -117,7 +117,7 @@ func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user,
 	if err != nil {
 		return login.Identity{}, a.refuseGuest(ctx, c, by, err)
 	}
-	return plain.Who(), nil
+	return plain.Identity(), nil
 }
 
 // rejectPassword counts and audits a failed password check, waits for the failure delay, and returns the error for
@@ -130,7 +130,7 @@ func (a *API) refuseGuest(ctx context.Context, c *Conn, by audit.Caller, err err
 	}
 	a.o.Audit.LoginFailed(failedLogin(by, kafka.Plain, refused))
 	delay := a.login(c).FailureDelay
-	if refused.Wrong {
+	if refused.WrongPassword {
 		delay = max(delay, a.logins.Hold(c.Host(), refused.User))
 	}
 	clock.Wait(ctx, a.o.Clock, delay, nil)

@@ -119,13 +119,13 @@ type operatorLogin struct{ *auth.OperatorServer }
 // Step implements login.Exchange.
 func (o operatorLogin) Step(message []byte) (reply []byte, done bool, err error) {
 	if reply, done, err = o.OperatorServer.Step(message); err != nil {
-		err = &login.RefusedError{Say: err.Error(), Why: "an operator's login with the broker's secret: " + err.Error()}
+		err = &login.RefusedError{ClientMessage: err.Error(), Why: "an operator's login with the broker's secret: " + err.Error()}
 	}
 	return reply, done, err
 }
 
-// Who implements login.Exchange.
-func (operatorLogin) Who() login.Identity { return login.Identity{Principal: kafka.Operator} }
+// Identity implements login.Exchange.
+func (operatorLogin) Identity() login.Identity { return login.Identity{Principal: kafka.Operator} }
 
 // IsOperator reports whether the client has authenticated with the broker secret. Any goroutine may call it.
 func (c *Conn) IsOperator() bool { return c.admission.in.Load() && c.Principal == kafka.Operator }
@@ -153,9 +153,9 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 	if err != nil || !done {
 		return reply, false, err
 	}
-	who := s.exchange.Who()
+	who := s.exchange.Identity()
 	if s.in.Load() && who.Principal != c.Principal {
-		return nil, false, &login.RefusedError{Say: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s",
+		return nil, false, &login.RefusedError{ClientMessage: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s",
 			c.Principal, who.Principal),
 			Why: "the client logged in again as somebody else"}
 	}
@@ -166,7 +166,7 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 		s.among, s.user = &a.loggedIn, proved.User
 	}
 	s.exchange, s.bare = nil, false
-	s.until = until(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Until)
+	s.until = until(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Expires)
 	if !s.in.Load() { // Set the principal only once, because other goroutines read it after authentication.
 		c.Principal = who.Principal
 		s.in.Store(true)
@@ -200,7 +200,7 @@ func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 		reply = dropReply()
 	}
 	delay := a.login(r.Conn).FailureDelay
-	if ok && refused.Wrong {
+	if ok && refused.WrongPassword {
 		delay = max(delay, a.logins.Hold(r.Conn.Host(), refused.User))
 	}
 	reply.Because("its login has failed").MakeLast()

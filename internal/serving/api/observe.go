@@ -37,7 +37,7 @@ func (w *watch) end() {
 
 // observe records that the ACLs would have denied the client the permission x on the named resource.
 func (a *API) observe(c *Conn, x *permission, name string) {
-	asked := access.DeniedRequest{Question: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
+	asked := access.DeniedRequest{Request: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()
@@ -63,7 +63,7 @@ func (a *API) Observed() (mode string, log *access.Observed, refusals []access.R
 		case r.Operation == access.IdempotentWrite:
 			or = writers
 		}
-		if !a.satisfied(r.Question, or) {
+		if !a.satisfied(r.Request, or) {
 			refusals = append(refusals, r)
 		}
 	}

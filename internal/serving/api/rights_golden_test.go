@@ -283,7 +283,7 @@ func (x entitled) tries(n *api.Need) bool {
 	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.rights, func(r right) bool {
 		rules := access.None().With(access.Rule{Resource: access.Resource(r.kind), Pattern: access.Literal, Name: r.name,
 			Principal: access.Everybody, Host: access.Wildcard, Operation: access.Operation(r.op), Permission: access.Allow})
-		return rules.Decide(access.Question{Operation: n.Operation, Resource: n.Resource, Name: r.name}) == access.Allowed
+		return rules.Decide(access.Request{Operation: n.Operation, Resource: n.Resource, Name: r.name}) == access.Allowed
 	})
 }
 

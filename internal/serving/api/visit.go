@@ -86,7 +86,7 @@ func (a *API) recognise(ctx context.Context, c *Conn, v Visitor) (kafka.ErrorCod
 	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
 	_, _, err := plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
 	if err == nil {
-		c.Principal = plain.Who().Principal
+		c.Principal = plain.Identity().Principal
 		return kafka.ErrNone, ""
 	}
 	failed := audit.FailedLogin{Caller: c.caller(), Mechanism: "HTTP Basic", Reason: err.Error()}

@@ -29,15 +29,15 @@ type Options struct {
 	// TokenKeys returns the token signing keys for a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
 	// StaticUsers holds the SCRAM users that this broker's environment variables define, by listener.
-	Written map[string]login.Written
+	Written map[string]login.StaticUsers
 }
 
 // TokenKeys provides the public keys with which a listener verifies OAUTHBEARER tokens.
 type TokenKeys interface {
-	// Now returns the cached keys. It never blocks.
-	Now() login.KeySet
-	// Newer refreshes the keys from the identity provider, if a refresh is warranted, and returns the current keys.
-	Newer(gone <-chan struct{}) login.KeySet
+	// Current returns the cached keys. It never blocks.
+	Current() login.KeySet
+	// Refetch refreshes the keys from the identity provider, if a refresh is warranted, and returns the current keys.
+	Refetch(gone <-chan struct{}) login.KeySet
 }
 
 // Logins holds the state that all authentications on a broker share. It is safe for concurrent use.
@@ -49,8 +49,8 @@ type Logins struct {
 	plain turns // Limits concurrent PLAIN checks, which take milliseconds.
 	scram turns // Limits concurrent SCRAM checks, which take microseconds and must not wait behind PLAIN checks.
 	mu    sync.Mutex
-	known *login.Memory
-	tries login.Tries
+	known *login.PasswordCache
+	tries login.AttemptLimiter
 	decoy login.Decoy
 	liked time.Time // When the decoy's parameters were last matched to the real credentials.
 }
@@ -60,7 +60,7 @@ type Logins struct {
 func New(o Options, c clock.Clock, image func() *meta.Image) *Logins {
 	var key [32]byte
 	o.Rand.Read(key[:])
-	return &Logins{o: o, clock: c, image: image, known: login.NewMemory(key), decoy: login.Decoy{Key: o.Key},
+	return &Logins{o: o, clock: c, image: image, known: login.NewPasswordCache(key), decoy: login.Decoy{Key: o.Key},
 		plain: make(turns, min(max(1, runtime.GOMAXPROCS(0)/loginShare), turnsMax)), scram: make(turns, turnsMax)}
 }
 
@@ -99,9 +99,9 @@ func (l *Logins) nonce() string {
 func (l *Logins) ValidateToken(c Client, token string) (login.Identity, error) {
 	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
 	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, Skew: t.Skew}
-	who, err := rules.Validate(token, keys.Now(), l.clock.Now())
+	who, err := rules.Validate(token, keys.Current(), l.clock.Now())
 	if errors.Is(err, login.ErrUnknownKey) {
-		return rules.Validate(token, keys.Newer(c.Gone), l.clock.Now())
+		return rules.Validate(token, keys.Refetch(c.Gone), l.clock.Now())
 	}
 	return who, err
 }
@@ -114,7 +114,7 @@ func (l *Logins) Users(c Client) login.Users {
 		},
 		Decoy:     l.decoyNow(),
 		Passwords: c.Settings().Passwords,
-		Known:     known{l},
+		Cache:     known{l},
 		Guard:     guard{l, c.Host},
 	}
 }
@@ -128,7 +128,7 @@ func (l *Logins) IsWritten(listener string, c *credential.Credential) bool {
 func (l *Logins) Hold(host, user string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.tries.Hold(host, user, l.clock.Now())
+	return l.tries.FailureDelay(host, user, l.clock.Now())
 }
 
 // withStaticUsers adds the listener's users from environment variables to `users`. A user in the cluster metadata
@@ -156,7 +156,7 @@ func (l *Logins) decoyNow() login.Decoy {
 		for _, c := range l.image().Credentials() {
 			all = append(all, c.Stored())
 		}
-		l.decoy.Like(all)
+		l.decoy.Imitate(all)
 	}
 	return l.decoy
 }

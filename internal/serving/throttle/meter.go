@@ -24,7 +24,7 @@ type Waits [quota.KindsMax]atomic.Int64
 // Meter charges the clients of one broker against their quotas. All fields are required. It is safe for concurrent
 // use.
 type Meter struct {
-	Book  *usage.Book
+	Book  *usage.Tracker
 	Clock clock.Clock
 	Waits *Waits
 }

@@ -43,7 +43,7 @@ func (s *Spending) TrySpend(k quota.Kind, amount float64) (wait time.Duration, o
 }
 
 func (s *Spending) silence(k quota.Kind, wait time.Duration) {
-	s.meter.Waits[k].Add(int64(s.client.Silence(s.meter.Clock, min(wait, k.PauseMax()))))
+	s.meter.Waits[k].Add(int64(s.client.Silence(s.meter.Clock, min(wait, k.ThrottleMax()))))
 }
 
 // Rate returns the client's quota of kind k, or 0 if there is no limit.

@@ -20,23 +20,23 @@ const (
 	// write.
 	repairMax = 16 << 20
 	// linePrefix begins every audit line, and therefore identifies a file as an audit log.
-	begins = `{"time":"`
+	linePrefix = `{"time":"`
 )
 
 // file is the audit log on disk. The file is reopened for each write, so an administrator may move or truncate it
 // at any time.
 type file struct {
-	fs      vfs.FS
-	name    string
-	partMax int64
-	whole   bool // tailIntact is true if the end of the file has been checked and no partial write has been left since.
+	fs         vfs.FS
+	name       string
+	partMax    int64
+	tailIntact bool // tailIntact is true if the end of the file has been checked and no partial write has been left since.
 }
 
 // append writes complete lines to the log, and rotates the log first if needed. If append returns nil, the lines
 // are durable. Otherwise none of the lines counts as written.
 func (f *file) append(lines []byte) error {
 	info, err := f.fs.Stat(f.name)
-	if err == nil && f.whole && info.Size > 0 && info.Size+int64(len(lines)) > f.partMax {
+	if err == nil && f.tailIntact && info.Size > 0 && info.Size+int64(len(lines)) > f.partMax {
 		err = f.rotate()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -51,7 +51,7 @@ func (f *file) append(lines []byte) error {
 
 func (f *file) appendTo(h vfs.File, lines []byte) error {
 	size, err := h.Size()
-	if err == nil && !f.whole {
+	if err == nil && !f.tailIntact {
 		size, err = repairTail(h, size)
 	}
 	if err != nil {
@@ -64,9 +64,9 @@ func (f *file) appendTo(h vfs.File, lines []byte) error {
 	if err == nil && size == 0 {
 		err = f.fs.SyncDir(path.Dir(f.name))
 	}
-	f.whole = err == nil
+	f.tailIntact = err == nil
 	if err != nil { // Remove the partial write, because the caller retries the same lines.
-		f.whole = h.Truncate(size) == nil
+		f.tailIntact = h.Truncate(size) == nil
 	}
 	return err
 }
@@ -116,11 +116,11 @@ func (f *file) exists(i int) bool {
 // repairTail truncates the incomplete or damaged lines that a crash left at the end of the log, and returns the new
 // size. If the file is not an audit log, repairTail returns an error and changes nothing.
 func repairTail(h vfs.File, size int64) (int64, error) {
-	head := make([]byte, min(size, int64(len(begins))))
+	head := make([]byte, min(size, int64(len(linePrefix))))
 	if err := vfs.ReadFull(h, head, 0); err != nil {
 		return 0, err
 	}
-	if !strings.HasPrefix(begins, string(head)) && strings.Trim(string(head), "\x00") != "" {
+	if !strings.HasPrefix(linePrefix, string(head)) && strings.Trim(string(head), "\x00") != "" {
 		return 0, fmt.Errorf("%s is not an audit log: set audit.log.file to the name of another file", h.Name())
 	}
 	from := max(0, size-repairMax)

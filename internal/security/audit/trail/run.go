@@ -12,11 +12,11 @@ import (
 
 const (
 	// writeInterval is the minimum time between two writes to the audit log. Each write is followed by an fsync.
-	pause = time.Second
+	writeInterval = time.Second
 	// retryDelay is the delay before a failed write to the audit log is retried.
-	pauseAfterFailure = 5 * time.Second
+	retryDelay = 5 * time.Second
 	// idleWait is how long Run sleeps if no aggregation window is open and no event arrives.
-	idle = time.Hour
+	idleWait = time.Hour
 )
 
 var errFull = errors.New("the disk is nearly full")
@@ -27,45 +27,45 @@ func (t *Trail) Run(ctx context.Context) {
 	for going := true; going; {
 		t.closeWindow(false)
 		switch {
-		case !t.fill(&next):
-			going = clock.Wait(ctx, t.o.Env.Clock, t.rest(), t.wake)
+		case !t.nextBatch(&next):
+			going = clock.Wait(ctx, t.o.Env.Clock, t.sleepDuration(), t.wake)
 		case t.write(&next):
-			going = clock.Wait(ctx, t.o.Env.Clock, pause, nil)
+			going = clock.Wait(ctx, t.o.Env.Clock, writeInterval, nil)
 		default:
-			going = clock.Wait(ctx, t.o.Env.Clock, pauseAfterFailure, nil)
+			going = clock.Wait(ctx, t.o.Env.Clock, retryDelay, nil)
 		}
 	}
 	t.closeWindow(true)
-	for t.fill(&next) && t.write(&next) {
+	for t.nextBatch(&next) && t.write(&next) {
 	}
 }
 
 // sleepDuration returns how long Run may sleep if no event arrives: until the current aggregation window ends, or
 // idleWait if no window is open.
-func (t *Trail) rest() time.Duration {
+func (t *Trail) sleepDuration() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if ends, open := t.mu.digest.Ends(); open {
+	if ends, open := t.mu.digest.WindowEnd(); open {
 		return max(0, ends.Sub(t.o.Env.Clock.Now()))
 	}
-	return idle
+	return idleWait
 }
 
 // closeWindow buffers the summary lines for repeated events if the aggregation window has ended or `force` is true.
 // While the buffer is backed up, the window stays open and repeats continue to be counted.
-func (t *Trail) closeWindow(anyway bool) {
+func (t *Trail) closeWindow(force bool) {
 	now := t.o.Env.Clock.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	ends, open := t.mu.digest.Ends()
-	if open && (anyway || !now.Before(ends) && len(t.mu.waiting) < waitingMax/2) {
+	ends, open := t.mu.digest.WindowEnd()
+	if open && (force || !now.Before(ends) && len(t.mu.waiting) < waitingMax/2) {
 		t.mu.waiting = t.mu.digest.Close(t.mu.waiting, now)
 	}
 }
 
 // nextBatch moves the buffered lines into *next, unless *next still holds a failed write to retry. It returns false
 // if there is nothing to write.
-func (t *Trail) fill(next *[]byte) bool {
+func (t *Trail) nextBatch(next *[]byte) bool {
 	if len(*next) > 0 {
 		return true
 	}

@@ -16,7 +16,7 @@ const (
 	waitingMax = 1 << 20
 	// disableDelay is how long the audit log keeps recording after security is turned off, so that the log records
 	// who turned security off.
-	offAfter = time.Minute
+	disableDelay = time.Minute
 )
 
 // Options configures a Trail. All fields are required.
@@ -68,33 +68,33 @@ func (t *Trail) Stats() Stats {
 }
 
 // SetEnabled turns the recording of events on or off. After it is turned off, recording continues for disableDelay.
-func (t *Trail) Switch(on bool) {
+func (t *Trail) SetEnabled(on bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.on && !on {
-		t.mu.until = t.o.Env.Clock.Now().Add(offAfter)
+		t.mu.until = t.o.Env.Clock.Now().Add(disableDelay)
 	}
 	t.mu.on = on
 }
 
 // Refused implements audit.Log.
 func (t *Trail) Refused(r audit.Refusal) {
-	t.take(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.Refused(dst, now, r) })
+	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.Refused(dst, now, r) })
 }
 
 // LoginFailed implements audit.Log.
 func (t *Trail) LoginFailed(f audit.FailedLogin) {
-	t.take(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.LoginFailed(dst, now, f) })
+	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.LoginFailed(dst, now, f) })
 }
 
 // Changed implements audit.Log.
 func (t *Trail) Changed(c audit.Change) {
-	t.take(true, func(dst []byte, now time.Time) []byte { return t.mu.digest.Changed(dst, now, c) })
+	t.enqueue(true, func(dst []byte, now time.Time) []byte { return t.mu.digest.Changed(dst, now, c) })
 }
 
 // enqueue buffers the line, if any, that appendLine produces for an event. If the buffer is full, the event is
 // counted as lost. `change` is true for administrative changes, which have a separate budget.
-func (t *Trail) take(change bool, appendLine func(dst []byte, now time.Time) []byte) {
+func (t *Trail) enqueue(change bool, appendLine func(dst []byte, now time.Time) []byte) {
 	now := t.o.Env.Clock.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -44,7 +44,7 @@ func start(t *testing.T, ground *env.Test, limit int64) *rig {
 	r := &rig{t: t, ground: ground}
 	log := slog.New(slog.NewTextHandler(&r.said, nil))
 	r.Trail = trail.New(trail.Options{Env: ground.Env, File: name, Bytes: limit, Full: r.full.Load, Log: log})
-	r.Switch(true)
+	r.SetEnabled(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -123,7 +123,7 @@ func TestTrail_IsThereAtOnce(t *testing.T) {
 func TestTrail_OffTellsWhoTurnedItOff(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := start(t, env.NewTest(1), 1<<20)
-		r.Switch(false)
+		r.SetEnabled(false)
 		r.change("security.mode")
 		<-time.After(2 * time.Minute)
 		r.change("after")

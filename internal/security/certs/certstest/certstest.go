@@ -45,7 +45,7 @@ func New(t TB) *Authority {
 
 // Intermediate creates an intermediate CA signed by `a`. The new CA expires after the duration `valid`, which may
 // be negative. Its validity starts an hour before now or before its expiry, whichever is earlier.
-func (a *Authority) Below(t TB, name string, valid time.Duration) *Authority {
+func (a *Authority) Intermediate(t TB, name string, valid time.Duration) *Authority {
 	t.Helper()
 	return (&Authority{Cert: &x509.Certificate{Subject: pkix.Name{CommonName: name}}, key: newKey(t)}).Renewed(t, a, valid)
 }

@@ -25,7 +25,7 @@ type Options struct {
 	Log     *slog.Logger
 	// RootCAs returns the CAs for verifying an HTTPS server, and is called for each fetch. Nil selects the system's
 	// CAs.
-	Authorities func() (*x509.CertPool, error)
+	RootCAs func() (*x509.CertPool, error)
 	// Proxy returns the proxy for an HTTPS request. Nil means no proxy.
 	Proxy func(*http.Request) (*url.URL, error)
 }
@@ -47,10 +47,10 @@ type Keys struct {
 
 const (
 	// refetchIntervalMin is how long after a fetch a token with an unknown key may trigger another fetch.
-	unknownPause = 30 * time.Second
+	refetchIntervalMin = 30 * time.Second
 	// backoffMin and backoffMax bound the exponential backoff after failed fetches.
-	pauseMin = time.Second
-	pauseMax = time.Minute
+	backoffMin = time.Second
+	backoffMax = time.Minute
 )
 
 // New returns an empty key cache. The caller must run Run to load the keys.
@@ -65,7 +65,7 @@ func New(o Options) (*Keys, error) {
 }
 
 // Current returns the cached key set. It never waits for a fetch.
-func (k *Keys) Now() login.KeySet {
+func (k *Keys) Current() login.KeySet {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.set
@@ -81,14 +81,14 @@ func (k *Keys) IsFailing() bool {
 // Refetch triggers a fetch, waits for it, and returns the cached key set. Call it when a token is signed with an
 // unknown key. It does not wait if the last fetch is too recent or `gone` is closed, but the result may still be
 // newer than the caller's keys.
-func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
+func (k *Keys) Refetch(gone <-chan struct{}) login.KeySet {
 	if next := k.requestFetch(); next != nil {
 		select {
 		case <-next:
 		case <-gone:
 		}
 	}
-	return k.Now()
+	return k.Current()
 }
 
 // requestFetch asks Run for a fetch, and returns a channel that is closed when the fetch finishes. It returns nil
@@ -96,11 +96,11 @@ func (k *Keys) Newer(gone <-chan struct{}) login.KeySet {
 func (k *Keys) requestFetch() <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	least := unknownPause
+	least := refetchIntervalMin
 	if k.mu.set.Len() == 0 { // Skip the minimum interval, because no client can authenticate until some keys are loaded.
 		least = 0
 	}
-	if !k.mu.looked.IsZero() && k.o.Clock.Since(k.mu.looked) < max(least, pause(k.mu.failed)) {
+	if !k.mu.looked.IsZero() && k.o.Clock.Since(k.mu.looked) < max(least, retryBackoff(k.mu.failed)) {
 		return nil
 	}
 	clock.Signal(k.wake)
@@ -108,11 +108,11 @@ func (k *Keys) requestFetch() <-chan struct{} {
 }
 
 // retryBackoff returns the delay before the next fetch after `failed` consecutive failures.
-func pause(failed int) time.Duration {
+func retryBackoff(failed int) time.Duration {
 	if failed == 0 {
 		return 0
 	}
-	return min(pauseMin<<min(failed-1, 10), pauseMax)
+	return min(backoffMin<<min(failed-1, 10), backoffMax)
 }
 
 // refresh fetches the key set once, updates the cache on success, and wakes the callers that wait in Refetch.
@@ -142,11 +142,11 @@ func (k *Keys) refresh(ctx context.Context) {
 
 // nextFetchDelay returns the time until the next scheduled fetch: the backoff after a failure, and otherwise the
 // refresh interval.
-func (k *Keys) wait() time.Duration {
+func (k *Keys) nextFetchDelay() time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.mu.failed > 0 {
-		return pause(k.mu.failed)
+		return retryBackoff(k.mu.failed)
 	}
 	return k.o.Refresh
 }

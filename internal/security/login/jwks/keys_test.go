@@ -84,7 +84,7 @@ func serve(text string) http.HandlerFunc {
 }
 
 // newer asks for newer keys, and tells how many there are.
-func (r *rig) newer() int { return r.keys.Newer(nil).Len() }
+func (r *rig) newer() int { return r.keys.Refetch(nil).Len() }
 
 // TestKeys_UnknownOnesCauseFewLooks: however many tokens with unknown keys come.
 func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
@@ -100,7 +100,7 @@ func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
 		}
 	}
 	r.clock.Advance(30 * time.Second)
-	if n := r.newer(); n != 2 || r.keys.Now().Len() != 2 {
+	if n := r.newer(); n != 2 || r.keys.Current().Len() != 2 {
 		t.Errorf("after half a minute: %d keys", n)
 	}
 	if n := r.asked.Load(); n != 2 {
@@ -129,8 +129,8 @@ func TestKeys_GoodOnesStay(t *testing.T) {
 	} {
 		r.reply.Store(&reply)
 		r.clock.Advance(time.Hour) // also past the pause after failures
-		if n := r.newer(); n != 3 || r.keys.Now().Len() != 3 {
-			t.Errorf("%s: %d keys, %d in force", what, n, r.keys.Now().Len())
+		if n := r.newer(); n != 3 || r.keys.Current().Len() != 3 {
+			t.Errorf("%s: %d keys, %d in force", what, n, r.keys.Current().Len())
 		}
 	}
 }
@@ -185,7 +185,7 @@ func TestKeys_AServerThatHangs(t *testing.T) {
 				t.Fatal(err)
 			}
 			go k.Run(t.Context())
-			if n := k.Newer(nil).Len(); n != c.known {
+			if n := k.Refetch(nil).Len(); n != c.known {
 				t.Fatalf("%s: %d keys at first", c.where, n)
 			}
 			server.now.Store(&c.hangs)
@@ -193,11 +193,11 @@ func TestKeys_AServerThatHangs(t *testing.T) {
 			synctest.Wait()
 			began := time.Now()
 			time.AfterFunc(5*time.Second, func() {
-				if n := k.Now().Len(); n != c.known {
+				if n := k.Current().Len(); n != c.known {
 					t.Errorf("%s: %d keys count meanwhile", c.where, n)
 				}
 			})
-			set := k.Newer(nil)
+			set := k.Refetch(nil)
 			if took := time.Since(began); took > 10*time.Second || c.known > 0 && took < 10*time.Second || set.Len() != c.known {
 				t.Errorf("%s: %d keys after %v", c.where, set.Len(), took)
 			}

@@ -6,7 +6,7 @@ import "context"
 func (k *Keys) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		k.refresh(ctx)
-		t := k.o.Clock.NewTimer(k.wait())
+		t := k.o.Clock.NewTimer(k.nextFetchDelay())
 		select {
 		case <-t.C():
 		case <-k.wake:

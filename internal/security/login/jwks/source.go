@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	readLimit = 10 * time.Second
-	sizeMax   = 256 << 10
+	fetchTimeout = 10 * time.Second
+	sizeMax      = 256 << 10
 )
 
 func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
@@ -38,15 +38,17 @@ func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
 // transport returns an HTTP transport without keep-alive, because fetches are rare (hourly by default). Dialling
 // and the TLS handshake have their own timeouts, because they continue after the request is cancelled.
 func (k *Keys) transport() (*http.Transport, error) {
-	t := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: readLimit,
-		DialContext: func(_ context.Context, _, address string) (net.Conn, error) { return k.o.Net.Dial(address, readLimit) }}
+	t := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: fetchTimeout,
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+			return k.o.Net.Dial(address, fetchTimeout)
+		}}
 	// Use no proxy for plain HTTP. The server is on this machine, and a proxy could replace the keys.
 	if k.source.Scheme != "https" {
 		return t, nil
 	}
 	t.Proxy = k.o.Proxy
-	if k.o.Authorities != nil {
-		roots, err := k.o.Authorities()
+	if k.o.RootCAs != nil {
+		roots, err := k.o.RootCAs()
 		if err != nil {
 			return nil, err
 		}
@@ -56,7 +58,7 @@ func (k *Keys) transport() (*http.Transport, error) {
 }
 
 func (k *Keys) fetch(ctx context.Context) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, k.source.String(), nil)
 	if err != nil {

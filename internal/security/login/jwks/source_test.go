@@ -33,7 +33,7 @@ func firstLook(t *testing.T, o jwks.Options) int {
 	done := make(chan struct{})
 	go func() { defer close(done); k.Run(ctx) }()
 	defer func() { cancel(); <-done }()
-	return k.Newer(nil).Len()
+	return k.Refetch(nil).Len()
 }
 
 func TestKeys_OfKubernetes(t *testing.T) {
@@ -81,10 +81,10 @@ func TestKeys_BehindAnAuthorityAndAProxy(t *testing.T) {
 		o             jwks.Options
 		keys, tunnels int
 	}{
-		"its authority":        {jwks.Options{URL: provider.URL, Authorities: trusting(own, nil)}, 1, 0},
-		"another authority":    {jwks.Options{URL: provider.URL, Authorities: trusting(x509.NewCertPool(), nil)}, 0, 0},
-		"a broken truststore":  {jwks.Options{URL: provider.URL, Authorities: trusting(own, errors.New("damaged"))}, 0, 0},
-		"through a proxy":      {jwks.Options{URL: provider.URL, Authorities: trusting(own, nil), Proxy: through}, 1, 1},
+		"its authority":        {jwks.Options{URL: provider.URL, RootCAs: trusting(own, nil)}, 1, 0},
+		"another authority":    {jwks.Options{URL: provider.URL, RootCAs: trusting(x509.NewCertPool(), nil)}, 0, 0},
+		"a broken truststore":  {jwks.Options{URL: provider.URL, RootCAs: trusting(own, errors.New("damaged"))}, 0, 0},
+		"through a proxy":      {jwks.Options{URL: provider.URL, RootCAs: trusting(own, nil), Proxy: through}, 1, 1},
 		"no proxy without TLS": {jwks.Options{URL: plain.URL, Proxy: through}, 2, 0},
 	} {
 		tunnels.Store(0)

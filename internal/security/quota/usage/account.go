@@ -11,21 +11,21 @@ import (
 )
 
 // peerReportTTL is how long a usage report from another broker stays valid.
-const heardMax = 3 * time.Second
+const peerReportTTL = 3 * time.Second
 
 // Account tracks one quota for all connections that share the quota. It is safe for concurrent use.
 type Account struct {
 	// brokers is the number of brokers that share the quota. It is nil for quota types that apply per broker.
-	brokers *atomic.Int64
-	mu      sync.Mutex
-	bucket  quota.Bucket
-	rate    float64   // this broker's part of the quota at the last use
-	given   quota.Use // unreported is the usage since the last report, as a total rather than a rate.
-	others  []heard
+	brokers    *atomic.Int64
+	mu         sync.Mutex
+	bucket     quota.Bucket
+	rate       float64   // this broker's part of the quota at the last use
+	unreported quota.Use // unreported is the usage since the last report, as a total rather than a rate.
+	peers      []peerUsage
 }
 
 // peerUsage is the usage of one account that another broker last reported.
-type heard struct {
+type peerUsage struct {
 	from kafka.BrokerID
 	use  quota.Use
 	at   time.Time
@@ -42,12 +42,12 @@ func (a *Account) share(rate float64, now time.Time) float64 {
 	if a.brokers != nil {
 		a.bucket.Sharers = int(a.brokers.Load())
 	}
-	a.others = slices.DeleteFunc(a.others, func(h heard) bool { return now.Sub(h.at) > heardMax })
-	if len(a.others) == 0 {
+	a.peers = slices.DeleteFunc(a.peers, func(h peerUsage) bool { return now.Sub(h.at) > peerReportTTL })
+	if len(a.peers) == 0 {
 		return rate
 	}
-	uses := make([]quota.Use, len(a.others))
-	for i, h := range a.others {
+	uses := make([]quota.Use, len(a.peers))
+	for i, h := range a.peers {
 		uses[i] = h.use
 	}
 	return quota.Share(rate, uses)
@@ -60,7 +60,7 @@ func (a *Account) Spend(amount, rate float64, now time.Time) time.Duration {
 	defer a.mu.Unlock()
 	a.rate = a.share(rate, now)
 	wait := a.bucket.Spend(amount, a.rate, now)
-	a.given.Given, a.given.Wants = a.given.Given+amount, a.given.Wants || wait > 0
+	a.unreported.Consumed, a.unreported.Throttled = a.unreported.Consumed+amount, a.unreported.Throttled || wait > 0
 	return wait
 }
 
@@ -72,9 +72,9 @@ func (a *Account) TrySpend(amount, rate float64, now time.Time) (in time.Duratio
 	a.rate = a.share(rate, now)
 	in, ok = a.bucket.TrySpend(amount, a.rate, now)
 	if ok {
-		a.given.Given += amount
+		a.unreported.Consumed += amount
 	}
-	a.given.Wants = a.given.Wants || !ok
+	a.unreported.Throttled = a.unreported.Throttled || !ok
 	return in, ok
 }
 

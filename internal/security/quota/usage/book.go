@@ -34,7 +34,7 @@ const (
 )
 
 // Tracker holds all quota accounts of a broker. It is safe for concurrent use.
-type Book struct {
+type Tracker struct {
 	mu       sync.Mutex
 	accounts map[ID]*Account
 	reported time.Time
@@ -42,18 +42,18 @@ type Book struct {
 }
 
 // NewTracker returns a Tracker without accounts.
-func NewBook() *Book { return &Book{accounts: make(map[ID]*Account)} }
+func NewTracker() *Tracker { return &Tracker{accounts: make(map[ID]*Account)} }
 
 // Account returns the account for the quota type k and the entity that shares the quota, and creates the account if
 // necessary.
-func (b *Book) Account(k quota.Kind, shared quota.Entity, now time.Time) *Account {
+func (b *Tracker) Account(k quota.Kind, shared quota.Entity, now time.Time) *Account {
 	id := idOf(k, shared)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	a := b.accounts[id]
 	if a == nil {
 		if len(b.accounts) >= accountsMax {
-			b.makeRoom(now)
+			b.evict(now)
 		}
 		a = &Account{}
 		if k != quota.RequestTime && k != quota.Connections {
@@ -66,7 +66,7 @@ func (b *Book) Account(k quota.Kind, shared quota.Entity, now time.Time) *Accoun
 
 // evict examines a sample of accounts and removes those with a full bucket, which are equivalent to new accounts.
 // If there is none, it removes an arbitrary account, whose clients then start again with a full bucket.
-func (b *Book) makeRoom(now time.Time) {
+func (b *Tracker) evict(now time.Time) {
 	n := 0
 	var last ID
 	for id, a := range b.accounts {

@@ -11,7 +11,7 @@ import (
 func user(name string) quota.Entity { return quota.Entity{User: quota.Only(name)} }
 
 func TestBook_ConnectionsShareAnAccount(t *testing.T) {
-	b, now := NewBook(), time.Unix(1000, 0)
+	b, now := NewTracker(), time.Unix(1000, 0)
 	ann := b.Account(quota.ProducedBytes, user("ann"), now)
 	if wait := ann.Spend(200, 10, now); wait != quota.Window {
 		t.Errorf("a wait of %s", wait)
@@ -32,7 +32,7 @@ func TestBook_ConnectionsShareAnAccount(t *testing.T) {
 // TestBook_IsBounded: clients that always call themselves otherwise do not fill the memory, and
 // whoever has to wait is not among the first to be forgotten.
 func TestBook_IsBounded(t *testing.T) {
-	b, now := NewBook(), time.Unix(1000, 0)
+	b, now := NewTracker(), time.Unix(1000, 0)
 	busy := b.Account(quota.ProducedBytes, user("busy"), now)
 	busy.Spend(1e6, 1, now)
 	for n := range accountsMax + 1000 {

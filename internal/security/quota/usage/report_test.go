@@ -11,7 +11,7 @@ import (
 // of it any more. Request time is nobody else's matter.
 func TestReport_BrokersShare(t *testing.T) {
 	now := time.Unix(1000, 0)
-	here, there := NewBook(), NewBook()
+	here, there := NewTracker(), NewTracker()
 	a, b := here.Account(quota.ProducedBytes, user("ann"), now), there.Account(quota.ProducedBytes, user("ann"), now)
 	here.Account(quota.RequestTime, user("ann"), now).Spend(5, 10, now)
 	here.Report(2, now)
@@ -20,32 +20,32 @@ func TestReport_BrokersShare(t *testing.T) {
 	}
 	a.Spend(30, 100, now)
 	list := here.Report(2, now.Add(2*time.Second))
-	if len(list) != 1 || list[0].Given != 30 || list[0].Wants {
+	if len(list) != 1 || list[0].Consumed != 30 || list[0].Throttled {
 		t.Fatalf("%+v", list)
 	}
-	there.Hear(1, list, now)
-	there.Hear(1, list, now) // again
+	there.Receive(1, list, now)
+	there.Receive(1, list, now) // again
 	if got := b.Share(100, now); got != 70 {
 		t.Errorf("the other broker gives %g, want 70", got)
 	}
 	a.Spend(5000, 100, now.Add(2*time.Second))
 	list = here.Report(2, now.Add(3*time.Second))
-	there.Hear(1, list, now)
-	if got := b.Share(100, now); !list[0].Wants || got != 50 {
+	there.Receive(1, list, now)
+	if got := b.Share(100, now); !list[0].Throttled || got != 50 {
 		t.Errorf("the other broker gives %g of what both want, want 50", got)
 	}
-	if got := b.Share(100, now.Add(heardMax+1)); got != 100 {
+	if got := b.Share(100, now.Add(peerReportTTL+1)); got != 100 {
 		t.Errorf("alone, the other broker gives %g, want 100", got)
 	}
 }
 
 func TestReport_IsBounded(t *testing.T) {
-	b, now := NewBook(), time.Unix(1000, 0)
+	b, now := NewTracker(), time.Unix(1000, 0)
 	for n := range ReportMax + 10 {
 		b.Account(quota.ProducedBytes, user(string(rune('a'+n))), now).Spend(float64(n+1), 1e6, now)
 	}
 	list := b.Report(2, now)
-	if len(list) != ReportMax || list[0].Given < list[1].Given || list[ReportMax-1].Given < 10 {
+	if len(list) != ReportMax || list[0].Consumed < list[1].Consumed || list[ReportMax-1].Consumed < 10 {
 		t.Errorf("%d accounts, the first gave %v", len(list), list[0])
 	}
 }
@@ -55,7 +55,7 @@ func TestReport_IsBounded(t *testing.T) {
 func TestReport_BrokersSaveTogether(t *testing.T) {
 	now, free := time.Unix(1000, 0), 0.0
 	for range 3 {
-		b := NewBook()
+		b := NewTracker()
 		b.Report(3, now)
 		for a := b.Account(quota.ConsumedBytes, user("ann"), now); a.Spend(1, 30, now) == 0; {
 			free++
