@@ -96,7 +96,7 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, formMax)
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	user, holds, err := c.o.Host.LogIn(ctx, admin.Visitor{From: r.RemoteAddr, Encrypted: r.TLS != nil,
+	user, holds, err := c.o.Host.LogIn(ctx, admin.HTTPCaller{From: r.RemoteAddr, Encrypted: r.TLS != nil,
 		User: r.PostFormValue("user"), Password: r.PostFormValue("password")})
 	if err != nil {
 		c.showLogin(w, r, http.StatusForbidden, web.Sentence(err.Error()))

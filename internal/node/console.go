@@ -106,12 +106,12 @@ func requiresStricterCert(listener, own *config.TLS) bool {
 }
 
 // LogIn implements admin.Host.
-func (h consoleHost) LogIn(ctx context.Context, v admin.Visitor) (kafka.Principal, func() bool, error) {
+func (h consoleHost) LogIn(ctx context.Context, v admin.HTTPCaller) (kafka.Principal, func() bool, error) {
 	listener := passwordListener(h.n.o.Config)
 	if listener == "" || !h.n.built.Load() {
 		return "", nil, errors.New("no listener of this broker takes passwords")
 	}
-	return h.n.api.CheckGuest(ctx, listener, api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
+	return h.n.api.CheckConsoleLogin(ctx, listener, api.HTTPCaller{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts allows reading metrics, but
@@ -139,7 +139,7 @@ func sameCertMapping(l config.Listener, own *config.TLS) bool {
 
 // Dial implements admin.Host. It connects only to members of the cluster.
 func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
-	n, guest := h.n, api.Guest{Principal: who, From: from}
+	n, guest := h.n, api.ConsoleUser{Principal: who, From: from}
 	// A dial error makes the console's Kafka client try another broker.
 	failed := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	if !n.ready.Load() {
@@ -149,7 +149,7 @@ func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal
 	if address == h.address() || member == n.dir.Identity().NodeID {
 		near, far := vnet.Pipe()
 		// The server waits for this goroutine when it shuts down.
-		go n.server.ServeGuest(far, n.o.Config.InterBrokerListener, guest)
+		go n.server.ServeConsoleUser(far, n.o.Config.InterBrokerListener, guest)
 		return near, nil
 	}
 	nc, err := n.peers.Tunnel(member, guest.Message())

@@ -40,7 +40,7 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 			return logins.Options{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
 		}
 	}
-	return logins.Options{Rand: n.o.Env.Rand, Key: key, Written: written,
+	return logins.Options{Rand: n.o.Env.Rand, Key: key, StaticUsers: written,
 		TokenKeys: func(listener string) logins.TokenKeys { return all[listener] }}, nil
 }
 

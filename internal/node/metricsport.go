@@ -43,19 +43,19 @@ func (n *Node) openAdmin(ctx context.Context) error {
 
 // admit lets those in who may describe the cluster, once rules are enforced. A broker that is
 // starting shows only that, and why.
-func (n *Node) admit(ctx context.Context, v admin.Visitor) (kafka.ErrorCode, string) {
+func (n *Node) admit(ctx context.Context, v admin.HTTPCaller) (kafka.ErrorCode, string) {
 	if !n.built.Load() {
 		return kafka.ErrNone, ""
 	}
-	who := api.Visitor{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password,
-		Operator: v.Operator, Unproven: v.Unproven}
+	who := api.HTTPCaller{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password,
+		Operator: v.Operator, OperatorError: v.OperatorError}
 	if v.Certificate != nil {
 		var err error
 		if who.Certified, err = n.adminDoor.User(v.Certificate); err != nil {
 			return kafka.ErrSaslAuthenticationFailed, err.Error()
 		}
 	}
-	return n.api.Visit(ctx, who)
+	return n.api.AuthorizeAdmin(ctx, who)
 }
 
 // listenAdmin tries again for a while where another process has the port.

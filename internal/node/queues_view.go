@@ -19,12 +19,12 @@ const maxShareSeries = 2000
 
 // shareGroupMetrics collects the share group metrics for admin.View.Queues. It sends requests to the partition
 // leaders, so it is called only for a metrics scrape.
-func (n *Node) shareGroupMetrics() admin.Queues {
-	return unlessHung(n.probe.Hung(), func() admin.Queues {
+func (n *Node) shareGroupMetrics() admin.ShareMetrics {
+	return unlessHung(n.probe.Hung(), func() admin.ShareMetrics {
 		all := sumShareMetrics(n.dispatcher.MeasureAll(context.Background()), n.o.Env.Clock.Now())
 		all.Sessions = n.dispatcher.Sessions()
 		return all
-	}, func() admin.Queues { return admin.Queues{IsUnknown: true} })
+	}, func() admin.ShareMetrics { return admin.ShareMetrics{IsUnknown: true} })
 }
 
 // groupTopic identifies one topic of one share group.
@@ -36,13 +36,13 @@ func (x groupTopic) compare(y groupTopic) int {
 
 // sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
 // keeps the first ones by name, so that every scrape has the same series.
-func sumShareMetrics(measured []dispatch.PartitionStats, now time.Time) (all admin.Queues) {
-	sums := map[groupTopic]*admin.Queue{}
+func sumShareMetrics(measured []dispatch.PartitionStats, now time.Time) (all admin.ShareMetrics) {
+	sums := map[groupTopic]*admin.ShareTopicMetrics{}
 	for i := range measured {
 		m := &measured[i]
 		name := groupTopic{m.Group, m.Topic}
 		if sums[name] == nil {
-			sums[name] = &admin.Queue{Group: m.Group, Topic: m.Topic}
+			sums[name] = &admin.ShareTopicMetrics{Group: m.Group, Topic: m.Topic}
 		}
 		addFigures(sums[name], &m.QueueFigures, now)
 	}
@@ -54,7 +54,7 @@ func sumShareMetrics(measured []dispatch.PartitionStats, now time.Time) (all adm
 	return all
 }
 
-func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
+func addFigures(q *admin.ShareTopicMetrics, f *wire.QueueFigures, now time.Time) {
 	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
 		q.Stuck++
 	}
@@ -67,7 +67,7 @@ func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
 	q.Archiving += f.Archiving
 	q.Accepted += f.Accepted
 	q.DeadLetters += f.DeadLetters
-	q.GivenUp += f.GivenUp
+	q.Dropped += f.GivenUp
 	q.Expired += f.Expired
 	q.Paused += f.Paused
 	q.ExpiredLocks += f.ExpiredLocks

@@ -23,7 +23,7 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 		measured = append(measured, dispatch.PartitionStats{Group: fmt.Sprint("c", i)})
 	}
 	all := sumShareMetrics(measured, time.UnixMilli(9000))
-	want := []admin.Queue{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, GivenUp: 2, Oldest: 5 * time.Second,
+	want := []admin.ShareTopicMetrics{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, Dropped: 2, Oldest: 5 * time.Second,
 		LacksAttempts: true, LacksAge: true, WaitingAtMost: true},
 		{Group: "b", Topic: "jobs", Unknown: 1}}
 	if !slices.Equal(all.List[:2], want) || len(all.List) != maxShareSeries || all.Hidden != 2 {

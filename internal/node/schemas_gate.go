@@ -26,7 +26,7 @@ func (g schemaAuth) Has(by schema.Caller, right schemas.Permission, topic string
 	return g.n.api.HasSchemaPermission(by, right, topic)
 }
 
-func (g schemaAuth) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller, error) {
+func (g schemaAuth) logIn(ctx context.Context, v schemas.HTTPCaller) (schema.Caller, error) {
 	who, err := g.authenticate(ctx, v)
 	switch {
 	case errors.Is(err, api.ErrTooManyLogins):
@@ -34,12 +34,12 @@ func (g schemaAuth) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller
 	case err != nil:
 		return schema.Caller{}, schema.Errorf(schema.NoLogin, "%v", err)
 	}
-	return schema.Caller{Principal: who, From: v.From, Listener: schemas.Entrance}, nil
+	return schema.Caller{Principal: who, From: v.From, Listener: schemas.ListenerName}, nil
 }
 
 // authenticate returns the principal of a schema registry request. It ignores credentials of a kind that no
 // listener accepts, because clients keep sending their configured credentials to a cluster without authentication.
-func (g schemaAuth) authenticate(ctx context.Context, v schemas.Visitor) (kafka.Principal, error) {
+func (g schemaAuth) authenticate(ctx context.Context, v schemas.HTTPCaller) (kafka.Principal, error) {
 	c, listener := g.n.o.Config, ""
 	switch {
 	case v.Token != "":

@@ -38,7 +38,7 @@ func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 		return
 	}
 	now, r := n.broker.Confirmer().Stamp(), n.transactions.Report()
-	v.Endings = admin.Endings{Committed: r.Committed, Aborted: r.Aborted - r.TimedOut, TimedOut: r.TimedOut}
+	v.Endings = admin.TxnOutcomes{Committed: r.Committed, Aborted: r.Aborted - r.TimedOut, TimedOut: r.TimedOut}
 	t := n.transactionsIn(&r, now, func(*verdict.Transactions, *verdict.OpenTransaction) bool { return true })
 	for _, p := range n.coord.Pending() {
 		t.Pending = append(t.Pending, verdict.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,

@@ -51,7 +51,7 @@ func (n *Node) outline(image *meta.Image) admin.View {
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
 		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
-	v.Signs.HasNews = n.signs.HasNews()
+	v.Signs.HasEvidence = n.signs.HasEvidence()
 	v.Archive = n.archiver.Summary(image)
 	for range image.ClusterLinks() {
 		v.LinkCount++

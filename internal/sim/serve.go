@@ -75,7 +75,7 @@ func (h *hearing) Changed(c partition.Change) {
 	if h.pushed && c.IsPushed() || h.of.n.w.plant.forgetChange && h.of.n.w.chance(3) {
 		return
 	}
-	news := session.Mark
+	news := session.HighWatermarkMoved
 	if c&^partition.Committed != 0 {
 		news = session.Urgent
 	}
@@ -144,7 +144,7 @@ func (f *serving) look(expired bool) {
 	}
 	news := session.Urgent
 	if !f.wait.RecordsOnly() {
-		news |= session.Mark
+		news |= session.HighWatermarkMoved
 	}
 	if f.wake = again(func() bool { return false }); !f.mail.Await(news) {
 		f.n.after(0, f.wake)
@@ -154,10 +154,10 @@ func (f *serving) look(expired bool) {
 }
 
 // read looks once at every partition of which there may be something to say.
-func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found session.ScanResult) {
+func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, found session.ScanResult) {
 	out = wire.NewFetchResponse()
 	out.SessionID = f.id
-	for _, p := range f.session.Begin(f.mail.Empty(nil)) {
+	for _, p := range f.session.BeginScan(f.mail.Drain(nil)) {
 		w, x := p.Want, partition.ReadResult{Code: kafka.ErrNotLeaderOrFollower}
 		if r := f.n.replicas[w.Key.ID]; r != nil {
 			f.hear(p, r.p)
@@ -187,9 +187,9 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.Seen, found ses
 			Wanted: x.Told.Wanted, Pushed: x.Pushed}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
-		found.Open = found.Open || x.Offsets.HighWatermark < x.Offsets.LogEnd
+		found.HasUncommitted = found.HasUncommitted || x.Offsets.HighWatermark < x.Offsets.LogEnd
 		told := !f.wait.Found(&found, p, answer)
-		if seen = append(seen, session.Seen{Partition: p, Answer: answer, Included: told}); told {
+		if seen = append(seen, session.ReadResult{Partition: p, Answer: answer, Included: told}); told {
 			out.Topics = append(out.Topics, wire.FetchResponseTopic{TopicID: w.Key.ID.TopicID,
 				Partitions: []wire.FetchResponseTopicPartition{row}})
 		}

@@ -204,7 +204,7 @@ func (d drop) dueSign() signs.Kind {
 	case !d.mishap.isOutage:
 		return signs.Refused
 	case isIdempotent && d.name != "KafkaJS" && d.mishap == outageThenEnd: // one that writes on begins a new epoch
-		return signs.GivenUp
+		return signs.NotRetried
 	default:
 		return ""
 	}

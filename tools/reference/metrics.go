@@ -73,7 +73,7 @@ func oneOfEverything() admin.View {
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
-		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
+		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },
 		Signs:        admin.DropStats{Totals: []signs.Entry{{}}},
 		Moves:        &admin.Reassignments{},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},

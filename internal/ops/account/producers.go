@@ -9,10 +9,10 @@ import (
 )
 
 var evidenceBasis = map[signs.Kind]string{
-	signs.Lost:     "sent with acks=0, and refused",
-	signs.Refused:  "refused for good; the program was told",
-	signs.GivenUp:  "refused for now, and never sent again",
-	signs.Reported: "the clients' own count; only Java's client reports",
+	signs.Lost:       "sent with acks=0, and refused",
+	signs.Refused:    "refused for good; the program was told",
+	signs.NotRetried: "refused for now, and never sent again",
+	signs.Reported:   "the clients' own count; only Java's client reports",
 }
 
 // producerStages returns the stages that count records dropped by producers. The first stage is for this topic. The

@@ -34,7 +34,7 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 		{"", "kafkajs", "MAX_SAFE_INTEGER", "acks: -1"},
 		{"", "x", "without a limit", "acks to all"},
 	} {
-		p := producer("User:a", c.id, sign(signs.GivenUp, 1, true))
+		p := producer("User:a", c.id, sign(signs.NotRetried, 1, true))
 		p.Software, p.Delivery = c.software, signs.AcksOne
 		got := explained(p).Troubles
 		if len(got) != 2 || !strings.Contains(got[0].Cure, c.patience) || !strings.Contains(got[1].Cure, c.delivery) {

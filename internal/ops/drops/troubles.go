@@ -26,10 +26,10 @@ const (
 type Finding = trouble.Issue[Cause]
 
 var meanings = map[signs.Kind]string{
-	signs.Lost:     "with acks=0 the program was not told",
-	signs.Refused:  "the program was told, and may have sent them in another form",
-	signs.GivenUp:  "the client could have sent them again, and has not",
-	signs.Reported: "the client counts them itself, and one that timed out may be stored",
+	signs.Lost:       "with acks=0 the program was not told",
+	signs.Refused:    "the program was told, and may have sent them in another form",
+	signs.NotRetried: "the client could have sent them again, and has not",
+	signs.Reported:   "the client counts them itself, and one that timed out may be stored",
 }
 
 func (d clientAdvice) explainEvidence(s signs.Evidence) Finding {
@@ -48,7 +48,7 @@ func (d clientAdvice) explainEvidence(s signs.Evidence) Finding {
 	switch s.Kind {
 	case signs.Lost:
 		steps = []string{d.delivery}
-	case signs.GivenUp:
+	case signs.NotRetried:
 		steps = []string{d.retries}
 	case signs.Reported:
 		steps = []string{"The client does not say why: usually a record timed out or was too large", d.retries, d.size}

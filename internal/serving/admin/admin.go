@@ -74,7 +74,7 @@ type Options struct {
 	// Mirrors answers MirrorsRoute, in JSON. Nil: there is no such route.
 	Mirrors  func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	Profiles Profiles
-	Gate     Gate // nil: everybody may read
+	Gate     Authorizer // nil: everybody may read
 	// Operator begins the login of an operator (auth.OperatorMechanism). Nil: there is no such login.
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
 	Console  Console // nil: there is none
@@ -85,8 +85,8 @@ type Options struct {
 func New(o Options) *Server {
 	s := &Server{log: o.Log, profiles: o.Profiles, console: o.Console, done: make(chan struct{})}
 	s.http = &http.Server{
-		Handler:           guarded(o.Gate, o.Operator, s.routes(o)),
-		ConnContext:       withProof,
+		Handler:           withAuth(o.Gate, o.Operator, s.routes(o)),
+		ConnContext:       withOperatorAuth,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytesMax,

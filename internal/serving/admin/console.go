@@ -61,7 +61,7 @@ type Host interface {
 	Entry() Entry
 	// LogIn checks the password of an HTTP client. The returned function `holds` reports at any later time whether
 	// that password is still valid for the user.
-	LogIn(ctx context.Context, v Visitor) (who kafka.Principal, holds func() bool, err error)
+	LogIn(ctx context.Context, v HTTPCaller) (who kafka.Principal, holds func() bool, err error)
 	// Certified returns the principal of a client certificate, or "" if no Kafka listener would authenticate a
 	// client with that certificate.
 	Certified(shown *x509.Certificate) kafka.Principal

@@ -12,9 +12,9 @@ import (
 // TestGate: every route but the two for orchestrators asks the gate, whatever the path looks
 // like, and answers as HTTP has it.
 func TestGate(t *testing.T) {
-	var asked []Visitor
+	var asked []HTTPCaller
 	answer := kafka.ErrNone
-	gate := func(_ context.Context, v Visitor) (kafka.ErrorCode, string) {
+	gate := func(_ context.Context, v HTTPCaller) (kafka.ErrorCode, string) {
 		asked = append(asked, v)
 		return answer, "log in"
 	}

@@ -30,7 +30,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.unread(&v.Unread)
 	e.producers(&v.Producers)
 	e.drops(&v.Signs)
-	e.queues(v)
+	e.shareGroups(v)
 	for i := range v.Links {
 		e.link(&v.Links[i])
 	}

@@ -14,7 +14,7 @@ import (
 type partitionMetric struct {
 	name, help string
 	kind       dto.MetricType
-	by         speaker
+	by         emittedBy
 	// summed selects what is emitted when the broker has more replicas than admin.metrics.partitions.max: one sum
 	// per topic if true, and only the unhealthy partitions if false.
 	summed bool
@@ -22,11 +22,11 @@ type partitionMetric struct {
 }
 
 // emittedBy selects which brokers emit a metric for a partition.
-type speaker int
+type emittedBy int
 
 const (
 	// eachReplica means that every replica emits its own value.
-	eachReplica speaker = iota
+	eachReplica emittedBy = iota
 	// oneBroker means that only the leader emits the metric, or the active controller if there is no leader. It is
 	// used for the metric names of kafka_exporter, which runs once per cluster, so that dashboards that sum the
 	// values count each partition once.
@@ -37,7 +37,7 @@ const (
 
 // leaderOnly returns the value on the leader and 0 on a follower. Kafka does the same, and dashboards sum such
 // metrics over all brokers.
-func led(p *Partition, value float64) float64 { return number(p.Leading) * value }
+func leaderOnly(p *Partition, value float64) float64 { return number(p.Leading) * value }
 
 const notLed = "; 0 on a broker that does not lead the partition."
 
@@ -54,13 +54,13 @@ func partitionMetrics() []partitionMetric {
 		{name: "kafka_log_log_size", help: "Bytes of the log.", kind: gauge, summed: true,
 			value: func(p *Partition) float64 { return float64(p.Bytes) }},
 		{name: "kafka_cluster_partition_replicascount", help: "Replicas" + notLed, kind: gauge, summed: true,
-			value: func(p *Partition) float64 { return led(p, float64(p.Replicas)) }},
+			value: func(p *Partition) float64 { return leaderOnly(p, float64(p.Replicas)) }},
 		{name: "kafka_cluster_partition_insyncreplicascount", help: "In-sync replicas" + notLed, kind: gauge, summed: true,
-			value: func(p *Partition) float64 { return led(p, float64(p.InSync)) }},
+			value: func(p *Partition) float64 { return leaderOnly(p, float64(p.InSync)) }},
 		{name: "kafka_cluster_partition_underminisr", help: "1 when writes are refused" + notLed, kind: gauge,
-			value: func(p *Partition) float64 { return led(p, number(p.InSync < p.MinISR)) }},
+			value: func(p *Partition) float64 { return leaderOnly(p, number(p.InSync < p.MinISR)) }},
 		{name: "kafka_cluster_partition_atminisr", help: "1 when one more loss would refuse writes" + notLed, kind: gauge, summed: true,
-			value: func(p *Partition) float64 { return led(p, number(p.InSync == p.MinISR)) }},
+			value: func(p *Partition) float64 { return leaderOnly(p, number(p.InSync == p.MinISR)) }},
 
 		{name: "kafka_topic_partition_current_offset", help: "High watermark.", kind: gauge, by: theLeader, summed: true,
 			value: func(p *Partition) float64 { return float64(p.HighWatermark) }},
@@ -92,7 +92,7 @@ type labelled struct {
 
 // partitionsEmitted returns the partitions for which this broker emits metrics of the kind `by`, sorted by topic
 // and index.
-func (v *View) spokenFor(by speaker) []labelled {
+func (v *View) partitionsEmitted(by emittedBy) []labelled {
 	list := make([]labelled, 0, len(v.Partitions))
 	add := func(p *Partition) { list = append(list, labelled{p, strconv.Itoa(int(p.Index))}) }
 	for i := range v.Partitions {
@@ -119,7 +119,7 @@ func (p *Partition) isUnhealthy() bool {
 }
 
 func partitionStreams(v *View) (streams []stream) {
-	lists := [...][]labelled{eachReplica: v.spokenFor(eachReplica), oneBroker: v.spokenFor(oneBroker), theLeader: v.spokenFor(theLeader)}
+	lists := [...][]labelled{eachReplica: v.partitionsEmitted(eachReplica), oneBroker: v.partitionsEmitted(oneBroker), theLeader: v.partitionsEmitted(theLeader)}
 	condensed := v.isCondensed()
 	for _, m := range partitionMetrics() {
 		streams = append(streams, stream{m.kind, m.name, m.help, func(e *exposition) { m.put(e, lists[m.by], condensed) }})

@@ -3,9 +3,9 @@ package admin
 import "time"
 
 // ShareMetrics holds one broker's share group metrics.
-type Queues struct {
+type ShareMetrics struct {
 	// List has one entry for each topic of each share group that this broker coordinates.
-	List []Queue
+	List []ShareTopicMetrics
 	// Hidden is the number of entries omitted from List because there are too many.
 	Hidden int
 	// Sessions is the number of share sessions on this broker.
@@ -16,14 +16,14 @@ type Queues struct {
 
 // ShareTopicMetrics holds the metrics of one share group in one topic. The sums cover only the partitions whose
 // leaders have responded.
-type Queue struct {
+type ShareTopicMetrics struct {
 	Group, Topic string
 	// Unknown counts the partitions without figures, and Stuck counts those that cannot store their state or write
 	// dead letters.
 	Unknown, Stuck int
 	// These fields count the records in each delivery state.
 	Waiting, InFlight, Archiving            int64
-	Accepted, DeadLetters, GivenUp, Expired int64
+	Accepted, DeadLetters, Dropped, Expired int64
 	Oldest                                  time.Duration
 	Paused, ExpiredLocks, Redeliveries      int64
 	// LacksAttempts is true if some leader does not track Paused, ExpiredLocks and Redeliveries. LacksAge is true
@@ -34,7 +34,7 @@ type Queue struct {
 	WaitingAtMost, ExpiredAtMost bool
 }
 
-func (e emitter) queues(v *View) {
+func (e emitter) shareGroups(v *View) {
 	if v.Queues == nil {
 		return
 	}
@@ -45,11 +45,11 @@ func (e emitter) queues(v *View) {
 	e.gauge("holdfast_queue_sessions", "Share sessions that workers have with this broker.", float64(all.Sessions))
 	e.gauge("holdfast_queues_hidden", "Pairs of share group and topic that are not shown because there are too many.", float64(all.Hidden))
 	for i := range all.List {
-		e.queue(&all.List[i])
+		e.shareTopic(&all.List[i])
 	}
 }
 
-func (e emitter) upperBound(q *Queue, figure string, isAtMost bool) {
+func (e emitter) upperBound(q *ShareTopicMetrics, figure string, isAtMost bool) {
 	value := 0.0
 	if isAtMost {
 		value = 1
@@ -58,7 +58,7 @@ func (e emitter) upperBound(q *Queue, figure string, isAtMost bool) {
 		"such as transaction markers.", value, "consumergroup", q.Group, "topic", q.Topic, "figure", figure)
 }
 
-func (e emitter) queue(q *Queue) {
+func (e emitter) shareTopic(q *ShareTopicMetrics) {
 	l := []string{"consumergroup", q.Group, "topic", q.Topic}
 	e.gauge("holdfast_queue_stuck_partitions", "Partitions in which a share group cannot store its state, or write its dead letters.",
 		float64(q.Stuck), l...)
@@ -78,7 +78,7 @@ func (e emitter) queue(q *Queue) {
 	const stored = " The count is stored with the share group, and survives restarts."
 	e.counter("holdfast_queue_accepted_total", "Records that workers have accepted."+stored, float64(q.Accepted), l...)
 	e.counter("holdfast_queue_dead_letters_total", "Records that went to the dead letter topic."+stored, float64(q.DeadLetters), l...)
-	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.GivenUp), l...)
+	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.Dropped), l...)
 	e.counter("holdfast_queue_expired_total", "Records that were deleted before they were finished."+stored, float64(q.Expired), l...)
 	e.upperBound(q, "waiting", q.WaitingAtMost)
 	e.upperBound(q, "expired", q.ExpiredAtMost)

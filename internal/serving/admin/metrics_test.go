@@ -48,8 +48,8 @@ func TestMetrics_NamesStayApart(t *testing.T) {
 
 // A sum that lacks a partition would look like a counter that was reset, and then like records that are given up.
 func TestMetrics_AQueueWithoutAnAnswerHasNoSums(t *testing.T) {
-	queues := Queues{List: []Queue{{Group: "whole", Topic: "t", GivenUp: 3}, {Group: "part", Topic: "t", GivenUp: 1, Unknown: 1}}}
-	look := func() View { return View{Queues: func() Queues { return queues }} }
+	queues := ShareMetrics{List: []ShareTopicMetrics{{Group: "whole", Topic: "t", Dropped: 3}, {Group: "part", Topic: "t", Dropped: 1, Unknown: 1}}}
+	look := func() View { return View{Queues: func() ShareMetrics { return queues }} }
 	w := httptest.NewRecorder()
 	New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.
 		ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -65,11 +65,11 @@ func TestMetrics_AQueueWithoutAnAnswerHasNoSums(t *testing.T) {
 }
 
 func TestMetrics_WhatIsNotKnownOfQueuesIsLeftOut(t *testing.T) {
-	for name, queues := range map[string]Queues{
+	for name, queues := range map[string]ShareMetrics{
 		"holdfast_queue_sessions":           {IsUnknown: true},
-		"holdfast_queue_oldest_age_seconds": {List: []Queue{{Waiting: 1, LacksAge: true}}},
+		"holdfast_queue_oldest_age_seconds": {List: []ShareTopicMetrics{{Waiting: 1, LacksAge: true}}},
 	} {
-		look := func() View { return View{Queues: func() Queues { return queues }} }
+		look := func() View { return View{Queues: func() ShareMetrics { return queues }} }
 		w := httptest.NewRecorder()
 		New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.
 			ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))

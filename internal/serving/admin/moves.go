@@ -22,11 +22,11 @@ var ErrBadQuery = errors.New("the query cannot be read")
 
 // clusterReportTimeout limits the time to build a cluster-wide report, because an HTTP client may have no timeout
 // of its own.
-const plannedWait = 10 * time.Second
+const clusterReportTimeout = 10 * time.Second
 
 // clusterReport returns the handler for a route whose response is gathered from all brokers. Such requests are
 // expensive, so only a few may run at once, and the rest get status 503.
-func planned(ask func(ctx context.Context, route string, query url.Values) ([]byte, error)) http.HandlerFunc {
+func clusterReport(ask func(ctx context.Context, route string, query url.Values) ([]byte, error)) http.HandlerFunc {
 	turns := make(chan struct{}, scrapesInFlight)
 	return func(w http.ResponseWriter, r *http.Request) {
 		select {
@@ -36,7 +36,7 @@ func planned(ask func(ctx context.Context, route string, query url.Values) ([]by
 			return
 		}
 		defer func() { <-turns }()
-		ctx, cancel := context.WithTimeout(r.Context(), plannedWait)
+		ctx, cancel := context.WithTimeout(r.Context(), clusterReportTimeout)
 		defer cancel()
 		body, err := ask(ctx, r.URL.Path, r.URL.Query())
 		switch {

@@ -26,24 +26,24 @@ type beginLogin func(listener string, at auth.Connection) *auth.OperatorServer
 
 // operatorAuth is the state of an operator's authentication on one HTTP connection. It needs no lock, because a
 // connection's requests are handled one at a time.
-type proof struct {
+type operatorAuth struct {
 	at    auth.Connection
 	login *auth.OperatorServer // Nil if no exchange is in progress.
 }
 
-type proofKey struct{}
+type operatorAuthKey struct{}
 
 // withOperatorAuth adds an empty authentication state to the context of a new connection.
-func withProof(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, proofKey{}, &proof{at: auth.ConnectionOf(c.RemoteAddr().String(), c.LocalAddr().String())})
+func withOperatorAuth(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, operatorAuthKey{}, &operatorAuth{at: auth.ConnectionOf(c.RemoteAddr().String(), c.LocalAddr().String())})
 }
 
 // stepOperatorAuth processes the operator authentication message in the request's Authorization header. It returns
 // the reply, which is empty if the message is missing or wrong. The result `waits` is true if the client must send
 // another message.
-func (v *Visitor) prove(r *http.Request, begin beginLogin) (answer string, waits bool) {
+func (v *HTTPCaller) stepOperatorAuth(r *http.Request, begin beginLogin) (answer string, waits bool) {
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	p, ok := r.Context().Value(proofKey{}).(*proof)
+	p, ok := r.Context().Value(operatorAuthKey{}).(*operatorAuth)
 	if scheme != auth.OperatorMechanism || !ok || begin == nil {
 		return "", false
 	}
@@ -59,7 +59,7 @@ func (v *Visitor) prove(r *http.Request, begin beginLogin) (answer string, waits
 		p.login = nil
 	}
 	if err != nil {
-		v.Unproven = err.Error()
+		v.OperatorError = err.Error()
 		return "", false
 	}
 	v.Operator = done

@@ -17,14 +17,14 @@ import (
 // TestOperator_TheProofIsForOneConnection: whoever knows the secret is let in, and nobody else by
 // what was said on that connection.
 func TestOperator_TheProofIsForOneConnection(t *testing.T) {
-	var seen Visitor
+	var seen HTTPCaller
 	look := func() View { return View{} }
 	secret, err := auth.ParseSecret(strings.Repeat("5a", 32))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler),
-		Gate: func(_ context.Context, v Visitor) (kafka.ErrorCode, string) {
+		Gate: func(_ context.Context, v HTTPCaller) (kafka.ErrorCode, string) {
 			if seen = v; v.Operator {
 				return kafka.ErrNone, ""
 			}
@@ -87,7 +87,7 @@ func TestOperator_TheProofIsForOneConnection(t *testing.T) {
 	other := client()
 	say(other, hello)
 	for _, message := range []string{proof, proof, "", "!", strings.Repeat("A", 10_000)} {
-		if got := say(other, message); got.StatusCode != http.StatusUnauthorized || seen.Operator || seen.Unproven == "" {
+		if got := say(other, message); got.StatusCode != http.StatusUnauthorized || seen.Operator || seen.OperatorError == "" {
 			t.Errorf("%.20s on another connection: %s %+v", message, got.Status, seen)
 		}
 	}

@@ -12,12 +12,12 @@ import (
 // Kafka protocol. The caller must authorize the requests. Reports is safe for concurrent use.
 type Reports struct {
 	routes *http.ServeMux
-	turns  chan struct{} // Limits concurrent reports like metrics scrapes, because each may collect a whole View.
+	slots  chan struct{} // Limits concurrent reports like metrics scrapes, because each may collect a whole View.
 }
 
 // NewReports creates a Reports. It uses only the functions in Options that supply the data of the /v1 routes.
 func NewReports(o Options) *Reports {
-	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
+	return &Reports{routes: reportRoutes(o), slots: make(chan struct{}, scrapesInFlight)}
 }
 
 // MirrorsRoute returns the status of all mirror links as mirrorcall.Links. The query ?link=NAME selects a single
@@ -46,18 +46,18 @@ func reportRoutes(o Options) *http.ServeMux {
 	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
 	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))
 	if o.Planned != nil {
-		both := planned(o.Planned)
+		both := clusterReport(o.Planned)
 		mux.HandleFunc("GET "+MovesRoute, both)
 		mux.HandleFunc("GET "+DeletedRoute, both)
 	}
 	if o.Archive != nil {
-		mux.HandleFunc("GET "+ArchiveRoute, planned(o.Archive))
+		mux.HandleFunc("GET "+ArchiveRoute, clusterReport(o.Archive))
 	}
 	if o.Producers != nil {
-		mux.HandleFunc("GET "+ProducersRoute, planned(o.Producers))
+		mux.HandleFunc("GET "+ProducersRoute, clusterReport(o.Producers))
 	}
 	if o.Mirrors != nil {
-		mux.HandleFunc("GET "+MirrorsRoute, planned(o.Mirrors))
+		mux.HandleFunc("GET "+MirrorsRoute, clusterReport(o.Mirrors))
 	}
 	return mux
 }
@@ -69,12 +69,12 @@ func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 		return nil, fmt.Errorf("read the route: %w", err)
 	}
 	select {
-	case r.turns <- struct{}{}:
+	case r.slots <- struct{}{}:
 	case <-ctx.Done():
 		return nil, fmt.Errorf("too many reports are asked for at once: %w", ctx.Err())
 	}
-	defer func() { <-r.turns }()
-	got := recorded{header: http.Header{}, status: http.StatusOK}
+	defer func() { <-r.slots }()
+	got := responseBuffer{header: http.Header{}, status: http.StatusOK}
 	r.routes.ServeHTTP(&got, q)
 	if got.status != http.StatusOK {
 		return nil, fmt.Errorf("status %d: %s", got.status, strings.TrimSpace(got.String()))
@@ -83,14 +83,14 @@ func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 }
 
 // responseBuffer is an http.ResponseWriter that stores the response in memory.
-type recorded struct {
+type responseBuffer struct {
 	bytes.Buffer
 	header http.Header
 	status int
 }
 
 // Header implements http.ResponseWriter.
-func (r *recorded) Header() http.Header { return r.header }
+func (r *responseBuffer) Header() http.Header { return r.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (r *recorded) WriteHeader(status int) { r.status = status }
+func (r *responseBuffer) WriteHeader(status int) { r.status = status }

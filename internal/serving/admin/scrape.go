@@ -22,11 +22,11 @@ import (
 type scraper struct {
 	look   func() View
 	system *prometheus.Registry
-	turns  chan struct{}
+	slots  chan struct{}
 }
 
 func newScraper(look func() View) *scraper {
-	s := &scraper{look: look, system: prometheus.NewRegistry(), turns: make(chan struct{}, scrapesInFlight)}
+	s := &scraper{look: look, system: prometheus.NewRegistry(), slots: make(chan struct{}, scrapesInFlight)}
 	s.system.MustRegister(diskCollector{}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return s
 }
@@ -34,8 +34,8 @@ func newScraper(look func() View) *scraper {
 // ServeHTTP implements http.Handler.
 func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	select {
-	case s.turns <- struct{}{}:
-		defer func() { <-s.turns }()
+	case s.slots <- struct{}{}:
+		defer func() { <-s.slots }()
 	default:
 		http.Error(w, fmt.Sprintf("%d scrapes are under way already: try again later", scrapesInFlight), http.StatusServiceUnavailable)
 		return
@@ -92,7 +92,7 @@ const (
 
 // seriesPerChunk is how many series are encoded at once in the text format. In the protobuf formats a metric is a
 // single message, so all of its series are encoded at once.
-const pieceSeries = 256
+const seriesPerChunk = 256
 
 // exposition writes metrics in one Prometheus exposition format.
 type exposition struct {
@@ -156,7 +156,7 @@ func (e *exposition) put(value float64, labels ...string) {
 		s.pairs[i].Name, s.pairs[i].Value, s.labels[i] = &s.texts[2*i], &s.texts[2*i+1], &s.pairs[i]
 	}
 	e.family.Metric = append(e.family.Metric, &s.metric)
-	if n+1 == pieceSeries && e.format.FormatType() == expfmt.TypeTextPlain {
+	if n+1 == seriesPerChunk && e.format.FormatType() == expfmt.TypeTextPlain {
 		e.flush()
 	}
 }

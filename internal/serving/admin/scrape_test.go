@@ -35,7 +35,7 @@ func scraped(v View, target string, header http.Header) *httptest.ResponseRecord
 }
 
 func TestScrape_EachMetricStandsOnceInEveryFormat(t *testing.T) {
-	const partitions = 2*pieceSeries + 1
+	const partitions = 2*seriesPerChunk + 1
 	for _, format := range []expfmt.FormatType{expfmt.TypeTextPlain, expfmt.TypeProtoDelim} {
 		w := scraped(leading(partitions), "/metrics", http.Header{"Accept": {string(expfmt.NewFormat(format))},
 			"Accept-Encoding": {"gzip"}})

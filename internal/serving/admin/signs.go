@@ -12,7 +12,7 @@ const ProducersRoute = "/v1/producers"
 
 // DropStats holds this broker's metrics about records that producers have dropped.
 type DropStats struct {
-	HasNews      bool // True if ProducersRoute may have something to report from this broker.
+	HasEvidence  bool // True if ProducersRoute may have something to report from this broker.
 	Totals       []signs.Entry
 	UnreadPushes int64
 }

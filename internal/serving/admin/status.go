@@ -245,7 +245,7 @@ func status(look func() View) http.HandlerFunc {
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
 		s.BrokerLinks = v.BrokerLinks
 		s.LeftOut, s.Links, s.Archive = v.LeftOut, v.LinkCount, v.Archive != nil
-		s.Signs = v.Signs.HasNews
+		s.Signs = v.Signs.HasEvidence
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,
 			Voters: append([]kafka.BrokerID{}, q.Voters...)}

@@ -40,8 +40,8 @@ type Traffic struct {
 // TrafficLog holds the recent samples of a broker's counters. The zero value is ready to use, and it is safe for
 // concurrent use.
 type TrafficLog struct {
-	mu    sync.Mutex
-	notes []Traffic
+	mu      sync.Mutex
+	samples []Traffic
 }
 
 // Add appends a sample, and discards the oldest sample if the log is full.
@@ -50,19 +50,19 @@ func (l *TrafficLog) Add(t Traffic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// Share the unchanged histogram, to save memory on an idle broker.
-	if last := len(l.notes) - 1; last >= 0 && maps.Equal(l.notes[last].Acks, t.Acks) {
-		t.Acks = l.notes[last].Acks
+	if last := len(l.samples) - 1; last >= 0 && maps.Equal(l.samples[last].Acks, t.Acks) {
+		t.Acks = l.samples[last].Acks
 	}
-	if len(l.notes) == notesMax {
-		l.notes = slices.Delete(l.notes, 0, 1)
+	if len(l.samples) == notesMax {
+		l.samples = slices.Delete(l.samples, 0, 1)
 	}
-	l.notes = append(l.notes, t)
+	l.samples = append(l.samples, t)
 }
 
 func (l *TrafficLog) all() []Traffic {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.notes)
+	return slices.Clone(l.samples)
 }
 
 // traffic returns the handler for GET /v1/traffic.

@@ -23,7 +23,7 @@ type TransactionStatus struct {
 }
 
 // TxnOutcomes counts the transactions that this broker's coordinators have ended since the broker started.
-type Endings struct {
+type TxnOutcomes struct {
 	Committed, Aborted, TimedOut int64
 }
 
@@ -42,16 +42,16 @@ func transactionStatus(look func() View) http.HandlerFunc {
 			return
 		}
 		s := TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
-		s.Unfinished = urgent(s.Unfinished, &s.Hidden, func(t verdict.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
-		s.Open = urgent(s.Open, &s.Hidden, func(o verdict.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
-		s.Pending = urgent(s.Pending, &s.Hidden, func(p verdict.PendingOffset) (bool, int64) { return false, p.AgeMs })
+		s.Unfinished = mostUrgent(s.Unfinished, &s.Hidden, func(t verdict.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
+		s.Open = mostUrgent(s.Open, &s.Hidden, func(o verdict.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
+		s.Pending = mostUrgent(s.Pending, &s.Hidden, func(p verdict.PendingOffset) (bool, int64) { return false, p.AgeMs })
 		answer(w, s)
 	}
 }
 
 // mostUrgent returns up to transactionsShown entries, with in-doubt transactions first and then the oldest. It adds
 // the number of omitted entries to `hidden`.
-func urgent[T any](list []T, hidden *int, of func(T) (inDoubt bool, age int64)) []T {
+func mostUrgent[T any](list []T, hidden *int, of func(T) (inDoubt bool, age int64)) []T {
 	list = slices.SortedStableFunc(slices.Values(list), func(x, y T) int {
 		xDoubt, xAge := of(x)
 		yDoubt, yAge := of(y)

@@ -60,7 +60,7 @@ type View struct {
 	Producers    Producers
 	Signs        DropStats
 	// Queues asks the leaders about the share groups that are coordinated here; nil while the broker starts.
-	Queues func() Queues
+	Queues func() ShareMetrics
 	// LinkCount is that of the cluster, and Links has what this broker does for each.
 	LinkCount int
 	Links     []Link
@@ -69,7 +69,7 @@ type View struct {
 	ArchiveWork archivecall.BrokerStatus
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
-	Endings      Endings
+	Endings      TxnOutcomes
 	// Access tells what access rules would refuse; nil while the broker starts.
 	Access func() AccessStatus
 	// Losses tells the loss ledger; nil while the broker starts.

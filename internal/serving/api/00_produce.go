@@ -280,7 +280,7 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 	var out wire.ProduceResponseTopicPartition
 	out.Default()
 	out.Partition, out.BaseOffset = in.Partition, -1
-	part, claim, code := p.findClaimed(t, in)
+	part, claim, code := p.partitionOfBatch(t, in)
 	if code != kafka.ErrNone {
 		p.complain(t, claim != nil, code, "")
 		out.ErrorCode = int16(code)
@@ -411,7 +411,7 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 	if p.request.Header.Version >= 10 {
 		p.hint()
 	}
-	p.a.stats.Acks.Stop(p.request.Received, p.a.o.Clock)
+	p.a.stats.Acks.Observe(p.request.Received, p.a.o.Clock)
 	return respond(&p.request, &p.response), true
 }
 

@@ -245,7 +245,7 @@ func (f *fetching) start() kafka.ErrorCode {
 		return kafka.ErrFetchSessionIDNotFound
 	}
 	if f.reader.isReplica() {
-		f.a.listening.continued(f.reader.replica, f.wait.Deadline())
+		f.a.listening.sessionContinued(f.reader.replica, f.wait.Deadline())
 	}
 	f.session, f.full = s, false
 	s.usedBy(f.request.Conn)
@@ -273,7 +273,7 @@ func (f *fetching) park() bool {
 	case f.wait.RecordsOnly():
 		parked = f.session.mail.await(session.Urgent, w)
 	default:
-		parked = f.session.mail.await(session.Urgent|session.Mark, w)
+		parked = f.session.mail.await(session.Urgent|session.HighWatermarkMoved, w)
 	}
 	if !parked {
 		w.Finish()

@@ -52,7 +52,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		return a.respondWithAll(r, &q), nil
 	}
 	answer := a.describeNamed(r.Conn, &q, v)
-	if i := slices.IndexFunc(answer.topics.topics, listed.isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
+	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
 		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
 			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
 	}
@@ -151,14 +151,14 @@ func (a *API) describeBrokers(c *Conn, q *wire.MetadataRequest, version int16, i
 	if q.IncludeClusterAuthorizedOperations {
 		out.AuthorizedOperations = a.clusterOperations(c, wire.KeyMetadata, "IncludeClusterAuthorizedOperations")
 	}
-	return metadataAnswer{&out, newListing(c, image, version)}
+	return metadataAnswer{&out, newTopicListing(c, image, version)}
 }
 
 func (a *API) describeAll(c *Conn, q *wire.MetadataRequest, version int16, image *meta.Image) metadataAnswer {
 	out := a.describeBrokers(c, q, version, image)
 	for _, t := range image.Served().Topics() {
 		if a.sees(c, wire.KeyMetadata, "Topics", t.Name) {
-			out.topics.add(a.withOperations(c, q, listed{topic: t}))
+			out.topics.add(a.withOperations(c, q, listedTopic{topic: t}))
 		}
 	}
 	return out
@@ -184,7 +184,7 @@ func (a *API) describeNamed(c *Conn, q *wire.MetadataRequest, version int16) met
 }
 
 // withOperations adds what may be done to a topic, where that was asked (KIP-430).
-func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t listed) listed {
+func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t listedTopic) listedTopic {
 	t.operations = wire.NewMetadataResponseTopic().AuthorizedOperations
 	if q.IncludeTopicAuthorizedOperations && (t.code == kafka.ErrNone || t.isUnknownName()) {
 		t.operations = a.operationsOn(c, access.Topic, *t.name())
@@ -199,8 +199,8 @@ func rack(b *meta.Broker) *string {
 	return &b.Rack
 }
 
-func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestTopic, create bool) listed {
-	out := listed{asked: q}
+func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestTopic, create bool) listedTopic {
+	out := listedTopic{asked: q}
 	var t *meta.Topic
 	if q.Topic != nil {
 		t = image.Served().TopicByName(*q.Topic)
@@ -227,7 +227,7 @@ func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestT
 		}
 		return out
 	}
-	return listed{topic: t}
+	return listedTopic{topic: t}
 }
 
 // leaderFor is the leader as a client of this listener can reach it.

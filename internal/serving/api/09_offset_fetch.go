@@ -44,8 +44,8 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		names[i] = q.Groups[i].Group
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
-	starts := make([]floors, len(q.Groups))
-	begins := make([]beginnings, len(q.Groups))
+	starts := make([]offsetFloors, len(q.Groups))
+	begins := make([]restartOffsets, len(q.Groups))
 	startsDue := sync.OnceValue(func() time.Time { return a.o.Clock.Now().Add(startsWait) })
 	makeCurrent := sync.OnceValue(func() bool {
 		ctx, end := inReader()
@@ -61,17 +61,17 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		if current {
 			asked, unknown[i] = a.namedTopics(r, q.Groups[i])
 		}
-		starts[i] = a.floorsOf(asked, startsDue)
+		starts[i] = a.fetchOffsetFloors(asked, startsDue)
 		a.checkBeforeFetch(asked, startsDue)
-		begins[i] = a.beginningsOf(asked, startsDue)
+		begins[i] = a.fetchRestartOffsets(asked, startsDue)
 		return a.o.Coord.Fetch(g.waiter, connectionOf(r), asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
 		for i, p := range parts {
 			groups[i] = a.fetchedGroup(r, &q.Groups[i], p)
-			begins[i].lift(groups[i].Topics)
-			if !starts[i].lift(groups[i].Topics) {
+			begins[i].apply(groups[i].Topics)
+			if !starts[i].apply(groups[i].Topics) {
 				groups[i] = wire.OffsetFetchResponseGroup{Group: names[i], ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
 			}
 			if groups[i].ErrorCode == 0 {

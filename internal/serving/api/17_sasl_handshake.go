@@ -23,7 +23,7 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	s, offered := &r.Conn.admission, a.mechanisms(r.Conn)
-	again := s.in.Load()
+	again := s.authenticated.Load()
 	out := wire.NewSASLHandshakeResponse()
 	var x login.Exchange
 	// A first login after other requests is not allowed, because those may still be running as the anonymous
@@ -38,16 +38,16 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 		return respond(r, &out), nil
 	case s.exchange != nil:
 		out.ErrorCode = int16(kafka.ErrIllegalSaslState)
-		return a.refuse(r, respond(r, &out), nil)
+		return a.failLogin(r, respond(r, &out), nil)
 	}
 	out.SupportedMechanisms = offered
 	if x == nil || again && q.Mechanism != s.mechanism {
 		out.ErrorCode = int16(kafka.ErrUnsupportedSaslMechanism)
 		a.complain(r, kafka.ErrUnsupportedSaslMechanism, "",
 			"the client wants to log in with a mechanism that is not in sasl.enabled.mechanisms")
-		return a.refuse(r, respond(r, &out), nil)
+		return a.failLogin(r, respond(r, &out), nil)
 	}
-	s.exchange, s.mechanism, s.bare = x, q.Mechanism, r.Header.Version == 0
+	s.exchange, s.mechanism, s.rawTokens = x, q.Mechanism, r.Header.Version == 0
 	if again {
 		s.began = r.Received
 	}
@@ -56,6 +56,6 @@ func (a *API) saslHandshake(r *Request) (*Reply, Pending) {
 
 // mayReauthenticate reports whether an authenticated client may authenticate again. That requires a session that
 // expires, and at least reauthInterval since the previous re-authentication began.
-func (s *admission) mayReauthenticate(r *Request) bool {
-	return !s.until.IsZero() && (s.exchange != nil || s.began.IsZero() || r.Received.Sub(s.began) >= relogEvery)
+func (s *authState) mayReauthenticate(r *Request) bool {
+	return !s.until.IsZero() && (s.exchange != nil || s.began.IsZero() || r.Received.Sub(s.began) >= reauthInterval)
 }

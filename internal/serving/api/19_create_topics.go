@@ -71,7 +71,7 @@ func (a *API) creationRefusal(r *Request, t *wire.CreateTopicsRequestTopic) (kaf
 		return code, needs(r.Conn, wire.KeyCreateTopics, "Topics", t.Topic)
 	}
 	for _, c := range t.Configs {
-		if code, why := a.namingRefusal(r, t.Topic, c.Name, c.Value); code != kafka.ErrNone {
+		if code, why := a.retentionGroupsRefusal(r, t.Topic, c.Name, c.Value); code != kafka.ErrNone {
 			return code, why
 		}
 	}

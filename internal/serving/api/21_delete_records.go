@@ -38,7 +38,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	compacting := a.newCompacting(r, &q)
+	compacting := a.newCompactRequest(r, &q)
 	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
 		out := wire.NewDeleteRecordsResponse()
 		releases := releases{refusal: a.confirmForTrims(ctx, r, &q)}

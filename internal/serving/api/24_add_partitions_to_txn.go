@@ -66,7 +66,7 @@ func (c txnCall) addPartitions(q *wire.AddPartitionsToTxnRequest) (*Reply, Pendi
 // writable returns the topic if the client may write to it in a transaction, or nil if the topic does not exist. An
 // unauthorized client does not learn whether the topic exists.
 func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.ErrorCode) {
-	if code := c.lacks("Topics", name); code != kafka.ErrNone {
+	if code := c.authorize("Topics", name); code != kafka.ErrNone {
 		return nil, code
 	}
 	if image.IsInternal(name) {

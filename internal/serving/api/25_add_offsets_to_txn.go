@@ -23,7 +23,7 @@ func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
 	}
 	code := c.refusal(q.TransactionalID)
 	if code == kafka.ErrNone {
-		code = c.lacks("Group", q.Group)
+		code = c.authorize("Group", q.Group)
 	}
 	if code != kafka.ErrNone {
 		return c.now(answer(nil, code))

@@ -24,7 +24,7 @@ import (
 )
 
 func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) {
-	refusal := txncoord.Result{Code: c.lacks("", "")}
+	refusal := txncoord.Result{Code: c.authorize("", "")}
 	switch {
 	case refusal.Code != kafka.ErrNone:
 		refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")

@@ -35,7 +35,7 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 	r, plain := c.request, asOffsetCommit(q)
 	code := c.refusal(q.TransactionalID)
 	if code == kafka.ErrNone {
-		code = c.lacks("Group", q.Group)
+		code = c.authorize("Group", q.Group)
 	}
 	if code == kafka.ErrNone && q.Group == "" {
 		code = kafka.ErrInvalidGroupID

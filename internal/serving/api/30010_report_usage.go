@@ -14,7 +14,7 @@ func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageReq
 	for _, x := range q.Accounts {
 		list = append(list, usage.Report{ID: x.ID, Use: quota.Use{Consumed: x.Given, Throttled: x.Wants}})
 	}
-	a.meter.Book.Receive(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
+	a.meter.Accounts.Receive(from.Broker, list[:min(len(list), usage.ReportMax)], a.o.Clock.Now())
 	out := wire.NewReportUsageResponse()
 	return respond(r, &out)
 }
@@ -22,7 +22,7 @@ func (a *API) reportUsage(r *Request, from auth.Identity, q *wire.ReportUsageReq
 // Usage returns this broker's quota usage since the last call, as a request for the other brokers. It returns nil
 // if no quota was used. The parameter `brokers` is the number of live brokers, including this one.
 func (a *API) Usage(brokers int) *wire.ReportUsageRequest {
-	list := a.meter.Book.Report(brokers, a.o.Clock.Now())
+	list := a.meter.Accounts.Report(brokers, a.o.Clock.Now())
 	if len(list) == 0 {
 		return nil
 	}

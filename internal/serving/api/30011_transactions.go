@@ -10,6 +10,6 @@ import (
 )
 
 // handleTxnPeerRequest handles a WriteMarkers, VerifyTransaction or FindTransactions request from another broker.
-func (a *API) aboutTransactions(r *Request, q wire.Request) Pending {
+func (a *API) handleTxnPeerRequest(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Transactions.Handle(ctx, q) })
 }

@@ -35,4 +35,4 @@ func beginPushes(streams Pushes, r *Request, from auth.Identity, q *wire.BeginPu
 
 // NextOwner returns the function that takes over the connection after the response to the last request, or nil if
 // the connection continues with Kafka requests. Only the connection's reader goroutine may call it.
-func (c *Conn) Heir() func(net.Conn) { return c.heir }
+func (c *Conn) NextOwner() func(net.Conn) { return c.heir }

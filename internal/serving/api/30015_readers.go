@@ -10,6 +10,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-func (a *API) aboutReaders(r *Request, q wire.Request) Pending {
+func (a *API) handleGroupQuery(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Readers.Handle(ctx, q) })
 }

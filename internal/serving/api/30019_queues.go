@@ -14,15 +14,15 @@ import (
 )
 
 // pendingShareWrite is an internal share group request that waits briefly for a write to be committed.
-type queueing struct {
+type pendingShareWrite struct {
 	request  Request
 	response *dispatch.Response
 }
 
-func (a *API) aboutQueues(r *Request, q wire.Request) Pending {
+func (a *API) handleSharePeerRequest(r *Request, q wire.Request) Pending {
 	measure, ok := q.(*wire.MeasureQueuesRequest)
 	if !ok {
-		return &queueing{Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, a.o.Dispatcher.Respond(q, r.Conn.Wake)}
+		return &pendingShareWrite{Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, a.o.Dispatcher.Respond(q, r.Conn.Wake)}
 	}
 	for i := range measure.Queues { // Copy the states, because the request buffer is reused after Begin returns.
 		measure.Queues[i].State = bytes.Clone(measure.Queues[i].State)
@@ -31,7 +31,7 @@ func (a *API) aboutQueues(r *Request, q wire.Request) Pending {
 }
 
 // Finish implements Pending.
-func (q *queueing) Finish(expired bool) (*Reply, bool) {
+func (q *pendingShareWrite) Finish(expired bool) (*Reply, bool) {
 	if !expired && !q.response.IsComplete() {
 		return nil, false
 	}
@@ -39,13 +39,15 @@ func (q *queueing) Finish(expired bool) (*Reply, bool) {
 }
 
 // Deadline implements Pending.
-func (q *queueing) Deadline() time.Time { return q.request.Received.Add(dispatch.RespondWithin) }
+func (q *pendingShareWrite) Deadline() time.Time {
+	return q.request.Received.Add(dispatch.RespondWithin)
+}
 
 // Abandon implements Pending.
-func (q *queueing) Abandon() { q.response.Finish() }
+func (q *pendingShareWrite) Abandon() { q.response.Finish() }
 
 // Holds implements Pending.
-func (q *queueing) Holds() bool { return false }
+func (q *pendingShareWrite) Holds() bool { return false }
 
 // Idle implements Pending.
-func (q *queueing) Idle() bool { return false }
+func (q *pendingShareWrite) Idle() bool { return false }

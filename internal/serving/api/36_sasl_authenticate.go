@@ -26,7 +26,7 @@ func (a *API) saslAuthenticate(r *Request) (*Reply, Pending) {
 	s := &r.Conn.admission
 	out := wire.NewSASLAuthenticateResponse()
 	if s.exchange == nil {
-		if r.Conn.IsStranger() {
+		if r.Conn.NeedsLogin() {
 			return a.malformed(r, errors.New("SaslAuthenticate before SaslHandshake")), nil
 		}
 		a.fail(r)
@@ -34,12 +34,12 @@ func (a *API) saslAuthenticate(r *Request) (*Reply, Pending) {
 		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrIllegalSaslState), &why
 		return respond(r, &out), nil
 	}
-	again := s.in.Load()
-	message, done, err := a.step(r, q.SASLAuthBytes)
+	again := s.authenticated.Load()
+	message, done, err := a.stepLogin(r, q.SASLAuthBytes)
 	if err != nil {
-		why := a.said(err, s.mechanism, again)
+		why := a.authErrorMessage(err, s.mechanism, again)
 		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrSaslAuthenticationFailed), &why
-		return a.refuse(r, respond(r, &out), err)
+		return a.failLogin(r, respond(r, &out), err)
 	}
 	out.SASLAuthBytes = message
 	if done && !s.until.IsZero() {
@@ -49,7 +49,7 @@ func (a *API) saslAuthenticate(r *Request) (*Reply, Pending) {
 }
 
 // authErrorMessage returns the error message for a failed authentication. Clients show this message to their users.
-func (a *API) said(err error, mechanism string, again bool) string {
+func (a *API) authErrorMessage(err error, mechanism string, again bool) string {
 	if refused, ok := errors.AsType[*login.RefusedError](err); ok && refused.ClientMessage != "" {
 		return refused.ClientMessage
 	}
@@ -62,10 +62,10 @@ func (a *API) said(err error, mechanism string, again bool) string {
 
 // rawSASLToken handles a SASL token that arrives without a Kafka request header, as it does after SaslHandshake
 // version 0.
-func (a *API) bareMessage(r *Request) (*Reply, Pending) {
-	message, _, err := a.step(r, r.body)
+func (a *API) rawSASLToken(r *Request) (*Reply, Pending) {
+	message, _, err := a.stepLogin(r, r.body)
 	if err != nil {
-		return a.refuse(r, dropReply(), err)
+		return a.failLogin(r, dropReply(), err)
 	}
 	reply := replies.Get().(*Reply)
 	reply.buf, reply.last = append(append(reply.buf[:0], 0, 0, 0, 0), message...), false

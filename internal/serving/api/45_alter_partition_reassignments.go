@@ -46,7 +46,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		return respond(r, &out), nil
 	}
 	if q.Intent != 0 && q.Intent != wire.IntentAllowLoss {
-		return nil, a.intend(r, &q)
+		return nil, a.handleIntent(r, &q)
 	}
 	if len(q.Topics) == 0 {
 		out.ErrorMessage = new(string) // as Kafka

@@ -27,7 +27,7 @@ func (c txnCall) describe(q *wire.DescribeTransactionsRequest) (*Reply, Pending)
 
 func (c txnCall) describeOne(ctx context.Context, id string) wire.DescribeTransactionsResponseTransactionState {
 	var found txn.Description
-	code := c.lacks("TransactionalIDs", id)
+	code := c.authorize("TransactionalIDs", id)
 	switch {
 	case code != kafka.ErrNone:
 	case id == "":

@@ -78,11 +78,11 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	case asked.Epoch == dispatch.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n dispatch.RequestPartition) bool { return len(n.Acks) > 0 }):
 		return nil, invalidShare("the request that opens a session cannot acknowledge records")
 	}
-	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareAppetite(r, q)
-	return a.beginSharing(r, asked, shareFetchResponse)
+	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareFetchLimits(r, q)
+	return a.beginShareRequest(r, asked, shareFetchResponse)
 }
 
-func (a *API) shareAppetite(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
+func (a *API) shareFetchLimits(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
 	f := &dispatch.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
 		Exact: q.ShareAcquireMode == acquireExactly, Wait: min(millis(q.MaxWaitMillis), fetchWaitMax)}
 	if q.MaxRecords <= 0 || q.MaxBytes <= 0 { // The request only acknowledges records.
@@ -102,7 +102,7 @@ func (a *API) shareAppetite(r *Request, q *wire.ShareFetchRequest) *dispatch.Fet
 	return f
 }
 
-func shareFetchResponse(s *sharing, outcomes []*dispatch.Outcome) wire.Message {
+func shareFetchResponse(s *pendingShare, outcomes []*dispatch.Outcome) wire.Message {
 	out := &wire.ShareFetchResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
 	hints := s.a.newHints(s.request.Conn)
 	for _, list := range byTopic(outcomes) {

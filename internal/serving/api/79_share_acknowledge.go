@@ -57,10 +57,10 @@ func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest)
 		}
 	}
 	asked.Renews = q.IsRenewAck
-	return a.beginSharing(r, asked, shareAcknowledgeResponse)
+	return a.beginShareRequest(r, asked, shareAcknowledgeResponse)
 }
 
-func shareAcknowledgeResponse(s *sharing, outcomes []*dispatch.Outcome) wire.Message {
+func shareAcknowledgeResponse(s *pendingShare, outcomes []*dispatch.Outcome) wire.Message {
 	out := &wire.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
 	hints := s.a.newHints(s.request.Conn)
 	for _, list := range byTopic(outcomes) {

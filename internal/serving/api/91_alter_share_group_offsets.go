@@ -31,12 +31,12 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		a.fail(r)
 		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
-	out, targets := a.resettable(r, &q)
-	targets, unknown := a.fitToLogs(q.GroupID, targets)
+	out, targets := a.planShareReset(r, &q)
+	targets, unknown := a.clampToLogs(q.GroupID, targets)
 	refuseUnknown(out, unknown)
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []coord.Outcome) wire.Message {
-		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
+		if code, why := shareChangeResult(parts[0]); code != kafka.ErrNone {
 			return &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}
 		return out
@@ -46,19 +46,19 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 // The request for a log's offsets is retried, because a newly elected leader needs a moment to learn the end of its
 // log.
 const (
-	fitRounds = 3
-	fitPause  = 500 * time.Millisecond
+	clampAttempts   = 3
+	clampRetryDelay = 500 * time.Millisecond
 )
 
 // clampToLogs limits each new start offset to its partition's log, and returns separately the targets whose leader
 // did not respond. It blocks the connection's reader goroutine. A start offset beyond the log end would skip the
 // records written before a consumer joins, and offsets below the log start would be counted as expired.
-func (a *API) fitToLogs(group string, targets []share.ResetTarget) (fitted, unknown []share.ResetTarget) {
+func (a *API) clampToLogs(group string, targets []share.ResetTarget) (fitted, unknown []share.ResetTarget) {
 	ctx, end := inReader()
 	defer end()
-	fitted, unknown = a.fitOnce(ctx, nil, targets)
-	for round := 1; round < fitRounds && len(unknown) > 0 && clock.Wait(ctx, a.o.Clock, fitPause, nil); round++ {
-		fitted, unknown = a.fitOnce(ctx, fitted, unknown)
+	fitted, unknown = a.clampOnce(ctx, nil, targets)
+	for round := 1; round < clampAttempts && len(unknown) > 0 && clock.Wait(ctx, a.o.Clock, clampRetryDelay, nil); round++ {
+		fitted, unknown = a.clampOnce(ctx, fitted, unknown)
 	}
 	a.addExpired(ctx, group, fitted)
 	return fitted, unknown
@@ -95,7 +95,7 @@ func (a *API) addExpired(ctx context.Context, group string, targets []share.Rese
 
 const expiredWait = 2 * time.Second
 
-func (a *API) fitOnce(ctx context.Context, fitted, targets []share.ResetTarget) (_, unknown []share.ResetTarget) {
+func (a *API) clampOnce(ctx context.Context, fitted, targets []share.ResetTarget) (_, unknown []share.ResetTarget) {
 	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))
 	for i := range targets {
 		probes[i] = share.State{StartOffset: targets[i].StartOffset, Stored: unread}
@@ -128,7 +128,7 @@ func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.Res
 }
 
 // shareChangeResult returns the error code and message for the outcome of a change to a share group.
-func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
+func shareChangeResult(o coord.Outcome) (kafka.ErrorCode, *string) {
 	code := o.Code
 	if code == kafka.ErrNone {
 		code = o.Value.(kafka.ErrorCode)
@@ -144,7 +144,7 @@ func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
 
 // planShareReset validates the request. It returns the response to send if the coordinator accepts the reset, and
 // the new start offsets to pass to the coordinator.
-func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.ResetTarget) {
+func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.ResetTarget) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
 	var targets []share.ResetTarget
 	for _, in := range q.Topics {

@@ -39,7 +39,7 @@ func deleteShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	deletion := offsetDeletion{group: q.GroupID, topics: slices.AppendSeq([]string{}, maps.Values(topics)),
 		call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteShares(w, q.GroupID, topics) }}
 	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
-		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
+		if code, why := shareChangeResult(parts[0]); code != kafka.ErrNone {
 			return &wire.DeleteShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}
 		return out

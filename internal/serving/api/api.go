@@ -82,17 +82,17 @@ type Conn struct {
 	peer       atomic.Pointer[auth.Identity]
 	sender     atomic.Pointer[sender]
 	inOrder    inOrder
-	clearances clearances                  // what the client was allowed before
+	clearances aclCache                    // what the client was allowed before
 	session    atomic.Pointer[openSession] // the last one that was used
 	shares     dispatch.Connection
-	admission  admission
+	admission  authState
 	// The reader's own: whether anything was asked, the handshake under way, and what
 	// seals the connection after it.
 	asked     bool
 	handshake *auth.Responder
 	probes    bool // a broker only tries its link with this connection
 	channel   *auth.Channel
-	guest     *Guest // for whom a broker has just asked for the connection
+	guest     *ConsoleUser // for whom a broker has just asked for the connection
 	heir      func(net.Conn)
 }
 
@@ -155,7 +155,7 @@ type Request struct {
 
 // Parse reads the request header of a frame. The body stays in the frame.
 func (r *Request) Parse(frame []byte) error {
-	if r.Conn != nil && r.Conn.IsBare() {
+	if r.Conn != nil && r.Conn.ExpectsRawToken() {
 		r.Header.Key, r.body, r.bare = wire.KeySASLAuthenticate, frame, true
 		return nil
 	}
@@ -299,12 +299,12 @@ type API struct {
 	stats    Stats
 	weak     weakClients
 	// complaints are what clients were refused for.
-	complaints complaints.Book
-	watch      watch // of what access rules would refuse
+	complaints complaints.Limiter
+	watch      observedDenials // of what access rules would refuse
 	producers  producerIDs
-	listening  listening
+	listening  followerContact
 	logins     *logins.Logins
-	loggedIn   logins.Roster[*Conn]
+	loggedIn   logins.UserConns[*Conn]
 	meter      throttle.Meter // of quotas
 	refusals   atomic.Int64   // batches that clients have to bring again, see inOrder
 	served     []handler
@@ -320,14 +320,14 @@ type Stats struct {
 	WeakOne  atomic.Int64 // produce requests with acks=1
 	WeakZero atomic.Int64 // produce requests with acks=0
 	// Waits is for how long clients were told to wait, by the quota.
-	Waits throttle.Waits
+	Waits throttle.ThrottleTimes
 	// Logins succeeded, failed, and ended before their connection was closed by the client.
 	Logins, LoginsFailed, LoginsExpired atomic.Int64
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
 	// there is a fault in the broker.
 	Unheard atomic.Int64
 	// Acks is how long produce requests have waited for their answers.
-	Acks stopwatch.Stopwatch
+	Acks stopwatch.Histogram
 }
 
 const apiKeys = 128
@@ -350,7 +350,7 @@ func New(o Options) *API {
 	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
 		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
 		listings: newSharedListings(o.Clock, sharedBytesMax), logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
-	a.meter = throttle.Meter{Book: usage.NewTracker(), Clock: o.Clock, Waits: &a.stats.Waits}
+	a.meter = throttle.Meter{Accounts: usage.NewTracker(), Clock: o.Clock, ThrottleTimes: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]
@@ -372,8 +372,8 @@ func (a *API) FetchSessions() (open int, refused int64) {
 // Limits implements server.Handler. A key that is not served costs nothing: its
 // frames are refused.
 func (a *API) Limits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
-	if c.IsStranger() {
-		return a.strangersLimits(c, key)
+	if c.NeedsLogin() {
+		return a.preAuthLimits(c, key)
 	}
 	if a.handlers[key] == nil {
 		return 0, 1
@@ -387,7 +387,7 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 		return end, nil
 	}
 	if r.bare {
-		return a.bareMessage(r)
+		return a.rawSASLToken(r)
 	}
 	h := a.handlers[r.Header.Key]
 	if h == nil || r.Header.Version < h.min || r.Header.Version > h.max {
@@ -403,7 +403,7 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 	if int(r.Header.Key) < apiKeys {
 		a.stats.requests[r.Header.Key].Add(1)
 	}
-	if s := a.spendingOf(r); s != nil {
+	if s := a.quotasOf(r); s != nil {
 		return a.metered(r, s, h.begin)
 	}
 	return h.begin(a, r)

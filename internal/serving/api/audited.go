@@ -18,7 +18,7 @@ func (r *Request) caller() audit.Caller {
 }
 
 func (c *Conn) caller() audit.Caller {
-	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.entrance()}
+	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.listenerLabel()}
 }
 
 // failedLogin builds the audit event for a failed authentication.
@@ -36,7 +36,7 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 		return controller.Reply{}, err
 	}
 	reply, err := a.submit(ctx, controller.WithPrincipal(command, r.Conn.Principal, a.o.Quorum.Image().FeatureLevel()))
-	for _, change := range changes.By(command, &reply, codeOf(err)) {
+	for _, change := range changes.ForCommand(command, &reply, codeOf(err)) {
 		change.Caller = r.caller()
 		a.o.Audit.Changed(change)
 	}

@@ -23,7 +23,7 @@ func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
 		return true
 	}
 	q := question(c, x.op, x.resource, name)
-	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.entrance()},
+	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.listenerLabel()},
 		Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name})
 	return false
 }
@@ -60,7 +60,7 @@ func needs(c *Conn, key kafka.APIKey, field, name string) string {
 
 // has reports whether the client has a right, or needs none.
 func (a *API) has(c *Conn, x *permission, name string) bool {
-	if isBroker(c) || x.op == nothing {
+	if isBroker(c) || x.op == noOperation {
 		return true
 	}
 	if c.Principal == kafka.Operator {
@@ -70,7 +70,7 @@ func (a *API) has(c *Conn, x *permission, name string) bool {
 	if mode != config.SecurityObserve {
 		a.watch.end()
 	}
-	return mode == config.SecurityOff && !x.administers() || a.cleared(c, x, name)
+	return mode == config.SecurityOff && !x.administers() || a.allowedByACLs(c, x, name)
 }
 
 // operates reports whether an operator has a right: to manage users, rules and quotas, and to see
@@ -88,7 +88,7 @@ func question(c *Conn, op access.Operation, resource access.Resource, name strin
 }
 
 // satisfied reports whether the rules allow what is asked for, or something as good.
-func (a *API) satisfied(q access.Request, or extra) bool {
+func (a *API) satisfied(q access.Request, or permissionFlag) bool {
 	if a.allows(q) {
 		return true
 	}
@@ -96,7 +96,7 @@ func (a *API) satisfied(q access.Request, or extra) bool {
 	case clusterwide:
 		q.Resource, q.Name = access.Cluster, access.ClusterName
 		return a.allows(q)
-	case writers:
+	case anyTopicWriter:
 		q.Operation, q.Resource = access.Write, access.Topic
 		return a.ruled(q, (*access.Rules).DecideAnywhere)
 	}

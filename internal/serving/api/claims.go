@@ -19,13 +19,13 @@ const produceAdds = 12
 // verification.
 type txnBatches struct {
 	transactionalID string
-	of              map[*wire.ProduceRequestTopicPartition]*claimed
-	unverified      []*claimed
+	of              map[*wire.ProduceRequestTopicPartition]*txnBatch
+	unverified      []*txnBatch
 }
 
 // txnBatch is one transactional batch of a produce request. The batch is appended to the partition for which it was
 // verified, even if the topic name refers to another topic by then.
-type claimed struct {
+type txnBatch struct {
 	part   *partition.Partition
 	origin producer.Origin
 	claim  producer.Verification
@@ -35,7 +35,7 @@ type claimed struct {
 // findTxnBatches collects the transactional batches of a produce request, and determines which need verification by
 // the transaction coordinator. The client must already be authorized for the transactional id.
 func (p *producing) findTxnBatches(q *wire.ProduceRequest) *txnBatches {
-	all := &txnBatches{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*claimed{}}
+	all := &txnBatches{transactionalID: *q.TransactionID, of: map[*wire.ProduceRequestTopicPartition]*txnBatch{}}
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		for j := range t.Partitions {
@@ -44,7 +44,7 @@ func (p *producing) findTxnBatches(q *wire.ProduceRequest) *txnBatches {
 			if err != nil || !h.Attributes.Transactional() || h.Attributes.Control() || !h.HasProducer() {
 				continue // The partition appends this as a non-transactional batch, or rejects it as invalid.
 			}
-			c := &claimed{origin: producer.OriginOf(h)}
+			c := &txnBatch{origin: producer.OriginOf(h)}
 			all.of[in] = c
 			if c.part, c.code = p.find(t, in.Partition); c.code != kafka.ErrNone {
 				continue
@@ -81,7 +81,7 @@ func (all *txnBatches) verify(ctx context.Context, p *producing) {
 
 // partitionOfBatch returns the partition to which a batch is appended, and the batch's transaction verification.
 // The verification is nil for a non-transactional batch.
-func (p *producing) findClaimed(t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (
+func (p *producing) partitionOfBatch(t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (
 	*partition.Partition, *producer.Verification, kafka.ErrorCode) {
 	if p.claims != nil {
 		if c := p.claims.of[in]; c != nil {

@@ -17,28 +17,28 @@ import (
 //
 // The entries are valid only for the ACLs and settings from which they were computed. Both are immutable and are
 // replaced on every change, so a new ACL takes effect with the next request.
-type clearances struct {
+type aclCache struct {
 	mu       sync.Mutex
 	who      kafka.Principal
 	rules    *access.Rules
 	settings *config.Broker
 	level    meta.FeatureLevel // Determines whether ACLs for network ranges apply.
-	known    map[clearance]struct{}
+	known    map[aclCacheKey]struct{}
 	all      *atomic.Int64 // The number of cache entries of all connections together.
 	closed   bool
 }
 
-type clearance struct {
+type aclCacheKey struct {
 	permission *permission
 	topic      string
 }
 
 // aclCacheMax limits the total number of entries in the ACL caches of all connections.
-const clearancesMax = 200_000
+const aclCacheMax = 200_000
 
 // allowedByACLs reports whether the ACLs grant the client the permission x on the named resource. It caches
 // positive results for topics.
-func (a *API) cleared(c *Conn, x *permission, name string) bool {
+func (a *API) allowedByACLs(c *Conn, x *permission, name string) bool {
 	if x.resource != access.Topic {
 		return a.satisfied(question(c, x.op, x.resource, name), x.extra)
 	}
@@ -51,31 +51,31 @@ func (a *API) cleared(c *Conn, x *permission, name string) bool {
 		has.forgetLocked()
 		has.rules, has.settings, has.who, has.level, has.all = rules, settings, c.Principal, level, &a.clearances
 	}
-	if _, known := has.known[clearance{x, name}]; known {
+	if _, known := has.known[aclCacheKey{x, name}]; known {
 		return true
 	}
 	if !a.satisfied(question(c, x.op, x.resource, name), x.extra) {
 		return false
 	}
-	if has.closed || len(name) > controller.TopicNameMax || has.all.Load() >= clearancesMax {
+	if has.closed || len(name) > controller.TopicNameMax || has.all.Load() >= aclCacheMax {
 		return true
 	}
 	has.all.Add(1)
 	if has.known == nil {
-		has.known = map[clearance]struct{}{}
+		has.known = map[aclCacheKey]struct{}{}
 	}
-	has.known[clearance{x, strings.Clone(name)}] = struct{}{}
+	has.known[aclCacheKey{x, strings.Clone(name)}] = struct{}{}
 	return true
 }
 
-func (c *clearances) forgetLocked() {
+func (c *aclCache) forgetLocked() {
 	if len(c.known) > 0 {
 		c.all.Add(-int64(len(c.known)))
 		c.known = nil
 	}
 }
 
-func (c *clearances) close() {
+func (c *aclCache) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.forgetLocked()

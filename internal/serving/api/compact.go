@@ -29,7 +29,7 @@ type Cleaner interface {
 const estimateMax = 4 * time.Second
 
 // compactRequest handles the partitions of a DeleteRecords request that ask for compaction or for an estimate.
-type compacting struct {
+type compactRequest struct {
 	a      *API
 	conn   *Conn
 	caller audit.Caller
@@ -38,8 +38,8 @@ type compacting struct {
 	left   int // The number of remaining estimates, which share the time until the deadline.
 }
 
-func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compacting {
-	c := &compacting{a: a, conn: r.Conn, caller: r.caller(), until: r.Received.Add(estimateMax),
+func (a *API) newCompactRequest(r *Request, q *wire.DeleteRecordsRequest) *compactRequest {
+	c := &compactRequest{a: a, conn: r.Conn, caller: r.caller(), until: r.Received.Add(estimateMax),
 		seen: map[*partition.Partition]bool{}}
 	for i := range q.Topics {
 		for _, p := range q.Topics[i].Partitions {
@@ -53,7 +53,7 @@ func (a *API) newCompacting(r *Request, q *wire.DeleteRecordsRequest) *compactin
 
 // answer handles one partition of the request. It returns false if the partition asks for an ordinary deletion of
 // records.
-func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRecordsRequestTopicPartition) (
+func (c *compactRequest) answer(ctx context.Context, topic string, in wire.DeleteRecordsRequestTopicPartition) (
 	out wire.DeleteRecordsResponseTopicPartition, is bool) {
 	if in.Offset != wire.OffsetCompact && in.Offset != wire.OffsetEstimate || c.a.o.Cleaner == nil {
 		return out, false
@@ -85,7 +85,7 @@ func (c *compacting) answer(ctx context.Context, topic string, in wire.DeleteRec
 
 // compact requests compaction of the offsets below `below`, and returns the replica's compaction status. If `below`
 // is not positive, it only returns the status.
-func (c *compacting) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
+func (c *compactRequest) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
 	if below > 0 {
 		if err := c.a.o.Cleaner.Request(p, below); err != nil {
 			return compaction.Report{Stuck: true, State: err.Error()}
@@ -97,7 +97,7 @@ func (c *compacting) compact(p *partition.Partition, below kafka.Offset) compact
 	return report
 }
 
-func (c *compacting) estimate(ctx context.Context, p *partition.Partition) compaction.Report {
+func (c *compactRequest) estimate(ctx context.Context, p *partition.Partition) compaction.Report {
 	now := c.a.o.Clock.Now()
 	until := now.Add(c.until.Sub(now) / time.Duration(c.left))
 	c.left--

@@ -13,7 +13,7 @@ func (a *API) complain(r *Request, code kafka.ErrorCode, topic, why string) {
 	if err != nil {
 		host = r.Conn.Client
 	}
-	x := complaints.Complaint{Host: host, Key: r.Header.Key, Code: code}
+	x := complaints.Rejection{Host: host, Key: r.Header.Key, Code: code}
 	if !complaints.IsClientsFault(code) || !a.complaints.IsNew(x, a.o.Clock.Now()) {
 		return
 	}

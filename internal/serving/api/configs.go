@@ -37,7 +37,7 @@ func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourc
 	}
 	for _, c := range change.Changes {
 		if code == kafka.ErrNone && kind == wire.ConfigResourceTypeTopic && c.Op != controller.ConfigSubtract {
-			code, why = a.namingRefusal(r, name, c.Key, c.Value)
+			code, why = a.retentionGroupsRefusal(r, name, c.Key, c.Value)
 		}
 	}
 	if code == kafka.ErrNone {

@@ -54,11 +54,11 @@ func (a *API) checkOffsets(checks []group.TruncationCheck, deadline func() time.
 
 // restartOffsets holds the log start offsets of the partitions in which a group starts over, as after a topic was
 // recreated. The value kafka.NoOffset means that the leader did not respond.
-type beginnings map[kafka.TopicIDPartition]kafka.Offset
+type restartOffsets map[kafka.TopicIDPartition]kafka.Offset
 
 // fetchRestartOffsets asks the leaders for the log start offsets of the partitions in which the group starts over.
 // Records that are already deleted are recorded as missed by the group.
-func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) beginnings {
+func (a *API) fetchRestartOffsets(q wire.OffsetFetchRequestGroup, deadline func() time.Time) restartOffsets {
 	ids := a.o.Coord.RecreatedPartitions(q)
 	if len(ids) == 0 {
 		return nil
@@ -79,7 +79,7 @@ func (a *API) beginningsOf(q wire.OffsetFetchRequestGroup, deadline func() time.
 
 // apply replaces the offset 0 in an OffsetFetch response with the log start offset. If that is unknown, it sets
 // UNSTABLE_OFFSET_COMMIT so that the consumer retries.
-func (b beginnings) lift(topics []wire.OffsetFetchResponseGroupTopic) {
+func (b restartOffsets) apply(topics []wire.OffsetFetchResponseGroupTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]

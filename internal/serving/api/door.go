@@ -72,7 +72,7 @@ func (d *Door) Admits(ip string) bool {
 // Limits implements server.Handler. Until a connection is a broker's, the frames
 // of brokers are refused, those of the handshake apart.
 func (d *Door) Limits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
-	if wire.IsPrivate(key) && !c.IsBare() {
+	if wire.IsPrivate(key) && !c.ExpectsRawToken() {
 		if _, broker := c.Peer(); broker || isHandshake(key) {
 			return wire.Limits(key)
 		}

@@ -12,14 +12,14 @@ import (
 
 // followerContact tracks which followers receive this leader's fetch responses. Only a fetch that continues a
 // session proves that, because a follower whose responses are lost keeps fetching with a new session each time.
-type listening struct {
+type followerContact struct {
 	mu    sync.Mutex
 	until map[kafka.BrokerID]time.Time
 }
 
 // sessionContinued records a follower's fetch that continues its session. The parameter `answered` is the latest
 // time at which the fetch will be answered.
-func (l *listening) continued(follower kafka.BrokerID, answered time.Time) {
+func (l *followerContact) sessionContinued(follower kafka.BrokerID, answered time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.until == nil {
@@ -30,7 +30,7 @@ func (l *listening) continued(follower kafka.BrokerID, answered time.Time) {
 
 // isInTouch reports whether a follower receives this leader's fetch responses and has not been lagging in the
 // partition for long.
-func (l *listening) isInTouch(r isr.ReplicaState, now time.Time) bool {
+func (l *followerContact) isInTouch(r isr.ReplicaState, now time.Time) bool {
 	if !r.LagSince.IsZero() && now.Sub(r.LagSince) > partition.InTouchWithin {
 		return false
 	}
@@ -45,7 +45,7 @@ func (f *fetching) fromFollower() bool { return f.request.Header.Version >= 11 &
 
 // preferredReadReplica returns the in-sync follower in the consumer's rack from which the consumer should read
 // (KIP-392). It returns NoBroker if the leader is in that rack or no follower qualifies.
-func (f *fetching) prefer(part *partition.Partition, w session.Want) kafka.BrokerID {
+func (f *fetching) preferredReadReplica(part *partition.Partition, w session.Want) kafka.BrokerID {
 	if !f.fromFollower() || f.reader.isReplica() {
 		return kafka.NoBroker
 	}

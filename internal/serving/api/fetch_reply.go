@@ -26,7 +26,7 @@ type building struct {
 	inTopic int
 	topic   session.Key
 	open    bool
-	seen    []session.Seen // with a session
+	seen    []session.ReadResult // with a session
 	body    replyMarks
 }
 
@@ -126,7 +126,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
 			Again: again, Mends: f.mends()}
-		if out.preferred = f.prefer(part, w); out.preferred != kafka.NoBroker {
+		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
 		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
@@ -157,12 +157,12 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 // add encodes one partition unless the session's client knows all of it.
 func (b *building) add(f *fetching, w session.Want, s *session.Partition, res answered) {
 	n := int(res.Range.Length)
-	b.found.Open = b.found.Open || res.Offsets.HighWatermark < res.Offsets.LogEnd
+	b.found.HasUncommitted = b.found.HasUncommitted || res.Offsets.HighWatermark < res.Offsets.LogEnd
 	if !res.Range.Hollow { // some clients do not get past it, and would ask again at once, for ever
 		b.found.Bytes += n
 	}
 	b.left, b.sent = b.left-n, b.sent+n
-	b.found.Short = b.found.Short || res.leavesRecords(w.From, f.visible(res.Offsets))
+	b.found.HasMore = b.found.HasMore || res.leavesRecords(w.From, f.visible(res.Offsets))
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
@@ -170,7 +170,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 			Special: failed || res.progress != kafka.ErrNone || res.Urgent, More: res.More, Everywhere: res.Told.Everywhere,
 			Wanted: res.Told.Wanted, LastStable: res.Offsets.LastStable, Pushed: res.Pushed}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
-		if b.seen = append(b.seen, session.Seen{Partition: s, Answer: answer, Included: told}); !told {
+		if b.seen = append(b.seen, session.ReadResult{Partition: s, Answer: answer, Included: told}); !told {
 			return
 		}
 	}

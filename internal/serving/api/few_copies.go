@@ -9,7 +9,7 @@ import (
 
 // logWeakDurability logs the controller's warnings about topics with weak durability settings, one line per topic.
 // Most clients do not display these warnings, and automatic topic creation has no response that could carry them.
-func logFewCopies(log *slog.Logger, command controller.Command, reply *controller.Reply) {
+func logWeakDurability(log *slog.Logger, command controller.Command, reply *controller.Reply) {
 	topics := func(message string, validateOnly bool) {
 		for _, t := range reply.Topics {
 			if t.Warning != "" && !validateOnly {

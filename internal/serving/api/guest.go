@@ -20,35 +20,35 @@ import (
 )
 
 // consoleListenerName is logged in place of a listener name for connections of console users.
-const consoleEntrance = "console"
+const consoleListenerName = "console"
 
 // listenerLabel returns the listener name to log for this connection, which is "console" for a console user.
-func (c *Conn) entrance() string {
+func (c *Conn) listenerLabel() string {
 	if c.Console {
-		return consoleEntrance
+		return consoleListenerName
 	}
 	return c.Listener
 }
 
 // ConsoleUser is a user of the web console, with the address of the user's browser.
-type Guest struct {
+type ConsoleUser struct {
 	Principal kafka.Principal
 	From      netip.AddrPort
 }
 
 // Message encodes the console user for another broker as ADDRESS:PORT, a space, and the principal.
-func (g Guest) Message() []byte { return []byte(g.From.String() + " " + string(g.Principal)) }
+func (g ConsoleUser) Message() []byte { return []byte(g.From.String() + " " + string(g.Principal)) }
 
 // IsUser reports whether the address is valid and the principal is an ordinary user. A console connection must
 // never get the principal of a broker or an operator.
-func (g Guest) IsUser() bool {
+func (g ConsoleUser) IsUser() bool {
 	return g.From.IsValid() && strings.HasPrefix(string(g.Principal), "User:")
 }
 
-func parseGuest(message []byte) (Guest, bool) {
+func parseConsoleUser(message []byte) (ConsoleUser, bool) {
 	address, principal, _ := strings.Cut(string(message), " ")
 	from, err := netip.ParseAddrPort(address)
-	g := Guest{Principal: kafka.Principal(principal), From: from}
+	g := ConsoleUser{Principal: kafka.Principal(principal), From: from}
 	return g, err == nil && g.IsUser()
 }
 
@@ -59,7 +59,7 @@ func (d *Door) handOver(r *Request) *Reply {
 	if err := q.Decode(r.body, r.Header.Version); err != nil {
 		return d.refuse(r, "malformed request: "+err.Error())
 	}
-	guest, ok := parseGuest(q.SASLAuthBytes)
+	guest, ok := parseConsoleUser(q.SASLAuthBytes)
 	if !ok {
 		return d.refuse(r, "a console speaks for somebody who is no user")
 	}
@@ -70,7 +70,7 @@ func (d *Door) handOver(r *Request) *Reply {
 
 // TakeConsoleUser returns and clears the console user who takes over the connection after the response to the last
 // request, or nil if there is none. Only the connection's reader goroutine may call it.
-func (c *Conn) TakeGuest() *Guest {
+func (c *Conn) TakeConsoleUser() *ConsoleUser {
 	guest := c.guest
 	c.guest = nil
 	return guest
@@ -80,15 +80,15 @@ func (c *Conn) TakeGuest() *Guest {
 var (
 	ErrWrongPassword = errors.New("unknown user or wrong password")
 	ErrTooManyLogins = errors.New("too many failed logins: try again in some seconds")
-	ErrInClear       = errors.New("passwords are only accepted over TLS: set admin.listen=https://HOST:PORT on the broker")
+	ErrTLSRequired   = errors.New("passwords are only accepted over TLS: set admin.listen=https://HOST:PORT on the broker")
 )
 
 // CheckConsoleLogin checks a console user's password as the given listener would, with the same rate limits, delays
 // and audit events. The returned function `holds` reports at any later time whether the password is still valid.
-func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who kafka.Principal, holds func() bool, err error) {
+func (a *API) CheckConsoleLogin(ctx context.Context, listener string, v HTTPCaller) (who kafka.Principal, holds func() bool, err error) {
 	c := &Conn{Listener: listener, Console: true, Principal: kafka.Anonymous, Client: v.From}
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
-		return "", nil, ErrInClear
+		return "", nil, ErrTLSRequired
 	}
 	user, err := a.checkPassword(ctx, c, c.caller(), v.User, v.Password)
 	if err != nil {
@@ -115,14 +115,14 @@ func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user,
 	_, _, err := plain.Step([]byte("\x00" + user + "\x00" + password))
 	a.logins.Leave(kafka.Plain)
 	if err != nil {
-		return login.Identity{}, a.refuseGuest(ctx, c, by, err)
+		return login.Identity{}, a.rejectPassword(ctx, c, by, err)
 	}
 	return plain.Identity(), nil
 }
 
 // rejectPassword counts and audits a failed password check, waits for the failure delay, and returns the error for
 // the client.
-func (a *API) refuseGuest(ctx context.Context, c *Conn, by audit.Caller, err error) error {
+func (a *API) rejectPassword(ctx context.Context, c *Conn, by audit.Caller, err error) error {
 	a.stats.LoginsFailed.Add(1)
 	refused, ok := errors.AsType[*login.RefusedError](err)
 	if !ok {
@@ -131,7 +131,7 @@ func (a *API) refuseGuest(ctx context.Context, c *Conn, by audit.Caller, err err
 	a.o.Audit.LoginFailed(failedLogin(by, kafka.Plain, refused))
 	delay := a.login(c).FailureDelay
 	if refused.WrongPassword {
-		delay = max(delay, a.logins.Hold(c.Host(), refused.User))
+		delay = max(delay, a.logins.FailureDelay(c.Host(), refused.User))
 	}
 	clock.Wait(ctx, a.o.Clock, delay, nil)
 	if refused.Limited {

@@ -11,15 +11,15 @@ func FuzzParseGuest(f *testing.F) {
 		"console User:a", "127.0.0.1:5"} {
 		f.Add(seed)
 	}
-	if got, ok := parseGuest([]byte("[::1]:5 User:a")); !ok || got.Principal != "User:a" {
+	if got, ok := parseConsoleUser([]byte("[::1]:5 User:a")); !ok || got.Principal != "User:a" {
 		f.Fatalf("a good seed is read as %v, %t", got, ok)
 	}
 	f.Fuzz(func(t *testing.T, message string) {
-		guest, ok := parseGuest([]byte(message))
+		guest, ok := parseConsoleUser([]byte(message))
 		if !ok {
 			return
 		}
-		if again, _ := parseGuest(guest.Message()); again != guest || !strings.HasPrefix(string(guest.Principal), "User:") {
+		if again, _ := parseConsoleUser(guest.Message()); again != guest || !strings.HasPrefix(string(guest.Principal), "User:") {
 			t.Errorf("%q is %v, and then %v", message, guest, again)
 		}
 	})

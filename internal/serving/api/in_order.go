@@ -32,7 +32,7 @@ type inOrder struct {
 	all        *atomic.Int64 // refusals of every connection
 	unanswered []*producing
 	closed     bool
-	line       line
+	line       verifyQueue
 }
 
 // originOf reads which batch of which producer came, nothing where the bytes cannot be

@@ -16,11 +16,11 @@ const intentBrokersMax = 1000
 
 // handleIntent handles an AlterPartitionReassignments request with the tagged field Intent, which asks for an
 // operation such as a drain, decommission, balance or demotion. The caller has already authorized the request.
-func (a *API) intend(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
+func (a *API) handleIntent(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pending {
 	return a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
 		out := wire.NewAlterPartitionAssignmentsResponse()
 		out.AllowReplicationFactorChange, out.Intent = q.AllowReplicationFactorChange, q.Intent
-		command, err := a.intended(ctx, q)
+		command, err := a.intentCommand(ctx, q)
 		if err == nil {
 			_, err = a.submitFor(ctx, r, command)
 		}
@@ -33,13 +33,13 @@ func (a *API) intend(r *Request, q *wire.AlterPartitionAssignmentsRequest) Pendi
 
 // intentCommand returns the controller command for the request's Intent. It returns an error if the request is
 // invalid, or if the reassignment planner finds that the operation cannot be carried out.
-func (a *API) intended(ctx context.Context, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+func (a *API) intentCommand(ctx context.Context, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
 	stages := map[int8]meta.Stage{wire.IntentCancelDrain: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentDecommission: meta.Leaving}
 	stage, marks := stages[q.Intent]
 	switch level := a.o.Quorum.Image().FeatureLevel(); {
 	case len(q.Topics) == 0 && (q.Intent == wire.IntentDemote || q.Intent == wire.IntentPromote):
-		return intendedRank(level, q)
+		return demotionCommand(level, q)
 	case level < meta.LevelMoves: // An older controller may not know the command.
 		return nil, refuse(kafka.ErrUnsupportedVersion, fmt.Sprintf("drains and balances need feature level %d, and the cluster is at %d: "+
 			"upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelMoves, level))
@@ -65,7 +65,7 @@ func (a *API) intended(ctx context.Context, q *wire.AlterPartitionAssignmentsReq
 	return mark, nil
 }
 
-func intendedRank(level meta.FeatureLevel, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+func demotionCommand(level meta.FeatureLevel, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	switch {
 	case level < meta.LevelDemotion:
 		return nil, &controller.Error{Code: kafka.ErrUnsupportedVersion, Message: fmt.Sprintf("demoting a broker needs feature level %d, "+

@@ -52,7 +52,7 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 		answer := a.o.Links.HandleCall(ctx, call, func(ctx context.Context, command controller.Command) (controller.Reply, error) {
 			return a.submitFor(ctx, r, command)
 		})
-		for _, change := range changes.ByCall(call, answer) {
+		for _, change := range changes.ForMirrorCall(call, answer) {
 			change.Caller = r.caller()
 			a.o.Audit.Changed(change)
 		}

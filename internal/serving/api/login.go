@@ -17,43 +17,43 @@ import (
 )
 
 // reauthInterval is the minimum time between two re-authentications on one connection.
-const relogEvery = time.Second
+const reauthInterval = time.Second
 
 // authState is the SASL authentication state of a connection. Only the connection's reader goroutine may use the
 // fields, except for `authenticated`.
-type admission struct {
-	exchange     login.Exchange // The SASL exchange in progress, or nil.
-	mechanism    string         // The mechanism of the current or last exchange.
-	bare         bool           // True if SASL tokens arrive without Kafka request headers.
-	refused      bool           // True if authentication failed. No further request is answered.
-	noted        bool           // True if the failure has already been logged.
-	sentRequests bool           // True if the client has sent a request other than ApiVersions or SASL.
-	began        time.Time      // When the last re-authentication began.
-	until        time.Time      // When the session expires. Zero means never.
+type authState struct {
+	exchange      login.Exchange // The SASL exchange in progress, or nil.
+	mechanism     string         // The mechanism of the current or last exchange.
+	rawTokens     bool           // True if SASL tokens arrive without Kafka request headers.
+	refused       bool           // True if authentication failed. No further request is answered.
+	failureLogged bool           // True if the failure has already been logged.
+	sentRequests  bool           // True if the client has sent a request other than ApiVersions or SASL.
+	began         time.Time      // When the last re-authentication began.
+	until         time.Time      // When the session expires. Zero means never.
 	// The index that lists this connection under `user`. It is nil unless the user is stored in the cluster
 	// metadata.
-	among *logins.Roster[*Conn]
-	user  string
-	in    atomic.Bool // True once the client has authenticated.
+	connsByUser   *logins.UserConns[*Conn]
+	user          string
+	authenticated atomic.Bool // True once the client has authenticated.
 }
 
 // NeedsLogin reports whether the client is on a SASL listener and has not authenticated yet. Any goroutine may call
 // it.
-func (c *Conn) IsStranger() bool {
-	return c.Login && !c.admission.in.Load() && c.peer.Load() == nil
+func (c *Conn) NeedsLogin() bool {
+	return c.Login && !c.admission.authenticated.Load() && c.peer.Load() == nil
 }
 
 // ExpectsRawToken reports whether the next frame is a SASL token without a Kafka request header, as sent after
 // SaslHandshake version 0. Only the connection's reader goroutine may call it.
-func (c *Conn) IsBare() bool { return c.admission.bare }
+func (c *Conn) ExpectsRawToken() bool { return c.admission.rawTokens }
 
 // loginKeys are the APIs that a client may use before it has authenticated.
 var loginKeys = []kafka.APIKey{wire.KeyApiVersions, wire.KeySASLHandshake, wire.KeySASLAuthenticate}
 
 // preAuthLimits returns the maximum frame size and the decoding memory factor for a request from a client that has
 // not authenticated.
-func (a *API) strangersLimits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
-	if !c.IsBare() && !slices.Contains(loginKeys, key) {
+func (a *API) preAuthLimits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
+	if !c.ExpectsRawToken() && !slices.Contains(loginKeys, key) {
 		return 0, 1
 	}
 	return a.login(c).MessageMax, 2
@@ -76,7 +76,7 @@ func (a *API) admit(r *Request) *Reply {
 		return dropReply()
 	case r.bare, slices.Contains(loginKeys, key):
 		return nil
-	case c.IsStranger():
+	case c.NeedsLogin():
 		a.complain(r, kafka.ErrSaslAuthenticationFailed, "",
 			"clients have to log in on listener "+c.Listener+": set security.protocol and sasl.mechanism in the client")
 		return r.drop("the client has not logged in")
@@ -128,48 +128,50 @@ func (o operatorLogin) Step(message []byte) (reply []byte, done bool, err error)
 func (operatorLogin) Identity() login.Identity { return login.Identity{Principal: kafka.Operator} }
 
 // IsOperator reports whether the client has authenticated with the broker secret. Any goroutine may call it.
-func (c *Conn) IsOperator() bool { return c.admission.in.Load() && c.Principal == kafka.Operator }
+func (c *Conn) IsOperator() bool {
+	return c.admission.authenticated.Load() && c.Principal == kafka.Operator
+}
 
 // IsLocal reports whether the client runs on the same machine as this broker.
 func (c *Conn) IsLocal() bool { return auth.ConnectionOf(c.Client, c.Local).IsLocal() }
 
 // errClientGone aborts an authentication whose client has disconnected.
-var errAway = errors.New("the client has gone")
+var errClientGone = errors.New("the client has gone")
 
 // stepLogin passes a client's token to the SASL exchange in progress. It may block, because the number of
 // concurrent password checks is limited. Meanwhile no further request is read from the connection, but earlier
 // requests are still answered.
-func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err error) {
+func (a *API) stepLogin(r *Request, message []byte) (reply []byte, done bool, err error) {
 	c, s := r.Conn, &r.Conn.admission
 	if !a.logins.Enter(s.mechanism, c.Gone) {
-		return nil, false, errAway
+		return nil, false, errClientGone
 	}
 	defer a.logins.Leave(s.mechanism)
 	reply, done, err = s.exchange.Step(message)
 	if b, ok := s.exchange.(*login.Bearer); ok && err == nil && !done {
-		a.noteFailed(r, b.Refused())
-		s.noted = true
+		a.logFailedLogin(r, b.Refused())
+		s.failureLogged = true
 	}
 	if err != nil || !done {
 		return reply, false, err
 	}
 	who := s.exchange.Identity()
-	if s.in.Load() && who.Principal != c.Principal {
+	if s.authenticated.Load() && who.Principal != c.Principal {
 		return nil, false, &login.RefusedError{ClientMessage: fmt.Sprintf("Cannot change principals during re-authentication from %s: %s",
 			c.Principal, who.Principal),
 			Why: "the client logged in again as somebody else"}
 	}
-	if proved := who.Credential; proved != nil && !a.logins.IsWritten(c.Listener, proved) {
+	if proved := who.Credential; proved != nil && !a.logins.IsStatic(c.Listener, proved) {
 		if err := a.loggedIn.Add(c, (*meta.Credential)(proved), a.o.Quorum.Image); err != nil {
 			return nil, false, err
 		}
-		s.among, s.user = &a.loggedIn, proved.User
+		s.connsByUser, s.user = &a.loggedIn, proved.User
 	}
-	s.exchange, s.bare = nil, false
-	s.until = until(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Expires)
-	if !s.in.Load() { // Set the principal only once, because other goroutines read it after authentication.
+	s.exchange, s.rawTokens = nil, false
+	s.until = sessionExpiry(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Expires)
+	if !s.authenticated.Load() { // Set the principal only once, because other goroutines read it after authentication.
 		c.Principal = who.Principal
-		s.in.Store(true)
+		s.authenticated.Store(true)
 	}
 	a.stats.Logins.Add(1)
 	return reply, true, nil
@@ -177,7 +179,7 @@ func (a *API) step(r *Request, message []byte) (reply []byte, done bool, err err
 
 // sessionExpiry returns the earlier of the end of the session lifetime and the credential's expiry time `proof`. It
 // returns the zero time if neither is set.
-func until(now time.Time, lifetime time.Duration, proof time.Time) time.Time {
+func sessionExpiry(now time.Time, lifetime time.Duration, proof time.Time) time.Time {
 	if lifetime == 0 {
 		return proof
 	}
@@ -188,12 +190,12 @@ func until(now time.Time, lifetime time.Duration, proof time.Time) time.Time {
 }
 
 // failLogin handles a failed authentication. It delays the reply, and closes the connection after sending it.
-func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
+func (a *API) failLogin(r *Request, reply *Reply, err error) (*Reply, Pending) {
 	a.fail(r)
 	r.Conn.admission.refused = true
 	refused, ok := errors.AsType[*login.RefusedError](err)
-	if !r.Conn.admission.noted {
-		a.noteFailed(r, refused)
+	if !r.Conn.admission.failureLogged {
+		a.logFailedLogin(r, refused)
 	}
 	if ok && refused.Limited {
 		reply.Release()
@@ -201,15 +203,15 @@ func (a *API) refuse(r *Request, reply *Reply, err error) (*Reply, Pending) {
 	}
 	delay := a.login(r.Conn).FailureDelay
 	if ok && refused.WrongPassword {
-		delay = max(delay, a.logins.Hold(r.Conn.Host(), refused.User))
+		delay = max(delay, a.logins.FailureDelay(r.Conn.Host(), refused.User))
 	}
 	reply.Because("its login has failed").MakeLast()
-	return nil, &verdict{reply: reply, at: r.Received.Add(delay)}
+	return nil, &delayedReply{reply: reply, at: r.Received.Add(delay)}
 }
 
 // logFailedLogin counts a failed authentication. If the reason is known, it also writes the reason to the broker
 // log and the audit log.
-func (a *API) noteFailed(r *Request, refused *login.RefusedError) {
+func (a *API) logFailedLogin(r *Request, refused *login.RefusedError) {
 	a.stats.LoginsFailed.Add(1)
 	if refused == nil {
 		return
@@ -223,13 +225,13 @@ func (a *API) noteFailed(r *Request, refused *login.RefusedError) {
 }
 
 // delayedReply is the response to a failed authentication, which is held back until the time `at`.
-type verdict struct {
+type delayedReply struct {
 	reply *Reply
 	at    time.Time
 }
 
 // Finish implements Pending.
-func (v *verdict) Finish(expired bool) (*Reply, bool) {
+func (v *delayedReply) Finish(expired bool) (*Reply, bool) {
 	if expired {
 		return v.reply, true
 	}
@@ -237,27 +239,27 @@ func (v *verdict) Finish(expired bool) (*Reply, bool) {
 }
 
 // Deadline implements Pending.
-func (v *verdict) Deadline() time.Time { return v.at }
+func (v *delayedReply) Deadline() time.Time { return v.at }
 
 // Abandon implements Pending.
-func (v *verdict) Abandon() { v.reply.Release() }
+func (v *delayedReply) Abandon() { v.reply.Release() }
 
 // Holds implements Pending.
-func (v *verdict) Holds() bool { return false }
+func (v *delayedReply) Holds() bool { return false }
 
 // Idle implements Pending.
-func (v *verdict) Idle() bool { return true }
+func (v *delayedReply) Idle() bool { return true }
 
 // leave removes a closed connection from the index of connections by user.
-func (s *admission) leave(c *Conn) {
-	if s.among != nil {
-		s.among.Remove(c, s.user)
+func (s *authState) leave(c *Conn) {
+	if s.connsByUser != nil {
+		s.connsByUser.Remove(c, s.user)
 	}
 }
 
 // UsersChanged closes the connections of users who have been deleted from the metadata. It never blocks.
 func (a *API) UsersChanged(image *meta.Image) {
-	found := a.loggedIn.Orphans(image)
+	found := a.loggedIn.TakeDeleted(image)
 	if len(found) == 0 {
 		return
 	}

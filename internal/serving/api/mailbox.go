@@ -20,7 +20,7 @@ type mailbox struct {
 	waiter *purgatory.Waiter
 }
 
-func (m *mailbox) put(p *session.Partition, n session.News) {
+func (m *mailbox) put(p *session.Partition, n session.ChangeKind) {
 	m.mu.Lock()
 	var wake *purgatory.Waiter
 	if m.of.Put(p, n) {
@@ -36,12 +36,12 @@ func (m *mailbox) empty(dst []*session.Partition) []*session.Partition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.waiter = nil
-	return m.of.Empty(dst)
+	return m.of.Drain(dst)
 }
 
 // await registers the waiter to be woken by a change of the kinds in n. It returns false without registering if
 // such a change is already pending.
-func (m *mailbox) await(n session.News, w *purgatory.Waiter) bool {
+func (m *mailbox) await(n session.ChangeKind, w *purgatory.Waiter) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.of.Await(n) {
@@ -68,7 +68,7 @@ func (s *subscription) Changed(c partition.Change) {
 	case c&partition.Altered != 0, s.follower && c&(partition.Grown|partition.Unpushed) != 0, !s.follower && c&partition.Committed != 0:
 		s.mail.put(s.at, session.Urgent)
 	case s.follower:
-		s.mail.put(s.at, session.Mark)
+		s.mail.put(s.at, session.HighWatermarkMoved)
 	}
 }
 
@@ -122,7 +122,7 @@ func (n *openSession) endLocked() {
 
 // consumerContext holds everything besides the partitions' state that affects a consumer's fetch response. When it
 // changes, all partitions of the session must be read again.
-type view struct {
+type consumerContext struct {
 	rules     *access.Rules
 	settings  *config.Broker
 	client    string // The client's HOST:PORT, because ACLs can depend on the host.
@@ -134,15 +134,15 @@ type view struct {
 func (f *fetching) due() []*session.Partition {
 	n := f.session
 	if !f.reader.isReplica() {
-		now := view{rules: f.a.o.Quorum.Image().Rules(), settings: f.a.settings(), client: f.request.Conn.Client,
+		now := consumerContext{rules: f.a.o.Quorum.Image().Rules(), settings: f.a.settings(), client: f.request.Conn.Client,
 			rack: f.reader.rack, isolation: f.q.IsolationLevel}
 		if now != n.view {
 			n.view = now
-			n.of.Renew()
+			n.of.MarkAllDue()
 		}
 	}
 	n.arrived = n.mail.empty(n.arrived[:0])
-	due := n.of.Begin(n.arrived)
+	due := n.of.BeginScan(n.arrived)
 	clear(n.arrived)
 	return due
 }

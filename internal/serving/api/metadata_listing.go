@@ -13,17 +13,17 @@ import (
 // topicListing is the topic list of a Metadata response. It holds everything on which the encoded bytes depend, so
 // that clients with equal listings can share one encoding. The list is encoded by hand from the metadata image,
 // because building a wire message would take five times the memory.
-type listing struct {
+type topicListing struct {
 	version int16
 	image   *meta.Image
 	// leaders maps each unfenced broker to the error code that is returned for the partitions it leads.
 	leaders    map[kafka.BrokerID]kafka.ErrorCode
-	topics     []listed
+	topics     []listedTopic
 	partitions int
 }
 
 // listedTopic is one entry of a Metadata response: a topic, or the error for a requested topic.
-type listed struct {
+type listedTopic struct {
 	topic      *meta.Topic                // Immutable. If nil, `asked` and `code` describe the error.
 	asked      *wire.MetadataRequestTopic // The requested topic. It is nil if `topic` is set.
 	code       kafka.ErrorCode
@@ -32,19 +32,19 @@ type listed struct {
 
 // name returns the topic name. It returns nil for a requested topic id that does not exist or that the client may
 // not describe.
-func (t *listed) name() *string {
+func (t *listedTopic) name() *string {
 	if t.topic != nil {
 		return &t.topic.Name
 	}
 	return t.asked.Topic
 }
 
-func (t listed) isUnknownName() bool {
+func (t listedTopic) isUnknownName() bool {
 	return t.code == kafka.ErrUnknownTopicOrPartition && t.asked.Topic != nil
 }
 
-func newListing(c *Conn, image *meta.Image, version int16) *listing {
-	l := &listing{version: version, image: image, leaders: map[kafka.BrokerID]kafka.ErrorCode{}}
+func newTopicListing(c *Conn, image *meta.Image, version int16) *topicListing {
+	l := &topicListing{version: version, image: image, leaders: map[kafka.BrokerID]kafka.ErrorCode{}}
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
 			l.leaders[b.ID] = codeFor(wire.KeyMetadata, version, leaderCode(c, b))
@@ -53,21 +53,21 @@ func newListing(c *Conn, image *meta.Image, version int16) *listing {
 	return l
 }
 
-func (l *listing) add(t listed) {
+func (l *topicListing) add(t listedTopic) {
 	l.topics = append(l.topics, t)
 	if t.topic != nil {
 		l.partitions += len(t.topic.Partitions)
 	}
 }
 
-func (l *listing) equals(other *listing) bool {
+func (l *topicListing) equals(other *topicListing) bool {
 	return l.version == other.version && maps.Equal(l.leaders, other.leaders) && slices.Equal(l.topics, other.topics)
 }
 
-func (l *listing) isFlexible() bool { return l.version >= 9 }
+func (l *topicListing) isFlexible() bool { return l.version >= 9 }
 
 // maxEncodedSize returns an upper bound for the number of bytes that append adds.
-func (l *listing) bytesMost() int {
+func (l *topicListing) maxEncodedSize() int {
 	const count, ofTopic, ofPartition, id = 5, 36, 26, 4
 	n := count
 	for i := range l.topics {
@@ -86,12 +86,12 @@ func (l *listing) bytesMost() int {
 	return n
 }
 
-func (l *listing) isOffline(id kafka.BrokerID) bool {
+func (l *topicListing) isOffline(id kafka.BrokerID) bool {
 	_, there := l.leaders[id]
 	return !there
 }
 
-func (l *listing) countOffline(p meta.Partition) (n int) {
+func (l *topicListing) countOffline(p meta.Partition) (n int) {
 	for _, id := range p.Replicas {
 		if l.isOffline(id) {
 			n++
@@ -101,7 +101,7 @@ func (l *listing) countOffline(p meta.Partition) (n int) {
 }
 
 // append encodes the Topics field of the Metadata response and appends it to dst.
-func (l *listing) append(dst []byte) []byte {
+func (l *topicListing) append(dst []byte) []byte {
 	dst = bin.AppendCount(dst, len(l.topics), l.isFlexible())
 	for i := range l.topics {
 		dst = l.appendTopic(dst, &l.topics[i])
@@ -109,7 +109,7 @@ func (l *listing) append(dst []byte) []byte {
 	return dst
 }
 
-func (l *listing) appendTopic(dst []byte, t *listed) []byte {
+func (l *topicListing) appendTopic(dst []byte, t *listedTopic) []byte {
 	flex, of := l.isFlexible(), t.topic
 	if of == nil {
 		of = &meta.Topic{ID: t.asked.TopicID}
@@ -136,7 +136,7 @@ func (l *listing) appendTopic(dst []byte, t *listed) []byte {
 	return l.appendTags(dst)
 }
 
-func (l *listing) appendPartition(dst []byte, p meta.Partition) []byte {
+func (l *topicListing) appendPartition(dst []byte, p meta.Partition) []byte {
 	leader := p.Leader
 	code, there := l.leaders[leader]
 	if !there {
@@ -165,7 +165,7 @@ func (l *listing) appendPartition(dst []byte, p meta.Partition) []byte {
 	return l.appendTags(dst)
 }
 
-func (l *listing) appendIDs(dst []byte, ids []kafka.BrokerID) []byte {
+func (l *topicListing) appendIDs(dst []byte, ids []kafka.BrokerID) []byte {
 	dst = bin.AppendCount(dst, len(ids), l.isFlexible())
 	for _, id := range ids {
 		dst = bin.AppendInt32(dst, int32(id))
@@ -173,7 +173,7 @@ func (l *listing) appendIDs(dst []byte, ids []kafka.BrokerID) []byte {
 	return dst
 }
 
-func (l *listing) appendTags(dst []byte) []byte {
+func (l *topicListing) appendTags(dst []byte) []byte {
 	if l.isFlexible() {
 		return append(dst, 0)
 	}
@@ -181,7 +181,7 @@ func (l *listing) appendTags(dst []byte) []byte {
 }
 
 // afterTopics returns the number of bytes that follow the Topics field in the encoded response.
-func (l *listing) afterTopics() (n int) {
+func (l *topicListing) afterTopics() (n int) {
 	if l.version >= 8 && l.version <= 10 {
 		n += 4 // ClusterAuthorizedOperations.
 	}
@@ -195,13 +195,13 @@ func (l *listing) afterTopics() (n int) {
 // is left out of the encoding, so that a shared encoding can be inserted.
 type metadataAnswer struct {
 	*wire.MetadataResponse // All fields except Topics.
-	topics                 *listing
+	topics                 *topicListing
 }
 
 // Append implements wire.Message.
 func (m metadataAnswer) Append(dst []byte, version int16) []byte {
 	dst = m.MetadataResponse.Append(dst, version)
-	l := &listing{version: version}
+	l := &topicListing{version: version}
 	end := len(dst) - l.afterTopics()
 	rest := slices.Clone(dst[end:])
 	dst = dst[:end-len(l.append(nil))]

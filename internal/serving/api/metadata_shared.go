@@ -35,11 +35,11 @@ const (
 
 // sharedListings caches the large encoded topic lists that are being sent, or were sent recently.
 type sharedListings struct {
-	clock clock.Clock
-	max   int
-	turns chan struct{} // Limits concurrent builds. A slot is never held while waiting for a client.
-	first chan struct{} // Held by the first of the requests that wait for memory.
-	freed chan struct{} // Signals to the first waiting request that memory may be free.
+	clock      clock.Clock
+	max        int
+	buildSlots chan struct{} // Limits concurrent builds. A slot is never held while waiting for a client.
+	first      chan struct{} // Held by the first of the requests that wait for memory.
+	freed      chan struct{} // Signals to the first waiting request that memory may be free.
 
 	mu    sync.Mutex
 	all   []*sharedListing
@@ -49,15 +49,15 @@ type sharedListings struct {
 }
 
 type sharedListing struct {
-	of    *listing // Nil if no further response may share this list.
-	size  int      // The number of bytes reserved.
+	of    *topicListing // Nil if no further response may share this list.
+	size  int           // The number of bytes reserved.
 	built chan struct{}
 	bytes []byte // The encoding, which is valid once `built` is closed.
-	holds map[*hold]struct{}
+	holds map[*listingRef]struct{}
 }
 
 // listingRef is one response's reference to a shared topic list.
-type hold struct {
+type listingRef struct {
 	in    *sharedListings
 	on    *sharedListing
 	conn  *Conn
@@ -65,7 +65,7 @@ type hold struct {
 }
 
 func newSharedListings(c clock.Clock, bytes int) *sharedListings {
-	return &sharedListings{clock: c, max: bytes, turns: make(chan struct{}, sharedBuilders), first: make(chan struct{}, 1),
+	return &sharedListings{clock: c, max: bytes, buildSlots: make(chan struct{}, sharedBuilders), first: make(chan struct{}, 1),
 		freed: make(chan struct{}, 1)}
 }
 
@@ -123,8 +123,8 @@ func (s *sharedListings) respond(r *Request, list func() metadataAnswer) *Reply 
 // try makes one attempt to build the response. It returns nil if there is not enough shared memory.
 func (s *sharedListings) try(r *Request, list func() metadataAnswer) *Reply {
 	r.waits(true)
-	s.turns <- struct{}{}
-	defer func() { <-s.turns }()
+	s.buildSlots <- struct{}{}
+	defer func() { <-s.buildSlots }()
 	r.waits(false)
 	answer := list()
 	l := answer.topics
@@ -146,26 +146,26 @@ func (s *sharedListings) try(r *Request, list func() metadataAnswer) *Reply {
 }
 
 // join returns a reference to a cached topic list that equals l, or nil if there is none.
-func (s *sharedListings) join(c *Conn, l *listing) *hold {
+func (s *sharedListings) join(c *Conn, l *topicListing) *listingRef {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.joinLocked(c, l)
 }
 
-func (s *sharedListings) joinLocked(c *Conn, l *listing) *hold {
+func (s *sharedListings) joinLocked(c *Conn, l *topicListing) *listingRef {
 	at := slices.IndexFunc(s.all, func(x *sharedListing) bool { return x.of != nil && x.of.equals(l) })
 	if at < 0 {
 		return nil
 	}
-	h := &hold{in: s, on: s.all[at], conn: c, since: s.clock.Now()}
+	h := &listingRef{in: s, on: s.all[at], conn: c, since: s.clock.Now()}
 	h.on.holds[h] = struct{}{}
 	return h
 }
 
 // build encodes a new shared topic list and returns a reference to it, or to an equal list that another request has
 // added meanwhile. It returns nil if there is not enough memory.
-func (s *sharedListings) build(c *Conn, l *listing) *hold {
-	x := &sharedListing{of: l, size: l.bytesMost(), built: make(chan struct{}), holds: map[*hold]struct{}{}}
+func (s *sharedListings) build(c *Conn, l *topicListing) *listingRef {
+	x := &sharedListing{of: l, size: l.maxEncodedSize(), built: make(chan struct{}), holds: map[*listingRef]struct{}{}}
 	h := s.reserve(c, x)
 	if h != nil && h.on == x {
 		x.bytes = l.append(make([]byte, 0, x.size))
@@ -174,7 +174,7 @@ func (s *sharedListings) build(c *Conn, l *listing) *hold {
 	return h
 }
 
-func (s *sharedListings) reserve(c *Conn, x *sharedListing) *hold {
+func (s *sharedListings) reserve(c *Conn, x *sharedListing) *listingRef {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h := s.joinLocked(c, x.of); h != nil {
@@ -213,7 +213,7 @@ func (s *sharedListings) sweepLaterLocked() {
 // endSlowHolders closes the connections that have held a shared topic list for longer than sharedHoldTimeout. It
 // returns the time until the next connection reaches that limit.
 func (s *sharedListings) endSlowHolders() (next time.Duration) {
-	var slow []*hold
+	var slow []*listingRef
 	next = sharedHoldTimeout
 	s.mu.Lock()
 	for _, x := range s.all {
@@ -227,7 +227,7 @@ func (s *sharedListings) endSlowHolders() (next time.Duration) {
 		}
 	}
 	s.mu.Unlock()
-	slices.SortFunc(slow, func(a, b *hold) int { return cmp.Compare(a.conn.Number, b.conn.Number) })
+	slices.SortFunc(slow, func(a, b *listingRef) int { return cmp.Compare(a.conn.Number, b.conn.Number) })
 	for _, h := range slow {
 		h.conn.End("it does not read its list of topics, and others need the memory", "bytes", h.on.size)
 	}
@@ -235,7 +235,7 @@ func (s *sharedListings) endSlowHolders() (next time.Duration) {
 }
 
 // release drops the reference after the response has been sent or abandoned.
-func (h *hold) release() {
+func (h *listingRef) release() {
 	s := h.in
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,8 +27,8 @@ func largeTopic(name string) *meta.Topic {
 func askListing(s *sharedListings, c *Conn, version int16, t *meta.Topic) *Reply {
 	r := &Request{Conn: c, Header: wire.RequestHeader{Key: wire.KeyMetadata, Version: version}}
 	return s.respond(r, func() metadataAnswer {
-		l := &listing{version: version, leaders: map[kafka.BrokerID]kafka.ErrorCode{1: kafka.ErrNone}}
-		l.add(listed{topic: t, operations: 5})
+		l := &topicListing{version: version, leaders: map[kafka.BrokerID]kafka.ErrorCode{1: kafka.ErrNone}}
+		l.add(listedTopic{topic: t, operations: 5})
 		return metadataAnswer{&wire.MetadataResponse{ControllerID: 1, AuthorizedOperations: 6}, l}
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-func (a *API) aboutMissed(r *Request, q wire.Request) Pending {
+func (a *API) handleGapRequest(r *Request, q wire.Request) Pending {
 	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Notices.Handle(ctx, q) })
 }
 

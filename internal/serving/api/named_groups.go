@@ -19,13 +19,13 @@ import (
 
 // retentionGroupsRefusal rejects a config change that adds a group to retention.groups if the client lacks READ
 // permission on that group. The health report would otherwise reveal the group's progress.
-func (a *API) namingRefusal(r *Request, topic, key string, value *string) (kafka.ErrorCode, string) {
+func (a *API) retentionGroupsRefusal(r *Request, topic, key string, value *string) (kafka.ErrorCode, string) {
 	if key != config.GroupsKey || value == nil {
 		return kafka.ErrNone, ""
 	}
 	var before config.GroupList
 	if t := a.o.Quorum.Image().Served().TopicByName(topic); t != nil {
-		before = namedBy(t)
+		before = retentionGroupsOf(t)
 	}
 	added := config.ParseGroups(*value).Without(before)
 	for _, group := range added[:min(len(added), config.GroupsMax+1)] { // The controller rejects a longer list anyway.
@@ -36,11 +36,13 @@ func (a *API) namingRefusal(r *Request, topic, key string, value *string) (kafka
 	return kafka.ErrNone, ""
 }
 
-func namedBy(t *meta.Topic) config.GroupList { return config.ParseGroups(t.Configs[config.GroupsKey]) }
+func retentionGroupsOf(t *meta.Topic) config.GroupList {
+	return config.ParseGroups(t.Configs[config.GroupsKey])
+}
 
 // offsetFloors holds the log start offsets of the requested partitions whose topics list the group in
 // retention.groups. The value kafka.NoOffset means that the leader did not respond.
-type floors map[kafka.TopicIDPartition]kafka.Offset
+type offsetFloors map[kafka.TopicIDPartition]kafka.Offset
 
 // startsWait is how long an OffsetFetch waits for partition leaders to report their log start offsets.
 const startsWait = time.Second
@@ -48,13 +50,13 @@ const startsWait = time.Second
 // fetchOffsetFloors asks the leaders for the log start offsets of the requested partitions whose topics list the
 // group in retention.groups. It blocks the connection's reader goroutine. All groups of a request share the same
 // deadline.
-func (a *API) floorsOf(q wire.OffsetFetchRequestGroup, deadline func() time.Time) floors {
+func (a *API) fetchOffsetFloors(q wire.OffsetFetchRequestGroup, deadline func() time.Time) offsetFloors {
 	image := a.o.Quorum.Image()
 	var ids []kafka.TopicIDPartition
-	all := floors{}
+	all := offsetFloors{}
 	for _, asked := range q.Topics {
 		t := image.TopicByID(asked.TopicID)
-		if t == nil || !namedBy(t).Has(q.Group) {
+		if t == nil || !retentionGroupsOf(t).Has(q.Group) {
 			continue
 		}
 		for _, index := range asked.Partitions {
@@ -97,7 +99,7 @@ func (a *API) isAhead(q wire.OffsetFetchRequestGroup) bool {
 
 // apply raises each offset in an OffsetFetch response to at least the log start offset. It returns false if a
 // partition has neither a committed offset nor a known log start offset.
-func (f floors) lift(topics []wire.OffsetFetchResponseGroupTopic) bool {
+func (f offsetFloors) apply(topics []wire.OffsetFetchResponseGroupTopic) bool {
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]

@@ -10,14 +10,14 @@ import (
 
 // observedDenials records the requests that the ACLs would have denied while security.mode is observe. It covers
 // only this broker's clients.
-type watch struct {
+type observedDenials struct {
 	on atomic.Bool
 	mu sync.Mutex
 	of *access.Observed // Nil outside observe mode.
 }
 
 // logLocked returns the log of would-be denials, and creates it if necessary.
-func (w *watch) logLocked(a *API) *access.Observed {
+func (w *observedDenials) logLocked(a *API) *access.Observed {
 	if w.of == nil {
 		w.of = access.NewObserved(a.o.Clock.Now())
 		w.on.Store(true)
@@ -26,7 +26,7 @@ func (w *watch) logLocked(a *API) *access.Observed {
 }
 
 // end discards the recorded denials after security.mode has changed, so that the next observe period starts empty.
-func (w *watch) end() {
+func (w *observedDenials) end() {
 	if w.on.Load() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -37,7 +37,7 @@ func (w *watch) end() {
 
 // observe records that the ACLs would have denied the client the permission x on the named resource.
 func (a *API) observe(c *Conn, x *permission, name string) {
-	asked := access.DeniedRequest{Request: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.entrance()}
+	asked := access.DeniedRequest{Request: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.listenerLabel()}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()
@@ -56,12 +56,12 @@ func (a *API) Observed() (mode string, log *access.Observed, refusals []access.R
 	all := log.Refusals()
 	a.watch.mu.Unlock()
 	for _, r := range all {
-		var or extra
+		var or permissionFlag
 		switch {
 		case r.Clusterwide:
 			or = clusterwide
 		case r.Operation == access.IdempotentWrite:
-			or = writers
+			or = anyTopicWriter
 		}
 		if !a.satisfied(r.Request, or) {
 			refusals = append(refusals, r)

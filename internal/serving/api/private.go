@@ -96,13 +96,13 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	}
 	switch q.(type) {
 	case *wire.WriteMarkersRequest, *wire.VerifyTransactionRequest, *wire.FindTransactionsRequest:
-		return nil, a.aboutTransactions(r, q)
+		return nil, a.handleTxnPeerRequest(r, q)
 	case *wire.FindPositionsRequest, *wire.FindStartsRequest, *wire.FindCutsRequest:
-		return nil, a.aboutReaders(r, q)
+		return nil, a.handleGroupQuery(r, q)
 	case *wire.TellRemovalsRequest, *wire.FindRestsRequest:
-		return nil, a.aboutMissed(r, q)
+		return nil, a.handleGapRequest(r, q)
 	case *wire.StoreQueuesRequest, *wire.WriteLettersRequest, *wire.MeasureQueuesRequest, *wire.ReserveWorkerRequest:
-		return nil, a.aboutQueues(r, q)
+		return nil, a.handleSharePeerRequest(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
 }

@@ -34,9 +34,9 @@ func (r *Request) sender() *sender {
 		return s
 	}
 	s := &sender{clientID: strings.Clone(id), software: software, client: signs.Client{Host: r.Conn.Host()},
-		writer: signs.Writer{User: r.Conn.Principal, ClientID: keptText(id, clientIDMax)}}
+		writer: signs.Writer{User: r.Conn.Principal, ClientID: sanitizeText(id, clientIDMax)}}
 	if software != nil {
-		s.client.Software, s.client.Version = keptText(software.Name, softwareMax), keptText(software.Version, softwareMax)
+		s.client.Software, s.client.Version = sanitizeText(software.Name, softwareMax), sanitizeText(software.Version, softwareMax)
 	}
 	r.Conn.sender.Store(s)
 	return s
@@ -44,7 +44,7 @@ func (r *Request) sender() *sender {
 
 // sanitizeText returns a copy of a client-supplied string that is cut to `most` bytes and is valid UTF-8, as JSON
 // and metric labels require.
-func keptText(s string, most int) string {
+func sanitizeText(s string, most int) string {
 	return strings.Clone(strings.ToValidUTF8(s[:min(len(s), most)], "?"))
 }
 
@@ -81,7 +81,7 @@ func (s dropTracker) noteAll(q *wire.ProduceRequest, codeAt func(topic, index in
 			t = topics.TopicByID(id)
 		}
 		if t == nil {
-			name = keptText(topicNamed(s.a.o.Quorum.Image(), in), topicNameMax)
+			name = sanitizeText(topicNamed(s.a.o.Quorum.Image(), in), topicNameMax)
 		}
 		for j := range in.Partitions {
 			if p := &in.Partitions[j]; len(p.Records) > 0 {
@@ -108,7 +108,7 @@ func batchOf(records []byte) signs.Batch {
 // replication timed out.
 func (s dropTracker) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 	id := w.partition.ID()
-	x := signs.Batch{Writer: signs.Writer{Topic: w.partition.Name().Plain}, Code: code, WasTaken: true, At: s.a.o.Clock.Now(),
+	x := signs.Batch{Writer: signs.Writer{Topic: w.partition.Name().Plain}, Code: code, WasAppended: true, At: s.a.o.Clock.Now(),
 		Stream:  signs.Stream{Partition: id.Partition, Producer: w.origin.ID, Epoch: w.origin.Epoch},
 		Records: int32(w.receipt.End - w.receipt.Base), Sequence: w.origin.Sequence, Stamp: kafka.NoTimestamp}
 	s.note(&x, s.a.o.Quorum.Image().Served().TopicByID(id.TopicID))
@@ -117,7 +117,7 @@ func (s dropTracker) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 // note adds the sender and the topic to a batch's outcome and reports it. The topic t is nil if it does not exist.
 func (s dropTracker) note(x *signs.Batch, t *meta.Topic) {
 	x.User, x.ClientID, x.Client = s.sender.writer.User, s.sender.writer.ClientID, s.sender.client
-	x.Delivery, x.Led = s.delivery, kafka.NoLeaderEpoch
+	x.Delivery, x.LeaderEpoch = s.delivery, kafka.NoLeaderEpoch
 	if x.Delivery == signs.AcksAll && x.Producer > kafka.NoProducerID {
 		x.Delivery = signs.Idempotent
 	}
@@ -128,9 +128,9 @@ func (s dropTracker) note(x *signs.Batch, t *meta.Topic) {
 		x.Authorized = s.a.sees(s.conn, wire.KeyProduce, "Topics", x.Topic)
 	}
 	// Skip appended batches, because they may still be committed without a retry.
-	if x.Code != kafka.ErrNone && t != nil && !x.WasTaken {
+	if x.Code != kafka.ErrNone && t != nil && !x.WasAppended {
 		if state, exists := t.Partition(x.Partition); exists && state.Leader == s.a.o.Self {
-			x.Led = state.LeaderEpoch
+			x.LeaderEpoch = state.LeaderEpoch
 		}
 	}
 	s.a.o.Signs.Note(x)

@@ -17,7 +17,7 @@ type Reply struct {
 	buf   []byte // four bytes of size, the response header, the body
 	files []placedFile
 	// shared has bytes that other replies send too. They follow the first sharedAt of buf. Such a reply has no files.
-	shared   *hold
+	shared   *listingRef
 	sharedAt int
 	silent   bool   // nothing is sent (acks=0)
 	dropped  bool   // nothing is sent and the connection is closed

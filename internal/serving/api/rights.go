@@ -15,16 +15,16 @@ type permission struct {
 	field    string
 	op       access.Operation
 	resource access.Resource
-	extra    extra
+	extra    permissionFlag
 }
 
-type extra uint8
+type permissionFlag uint8
 
 const (
 	// clusterwide means that the same operation on the cluster resource is also sufficient.
-	clusterwide extra = iota + 1
+	clusterwide permissionFlag = iota + 1
 	// anyTopicWriter means that WRITE permission on any topic is also sufficient.
-	writers
+	anyTopicWriter
 	// security marks requests that concern users, ACLs, or the settings that enforce them.
 	security
 	// guarded marks requests that change the cluster's protections, such as quotas. Only administrators may send
@@ -33,7 +33,7 @@ const (
 )
 
 // noOperation marks the requests that need no permission.
-const nothing access.Operation = 0
+const noOperation access.Operation = 0
 
 // permissions lists the ACL permissions that each client request requires. They match Apache Kafka's
 // StandardAuthorizer.
@@ -59,9 +59,9 @@ var permissions = []permission{
 	{wire.KeySyncGroup, "Group", access.Read, access.Group, 0},
 	{wire.KeyDescribeGroups, "Groups", access.Describe, access.Group, 0},
 	{wire.KeyListGroups, "", access.Describe, access.Group, clusterwide},
-	{wire.KeyApiVersions, "", nothing, 0, 0},
-	{wire.KeySASLHandshake, "", nothing, 0, 0},
-	{wire.KeySASLAuthenticate, "", nothing, 0, 0},
+	{wire.KeyApiVersions, "", noOperation, 0, 0},
+	{wire.KeySASLHandshake, "", noOperation, 0, 0},
+	{wire.KeySASLAuthenticate, "", noOperation, 0, 0},
 	{wire.KeyCreateTopics, "Topics", access.Create, access.Topic, clusterwide},
 	{wire.KeyCreateTopics, "Configs", access.DescribeConfigs, access.Topic, 0}, // To see the configs in the response.
 	{wire.KeyCreateTopics, "NamedGroups", access.Read, access.Group, 0},        // To list a group in retention.groups.
@@ -74,7 +74,7 @@ var permissions = []permission{
 	{wire.KeyDeleteTopics, "Names", access.Describe, access.Topic, 0}, // To see the topic names in the response.
 	{wire.KeyDeleteRecords, "Topics", access.Delete, access.Topic, 0},
 	{wire.KeyDeleteRecords, "Force", access.Alter, access.Cluster, 0},
-	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, writers},
+	{wire.KeyInitProducerID, "", access.IdempotentWrite, access.Cluster, anyTopicWriter},
 	{wire.KeyInitProducerID, "TransactionalID", access.Write, access.TransactionalID, 0},
 	{wire.KeyOffsetForLeaderEpoch, "Topics", access.Describe, access.Topic, 0},
 	{wire.KeyAddPartitionsToTxn, "TransactionalID", access.Write, access.TransactionalID, 0},
@@ -101,10 +101,10 @@ var permissions = []permission{
 	{wire.KeyAlterReplicaLogDirs, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeLogDirs, "", access.Describe, access.Cluster, 0},
 	{wire.KeyCreatePartitions, "Topics", access.Alter, access.Topic, 0},
-	{wire.KeyCreateDelegationToken, "", nothing, 0, 0}, // Delegation tokens are not supported.
-	{wire.KeyRenewDelegationToken, "", nothing, 0, 0},
-	{wire.KeyExpireDelegationToken, "", nothing, 0, 0},
-	{wire.KeyDescribeDelegationToken, "", nothing, 0, 0},
+	{wire.KeyCreateDelegationToken, "", noOperation, 0, 0}, // Delegation tokens are not supported.
+	{wire.KeyRenewDelegationToken, "", noOperation, 0, 0},
+	{wire.KeyExpireDelegationToken, "", noOperation, 0, 0},
+	{wire.KeyDescribeDelegationToken, "", noOperation, 0, 0},
 	{wire.KeyDeleteGroups, "Groups", access.Delete, access.Group, 0},
 	{wire.KeyDeleteGroups, "AcceptGroup", access.Read, access.Group, 0}, // For `holdfast group accept`.
 	{wire.KeyDeleteGroups, "Accepted", access.Read, access.Topic, 0},
@@ -139,8 +139,8 @@ var permissions = []permission{
 	{wire.KeyConsumerGroupHeartbeat, "Topics", access.Describe, access.Topic, 0},
 	{wire.KeyConsumerGroupDescribe, "Groups", access.Describe, access.Group, 0},
 	{wire.KeyConsumerGroupDescribe, "Topics", access.Describe, access.Topic, 0},
-	{wire.KeyGetTelemetrySubscriptions, "", nothing, 0, 0},
-	{wire.KeyPushTelemetry, "", nothing, 0, 0},
+	{wire.KeyGetTelemetrySubscriptions, "", noOperation, 0, 0},
+	{wire.KeyPushTelemetry, "", noOperation, 0, 0},
 	{wire.KeyListConfigResources, "", access.DescribeConfigs, access.Cluster, 0},
 	{wire.KeyDescribeTopicPartitions, "Topics", access.Describe, access.Topic, 0},
 	{wire.KeyShareGroupHeartbeat, "Group", access.Read, access.Group, 0},

@@ -24,10 +24,10 @@ func Needs() (list []Need) {
 		switch x.extra {
 		case clusterwide:
 			n.AsGood = &Need{API: x.api, Field: x.field, Operation: x.op, Resource: access.Cluster}
-		case writers:
+		case anyTopicWriter:
 			n.AsGood = &Need{API: x.api, Field: x.field, Operation: access.Write, Resource: access.Topic}
 		}
-		if x.op != nothing {
+		if x.op != noOperation {
 			list = append(list, n)
 		}
 	}
@@ -42,7 +42,7 @@ func TestRights_EveryAPIHasARow(t *testing.T) {
 		}
 	}
 	for i, x := range permissions {
-		if x.op != nothing && operationsOf[x.resource] == nil && x.resource != access.TransactionalID {
+		if x.op != noOperation && operationsOf[x.resource] == nil && x.resource != access.TransactionalID {
 			t.Errorf("row %d: %+v has an unknown resource", i, x)
 		}
 		if permissionFor(x.api, x.field) != &permissionsByAPI[x.api][0] && permissionFor(x.api, x.field).op != x.op {
@@ -76,7 +76,7 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		if x.field != "" {
 			name += " " + x.field
 		}
-		if x.op == nothing {
+		if x.op == noOperation {
 			continue
 		}
 		if got := new(API).has(operator, x, "orders"); got != may[name] {

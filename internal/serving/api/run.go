@@ -34,7 +34,7 @@ func inReader() (context.Context, context.CancelFunc) {
 }
 
 // start has the request verified and appended beside its connection's reader.
-func (v *verifying) start() {
+func (v *queuedProduce) start() {
 	ctx, cancel := inReader()
 	v.cancel = cancel
 	go v.run(ctx)
@@ -132,7 +132,7 @@ func (a *API) submit(ctx context.Context, command controller.Command) (controlle
 	if err != nil {
 		return reply, err
 	}
-	logFewCopies(a.o.Log, command, &reply)
+	logWeakDurability(a.o.Log, command, &reply)
 	ctx, cancel = context.WithTimeout(ctx, appliedWait)
 	defer cancel()
 	_ = a.o.Broker.AwaitApplied(ctx, reply.Offset)

@@ -26,7 +26,7 @@ func (a *API) callSchemas(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	}
 	conn, answer := r.Conn, a.o.Schemas.AnswerHere
 	if !isBroker(conn) {
-		call.By, answer = schema.Caller{Principal: conn.Principal, From: conn.Client, Listener: conn.entrance()}, a.o.Schemas.Answer
+		call.By, answer = schema.Caller{Principal: conn.Principal, From: conn.Client, Listener: conn.listenerLabel()}, a.o.Schemas.Answer
 	}
 	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
 		report, err := json.Marshal(answer(ctx, call))
@@ -49,7 +49,7 @@ var schemaRows = [...]struct {
 // connOf returns a temporary Conn for authorizing a schema registry caller. Its ACL cache is disabled, because the
 // Conn is never closed and so would never release the entries.
 func connOf(by schema.Caller) *Conn {
-	return &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: clearances{closed: true}}
+	return &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: aclCache{closed: true}}
 }
 
 // SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
@@ -69,9 +69,9 @@ func (a *API) HasSchemaPermission(by schema.Caller, right schemas.Permission, to
 
 // CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token
 // if there is one, and otherwise the password.
-func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemas.Visitor) (kafka.Principal, error) {
+func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemas.HTTPCaller) (kafka.Principal, error) {
 	c := &Conn{Listener: listener, Principal: kafka.Anonymous, Client: v.From, Gone: ctx.Done()}
-	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemas.Entrance}
+	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemas.ListenerName}
 	if v.Token == "" {
 		who, err := a.checkPassword(ctx, c, by, v.User, v.Password)
 		return who.Principal, err

@@ -36,7 +36,7 @@ type openSession struct {
 	mu      sync.Mutex // taken by the one request that is being answered
 	of      *session.Session
 	over    bool // closed: the partitions tell it nothing any more
-	view    view
+	view    consumerContext
 	mail    mailbox
 	arrived []*session.Partition // room for what was in the mailbox
 	counted int                  // of its partitions in the total; guarded by the sessions' mutex

@@ -15,11 +15,11 @@ import (
 )
 
 // pendingShare is a ShareFetch or ShareAcknowledge request in progress.
-type sharing struct {
+type pendingShare struct {
 	a       *API
 	request Request
 	x       *dispatch.Exchange
-	answer  func(*sharing, []*dispatch.Outcome) wire.Message
+	answer  func(*pendingShare, []*dispatch.Outcome) wire.Message
 }
 
 // shareRequest validates and authorizes the group and member of a share request, and returns a request to which the
@@ -36,7 +36,7 @@ func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (disp
 	}
 	c, key := r.Conn, r.Header.Key
 	return dispatch.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares, Epoch: epoch, Wake: c.Wake,
-		CheckAccess: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.shareable(c, key, id) }}, nil
+		CheckAccess: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.checkSharePartition(c, key, id) }}, nil
 }
 
 func invalidShare(why string) *share.Refusal {
@@ -45,7 +45,7 @@ func invalidShare(why string) *share.Refusal {
 
 // checkSharePartition returns ErrNone if the partition exists and the client may read it, and otherwise the error
 // code.
-func (a *API) shareable(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) kafka.ErrorCode {
+func (a *API) checkSharePartition(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) kafka.ErrorCode {
 	t := a.o.Quorum.Image().Served().TopicByID(id.TopicID)
 	if t == nil {
 		return kafka.ErrUnknownTopicID
@@ -60,7 +60,7 @@ func (a *API) shareable(c *Conn, key kafka.APIKey, id kafka.TopicIDPartition) ka
 }
 
 // mergeDuplicates merges the acknowledgements of partitions that appear more than once in a request.
-func namedOnce(list []dispatch.RequestPartition) (once []dispatch.RequestPartition) {
+func mergeDuplicates(list []dispatch.RequestPartition) (once []dispatch.RequestPartition) {
 	places := make(map[kafka.TopicIDPartition]int, len(list))
 	for _, named := range list {
 		if i, again := places[named.TopicIDPartition]; again {
@@ -72,14 +72,14 @@ func namedOnce(list []dispatch.RequestPartition) (once []dispatch.RequestPartiti
 	return once
 }
 
-func (a *API) beginSharing(r *Request, asked dispatch.Request, answer func(*sharing, []*dispatch.Outcome) wire.Message) (
+func (a *API) beginShareRequest(r *Request, asked dispatch.Request, answer func(*pendingShare, []*dispatch.Outcome) wire.Message) (
 	Pending, *share.Refusal) {
-	asked.Partitions = namedOnce(asked.Partitions)
+	asked.Partitions = mergeDuplicates(asked.Partitions)
 	x, no := a.o.Dispatcher.Begin(asked)
 	if no != nil {
 		return nil, no
 	}
-	return &sharing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header, work: r.work}, x: x, answer: answer}, nil
+	return &pendingShare{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header, work: r.work}, x: x, answer: answer}, nil
 }
 
 // refusedShare counts a rejected share request. It also logs the error, unless the client can recover by opening a
@@ -92,7 +92,7 @@ func (a *API) refusedShare(r *Request, no *share.Refusal) {
 }
 
 // Finish implements Pending.
-func (s *sharing) Finish(expired bool) (*Reply, bool) {
+func (s *pendingShare) Finish(expired bool) (*Reply, bool) {
 	s.request.waits(false)
 	if !s.x.Poll(expired) {
 		s.request.waits(true)
@@ -106,16 +106,16 @@ func (s *sharing) Finish(expired bool) (*Reply, bool) {
 }
 
 // Deadline implements Pending.
-func (s *sharing) Deadline() time.Time { return s.x.Deadline() }
+func (s *pendingShare) Deadline() time.Time { return s.x.Deadline() }
 
 // Abandon implements Pending.
-func (s *sharing) Abandon() { s.x.Abandon() }
+func (s *pendingShare) Abandon() { s.x.Abandon() }
 
 // Holds implements Pending.
-func (s *sharing) Holds() bool { return false }
+func (s *pendingShare) Holds() bool { return false }
 
 // Idle implements Pending.
-func (s *sharing) Idle() bool { return s.x.IsIdle() }
+func (s *pendingShare) Idle() bool { return s.x.IsIdle() }
 
 // leaderOf returns the partition's current leader if the error shows that the client contacted the wrong broker,
 // and noHint otherwise.

@@ -12,20 +12,20 @@ import (
 )
 
 // quotasOf returns the quotas that apply to the request's client, or nil if the client is not limited.
-func (a *API) spendingOf(r *Request) *throttle.Spending {
+func (a *API) quotasOf(r *Request) *throttle.ClientQuotas {
 	limits := a.o.Quorum.Image().Quotas()
-	if limits.Len() == 0 || isBroker(r.Conn) || r.Conn.IsStranger() || r.Conn.Principal == kafka.Operator {
+	if limits.Len() == 0 || isBroker(r.Conn) || r.Conn.NeedsLogin() || r.Conn.Principal == kafka.Operator {
 		return nil
 	}
 	id := r.clientID()
 	// Truncate the id, because it is stored and no quota can match a longer one.
 	id = id[:min(len(id), controller.QuotaTextMax)]
-	return a.meter.Spending(&r.Conn.Throttle, limits, r.Conn.Principal, id)
+	return a.meter.QuotasFor(&r.Conn.Throttle, limits, r.Conn.Principal, id)
 }
 
 // metered calls `begin` for a client that has quotas, and charges the client for the produced bytes and the
 // processing time.
-func (a *API) metered(r *Request, s *throttle.Spending, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
+func (a *API) metered(r *Request, s *throttle.ClientQuotas, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
 	if r.Header.Key == wire.KeyProduce {
 		s.Spend(quota.ProducedBytes, float64(len(r.body)))
 	}
@@ -53,7 +53,7 @@ func (r *Request) throttle() int32 {
 	if r.work != nil {
 		r.work.Count()
 	}
-	return int32((r.Conn.Throttle.Muted() + time.Millisecond - 1) / time.Millisecond)
+	return int32((r.Conn.Throttle.ThrottledFor() + time.Millisecond - 1) / time.Millisecond)
 }
 
 // strictSince holds the first version of each API whose clients understand THROTTLING_QUOTA_EXCEEDED. Requests of
@@ -63,7 +63,7 @@ var strictSince = map[kafka.APIKey]int16{wire.KeyCreateTopics: 6, wire.KeyCreate
 // mayMutate charges the partitions that a command creates or deletes to the client's controller mutation quota. It
 // returns an error if the quota is exhausted.
 func (a *API) mayMutate(r *Request, command controller.Command) error {
-	s := a.spendingOf(r)
+	s := a.quotasOf(r)
 	if s == nil {
 		return nil
 	}

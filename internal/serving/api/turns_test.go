@@ -50,7 +50,7 @@ func TestLogins_TakeTurns(t *testing.T) {
 				for range 100 {
 					r := &Request{Conn: &Conn{}}
 					r.Conn.admission.mechanism, r.Conn.admission.exchange = x.mechanism, slowExchange{now: &now, most: &most}
-					go func() { _, _, _ = a.step(r, nil) }()
+					go func() { _, _, _ = a.stepLogin(r, nil) }()
 				}
 				<-time.After(time.Second)
 				if most.Load() != x.want {

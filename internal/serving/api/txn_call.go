@@ -42,7 +42,7 @@ func newTxnCall(a *API, r *Request) txnCall {
 // refusal returns the error code if the client may not use the transactional id or the cluster does not support
 // transactions, and ErrNone otherwise.
 func (c txnCall) refusal(id string) kafka.ErrorCode {
-	if code := c.lacks("TransactionalID", id); code != kafka.ErrNone {
+	if code := c.authorize("TransactionalID", id); code != kafka.ErrNone {
 		return code
 	}
 	if !c.a.hasTransactions() {
@@ -53,7 +53,7 @@ func (c txnCall) refusal(id string) kafka.ErrorCode {
 
 // authorize checks the permission that the given request field requires on the named resource. It returns ErrNone
 // or the authorization error.
-func (c txnCall) lacks(field, name string) kafka.ErrorCode {
+func (c txnCall) authorize(field, name string) kafka.ErrorCode {
 	return c.a.refusal(c.request.Conn, c.request.Header.Key, field, name)
 }
 

@@ -15,7 +15,7 @@ import (
 // wait for transaction verification. The verifications run concurrently, so that those that add partitions share
 // one flush on the coordinator. The batches are appended in arrival order. Only the connection's reader goroutine
 // may call the methods.
-type line struct {
+type verifyQueue struct {
 	length atomic.Int32
 	last   <-chan struct{} // Closed when the newest request has left the queue. It is nil before the first request.
 	init   <-chan struct{} // Closed when the newest InitProducerId with a transactional id has completed. It may be nil.
@@ -23,23 +23,23 @@ type line struct {
 
 // verifyQueueMax is the capacity of a verifyQueue, which equals the most requests that a producer has in flight. A
 // further request blocks the connection's reader.
-const lineMax = producer.Remembered
+const verifyQueueMax = producer.Remembered
 
-func (l *line) isBusy() bool { return l.length.Load() > 0 }
+func (l *verifyQueue) isBusy() bool { return l.length.Load() > 0 }
 
-func (l *line) hasRoom() bool { return l.length.Load() < lineMax }
+func (l *verifyQueue) hasRoom() bool { return l.length.Load() < verifyQueueMax }
 
 // awaitInit blocks the connection's reader until a pending InitProducerId has completed, because that request may
 // change the producer epoch. The API table cannot express this ordering, since an InitProducerId without a
 // transactional id needs none.
-func (l *line) awaitInit(r *Request) {
+func (l *verifyQueue) awaitInit(r *Request) {
 	awaitInReader(r, l.init)
 	l.init = nil
 }
 
 // beginInit blocks the connection's reader until earlier batches are appended and any earlier InitProducerId has
 // completed. The caller must close the returned channel when its own InitProducerId completes.
-func (l *line) beginInit(r *Request) chan<- struct{} {
+func (l *verifyQueue) beginInit(r *Request) chan<- struct{} {
 	l.awaitInit(r)
 	awaitInReader(r, l.last)
 	done := make(chan struct{})
@@ -57,7 +57,7 @@ func awaitInReader(r *Request, done <-chan struct{}) {
 
 // await verifies a produce request synchronously in the connection's reader, and then waits until the queue is
 // empty.
-func (l *line) await(p *producing) {
+func (l *verifyQueue) await(p *producing) {
 	ctx, cancel := inReader()
 	defer cancel()
 	p.claims.verify(ctx, p)
@@ -68,7 +68,7 @@ func (l *line) await(p *producing) {
 
 // enter adds a produce request that expects a response to the queue, and starts its verification. It copies the
 // records and the client id, because the reader reuses the request buffer.
-func (l *line) enter(p *producing, q wire.ProduceRequest) *verifying {
+func (l *verifyQueue) enter(p *producing, q wire.ProduceRequest) *queuedProduce {
 	for i := range q.Topics {
 		for j := range q.Topics[i].Partitions {
 			in := &q.Topics[i].Partitions[j]
@@ -77,7 +77,7 @@ func (l *line) enter(p *producing, q wire.ProduceRequest) *verifying {
 	}
 	clientID := strings.Clone(p.request.clientID())
 	p.request.Header.ClientID = &clientID
-	v := &verifying{p: p, q: q, before: l.last, appended: make(chan struct{})}
+	v := &queuedProduce{p: p, q: q, before: l.last, appended: make(chan struct{})}
 	l.last = v.appended
 	l.length.Add(1)
 	v.start()
@@ -86,7 +86,7 @@ func (l *line) enter(p *producing, q wire.ProduceRequest) *verifying {
 
 // queuedProduce is a produce request in a verifyQueue. Until `appended` is closed, the field p belongs to the
 // goroutine that executes run.
-type verifying struct {
+type queuedProduce struct {
 	p         *producing
 	q         wire.ProduceRequest
 	before    <-chan struct{} // Closed when the preceding request has left the queue.
@@ -95,7 +95,7 @@ type verifying struct {
 	cancel    context.CancelFunc // Cancels the verification.
 }
 
-func (v *verifying) run(ctx context.Context) {
+func (v *queuedProduce) run(ctx context.Context) {
 	defer v.cancel()
 	p, conn := v.p, v.p.request.Conn
 	p.claims.verify(ctx, p)
@@ -125,7 +125,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // Finish implements Pending.
-func (v *verifying) Finish(expired bool) (*Reply, bool) {
+func (v *queuedProduce) Finish(expired bool) (*Reply, bool) {
 	switch appended := isClosed(v.appended); {
 	case !appended && !expired:
 		return nil, false
@@ -141,24 +141,24 @@ func (v *verifying) Finish(expired bool) (*Reply, bool) {
 
 // Deadline implements Pending. Verification has its own timeout, and the produce request's timeout applies after
 // the append.
-func (v *verifying) Deadline() time.Time {
+func (v *queuedProduce) Deadline() time.Time {
 	if isClosed(v.appended) {
 		return v.p.Deadline()
 	}
-	return v.p.request.Received.Add(lineMax * commandWait)
+	return v.p.request.Received.Add(verifyQueueMax * commandWait)
 }
 
 // Abandon implements Pending.
-func (v *verifying) Abandon() {
+func (v *queuedProduce) Abandon() {
 	v.cancel()
 	v.p.Abandon()
 }
 
 // Holds implements Pending. It returns true, because the request holds a copy of its records.
-func (v *verifying) Holds() bool { return true }
+func (v *queuedProduce) Holds() bool { return true }
 
 // Idle implements Pending.
-func (v *verifying) Idle() bool { return false }
+func (v *queuedProduce) Idle() bool { return false }
 
 // Settled implements Settling.
-func (v *verifying) Settled(now time.Time) bool { return isClosed(v.appended) && v.p.Settled(now) }
+func (v *queuedProduce) Settled(now time.Time) bool { return isClosed(v.appended) && v.p.Settled(now) }

@@ -14,17 +14,17 @@ import (
 )
 
 // adminListenerName is the name of the admin listener in logs and in listener-specific settings.
-const visitors = "admin"
+const adminListenerName = "admin"
 
 // HTTPCaller holds the address and credentials of an HTTP client of the admin listener.
-type Visitor struct {
+type HTTPCaller struct {
 	From      string // The client's HOST:PORT.
 	Encrypted bool
 	Certified kafka.Principal // The principal of the client certificate, or "" if there is none.
 	// Operator is true if the client has authenticated with the broker secret. OperatorError is the reason why such
 	// an attempt failed, and is empty if there was no failed attempt.
-	Operator bool
-	Unproven string
+	Operator      bool
+	OperatorError string
 	// User and Password are the client's credentials. Both are empty if the client sent none.
 	User, Password string
 }
@@ -35,23 +35,23 @@ var readCluster = permission{op: access.Describe, resource: access.Cluster}
 // AuthorizeAdmin returns ErrNone if an HTTP client may read metrics, health and status, and otherwise an error code
 // and a reason. When ACLs are enforced, the client needs DESCRIBE on the cluster. The call may block until ctx
 // ends, because concurrent password checks are limited.
-func (a *API) Visit(ctx context.Context, v Visitor) (code kafka.ErrorCode, why string) {
+func (a *API) AuthorizeAdmin(ctx context.Context, v HTTPCaller) (code kafka.ErrorCode, why string) {
 	mode := a.settings().Access.Mode
 	if mode == config.SecurityOff {
 		return kafka.ErrNone, ""
 	}
-	c := &Conn{Listener: visitors, Principal: kafka.Anonymous, Client: v.From}
+	c := &Conn{Listener: adminListenerName, Principal: kafka.Anonymous, Client: v.From}
 	if v.Certified != "" {
 		c.Principal = v.Certified
 	}
 	switch {
 	case v.Operator:
 		c.Principal = kafka.Operator
-	case v.Unproven != "":
-		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: c.caller(), Mechanism: auth.OperatorMechanism, Reason: v.Unproven})
-		code, why = kafka.ErrSaslAuthenticationFailed, v.Unproven
+	case v.OperatorError != "":
+		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: c.caller(), Mechanism: auth.OperatorMechanism, Reason: v.OperatorError})
+		code, why = kafka.ErrSaslAuthenticationFailed, v.OperatorError
 	case v.User != "":
-		code, why = a.recognise(ctx, c, v)
+		code, why = a.checkBasicAuth(ctx, c, v)
 	}
 	switch {
 	case code != kafka.ErrNone, a.has(c, &readCluster, ""):
@@ -74,7 +74,7 @@ func (a *API) Visit(ctx context.Context, v Visitor) (code kafka.ErrorCode, why s
 
 // checkBasicAuth verifies the client's HTTP Basic password, and on success sets the connection's principal to that
 // user.
-func (a *API) recognise(ctx context.Context, c *Conn, v Visitor) (kafka.ErrorCode, string) {
+func (a *API) checkBasicAuth(ctx context.Context, c *Conn, v HTTPCaller) (kafka.ErrorCode, string) {
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return kafka.ErrSaslAuthenticationFailed, "passwords are only accepted over TLS: set admin.listen=https://HOST:PORT " +
 			"on the broker, or accept them with sasl.plain.without.encryption=true"

@@ -11,15 +11,15 @@ import (
 
 // checkRetries asks the partition leaders once whether producers have successfully retried the rejected batches. It
 // reports whether any pending retry remains.
-func (k *Store) settle(ctx context.Context, includeTimedOut bool) (left bool) {
+func (k *Store) checkRetries(ctx context.Context, includeTimedOut bool) (left bool) {
 	var answers map[signs.Stream]signs.ProducerState
-	k.with(func(b *signs.Book) { answers = b.PendingStreams(includeTimedOut) })
+	k.with(func(b *signs.Tracker) { answers = b.PendingStreams(includeTimedOut) })
 	image, byLeader := k.o.Image(), map[kafka.BrokerID][]signs.Stream{}
 	for s := range answers {
 		state, exists := image.Partition(kafka.TopicIDPartition{TopicID: s.TopicID, Partition: s.Partition})
 		switch {
 		case !exists || image.Served().TopicByID(s.TopicID) == nil:
-			answers[s] = signs.ProducerState{Memory: signs.Ended}
+			answers[s] = signs.ProducerState{Knowledge: signs.Ended}
 		case state.Leader == k.o.Self:
 			answers[s] = k.producerStateOf(s)
 		case state.Leader != kafka.NoBroker:
@@ -37,8 +37,8 @@ func (k *Store) settle(ctx context.Context, includeTimedOut bool) (left bool) {
 			answers[s] = o.answer[i]
 		}
 	}
-	k.with(func(b *signs.Book) {
-		b.Settle(answers, retryCheckInterval, k.o.Settings.RetryTimeout)
+	k.with(func(b *signs.Tracker) {
+		b.ResolveRetries(answers, retryCheckInterval, k.o.Settings.RetryTimeout)
 		left = b.HasPendingRetries()
 	})
 	return left
@@ -63,15 +63,15 @@ func (k *Store) producerStateOf(s signs.Stream) signs.ProducerState {
 	if !leads {
 		return signs.ProducerState{}
 	}
-	state := signs.ProducerState{Memory: signs.Remembered, Committed: progress.Committed, LeaderEpoch: epoch,
+	state := signs.ProducerState{Knowledge: signs.Remembered, Committed: progress.Committed, LeaderEpoch: epoch,
 		Open: !progress.HasMore && p.Admits() == kafka.ErrNone}
 	switch {
 	case k.o.Faults.Plants(k.o.Faults.RetriesUnseen):
 		state.Committed = kafka.NoSequence
 	case progress.Epoch > s.Epoch:
-		state.Memory = signs.Ended
+		state.Knowledge = signs.Ended
 	case progress.MayBeForgotten:
-		state.Memory = signs.Forgotten
+		state.Knowledge = signs.Forgotten
 	}
 	return state
 }

@@ -27,15 +27,15 @@ const (
 
 // file is the state of the evidence file on disk.
 type file struct {
-	turn    turn.Turn // Guards `revision` and isUnreadable.
-	edition uint64
+	turn     turn.Turn // Guards `revision` and isUnreadable.
+	revision uint64
 	// isUnreadable is true if the existing file could not be read, and must be copied aside before it is
 	// overwritten.
 	isUnreadable bool
 	failure      atomic.Pointer[string] // The error message of the last write, or nil.
 }
 
-func (k *Store) load() *signs.Book {
+func (k *Store) load() *signs.Tracker {
 	book := k.read()
 	if _, err := k.o.Env.FS.Stat(path.Join(k.o.DataDir, staleName)); !errors.Is(err, fs.ErrNotExist) {
 		book.NoteGap(k.o.Env.Clock.Now())
@@ -43,19 +43,19 @@ func (k *Store) load() *signs.Book {
 	return book
 }
 
-func (k *Store) read() *signs.Book {
+func (k *Store) read() *signs.Tracker {
 	bytes, err := vfs.ReadFile(k.o.Env.FS, path.Join(k.o.DataDir, FileName), fileMax)
 	if errors.Is(err, fs.ErrNotExist) {
-		return signs.NewBook()
+		return signs.NewTracker()
 	}
-	var book *signs.Book
+	var book *signs.Tracker
 	if err == nil {
 		book, err = signs.Decode(bytes)
 	}
 	if err != nil {
 		k.o.Log.Error("cannot read what producers have dropped before this start; the file is set aside", "file", FileName,
 			"to", asideName, "error", err)
-		book, k.file.isUnreadable = signs.NewBook(), true
+		book, k.file.isUnreadable = signs.NewTracker(), true
 		book.NoteGap(k.o.Env.Clock.Now())
 	}
 	return book
@@ -67,13 +67,13 @@ func (k *Store) save() (written int) {
 	k.file.turn.Take()
 	defer k.file.turn.End()
 	var stored signs.Part
-	edition := k.file.edition
-	k.with(func(b *signs.Book) {
-		if b.Edition() != edition {
-			stored, edition = b.Stored(), b.Edition()
+	edition := k.file.revision
+	k.with(func(b *signs.Tracker) {
+		if b.Revision() != edition {
+			stored, edition = b.Stored(), b.Revision()
 		}
 	})
-	if edition == k.file.edition {
+	if edition == k.file.revision {
 		return 0
 	}
 	bytes, err := signs.Encode(stored)
@@ -84,7 +84,7 @@ func (k *Store) save() (written int) {
 		k.file.failure.Store(new(fmt.Sprintf("cannot write %s: %v", FileName, err)))
 		return len(bytes)
 	}
-	k.file.edition = edition
+	k.file.revision = edition
 	k.file.failure.Store(nil)
 	return len(bytes)
 }

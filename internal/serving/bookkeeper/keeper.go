@@ -53,7 +53,7 @@ type Store struct {
 
 	mu struct { // Every produced batch takes this lock.
 		sync.Mutex
-		book   *signs.Book
+		book   *signs.Tracker
 		budget telemetry.Budget
 	}
 }
@@ -68,24 +68,24 @@ func Open(o Options) *Store {
 
 // with calls `use` on the tracker under the lock. If the tracker changed, it wakes the goroutines that save the
 // file and query the leaders.
-func (k *Store) with(use func(*signs.Book)) {
+func (k *Store) with(use func(*signs.Tracker)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	edition := k.mu.book.Edition()
+	edition := k.mu.book.Revision()
 	use(k.mu.book)
-	if k.mu.book.Edition() != edition {
+	if k.mu.book.Revision() != edition {
 		clock.Signal(k.changed)
 		clock.Signal(k.retryCheck)
 	}
 }
 
 // Note records this broker's response to one produced batch.
-func (k *Store) Note(x *signs.Batch) { k.with(func(b *signs.Book) { b.Note(x) }) }
+func (k *Store) Note(x *signs.Batch) { k.with(func(b *signs.Tracker) { b.Note(x) }) }
 
 // HasEvidence reports whether this broker may have something for the health report: evidence of dropped records, a
 // pending retry, or a problem with the evidence file.
-func (k *Store) HasNews() (has bool) {
-	k.with(func(b *signs.Book) { has = !b.IsEmpty() })
+func (k *Store) HasEvidence() (has bool) {
+	k.with(func(b *signs.Tracker) { has = !b.IsEmpty() })
 	return has || k.file.failure.Load() != nil
 }
 
@@ -95,7 +95,7 @@ const seriesMax = 1000
 // Totals returns this broker's counts of dropped records, summed for metrics.
 func (k *Store) Totals() []signs.Entry {
 	var stored signs.Part
-	k.with(func(b *signs.Book) { stored = b.Stored() })
+	k.with(func(b *signs.Tracker) { stored = b.Stored() })
 	topics := k.o.Image().Served()
 	return stored.Totals(seriesMax, func(name string) bool { return topics.TopicByName(name) != nil })
 }

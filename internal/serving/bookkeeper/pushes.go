@@ -36,7 +36,7 @@ func (k *Store) NotePush(p Push) {
 			w.Topic = topic
 		}
 		authorized := p.MayWrite(w.Topic)
-		k.with(func(b *signs.Book) { b.NoteReport(w, p.Client, authorized, records, k.o.Env.Clock.Now()) })
+		k.with(func(b *signs.Tracker) { b.NoteReport(w, p.Client, authorized, records, k.o.Env.Clock.Now()) })
 	}
 }
 

@@ -49,10 +49,10 @@ func (k *Store) Report(ctx context.Context, call signs.Call) signs.Report {
 func (k *Store) Part(call signs.Call) (p signs.Part) {
 	switch {
 	case call.Accept != nil:
-		k.with(func(b *signs.Book) { p = b.Accept(*call.Accept) })
+		k.with(func(b *signs.Tracker) { p = b.Accept(*call.Accept) })
 		k.save()
 	case call.List != nil:
-		k.with(func(b *signs.Book) { p = b.List(*call.List) })
+		k.with(func(b *signs.Tracker) { p = b.List(*call.List) })
 	}
 	if failure := k.file.failure.Load(); failure != nil {
 		p.Unsaved = *failure

@@ -35,7 +35,7 @@ func (k *Store) Run(ctx context.Context) {
 func (k *Store) runSaving(ctx context.Context) {
 	c := k.o.Env.Clock
 	for ctx.Err() == nil {
-		k.with(func(b *signs.Book) { b.Expire(c.Now(), k.o.Settings.Retention) })
+		k.with(func(b *signs.Tracker) { b.Expire(c.Now(), k.o.Settings.Retention) })
 		if written := k.save(); written > 0 {
 			clock.Wait(ctx, c, savePause+time.Duration(written)*time.Second/saveRate, nil)
 		} else {
@@ -46,7 +46,7 @@ func (k *Store) runSaving(ctx context.Context) {
 
 func (k *Store) runRetryChecks(ctx context.Context) {
 	for round := 0; clock.Wait(ctx, k.o.Env.Clock, retryCheckInterval, nil); round++ {
-		if k.settle(ctx, round%timedOutCheckRounds == 0) {
+		if k.checkRetries(ctx, round%timedOutCheckRounds == 0) {
 			continue
 		}
 		select {

@@ -18,7 +18,7 @@ import (
 
 // ForCommand returns the audit events for a controller command and its reply. The parameter `failed` is the error
 // that prevented a reply, or ErrNone. A validate-only command produces no events.
-func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorCode) (list []audit.Change) {
+func ForCommand(command controller.Command, reply *controller.Reply, failed kafka.ErrorCode) (list []audit.Change) {
 	add := func(kind audit.Kind, action, name, detail string, code kafka.ErrorCode) {
 		if failed != kafka.ErrNone {
 			code = failed
@@ -53,7 +53,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors, controller.AdvanceFailback:
 		changedLinks(c, reply, add)
 	case controller.AlterACLs:
-		changedRules(c, reply, add)
+		aclEvents(c, reply, add)
 	case controller.AlterCredentials:
 		changedUsers(c, reply, add)
 	case controller.AlterQuotas:
@@ -82,7 +82,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 		}
 	default:
 		changedArchive(c, reply, add)
-		if what, whom, detail := orderIn(c); what != "" {
+		if what, whom, detail := brokerAction(c); what != "" {
 			add(audit.Cluster, what, whom, detail, kafka.ErrNone)
 		}
 	}
@@ -91,7 +91,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 
 // brokerAction describes a command that acts on brokers, such as a drain or a demotion. The result `what` is empty
 // for any other command.
-func orderIn(command controller.Command) (what, whom, detail string) {
+func brokerAction(command controller.Command) (what, whom, detail string) {
 	switch c := command.(type) {
 	case controller.MarkBrokers:
 		return "mark brokers", fmt.Sprint(c.Brokers), "stage=" + c.Stage.String()
@@ -132,7 +132,7 @@ func deletionEvents(command controller.Command, reply *controller.Reply, add fun
 }
 
 // aclEvents adds the audit events for created and deleted ACLs.
-func changedRules(c controller.AlterACLs, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
+func aclEvents(c controller.AlterACLs, reply *controller.Reply, add func(audit.Kind, string, string, string, kafka.ErrorCode)) {
 	for i, rule := range c.Add {
 		code := kafka.ErrNone
 		if i < len(reply.ACLs) {

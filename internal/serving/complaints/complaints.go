@@ -13,49 +13,49 @@ import (
 // The same Rejection is logged at most once per logEvery. At most rejectionsMax different rejections are tracked,
 // and further ones are not logged.
 const (
-	complainEvery = time.Minute
-	complaintsMax = 1000
+	logEvery      = time.Minute
+	rejectionsMax = 1000
 )
 
 // Limiter rate-limits the log lines about rejected requests, so that an operator can find the cause of an error but
 // no client can flood the log. The zero value is ready to use. It is safe for concurrent use.
-type Book struct {
-	mu     sync.Mutex
-	said   map[Complaint]time.Time
-	sorted time.Time // When expired entries were last removed.
+type Limiter struct {
+	mu         sync.Mutex
+	lastLogged map[Rejection]time.Time
+	lastPruned time.Time // When expired entries were last removed.
 }
 
 // Rejection identifies a kind of rejected request by client host, API and error code.
-type Complaint struct {
+type Rejection struct {
 	Host string
 	Key  kafka.APIKey
 	Code kafka.ErrorCode
 }
 
 // IsNew reports whether the rejection should be logged, and if so records that it was logged at the time `now`.
-func (c *Book) IsNew(x Complaint, now time.Time) bool {
+func (c *Limiter) IsNew(x Rejection, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last, known := c.said[x]
-	if known && now.Sub(last) < complainEvery {
+	last, known := c.lastLogged[x]
+	if known && now.Sub(last) < logEvery {
 		return false
 	}
-	if !known && len(c.said) >= complaintsMax && now.Sub(c.sorted) >= time.Second {
-		c.sorted = now
-		for old, at := range c.said {
-			if now.Sub(at) >= complainEvery {
-				delete(c.said, old)
+	if !known && len(c.lastLogged) >= rejectionsMax && now.Sub(c.lastPruned) >= time.Second {
+		c.lastPruned = now
+		for old, at := range c.lastLogged {
+			if now.Sub(at) >= logEvery {
+				delete(c.lastLogged, old)
 			}
 		}
 	}
-	if !known && len(c.said) >= complaintsMax {
+	if !known && len(c.lastLogged) >= rejectionsMax {
 		return false
 	}
-	if c.said == nil {
-		c.said = make(map[Complaint]time.Time)
+	if c.lastLogged == nil {
+		c.lastLogged = make(map[Rejection]time.Time)
 	}
 	x.Host = strings.Clone(x.Host)
-	c.said[x] = now
+	c.lastLogged[x] = now
 	return true
 }
 

@@ -29,7 +29,7 @@ type Options struct {
 	// TokenKeys returns the token signing keys for a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
 	// StaticUsers holds the SCRAM users that this broker's environment variables define, by listener.
-	Written map[string]login.StaticUsers
+	StaticUsers map[string]login.StaticUsers
 }
 
 // TokenKeys provides the public keys with which a listener verifies OAUTHBEARER tokens.
@@ -46,13 +46,13 @@ type Logins struct {
 	clock clock.Clock
 	image func() *meta.Image
 
-	plain turns // Limits concurrent PLAIN checks, which take milliseconds.
-	scram turns // Limits concurrent SCRAM checks, which take microseconds and must not wait behind PLAIN checks.
-	mu    sync.Mutex
-	known *login.PasswordCache
-	tries login.AttemptLimiter
-	decoy login.Decoy
-	liked time.Time // When the decoy's parameters were last matched to the real credentials.
+	plain        slots // Limits concurrent PLAIN checks, which take milliseconds.
+	scram        slots // Limits concurrent SCRAM checks, which take microseconds and must not wait behind PLAIN checks.
+	mu           sync.Mutex
+	known        *login.PasswordCache
+	tries        login.AttemptLimiter
+	decoy        login.Decoy
+	decoyUpdated time.Time // When the decoy's parameters were last matched to the real credentials.
 }
 
 // New creates the authentication state of a broker. The function `image` must return the current metadata without
@@ -61,7 +61,7 @@ func New(o Options, c clock.Clock, image func() *meta.Image) *Logins {
 	var key [32]byte
 	o.Rand.Read(key[:])
 	return &Logins{o: o, clock: c, image: image, known: login.NewPasswordCache(key), decoy: login.Decoy{Key: o.Key},
-		plain: make(turns, min(max(1, runtime.GOMAXPROCS(0)/loginShare), turnsMax)), scram: make(turns, turnsMax)}
+		plain: make(slots, min(max(1, runtime.GOMAXPROCS(0)/cpuDivisor), slotsMax)), scram: make(slots, slotsMax)}
 }
 
 // Client describes the connection that is authenticating.
@@ -77,9 +77,9 @@ type Client struct {
 func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 	switch mechanism {
 	case kafka.ScramSHA256:
-		return login.NewSCRAM(l.withWritten(l.Users(c), c.Listener), meta.SCRAMSHA256, l.nonce())
+		return login.NewSCRAM(l.withStaticUsers(l.Users(c), c.Listener), meta.SCRAMSHA256, l.nonce())
 	case kafka.ScramSHA512:
-		return login.NewSCRAM(l.withWritten(l.Users(c), c.Listener), meta.SCRAMSHA512, l.nonce())
+		return login.NewSCRAM(l.withStaticUsers(l.Users(c), c.Listener), meta.SCRAMSHA512, l.nonce())
 	case kafka.Plain:
 		return login.NewPlain(l.Users(c))
 	case kafka.OAuthBearer:
@@ -114,18 +114,18 @@ func (l *Logins) Users(c Client) login.Users {
 		},
 		Decoy:     l.decoyNow(),
 		Passwords: c.Settings().Passwords,
-		Cache:     known{l},
+		Cache:     passwordCache{l},
 		Guard:     guard{l, c.Host},
 	}
 }
 
 // IsStatic reports whether a credential comes from Options.StaticUsers instead of the cluster metadata.
-func (l *Logins) IsWritten(listener string, c *credential.Credential) bool {
-	return c == l.o.Written[listener].Credential(c.User, c.Mechanism)
+func (l *Logins) IsStatic(listener string, c *credential.Credential) bool {
+	return c == l.o.StaticUsers[listener].Credential(c.User, c.Mechanism)
 }
 
 // FailureDelay returns how long to delay the response to a wrong password for this host and user.
-func (l *Logins) Hold(host, user string) time.Duration {
+func (l *Logins) FailureDelay(host, user string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.tries.FailureDelay(host, user, l.clock.Now())
@@ -133,13 +133,13 @@ func (l *Logins) Hold(host, user string) time.Duration {
 
 // withStaticUsers adds the listener's users from environment variables to `users`. A user in the cluster metadata
 // overrides a static user of the same name, so that `holdfast user` can replace the password.
-func (l *Logins) withWritten(users login.Users, listener string) login.Users {
+func (l *Logins) withStaticUsers(users login.Users, listener string) login.Users {
 	stored := users.Credential
 	users.Credential = func(user string, m meta.Mechanism) *credential.Credential {
 		if stored(user, meta.SCRAMSHA256) != nil || stored(user, meta.SCRAMSHA512) != nil {
 			return stored(user, m)
 		}
-		return l.o.Written[listener].Credential(user, m)
+		return l.o.StaticUsers[listener].Credential(user, m)
 	}
 	return users
 }
@@ -150,8 +150,8 @@ const decoyEvery = time.Minute
 func (l *Logins) decoyNow() login.Decoy {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now := l.clock.Now(); l.liked.IsZero() || now.Sub(l.liked) >= decoyEvery {
-		l.liked = now
+	if now := l.clock.Now(); l.decoyUpdated.IsZero() || now.Sub(l.decoyUpdated) >= decoyEvery {
+		l.decoyUpdated = now
 		var all []*credential.Credential
 		for _, c := range l.image().Credentials() {
 			all = append(all, c.Stored())
@@ -162,17 +162,17 @@ func (l *Logins) decoyNow() login.Decoy {
 }
 
 // passwordCache gives all connections synchronized access to the cache of verified passwords.
-type known struct{ l *Logins }
+type passwordCache struct{ l *Logins }
 
 // Knows reports whether this password was verified for the credential before.
-func (k known) Knows(c *credential.Credential, password []byte) bool {
+func (k passwordCache) Knows(c *credential.Credential, password []byte) bool {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	return k.l.known.Knows(c, password)
 }
 
 // Learn records that the password is correct for the credential.
-func (k known) Learn(c *credential.Credential, password []byte) {
+func (k passwordCache) Learn(c *credential.Credential, password []byte) {
 	k.l.mu.Lock()
 	defer k.l.mu.Unlock()
 	k.l.known.Learn(c, password)

@@ -12,7 +12,7 @@ import (
 //
 // Deviations from Apache Kafka:
 //   - Kafka keeps a deleted user's connections open until they have to re-authenticate.
-type Roster[C comparable] struct {
+type UserConns[C comparable] struct {
 	mu     sync.Mutex
 	byUser map[string]map[C]struct{}
 }
@@ -20,7 +20,7 @@ type Roster[C comparable] struct {
 // Add registers a connection that has authenticated with the credential `proved`. It fails if that credential has
 // been deleted or changed meanwhile. The metadata is read under the lock, so that either Add or TakeDeleted sees a
 // concurrent deletion.
-func (l *Roster[C]) Add(c C, proved *meta.Credential, image func() *meta.Image) error {
+func (l *UserConns[C]) Add(c C, proved *meta.Credential, image func() *meta.Image) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now := image().Credential(proved.User, proved.Mechanism); now == nil || string(now.StoredKey) != string(proved.StoredKey) {
@@ -37,7 +37,7 @@ func (l *Roster[C]) Add(c C, proved *meta.Credential, image func() *meta.Image) 
 }
 
 // Remove unregisters a closed connection.
-func (l *Roster[C]) Remove(c C, user string) {
+func (l *UserConns[C]) Remove(c C, user string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.byUser[user], c)
@@ -48,7 +48,7 @@ func (l *Roster[C]) Remove(c C, user string) {
 
 // TakeDeleted removes and returns the connections of users who have no SCRAM credential left, each with its user
 // name.
-func (l *Roster[C]) Orphans(image *meta.Image) map[C]string {
+func (l *UserConns[C]) TakeDeleted(image *meta.Image) map[C]string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	found := map[C]string{}

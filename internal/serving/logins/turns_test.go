@@ -11,7 +11,7 @@ import (
 
 func TestEnter_EndsWhenTheClientIsGone(t *testing.T) {
 	l := New(Options{Rand: env.NewSeededRand(1)}, clock.Real{}, meta.Empty)
-	for range turnsMax {
+	for range slotsMax {
 		l.Enter(kafka.ScramSHA256, nil)
 	}
 	gone := make(chan struct{})

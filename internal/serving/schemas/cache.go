@@ -45,7 +45,7 @@ type cached struct {
 	until    time.Time
 }
 
-func (k cacheKey) weigh(e cached) int {
+func (k cacheKey) entrySize(e cached) int {
 	if e.body == nil {
 		return 0
 	}
@@ -69,13 +69,13 @@ func (c *cache) get(key cacheKey) cached {
 func (c *cache) put(key cacheKey, e cached, bytesMax int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.bytes += key.weigh(e) - key.weigh(c.entries[key])
+	c.bytes += key.entrySize(e) - key.entrySize(c.entries[key])
 	delete(c.entries, key)
 	for other, old := range c.entries {
 		if c.bytes <= bytesMax {
 			break
 		}
-		c.bytes -= other.weigh(old)
+		c.bytes -= other.entrySize(old)
 		delete(c.entries, other)
 	}
 	if c.entries == nil {
@@ -96,7 +96,7 @@ func (c *cache) expire() {
 	}
 }
 
-func (s *Service) cacheRoom() int {
+func (s *Service) cacheLimit() int {
 	if s.o.Registrar.Term().Leader == s.o.Self {
 		return leaderBytesMax
 	}
@@ -116,13 +116,13 @@ func (s *Service) answerForID(ctx context.Context, call schema.Call) schema.Answ
 		ctx, cancel = context.WithTimeout(ctx, renewWait)
 		defer cancel()
 	}
-	a := s.admit(ctx, call, s.pursue)
+	a := s.admit(ctx, call, s.sendWithRetry)
 	switch {
 	case a.Subject != "":
 		if !slices.Contains(e.subjects, a.Subject) && len(e.subjects) < subjectsMax {
 			e.subjects = append(slices.Clip(e.subjects), a.Subject)
 		}
-		s.cache.put(key, cached{a.Body, e.subjects, now.Add(cacheFor)}, s.cacheRoom())
+		s.cache.put(key, cached{a.Body, e.subjects, now.Add(cacheFor)}, s.cacheLimit())
 	case isKept && a.Status == http.StatusServiceUnavailable:
 		s.cache.put(key, cached{e.body, e.subjects, now.Add(renewPause)}, cacheBytesMax)
 		return kept

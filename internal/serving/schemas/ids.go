@@ -15,7 +15,7 @@ import (
 )
 
 // schemaResponse is the JSON form of a schema in a response. Older Java clients fail on any additional field.
-type shown struct {
+type schemaResponse struct {
 	Subject    string             `json:"subject,omitzero"`
 	Version    int32              `json:"version,omitzero"`
 	ID         schema.ID          `json:"id,omitzero"`
@@ -28,8 +28,8 @@ type shown struct {
 	IsDisputed bool               `json:"disputed,omitzero"`
 }
 
-func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err error) {
-	out = shown{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.AcceptsGUID}
+func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaResponse, err error) {
+	out = schemaResponse{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.AcceptsGUID}
 	if x.Type != schema.Avro {
 		out.Type = x.Type
 	}
@@ -40,7 +40,7 @@ func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err er
 		out.References = append(out.References, schema.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version})
 	}
 	if x.Type == schema.Protobuf && strings.EqualFold(r.query.Get("format"), "serialized") {
-		err = r.inTurn(ctx, func() (err error) {
+		err = r.withCPUSlot(ctx, func() (err error) {
 			out.Text, err = formats.Serialize(x, r.Schema)
 			return err
 		})
@@ -48,10 +48,10 @@ func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err er
 	return out, err
 }
 
-func (r *request) showVersion(ctx context.Context, subject string, v schema.Version) (shown, error) {
+func (r *request) showVersion(ctx context.Context, subject string, v schema.Version) (schemaResponse, error) {
 	x := r.Schema(v.ID)
 	if x == nil || x.Sum != v.Sum {
-		return shown{}, schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
+		return schemaResponse{}, schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
 			v.ID, v.Number, subject)
 	}
 	out, err := r.show(ctx, x)
@@ -63,8 +63,8 @@ func (r *request) showVersion(ctx context.Context, subject string, v schema.Vers
 func textOf(whole func(context.Context, *request) (any, error)) func(context.Context, *request) (any, error) {
 	return func(ctx context.Context, r *request) (any, error) {
 		answer, err := whole(ctx, r)
-		x, _ := answer.(shown)
-		return plain(x.Text), err
+		x, _ := answer.(schemaResponse)
+		return plainText(x.Text), err
 	}
 }
 
@@ -73,11 +73,11 @@ func textOf(whole func(context.Context, *request) (any, error)) func(context.Con
 func (r *request) readableSubject(id schema.ID) (subject string, isSeen bool) {
 	subject = kafka.SchemasTopic
 	for subject = range r.SubjectsOf(id) {
-		if r.sees(subject) {
+		if r.mayDescribe(subject) {
 			return subject, true
 		}
 	}
-	return subject, r.sees(subject)
+	return subject, r.mayDescribe(subject)
 }
 
 // readable returns the first of the given schemas that the caller may read, and the subject that grants the access.
@@ -91,7 +91,7 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, 
 		id = ids[i]
 		subject, isSeen = r.readableSubject(id)
 	}
-	if r.need(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
+	if r.require(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
 		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
 			r.By.Principal)
 	}
@@ -119,17 +119,17 @@ func (r *request) showFirst(ctx context.Context, ids ...schema.ID) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	r.isCertain, r.grantingSubject = true, subject
+	r.skipConfirm, r.grantingSubject = true, subject
 	return r.show(ctx, x)
 }
 
-func (r *request) usesOfID() (list []shown, _ error) {
+func (r *request) usesOfID() (list []schemaResponse, _ error) {
 	if _, _, err := r.readable(r.id()); err != nil {
 		return nil, err
 	}
 	for subject, v := range r.VersionsWithID(r.id(), r.scope()) {
-		if r.sees(subject) {
-			list = append(list, shown{Subject: subject, Version: v.Number})
+		if r.mayDescribe(subject) {
+			list = append(list, schemaResponse{Subject: subject, Version: v.Number})
 		}
 	}
 	return list, nil
@@ -167,7 +167,7 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 			all = append(all, entry{name, v})
 		}
 	}
-	list, size := []shown{}, 0
+	list, size := []schemaResponse{}, 0
 	for _, e := range paged(r, all) {
 		x, err := r.showVersion(ctx, e.subject, e.version)
 		if err != nil {
@@ -183,7 +183,7 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 }
 
 func erase(ctx context.Context, r *request) (any, error) {
-	if err := r.need(AlterCluster, ""); err != nil {
+	if err := r.require(AlterCluster, ""); err != nil {
 		return nil, err
 	}
 	err := r.Erase(ctx, r.id(), r.By.Principal, r.query.Get("reason"))

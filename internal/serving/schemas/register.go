@@ -15,7 +15,7 @@ import (
 )
 
 // schemaBody is the JSON form of a schema in a request.
-type sent struct {
+type schemaBody struct {
 	Text       string             `json:"schema"`
 	Type       schema.Type        `json:"schemaType"`
 	References []schema.Reference `json:"references"`
@@ -28,8 +28,8 @@ type sent struct {
 
 // draft parses the schema in the request body. It also returns the version number that the body requests, or 0.
 func (r *request) draft(ctx context.Context, subject string, scope subjects.Scope) (d *formats.Draft, number int32, _ error) {
-	err := r.inTurn(ctx, func() error {
-		var in sent
+	err := r.withCPUSlot(ctx, func() error {
+		var in schemaBody
 		if err := r.decode(&in); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (r *request) idByShortSum(d *formats.Draft, subject string, scope subjects.
 	return 0
 }
 
-func (r *request) resolve(in sent) (schema.Schema, error) {
+func (r *request) resolve(in schemaBody) (schema.Schema, error) {
 	x := schema.Schema{ID: max(in.ID, 0), Type: cmp.Or(in.Type, schema.Avro), Metadata: in.Metadata}
 	x.Text = strings.TrimPrefix(in.Text, "\uFEFF") // Strip the byte order mark of a schema that was read from a file.
 	switch {
@@ -76,7 +76,7 @@ func (r *request) resolve(in sent) (schema.Schema, error) {
 	}
 	for _, to := range in.References {
 		to.Subject = strings.TrimPrefix(to.Subject, defaultContext)
-		if err := r.need(Describe, to.Subject); err != nil {
+		if err := r.require(Describe, to.Subject); err != nil {
 			return x, err
 		}
 		v, err := r.version(to.Subject, to.Version, subjects.Live)
@@ -122,7 +122,7 @@ func (r *request) originalOf(ctx context.Context, subject string, d *formats.Dra
 		if x == nil || x.Sum != v.Sum { // This version's schema is lost, and might be the match.
 			return found, false, nil
 		}
-		err := r.inTurn(ctx, func() (err error) {
+		err := r.withCPUSlot(ctx, func() (err error) {
 			isOriginal, err = d.IsReprintOf(x, r.Schema)
 			return err
 		})
@@ -138,8 +138,8 @@ func (r *request) originalOf(ctx context.Context, subject string, d *formats.Dra
 
 func register(ctx context.Context, r *request) (any, error) {
 	subject, err := r.name()
-	if err == nil && !r.sees(subject) {
-		err = r.need(Write, subject)
+	if err == nil && !r.mayDescribe(subject) {
+		err = r.require(Write, subject)
 	}
 	if err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func register(ctx context.Context, r *request) (any, error) {
 		v, err = r.register(ctx, subject)
 	}
 	if err != nil || !r.AcceptsGUID {
-		return shown{ID: v.ID}, err
+		return schemaResponse{ID: v.ID}, err
 	}
 	out, err := r.showVersion(ctx, subject, v)
 	out.Subject = ""
@@ -166,7 +166,7 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	}
 	// Check WRITE only for a new version, because serializers also register the existing shared types that they
 	// import.
-	if err := r.need(Write, subject); err != nil {
+	if err := r.require(Write, subject); err != nil {
 		return v, err
 	}
 	asked := subjects.Registration{Subject: subject, Schema: d.Schema, Number: number, Compared: r.Basis(subject)}
@@ -174,7 +174,7 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	if v, err = trial.Register(asked); err != nil || trial.IsEmpty() {
 		return v, err
 	}
-	if err := r.admits(ctx, d, &asked); err != nil {
+	if err := r.checkRegistration(ctx, d, &asked); err != nil {
 		return v, err
 	}
 	err = r.change(ctx, "register", subject, func(c *subjects.Change) (_ string, err error) {
@@ -186,10 +186,10 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 
 // checkRegistration performs the checks that the schema store's state machine cannot: the permission to choose an
 // id, the schema's validity, and its compatibility with earlier versions.
-func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.Registration) error {
+func (r *request) checkRegistration(ctx context.Context, d *formats.Draft, asked *subjects.Registration) error {
 	switch _, isVersion := r.LookUp(asked.Subject, d.Sum, subjects.Live); {
 	case d.ID != 0: // Choosing an id needs an administrator, because records may use an id that is free in this registry.
-		return r.need(AlterCluster, "")
+		return r.require(AlterCluster, "")
 	case isVersion: // The version exists, and only its records in __schemas have to be written again.
 		asked.Compared = subjects.Basis{}
 		return nil
@@ -208,7 +208,7 @@ func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.
 // incompatibility. Each comparison acquires its own CPU slot, so that other requests can run in between.
 func (r *request) compare(ctx context.Context, d *formats.Draft, b subjects.Basis) (reasons []string, err error) {
 	for _, older := range slices.Backward(b.Older) {
-		err = r.inTurn(ctx, func() (err error) {
+		err = r.withCPUSlot(ctx, func() (err error) {
 			reasons, err = d.Compare(older, b.Config, r.Schema)
 			return err
 		})

@@ -24,7 +24,7 @@ type request struct {
 	query url.Values
 	// skipConfirm is true if the response is correct even if another broker has become leader, so that the
 	// leadership need not be confirmed.
-	isCertain bool
+	skipConfirm bool
 	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
 	// schema.Answer.Subject.
 	grantingSubject string
@@ -34,9 +34,9 @@ func (s *Service) has(by schema.Caller, right Permission, subject string) bool {
 	return by.IsBroker || s.o.Authorizer.Has(by, right, schema.TopicOf(subject))
 }
 
-func (r *request) sees(subject string) bool { return r.s.has(r.By, Describe, subject) }
+func (r *request) mayDescribe(subject string) bool { return r.s.has(r.By, Describe, subject) }
 
-func (r *request) need(right Permission, subject string) error {
+func (r *request) require(right Permission, subject string) error {
 	if r.By.IsBroker {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (r *request) subject(right Permission) (string, error) {
 	case name == schema.Global:
 		right = AlterCluster
 	}
-	return name, r.need(right, name)
+	return name, r.require(right, name)
 }
 
 // subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
@@ -121,12 +121,12 @@ func (r *request) decode(into any) error {
 
 // withCPUSlot runs CPU-intensive work, such as parsing, under a concurrency limit. It converts a panic into an
 // error, so that a parser bug fails only this request.
-func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
-	if r.s.turns.Acquire(ctx, 1) != nil {
+func (r *request) withCPUSlot(ctx context.Context, work func() error) (err error) {
+	if r.s.cpuSlots.Acquire(ctx, 1) != nil {
 		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas",
 			leaderWait)
 	}
-	defer r.s.turns.Release(1)
+	defer r.s.cpuSlots.Release(1)
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = schema.Errorf(schema.InternalError, "the schema cannot be handled, which is a fault of the broker: %v", cause)

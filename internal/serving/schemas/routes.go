@@ -61,7 +61,7 @@ var routes = []route{
 
 func constant(answer any) func(context.Context, *request) (any, error) {
 	return func(_ context.Context, r *request) (any, error) {
-		r.isCertain = true
+		r.skipConfirm = true
 		return answer, nil
 	}
 }
@@ -104,7 +104,7 @@ const confirmWait = 2 * time.Second
 
 // serveAsLeader handles a call on the leader of __schemas. If the response could be outdated on a deposed leader,
 // it first has the controller confirm the leadership.
-func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
+func (s *Service) serveAsLeader(ctx context.Context, call schema.Call) schema.Answer {
 	x, args, err := findRoute(call)
 	if err != nil {
 		return refusal(err)
@@ -118,7 +118,7 @@ func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 		return refusal(err)
 	}
 	value, err := x.answer(ctx, r)
-	if status := schema.CodeOf(err).Status(); !r.isCertain && status != http.StatusServiceUnavailable && status != http.StatusForbidden {
+	if status := schema.CodeOf(err).Status(); !r.skipConfirm && status != http.StatusServiceUnavailable && status != http.StatusForbidden {
 		limited, cancel := context.WithTimeout(ctx, confirmWait)
 		defer cancel()
 		if confirmErr := r.Confirm(limited); confirmErr != nil {
@@ -132,10 +132,10 @@ func (s *Service) lead(ctx context.Context, call schema.Call) schema.Answer {
 }
 
 // plainText is a response body that is sent as it is, without JSON encoding.
-type plain string
+type plainText string
 
 func answerWith(value any, subject string) schema.Answer {
-	if text, is := value.(plain); is {
+	if text, is := value.(plainText); is {
 		return schema.Answer{Status: http.StatusOK, Body: []byte(text), Subject: subject}
 	}
 	var body bytes.Buffer

@@ -29,10 +29,10 @@ const (
 )
 
 // ListenerName is the name of the schema registry's listener in the audit log.
-const Entrance = "schemas"
+const ListenerName = "schemas"
 
 // HTTPCaller holds the address and the credentials that an HTTP request presents.
-type Visitor struct {
+type HTTPCaller struct {
 	From           string // The client's HOST:PORT.
 	IsEncrypted    bool
 	Certificate    *x509.Certificate
@@ -41,7 +41,7 @@ type Visitor struct {
 }
 
 // LogIn authenticates an HTTP client. Any error that it returns carries an error code of package schema.
-type LogIn func(context.Context, Visitor) (schema.Caller, error)
+type LogIn func(context.Context, HTTPCaller) (schema.Caller, error)
 
 type httpHandler struct {
 	s     *Service
@@ -102,7 +102,7 @@ func (d *httpHandler) answer(r *http.Request) schema.Answer {
 		return refusal(schema.Errorf(schema.Forbidden, "a web page may not change the registry: send the request without an Origin header"))
 	}
 	var err error
-	if call.By, err = d.logIn(r.Context(), visitorOf(r)); err != nil {
+	if call.By, err = d.logIn(r.Context(), callerOf(r)); err != nil {
 		return refusal(err)
 	}
 	if r.ContentLength != 0 {
@@ -133,8 +133,8 @@ func (d *httpHandler) read(r *http.Request) ([]byte, error) {
 	return nil, schema.Errorf(schema.BodyTooLarge, "a request has at most %d bytes, and a schema %d", schema.BodyBytesMax, schema.BytesMax)
 }
 
-func visitorOf(r *http.Request) Visitor {
-	v := Visitor{From: r.RemoteAddr, IsEncrypted: r.TLS != nil}
+func callerOf(r *http.Request) HTTPCaller {
+	v := HTTPCaller{From: r.RemoteAddr, IsEncrypted: r.TLS != nil}
 	if v.IsEncrypted && len(r.TLS.PeerCertificates) > 0 {
 		v.Certificate = r.TLS.PeerCertificates[0]
 	}

@@ -27,7 +27,7 @@ const (
 	// addition to its body.
 	heldBytesMax = 64 << 20
 	requestBytes = 16 << 10
-	turnsMax     = 2
+	cpuSlotsMax  = 2
 )
 
 // Permission is the ACL operation that a request needs, either on the topic of its subject or on the cluster.
@@ -64,16 +64,16 @@ type Options struct {
 
 // Service is the schema registry API of one broker. It is safe for concurrent use.
 type Service struct {
-	o     Options
-	cache cache
-	held  *semaphore.Weighted
-	turns *semaphore.Weighted
+	o        Options
+	cache    cache
+	held     *semaphore.Weighted
+	cpuSlots *semaphore.Weighted
 }
 
 // New creates a Service. It starts no goroutines.
 func New(o Options) *Service {
-	turns := min(turnsMax, max(1, runtime.GOMAXPROCS(0)/2))
-	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), turns: semaphore.NewWeighted(int64(turns))}
+	turns := min(cpuSlotsMax, max(1, runtime.GOMAXPROCS(0)/2))
+	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns))}
 }
 
 var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %d MiB on this broker: try again", heldBytesMax>>20)
@@ -88,7 +88,7 @@ func (s *Service) Answer(ctx context.Context, call schema.Call) schema.Answer {
 	if _, _, err := findRoute(call); err != nil {
 		return refusal(err)
 	}
-	return s.admit(ctx, call, s.pursue)
+	return s.admit(ctx, call, s.sendWithRetry)
 }
 
 // AsBroker handles a call from the broker itself, which has all permissions. It can be used as a
@@ -101,7 +101,7 @@ func (s *Service) AsBroker(ctx context.Context, call schema.Call) (schema.Answer
 // AnswerHere handles a call that another broker has forwarded to this broker as the leader. It never forwards the
 // call again.
 func (s *Service) AnswerHere(ctx context.Context, call schema.Call) schema.Answer {
-	return s.admit(ctx, call, s.lead)
+	return s.admit(ctx, call, s.serveAsLeader)
 }
 
 func (s *Service) admit(ctx context.Context, call schema.Call, answer func(context.Context, schema.Call) schema.Answer) schema.Answer {
@@ -117,7 +117,7 @@ func (s *Service) admit(ctx context.Context, call schema.Call, answer func(conte
 
 // sendWithRetry passes a call to the leader, and retries while the leader is unavailable, until ctx ends. Deletions
 // are not retried.
-func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
+func (s *Service) sendWithRetry(ctx context.Context, call schema.Call) schema.Answer {
 	if call.Method == http.MethodDelete {
 		return s.deleteOnce(ctx, call)
 	}
@@ -141,7 +141,7 @@ func (s *Service) pursue(ctx context.Context, call schema.Call) schema.Answer {
 // deleteOnce waits for a leader by retrying a harmless read, and then sends the deletion only once. A retried
 // deletion of the latest version could delete two versions.
 func (s *Service) deleteOnce(ctx context.Context, call schema.Call) schema.Answer {
-	if a := s.pursue(ctx, schema.Call{Method: http.MethodGet, Target: "/mode", By: call.By}); a.Code != 0 {
+	if a := s.sendWithRetry(ctx, schema.Call{Method: http.MethodGet, Target: "/mode", By: call.By}); a.Code != 0 {
 		return a
 	}
 	if strings.HasPrefix(call.Target, schema.EraseRoute) {
@@ -154,7 +154,7 @@ func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
 	term := s.o.Registrar.Term()
 	switch term.Leader {
 	case s.o.Self:
-		return s.lead(ctx, call)
+		return s.serveAsLeader(ctx, call)
 	case kafka.NoBroker:
 		return refusal(schema.Errorf(schema.Unavailable, "%s has no leader: `holdfast cluster health` says why", kafka.SchemasTopic))
 	}

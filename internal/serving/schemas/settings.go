@@ -77,7 +77,7 @@ func putConfig(ctx context.Context, r *request) (any, error) {
 	// cannot alter the config, report success without storing the level, which would override later global changes.
 	if now := r.EffectiveSettings(subject).Config; subject != schema.Global && x.on(now) == now &&
 		(!r.s.has(r.By, AlterConfigs, subject) || r.DryRun().CheckWritable(subject) != nil) {
-		return x, r.need(Write, subject)
+		return x, r.require(Write, subject)
 	}
 	if _, err := r.subject(AlterConfigs); err != nil {
 		return nil, err

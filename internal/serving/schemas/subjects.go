@@ -18,7 +18,7 @@ func (r *request) names() (list []string) {
 		if !strings.HasPrefix(name, prefix) {
 			break
 		}
-		if len(r.Versions(name, r.scope())) > 0 && r.sees(name) {
+		if len(r.Versions(name, r.scope())) > 0 && r.mayDescribe(name) {
 			list = append(list, name)
 		}
 	}
@@ -69,7 +69,7 @@ func getVersion(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	_, isPinned := r.Pinned(subject, number)
-	r.isCertain = isPinned && r.Schema(v.ID) != nil
+	r.skipConfirm = isPinned && r.Schema(v.ID) != nil
 	return r.showVersion(ctx, subject, v)
 }
 

@@ -26,7 +26,7 @@ const (
 	ofSchemas  = "schemas"
 )
 
-type exporting struct {
+type pageBuilder struct {
 	r *request
 	schema.Page
 	bytes int
@@ -36,7 +36,7 @@ type exporting struct {
 // export returns one page of the registry's contents. The query parameter `after` is a cursor of the form
 // STAGE/ID/SUBJECT.
 func export(_ context.Context, r *request) (any, error) {
-	e := exporting{r: r, Page: schema.Page{Revision: r.Revision()}, added: map[schema.ID]bool{}}
+	e := pageBuilder{r: r, Page: schema.Page{Revision: r.Revision()}, added: map[schema.ID]bool{}}
 	if e.IsUnchanged = r.query.Get("unless") == e.Revision; e.IsUnchanged {
 		return e.Page, nil
 	}
@@ -57,7 +57,7 @@ func export(_ context.Context, r *request) (any, error) {
 }
 
 // endsAt reports whether the page is full. If so, it sets the cursor of the next page to the given item.
-func (e *exporting) endsAt(stage string, id schema.ID, subject string) bool {
+func (e *pageBuilder) endsAt(stage string, id schema.ID, subject string) bool {
 	if e.bytes >= pageBytes {
 		e.Next = fmt.Sprintf("%s/%d/%s", stage, id, subject)
 	}
@@ -65,12 +65,12 @@ func (e *exporting) endsAt(stage string, id schema.ID, subject string) bool {
 	return e.Next != ""
 }
 
-func (e *exporting) fromSubject(first string) {
+func (e *pageBuilder) fromSubject(first string) {
 	for name := range e.r.NamesFrom(first) {
 		if e.endsAt(ofSubjects, 0, name) {
 			return
 		}
-		if name != schema.Global && !e.r.sees(name) {
+		if name != schema.Global && !e.r.mayDescribe(name) {
 			e.Hidden++
 			continue
 		}
@@ -82,19 +82,19 @@ func (e *exporting) fromSubject(first string) {
 	e.fromUse(0, "")
 }
 
-func (e *exporting) fromUse(id schema.ID, subject string) {
+func (e *pageBuilder) fromUse(id schema.ID, subject string) {
 	for u := range e.r.UsesFrom(id, subject) {
 		if e.endsAt(ofUses, u.ID, u.Subject) {
 			return
 		}
-		if e.r.sees(u.Subject) {
+		if e.r.mayDescribe(u.Subject) {
 			e.Uses = append(e.Uses, u)
 		}
 	}
 	e.fromSchema(0)
 }
 
-func (e *exporting) fromSchema(first schema.ID) {
+func (e *pageBuilder) fromSchema(first schema.ID) {
 	for id, x := range e.r.SchemasFrom(first) {
 		if e.endsAt(ofSchemas, id, "") {
 			return
@@ -105,7 +105,7 @@ func (e *exporting) fromSchema(first schema.ID) {
 
 // add adds a schema and its references to the page. References are included because one with a lower id may have
 // been registered after the earlier pages were exported.
-func (e *exporting) add(x *schema.Schema) {
+func (e *pageBuilder) add(x *schema.Schema) {
 	if x == nil || e.added[x.ID] {
 		return
 	}
@@ -122,7 +122,7 @@ func (e *exporting) add(x *schema.Schema) {
 }
 
 func merge(ctx context.Context, r *request) (any, error) {
-	if err := r.need(AlterCluster, ""); err != nil {
+	if err := r.require(AlterCluster, ""); err != nil {
 		return nil, err
 	}
 	var m schema.Merge

@@ -15,42 +15,42 @@ import (
 
 // These constants limit the log lines for one close reason within closeLogWindow, per client address and in total.
 const (
-	closingsEvery     = time.Minute
-	closingsOfAddress = 50
-	closingsOfReason  = 200
+	closeLogWindow       = time.Minute
+	closeLinesPerAddress = 50
+	closeLinesPerReason  = 200
 )
 
 // closeLog counts the log lines about closed connections in the current closeLogWindow. The map stays small,
 // because the reasons are fixed strings that never come from a client.
-type closings struct {
+type closeLog struct {
 	mu      sync.Mutex
 	since   int64
-	reasons map[string]*closingsFor
+	reasons map[string]*closeCounts
 }
 
-type closingsFor struct {
-	lines, leftOut int
-	byAddress      map[string]int
+type closeCounts struct {
+	lines, suppressed int
+	byAddress         map[string]int
 }
 
 // of returns the counters for a close reason, and creates them if necessary. The caller must hold mu.
-func (all *closings) of(why string) *closingsFor {
+func (all *closeLog) of(why string) *closeCounts {
 	if all.reasons[why] == nil {
 		if all.reasons == nil {
-			all.reasons = map[string]*closingsFor{}
+			all.reasons = map[string]*closeCounts{}
 		}
-		all.reasons[why] = &closingsFor{byAddress: map[string]int{}}
+		all.reasons[why] = &closeCounts{byAddress: map[string]int{}}
 	}
 	return all.reasons[why]
 }
 
 // admit counts a closed connection, and reports whether the rate limit allows a log line for it.
-func (all *closings) admit(ip, why string) bool {
+func (all *closeLog) admit(ip, why string) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	r := all.of(why)
-	if r.lines >= closingsOfReason || r.byAddress[ip] >= closingsOfAddress {
-		r.leftOut++
+	if r.lines >= closeLinesPerReason || r.byAddress[ip] >= closeLinesPerAddress {
+		r.suppressed++
 		return false
 	}
 	r.lines++
@@ -59,23 +59,23 @@ func (all *closings) admit(ip, why string) bool {
 }
 
 // suppress counts a closed connection that gets no log line.
-func (all *closings) leaveOut(why string) {
+func (all *closeLog) suppress(why string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.of(why).leftOut++
+	all.of(why).suppressed++
 }
 
 // logSummary logs how many lines were suppressed and starts a new window, if the current window is at least `every`
 // old.
-func (all *closings) sumUp(log *slog.Logger, now int64, every time.Duration) {
+func (all *closeLog) logSummary(log *slog.Logger, now int64, every time.Duration) {
 	all.mu.Lock()
-	var reasons map[string]*closingsFor
+	var reasons map[string]*closeCounts
 	if now-all.since >= int64(every) {
 		reasons, all.reasons, all.since = all.reasons, nil, now
 	}
 	all.mu.Unlock()
 	for _, why := range slices.Sorted(maps.Keys(reasons)) {
-		if n := reasons[why].leftOut; n > 0 {
+		if n := reasons[why].suppressed; n > 0 {
 			log.Warn("more connections were closed than the log names", "connections", n, "reason", why)
 		}
 	}
@@ -83,7 +83,7 @@ func (all *closings) sumUp(log *slog.Logger, now int64, every time.Duration) {
 
 // logClose logs why the connection is being closed. Only the first reason is logged, because later errors are its
 // consequences.
-func (c *conn) say(level slog.Level, why string, details ...any) {
+func (c *conn) logClose(level slog.Level, why string, details ...any) {
 	if c.said.Swap(true) || !c.s.closings.admit(c.ip, why) {
 		return
 	}
@@ -93,6 +93,6 @@ func (c *conn) say(level slog.Level, why string, details ...any) {
 
 // closeFor logs the reason and closes the connection immediately.
 func (c *conn) closeFor(level slog.Level, why string, details ...any) {
-	c.say(level, why, details...)
+	c.logClose(level, why, details...)
 	c.close()
 }

@@ -142,7 +142,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 
 // poke tells the goroutine that drains the queue to look again. It never waits.
 func (c *conn) poke() {
-	c.sequence.poke()
+	c.sequence.wakeReader()
 	clock.Signal(c.wake)
 }
 
@@ -150,7 +150,7 @@ func (c *conn) poke() {
 func (c *conn) serve() {
 	defer c.s.forget(c)
 	defer c.api.Close()
-	defer c.part()
+	defer c.finishClose()
 	defer c.decrypter.release()
 	if c.listener.TLS != nil && !c.openTLS() {
 		return
@@ -213,7 +213,7 @@ func (c *conn) serve() {
 	}
 	c.awaitQuiet()
 	if c.hasInput() {
-		c.leave()
+		c.halfClose()
 	}
 }
 
@@ -223,9 +223,9 @@ func (c *conn) endReading(err error) {
 	switch err {
 	case io.EOF:
 		c.finish()
-	case errLeft:
+	case errClientLeft:
 		c.finish()
-		c.leave() // its requests are unread
+		c.halfClose() // its requests are unread
 	}
 }
 
@@ -308,21 +308,21 @@ func (c *conn) explain(err error) {
 	switch {
 	case isBad:
 		c.s.stats.BadFrames.Add(1)
-		c.say(slog.LevelWarn, "bad request", "reason", bad.reason)
+		c.logClose(slog.LevelWarn, "bad request", "reason", bad.reason)
 	case errors.Is(err, auth.ErrAltered):
 		c.s.stats.BadFrames.Add(1)
 		who, _ := c.api.Peer()
-		c.say(slog.LevelWarn, auth.ErrAltered.Error(), "broker", who.Broker)
-	case err == errLeft:
-		c.say(slog.LevelInfo, errLeft.Error())
+		c.logClose(slog.LevelWarn, auth.ErrAltered.Error(), "broker", who.Broker)
+	case err == errClientLeft:
+		c.logClose(slog.LevelInfo, errClientLeft.Error())
 	case errors.Is(err, io.ErrUnexpectedEOF) && !c.stop.Load():
 		c.s.stats.BadFrames.Add(1)
-		c.say(slog.LevelInfo, "it ended in the middle of a request")
+		c.logClose(slog.LevelInfo, "it ended in the middle of a request")
 	case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), c.stop.Load():
 	case isNetworks(err):
 		c.s.o.Log.Debug("connection ended", "client", c.api.Client, "error", err)
 	default:
-		c.say(slog.LevelWarn, "its requests cannot be read", "error", err)
+		c.logClose(slog.LevelWarn, "its requests cannot be read", "error", err)
 	}
 }
 

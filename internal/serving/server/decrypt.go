@@ -12,7 +12,7 @@ import (
 
 const (
 	// decryptAheadMin is the smallest request during which a goroutine is started to decrypt the following data.
-	decryptBehind = 48 << 10
+	decryptAheadMin = 48 << 10
 	// decryptedMax is the most data that is decrypted ahead. It equals the usual maximum request size of clients.
 	decryptedMax = 1 << 20
 )
@@ -44,7 +44,7 @@ type decrypter struct {
 // already arrived.
 func (d *decrypter) begin(c *conn, size int) {
 	t, encrypted := c.stream.(*tls.Conn)
-	if !encrypted || size < decryptBehind || d.isAhead() || c.api.IsStranger() || !c.hasInput() {
+	if !encrypted || size < decryptAheadMin || d.isAhead() || c.api.NeedsLogin() || !c.hasInput() {
 		return
 	}
 	below, ok := t.NetConn().(*handshake)
@@ -70,7 +70,7 @@ func (d *decrypter) begin(c *conn, size int) {
 }
 
 func (d *decrypter) decrypt(t *tls.Conn, below *handshake) {
-	below.reads = fromSocket
+	below.reads = readAvailable
 	defer func() { below.reads = readBlocking }()
 	have := 0
 	for d.err == nil && have < len(d.buffer) && !d.stop.Load() {

@@ -68,7 +68,7 @@ func TestDecrypter_KeepsTheStream(t *testing.T) {
 	var err error
 	ahead := 0
 	for round := 0; err == nil; round++ {
-		if d.begin(c, decryptBehind); d.done != nil {
+		if d.begin(c, decryptAheadMin); d.done != nil {
 			if c.isQuiet() {
 				t.Fatal("the connection is called quiet while it is being decrypted")
 			}

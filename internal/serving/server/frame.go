@@ -61,7 +61,7 @@ type frame struct {
 	pooled   *[]byte
 	reserved int64
 	from     pool // where reserved was taken
-	turn     turn
+	turn     requestOrder
 }
 
 func (c *conn) release(f *frame) {
@@ -86,7 +86,7 @@ func (c *conn) readFrame() (frame, error) {
 	if err := c.need(4); err != nil {
 		return frame{}, err
 	}
-	if err := c.sitOut(); err != nil {
+	if err := c.awaitThrottle(); err != nil {
 		return frame{}, err
 	}
 	size := int(int32(binary.BigEndian.Uint32(c.buf[c.start:])))
@@ -102,7 +102,7 @@ func (c *conn) readFrame() (frame, error) {
 		return frame{}, &badFrame{withTLS}
 	}
 	least := frameHeaderMin
-	if c.api.IsBare() {
+	if c.api.ExpectsRawToken() {
 		least = 0
 	}
 	if size < least || size > most {
@@ -138,8 +138,8 @@ func (c *conn) readLarge(size int) (frame, error) {
 	if size > frameMax {
 		return frame{}, &badFrame{fmt.Sprintf("frame of %d bytes for api key %d, which takes at most %d", size, key, frameMax)}
 	}
-	if c.api.IsStranger() {
-		return c.readStrangers(size)
+	if c.api.NeedsLogin() {
+		return c.readPreAuthFrame(size)
 	}
 	f := frame{from: c.memory()}
 	f.reserved = min(int64(size)*int64(factor), f.from.size)
@@ -201,7 +201,7 @@ func (c *conn) isProven() bool { return c.isBroker() || c.api.IsOperator() }
 
 // mayProve reports whether a frame belongs to such a proof. Operators are on this machine.
 func (c *conn) mayProve(f *frame) bool {
-	if c.api.IsBare() {
+	if c.api.ExpectsRawToken() {
 		return true // the login of an operator, who has chosen an older form of it
 	}
 	switch kafka.APIKey(binary.BigEndian.Uint16(f.bytes)) {

@@ -16,7 +16,7 @@ const (
 // withDiskBackoff wraps `send` so that a consumer whose read waited for the disk pauses while records are being
 // appended, which leaves the disk to the producers' fsyncs. Followers never pause, because replication makes
 // records safe.
-func (c *conn) givingWay(send func(api.FilePart) error) func(api.FilePart) error {
+func (c *conn) withDiskBackoff(send func(api.FilePart) error) func(api.FilePart) error {
 	if c.s.o.Appended == nil || c.isBroker() {
 		return send
 	}

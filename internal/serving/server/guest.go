@@ -9,20 +9,20 @@ import (
 // consoleConn is a connection on which the web console acts for a browser. Its remote address is the browser's, so
 // that ACLs, quotas and connection limits apply to that address. Its local address is a placeholder, so that the
 // client never counts as local to this machine.
-type guestConn struct {
+type consoleConn struct {
 	net.Conn
 	from net.Addr
 }
 
 // RemoteAddr implements net.Conn.
-func (g guestConn) RemoteAddr() net.Addr { return g.from }
+func (g consoleConn) RemoteAddr() net.Addr { return g.from }
 
 // LocalAddr implements net.Conn.
-func (guestConn) LocalAddr() net.Addr { return &net.UnixAddr{Net: "console", Name: "console"} }
+func (consoleConn) LocalAddr() net.Addr { return &net.UnixAddr{Net: "console", Name: "console"} }
 
 // ServeConsoleUser serves nc as a client connection that is already authenticated as the console user, and returns
 // when the connection closes. Metadata responses contain the brokers' addresses for the given listener.
-func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
+func (s *Server) ServeConsoleUser(nc net.Conn, listener string, g api.ConsoleUser) {
 	s.mu.Lock()
 	welcome := !s.mu.stopping && g.IsUser()
 	if welcome {
@@ -34,7 +34,7 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 		return
 	}
 	defer s.group.Done()
-	if c := s.admit(guestConn{nc, net.TCPAddrFromAddrPort(g.From)}, &Listener{Name: listener, guest: g.Principal}); c != nil {
+	if c := s.admit(consoleConn{nc, net.TCPAddrFromAddrPort(g.From)}, &Listener{Name: listener, guest: g.Principal}); c != nil {
 		c.serve()
 	}
 }
@@ -43,7 +43,7 @@ func (s *Server) ServeGuest(nc net.Conn, listener string, g api.Guest) {
 // that. It then blocks until the connection ends, and returns true. A console user inherits none of the broker's
 // authentication.
 func (c *conn) handOver() bool {
-	guest, heir := c.api.TakeGuest(), c.api.Heir()
+	guest, heir := c.api.TakeConsoleUser(), c.api.NextOwner()
 	if guest == nil && heir == nil {
 		return false
 	}
@@ -52,7 +52,7 @@ func (c *conn) handOver() bool {
 	// Unread data is a protocol violation, because the peer must wait for the response before it sends more.
 	case c.start != c.end:
 	case guest != nil:
-		c.s.ServeGuest(c.stream, c.listener.Name, *guest)
+		c.s.ServeConsoleUser(c.stream, c.listener.Name, *guest)
 	default:
 		heir(c.stream)
 	}

@@ -15,30 +15,30 @@ import (
 // handshakes tracks the TLS handshakes in progress, and limits their share of the CPU. When all clients reconnect
 // at once, their handshakes must not delay heartbeats and writes.
 type handshakes struct {
-	turns turns // Limits how many handshakes compute at once.
+	slots handshakeSlots // Limits how many handshakes compute at once.
 
-	mu    sync.Mutex
-	all   list.List // The elements are *handshake, oldest first.
-	said  map[refusal]bool
-	since int64 // When `logged` was last reset.
+	mu     sync.Mutex
+	all    list.List // The elements are *handshake, oldest first.
+	logged map[refusal]bool
+	since  int64 // When `logged` was last reset.
 }
 
 func newHandshakes() *handshakes {
-	return &handshakes{turns: turns{free: max(1, runtime.GOMAXPROCS(0)/2)}}
+	return &handshakes{slots: handshakeSlots{free: max(1, runtime.GOMAXPROCS(0)/2)}}
 }
 
 // handshake is one TLS handshake, and also the net.Conn underneath the TLS connection. It releases its CPU slot
 // while it waits for data from the client.
 type handshake struct {
 	net.Conn
-	c       *conn
-	element *list.Element
-	first   []byte // Bytes that were read before the handshake began.
-	most    int    // The most bytes that the client may send during the handshake.
-	got     int    // The bytes received so far, excluding `first`.
-	over    bool
-	reads   reading
-	holds   bool // True while the handshake holds a CPU slot.
+	c        *conn
+	element  *list.Element
+	first    []byte // Bytes that were read before the handshake began.
+	maxBytes int    // The most bytes that the client may send during the handshake.
+	got      int    // The bytes received so far, excluding `first`.
+	over     bool
+	reads    readMode
+	hasSlot  bool // True while the handshake holds a CPU slot.
 	// answered is true once the broker has sent data to the client, so that any further data from the client
 	// continues the handshake.
 	answered bool
@@ -67,7 +67,7 @@ func (all *handshakes) begin(c *conn) *handshake {
 
 func (all *handshakes) end(h *handshake) {
 	h.over = true
-	h.leave()
+	h.releaseSlot()
 	h.c.shaking.Store(nil)
 	all.mu.Lock()
 	all.all.Remove(h.element)
@@ -75,22 +75,22 @@ func (all *handshakes) end(h *handshake) {
 }
 
 // readMode controls whether a read by the TLS layer may use the socket, and whether it may block.
-type reading uint8
+type readMode uint8
 
 const (
-	readBlocking reading = iota
-	fromSocket           // Read only the data that has already arrived on the socket.
-	notAtAll             // Return only the data that the TLS layer has already buffered.
+	readBlocking  readMode = iota
+	readAvailable          // Read only the data that has already arrived on the socket.
+	readBuffered           // Return only the data that the TLS layer has already buffered.
 )
 
 // errWouldBlock is returned by a read that is not allowed to block. It is a timeout error, so the TLS connection
 // remains usable.
-var errDry = os.ErrDeadlineExceeded
+var errWouldBlock = os.ErrDeadlineExceeded
 
 // Read implements net.Conn.
 func (h *handshake) Read(p []byte) (int, error) {
-	if h.reads == notAtAll || h.reads == fromSocket && !h.c.hasInput() {
-		return 0, errDry
+	if h.reads == readBuffered || h.reads == readAvailable && !h.c.hasInput() {
+		return 0, errWouldBlock
 	}
 	if h.over {
 		return h.Conn.Read(p)
@@ -100,15 +100,15 @@ func (h *handshake) Read(p []byte) (int, error) {
 		h.first = h.first[n:]
 		return n, nil
 	}
-	if h.got >= h.most {
-		return 0, fmt.Errorf("the client sends more than %d KiB for it", h.most>>10)
+	if h.got >= h.maxBytes {
+		return 0, fmt.Errorf("the client sends more than %d KiB for it", h.maxBytes>>10)
 	}
-	h.leave()
-	h.await(true)
-	n, err := h.Conn.Read(p[:min(len(p), h.most-h.got)])
-	h.await(false)
+	h.releaseSlot()
+	h.markWaiting(true)
+	n, err := h.Conn.Read(p[:min(len(p), h.maxBytes-h.got)])
+	h.markWaiting(false)
 	h.got += n
-	if !h.enter() {
+	if !h.acquireSlot() {
 		return n, net.ErrClosed
 	}
 	return n, err
@@ -121,20 +121,20 @@ func (h *handshake) Write(p []byte) (int, error) {
 }
 
 // acquireSlot waits until this handshake may use the CPU. It returns false if the connection closes first.
-func (h *handshake) enter() bool {
-	h.holds = h.c.s.handshakes.turns.take(h.answered, h.c.gone)
-	return h.holds
+func (h *handshake) acquireSlot() bool {
+	h.hasSlot = h.c.s.handshakes.slots.acquire(h.answered, h.c.gone)
+	return h.hasSlot
 }
 
-func (h *handshake) leave() {
-	if h.holds {
-		h.c.s.handshakes.turns.pass()
-		h.holds = false
+func (h *handshake) releaseSlot() {
+	if h.hasSlot {
+		h.c.s.handshakes.slots.release()
+		h.hasSlot = false
 	}
 }
 
 // markWaiting records the start (true) or the end (false) of a wait for data from the client.
-func (h *handshake) await(client bool) {
+func (h *handshake) markWaiting(client bool) {
 	if now := h.c.s.ticks.Now(); client {
 		h.since.Store(now - h.spent)
 	} else {
@@ -183,12 +183,12 @@ const (
 func (all *handshakes) isNew(r refusal, now int64) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.said == nil || now-all.since > int64(refusalsEvery) {
-		all.said, all.since = map[refusal]bool{}, now
+	if all.logged == nil || now-all.since > int64(refusalsEvery) {
+		all.logged, all.since = map[refusal]bool{}, now
 	}
-	if all.said[r] || len(all.said) >= refusalsMax {
+	if all.logged[r] || len(all.logged) >= refusalsMax {
 		return false
 	}
-	all.said[r] = true
+	all.logged[r] = true
 	return true
 }

@@ -7,15 +7,15 @@ import (
 
 const (
 	// closeNotifyTimeout is the write timeout for the TLS close_notify alert.
-	goodbyeMax = time.Second
+	closeNotifyTimeout = time.Second
 	// lingerTimeout is how long a client may take to read its last responses and close its side of the connection.
-	leaveMax = 2 * time.Second
+	lingerTimeout = 2 * time.Second
 )
 
 // halfClose shuts down the sending side of the connection after the last response. A full close while the client is
 // still sending would cause a TCP reset and lose the responses in flight. The reader then discards incoming data
 // until the client closes its side.
-func (c *conn) leave() {
+func (c *conn) halfClose() {
 	c.once.Do(func() {
 		c.leaving.Store(true)
 		c.half = true
@@ -31,13 +31,13 @@ func (c *conn) leave() {
 
 // finishClose closes the connection when the reader goroutine exits. After halfClose, it first discards incoming
 // data for up to lingerTimeout.
-func (c *conn) part() {
+func (c *conn) finishClose() {
 	if !c.isGone() {
 		c.endTLS()
 	}
 	c.close()
 	if c.half {
-		_ = c.nc.SetReadDeadline(c.s.o.Clock.Now().Add(leaveMax))
+		_ = c.nc.SetReadDeadline(c.s.o.Clock.Now().Add(lingerTimeout))
 		if c.s.ctx.Err() != nil {
 			c.stopLinger()
 		}

@@ -5,9 +5,9 @@ import "net"
 // awaitThrottle blocks while the client is throttled for exceeding a quota. Only the start of the next request has
 // been read, so the wait holds no request memory, and pending responses are still sent. A disconnect is noticed
 // unless the client has sent more data.
-func (c *conn) sitOut() error {
+func (c *conn) awaitThrottle() error {
 	for {
-		left := c.api.Throttle.Muted()
+		left := c.api.Throttle.ThrottledFor()
 		if left == 0 || c.stop.Load() || c.isBroker() {
 			return nil
 		}

@@ -14,7 +14,7 @@ import (
 func TestServer_SitsOutWhatWasTooMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, nil)
-		w.echo.asks = func(c *api.Conn) { c.Throttle.Silence(w.wall, 5*time.Second) }
+		w.echo.asks = func(c *api.Conn) { c.Throttle.Throttle(w.wall, 5*time.Second) }
 		c := w.dial(t)
 		for n := range int32(3) {
 			began := time.Now()

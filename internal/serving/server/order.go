@@ -23,7 +23,7 @@ const disconnectPoll = 50 * time.Millisecond
 // errClientLeft closes a connection whose client disconnected while requests were queued behind, or as, an
 // administrative change. The client may have retried on another broker and made further changes, which executing
 // the old requests would undo.
-var errLeft = errors.New("the client left while requests waited for earlier ones; they are not carried out")
+var errClientLeft = errors.New("the client left while requests waited for earlier ones; they are not carried out")
 
 // sequence is a connection's state for ordering its requests. Only the reader goroutine uses the fields, except for
 // `waits` and `wake`.
@@ -38,29 +38,29 @@ type sequence struct {
 }
 
 // wakeReader makes a waiting reader check again whether earlier requests have taken effect. It never blocks.
-func (q *sequence) poke() {
+func (q *sequence) wakeReader() {
 	if q.waits.Load() {
 		clock.Signal(q.wake)
 	}
 }
 
 // requestOrder is a request's ordering class, and the time that the request has waited for earlier requests.
-type turn struct {
+type requestOrder struct {
 	order  api.Order
 	waited time.Duration // Measured from the request's arrival.
 }
 
 // awaitTurn waits until the next request in the read buffer may begin. A write that follows only other writes
 // proceeds without taking a lock.
-func (c *conn) awaitTurn(now int64) (turn, error) {
+func (c *conn) awaitTurn(now int64) (requestOrder, error) {
 	q := &c.sequence
 	if q.fresh {
 		q.fresh, q.arrived = false, now
 	}
-	if c.api.IsBare() { // A raw SASL token has no API key.
-		return turn{order: api.Overlaps}, nil
+	if c.api.ExpectsRawToken() { // A raw SASL token has no API key.
+		return requestOrder{order: api.Overlaps}, nil
 	}
-	t := turn{order: c.s.o.Handler.Order(&c.api, kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:])))}
+	t := requestOrder{order: c.s.o.Handler.Order(&c.api, kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:])))}
 	if !q.changing && !t.order.WaitsFor(api.Overlaps) {
 		return t, nil
 	}
@@ -70,7 +70,7 @@ func (c *conn) awaitTurn(now int64) (turn, error) {
 	q.changing = t.order == api.Alone
 	if q.changing && q.heldUp {
 		if vnet.HasEnded(c.nc) {
-			return t, errLeft
+			return t, errClientLeft
 		}
 		t.waited = time.Duration(c.s.ticks.Now() - q.arrived)
 	}
@@ -95,7 +95,7 @@ func (c *conn) awaitEarlier(order api.Order) error {
 		case c.stop.Load():
 			return os.ErrDeadlineExceeded // A blocked read returns the same error when the server stops.
 		case (q.changing || order == api.Alone) && held && vnet.HasEnded(c.nc):
-			return errLeft
+			return errClientLeft
 		case !held:
 			c.frameSince.Store(c.s.ticks.Now())
 			return c.errIfGone()

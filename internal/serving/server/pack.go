@@ -10,7 +10,7 @@ import (
 // otherwise cost its own TLS record and system call.
 type packer struct {
 	to   net.Conn
-	room []byte
+	buf  []byte
 	used int
 	sent func(int64)
 }
@@ -19,7 +19,7 @@ type packer struct {
 func (c *conn) pack(write func(*packer) error) error {
 	buf := copyBuffers.Get().(*[]byte)
 	defer copyBuffers.Put(buf)
-	p := packer{to: c.stream, room: *buf, sent: c.progress}
+	p := packer{to: c.stream, buf: *buf, sent: c.progress}
 	if err := write(&p); err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (p *packer) flush() error {
 	if p.used == 0 {
 		return nil
 	}
-	_, err := p.to.Write(p.room[:p.used])
+	_, err := p.to.Write(p.buf[:p.used])
 	p.sent(int64(p.used))
 	p.used = 0
 	return err
@@ -38,9 +38,9 @@ func (p *packer) flush() error {
 
 func (p *packer) write(b []byte) error {
 	for len(b) > 0 {
-		n := copy(p.room[p.used:], b)
+		n := copy(p.buf[p.used:], b)
 		p.used, b = p.used+n, b[n:]
-		if p.used == len(p.room) {
+		if p.used == len(p.buf) {
 			if err := p.flush(); err != nil {
 				return err
 			}
@@ -53,12 +53,12 @@ func (p *packer) write(b []byte) error {
 func (p *packer) writeFile(part api.FilePart) error {
 	end := part.Position + part.Length
 	for off := part.Position; off < end; {
-		into := p.room[p.used:min(int64(len(p.room)), int64(p.used)+end-off)]
+		into := p.buf[p.used:min(int64(len(p.buf)), int64(p.used)+end-off)]
 		if err := part.Source.ReadConfirmed(into, off); err != nil {
 			return err
 		}
 		off += int64(len(into))
-		if p.used += len(into); p.used == len(p.room) {
+		if p.used += len(into); p.used == len(p.buf) {
 			if err := p.flush(); err != nil {
 				return err
 			}

@@ -68,17 +68,17 @@ func (c *conn) expire(now int64) {
 		c.refuseClient()
 	case c.isStuck(now):
 		c.s.stats.ClosedSlow.Add(1)
-		c.say(slog.LevelWarn, "its request does not arrive", "within", l.Frame)
-	case c.isStillUnknown(now):
+		c.logClose(slog.LevelWarn, "its request does not arrive", "within", l.Frame)
+	case c.loginTimedOut(now):
 	case over(c.writeSince.Load(), l.Write):
 		c.s.stats.ClosedSlow.Add(1)
-		c.say(slog.LevelWarn, "the client does not read replies", "after", l.Write)
+		c.logClose(slog.LevelWarn, "the client does not read replies", "after", l.Write)
 	case over(c.finishSince.Load(), l.Write):
 		c.s.stats.ClosedSlow.Add(1)
-		c.say(slog.LevelInfo, "the client has closed its side, and its replies are still not ready", "after", l.Write)
+		c.logClose(slog.LevelInfo, "the client has closed its side, and its replies are still not ready", "after", l.Write)
 	case over(c.lastFrame.Load(), l.Idle) && !c.busy() && !c.isBroker():
 		c.s.stats.ClosedIdle.Add(1)
-		c.say(slog.LevelInfo, "it is idle", "connections.max.idle.ms", l.Idle.Milliseconds())
+		c.logClose(slog.LevelInfo, "it is idle", "connections.max.idle.ms", l.Idle.Milliseconds())
 		if c.listener.TLS != nil && !c.bare.Load() && c.requests.Load() > 0 {
 			c.stopReading() // the reader says goodbye
 			return
@@ -158,7 +158,7 @@ func (s *Server) dismissLocked(ip string) *conn {
 		switch {
 		case c.acceptedAt > latest:
 			return nil
-		case c.requests.Load() > 0 && !c.api.IsStranger(): // it keeps its place for good
+		case c.requests.Load() > 0 && !c.api.NeedsLogin(): // it keeps its place for good
 			s.mu.unproven.Remove(e)
 			c.place = nil
 		case ip == "" || c.ip == ip:

@@ -53,11 +53,11 @@ func (c *conn) isDecrypted(t *tls.Conn) bool {
 	if !ok || c.end == len(c.buf) {
 		return false
 	}
-	below.reads = notAtAll
+	below.reads = readBuffered
 	n, err := t.Read(c.buf[c.end:])
 	below.reads = readBlocking
 	c.end += n
-	return n == 0 && err == errDry
+	return n == 0 && err == errWouldBlock
 }
 
 // hasInput reports whether something has come that nobody has read from the system yet.

@@ -99,7 +99,7 @@ type Listener struct {
 	// for one.
 	User  func(*x509.Certificate) (kafka.Principal, error)
 	Login bool // clients have to log in before they may ask for anything
-	// guest is who speaks on the one connection of a listener that ServeGuest has made up.
+	// guest is who speaks on the one connection of a listener that ServeConsoleUser has made up.
 	guest kafka.Principal
 }
 
@@ -160,7 +160,7 @@ type Server struct {
 	strangers pool // of clients that have not logged in
 	unread    unread
 	stats     Stats
-	closings  closings
+	closings  closeLog
 	ctx       context.Context
 	cancel    context.CancelFunc
 	group     sync.WaitGroup
@@ -187,7 +187,7 @@ type Server struct {
 // New makes a server that listens nowhere yet.
 func New(o Options) *Server {
 	s := &Server{o: o, ticks: clock.NewTicks(o.Clock), memory: newPool(o.Limits.ClientMemory), brokers: newPool(o.Limits.BrokerMemory),
-		strangers: newPool(strangersMemory), handshakes: newHandshakes(), decryptBuffers: newDecryptBuffers()}
+		strangers: newPool(preAuthMemory), handshakes: newHandshakes(), decryptBuffers: newDecryptBuffers()}
 	s.closings.since = s.ticks.Now()
 	s.unread.max = o.Limits.ReplyMemory
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -349,7 +349,7 @@ func (s *Server) watch() {
 		s.handshakes.trim(now, s.o.Limits.Handshakes)
 		s.makeRoom(now, all)
 		s.shed()
-		s.closings.sumUp(s.o.Log, now, closingsEvery)
+		s.closings.logSummary(s.o.Log, now, closeLogWindow)
 	}
 }
 
@@ -397,7 +397,7 @@ func (s *Server) Stop(ctx context.Context) {
 		c.stopLinger()
 	}
 	s.group.Wait()
-	s.closings.sumUp(s.o.Log, s.ticks.Now(), 0)
+	s.closings.logSummary(s.o.Log, s.ticks.Now(), 0)
 }
 
 func (s *Server) awaitDrained(ctx context.Context) {

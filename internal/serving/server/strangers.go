@@ -12,14 +12,14 @@ import (
 
 const (
 	// preAuthMemory limits the total memory for frames larger than smallFrame from all unauthenticated clients.
-	strangersMemory = 32 << 20
+	preAuthMemory = 32 << 20
 	// loginLimit is how long a client may take to authenticate. It is generous because password checks queue up
 	// when all clients reconnect at once.
 	loginLimit = time.Minute
 )
 
 // readPreAuthFrame reads a large frame from an unauthenticated client. The buffer grows only as data arrives.
-func (c *conn) readStrangers(size int) (frame, error) {
+func (c *conn) readPreAuthFrame(size int) (frame, error) {
 	f := frame{from: c.s.strangers}
 	f.bytes = append(f.bytes, c.buf[c.start+4:min(c.end, c.start+4+size)]...)
 	c.start += 4 + len(f.bytes)
@@ -49,11 +49,11 @@ func (c *conn) readStrangers(size int) (frame, error) {
 
 // loginTimedOut reports whether the client has failed to authenticate within loginLimit. If so, it also counts and
 // logs the timeout.
-func (c *conn) isStillUnknown(now int64) bool {
-	if !c.api.IsStranger() || now-c.acceptedAt <= int64(loginLimit) {
+func (c *conn) loginTimedOut(now int64) bool {
+	if !c.api.NeedsLogin() || now-c.acceptedAt <= int64(loginLimit) {
 		return false
 	}
 	c.s.stats.ClosedSlow.Add(1)
-	c.say(slog.LevelInfo, "the client has not logged in", "within", loginLimit)
+	c.logClose(slog.LevelInfo, "the client has not logged in", "within", loginLimit)
 	return true
 }

@@ -25,9 +25,9 @@ const (
 func (c *conn) openTLS() bool {
 	h := c.s.handshakes.begin(c)
 	defer c.s.handshakes.end(h)
-	h.await(true)
+	h.markWaiting(true)
 	n, err := c.nc.Read(c.buf[:1])
-	h.await(false)
+	h.markWaiting(false)
 	switch {
 	case n == 0:
 		if c.isGone() { // The server closed the connection because of a timeout, or to make room.
@@ -47,13 +47,13 @@ func (c *conn) openTLS() bool {
 	case c.reserved:
 		c.refuseClient()
 		return false
-	case !h.enter():
+	case !h.acquireSlot():
 		return false
 	}
 	settings := c.listener.TLS()
-	h.first, h.most = c.buf[:1], handshakeMax
+	h.first, h.maxBytes = c.buf[:1], handshakeMax
 	if settings.ClientAuth != tls.NoClientCert {
-		h.most = handshakeMaxCertificates
+		h.maxBytes = handshakeMaxCertificates
 	}
 	t := tls.Server(h, settings)
 	if err := t.Handshake(); err != nil {
@@ -66,7 +66,7 @@ func (c *conn) openTLS() bool {
 	c.stream = t
 	c.s.stats.Handshakes.Add(1)
 	if shown := t.ConnectionState().PeerCertificates; len(shown) > 0 {
-		return c.nameBy(shown[0])
+		return c.setCertPrincipal(shown[0])
 	}
 	return true
 }
@@ -74,14 +74,14 @@ func (c *conn) openTLS() bool {
 // endTLS sends the TLS close_notify alert. OpenSSL reports an error if a connection ends without that alert.
 func (c *conn) endTLS() {
 	if t, ok := c.stream.(*tls.Conn); ok {
-		_ = c.nc.SetWriteDeadline(c.s.o.Clock.Now().Add(goodbyeMax))
+		_ = c.nc.SetWriteDeadline(c.s.o.Clock.Now().Add(closeNotifyTimeout))
 		_ = t.CloseWrite()
 	}
 }
 
 // setCertPrincipal derives the client's principal from its certificate. It returns false if the connection must be
 // refused.
-func (c *conn) nameBy(shown *x509.Certificate) bool {
+func (c *conn) setCertPrincipal(shown *x509.Certificate) bool {
 	who, err := c.listener.User(shown)
 	if err != nil && c.api.Login { // On a SASL listener, the principal comes from the SASL exchange instead.
 		return true
@@ -105,7 +105,7 @@ func (c *conn) refuse(why string) {
 		c.s.o.Log.Warn("connection refused", "client", c.api.Client, "listener", c.api.Listener, "reason", why)
 		return
 	}
-	c.s.closings.leaveOut("refused before the first request")
+	c.s.closings.suppress("refused before the first request")
 }
 
 // refuseClient counts and logs the refusal of a client on a connection that only a broker may use: one without TLS

@@ -31,7 +31,7 @@ func TestTLS_LoginNeedsNoName(t *testing.T) {
 			t.Fatal(err)
 		}
 		stranger := false
-		w.echo.asks = func(c *api.Conn) { stranger = c.IsStranger() && c.Principal == kafka.Anonymous }
+		w.echo.asks = func(c *api.Conn) { stranger = c.NeedsLogin() && c.Principal == kafka.Anonymous }
 		c := tls.Client(raw, &tls.Config{RootCAs: w.authority.Pool(), ServerName: "broker",
 			Certificates: []tls.Certificate{w.authority.Issue(t, pkix.Name{}, time.Hour).TLS()}})
 		defer c.Close()

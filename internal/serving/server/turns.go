@@ -8,7 +8,7 @@ import (
 // handshakeSlots limits how many TLS handshakes compute at once. Handshakes that are already in progress go first,
 // because they are almost complete. Within each class the newest goes first, because a client that has waited long
 // may have timed out, and work on its handshake would be wasted.
-type turns struct {
+type handshakeSlots struct {
 	mu   sync.Mutex
 	free int
 	// These lists hold the channels of the waiting handshakes: `answered` for those in progress, and `fresh` for
@@ -17,7 +17,7 @@ type turns struct {
 }
 
 // acquire waits for a free slot. It returns false if the channel `gone` is closed first.
-func (t *turns) take(answered bool, gone <-chan struct{}) bool {
+func (t *handshakeSlots) acquire(answered bool, gone <-chan struct{}) bool {
 	t.mu.Lock()
 	if t.free > 0 {
 		t.free--
@@ -40,7 +40,7 @@ func (t *turns) take(answered bool, gone <-chan struct{}) bool {
 	defer t.mu.Unlock()
 	select {
 	case <-mine: // A slot was granted just as the connection closed, so pass the slot on.
-		t.passLocked()
+		t.releaseLocked()
 	default:
 		line.Remove(place)
 	}
@@ -48,13 +48,13 @@ func (t *turns) take(answered bool, gone <-chan struct{}) bool {
 }
 
 // release frees a slot, and passes it to the next waiting handshake, if any.
-func (t *turns) pass() {
+func (t *handshakeSlots) release() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.passLocked()
+	t.releaseLocked()
 }
 
-func (t *turns) passLocked() {
+func (t *handshakeSlots) releaseLocked() {
 	for _, line := range []*list.List{&t.answered, &t.fresh} {
 		if next := line.Front(); next != nil {
 			close(line.Remove(next).(chan struct{}))

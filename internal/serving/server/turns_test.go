@@ -9,8 +9,8 @@ import (
 // Who has answered goes first, then who came last, and who has gone costs no turn.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := &turns{free: 1}
-		if !all.take(false, nil) {
+		all := &handshakeSlots{free: 1}
+		if !all.acquire(false, nil) {
 			t.Fatal("no turn where none is taken")
 		}
 		var order []string
@@ -21,16 +21,16 @@ func TestTurns(t *testing.T) {
 			gone     chan struct{}
 		}{{"first", false, nil}, {"second", false, nil}, {"leaves", false, leave}, {"answered", true, nil}, {"third", false, nil}} {
 			go func() {
-				if all.take(x.answered, x.gone) {
+				if all.acquire(x.answered, x.gone) {
 					order = append(order, x.name)
-					all.pass()
+					all.release()
 				}
 			}()
 			synctest.Wait()
 		}
 		close(leave)
 		synctest.Wait()
-		all.pass()
+		all.release()
 		synctest.Wait()
 		if want := []string{"answered", "third", "second", "first"}; !slices.Equal(order, want) {
 			t.Errorf("turns went to %v, want %v", order, want)
@@ -44,13 +44,13 @@ func TestTurns(t *testing.T) {
 // A turn that comes together with the end of its connection goes to the next one.
 func TestTurns_GoneWithItsTurn(t *testing.T) {
 	for range 2000 {
-		all, gone, over := &turns{free: 1}, make(chan struct{}), make(chan bool)
-		all.take(false, nil)
-		go func() { over <- all.take(false, gone) }()
+		all, gone, over := &handshakeSlots{free: 1}, make(chan struct{}), make(chan bool)
+		all.acquire(false, nil)
+		go func() { over <- all.acquire(false, gone) }()
 		go close(gone)
-		all.pass()
+		all.release()
 		if <-over {
-			all.pass()
+			all.release()
 		}
 		if all.free != 1 {
 			t.Fatalf("%d turns are free, want 1", all.free)

@@ -72,7 +72,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 	case !alive || reset:
 		c.close()
 	case last:
-		c.leave()
+		c.halfClose()
 	}
 	return alive && !last
 }
@@ -84,7 +84,7 @@ func (c *conn) sayLast(r *api.Reply) {
 		level = slog.LevelInfo
 	}
 	why, details := r.Why()
-	c.say(level, why, details...)
+	c.logClose(level, why, details...)
 }
 
 // writeRecords is writeParts, and tells the log of a failure that is this broker's.
@@ -94,7 +94,7 @@ func (c *conn) writeRecords(r *api.Reply) bool {
 	case err == nil || c.isGone():
 	case isNetworks(err) || vnet.HasEnded(c.nc):
 	default:
-		c.say(slog.LevelWarn, "records cannot be sent", "error", err)
+		c.logClose(slog.LevelWarn, "records cannot be sent", "error", err)
 	}
 	return err == nil
 }
@@ -124,11 +124,11 @@ func (c *conn) writePlain(b net.Buffers) (err error) {
 // between sendfile and a bounded copy, which an encrypted stream needs.
 func (c *conn) writeParts(r *api.Reply) error {
 	if !vnet.CanSendFile(c.stream) {
-		return c.pack(func(p *packer) error { return r.Each(p.write, c.givingWay(p.writeFile), p.write) })
+		return c.pack(func(p *packer) error { return r.Each(p.write, c.withDiskBackoff(p.writeFile), p.write) })
 	}
 	return r.Each(
 		func(b []byte) error { c.progress(0); return vnet.WriteMore(c.stream, b) },
-		c.givingWay(c.writeFile),
+		c.withDiskBackoff(c.writeFile),
 		func(b []byte) error { _, err := c.stream.Write(b); return err },
 	)
 }

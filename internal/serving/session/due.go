@@ -3,32 +3,32 @@ package session
 import "holdfast/internal/protocol/kafka"
 
 // ChangeKind is a bit set that classifies a partition's change by how soon a waiting fetch must report it.
-type News uint8
+type ChangeKind uint8
 
 const (
 	// Urgent is a change that completes a waiting fetch at once, such as new records or a leader change.
-	Urgent News = 1 << iota
+	Urgent ChangeKind = 1 << iota
 	// HighWatermarkMoved means that only the high watermark has advanced. The response may briefly wait for
 	// records; see Wait.
-	Mark
+	HighWatermarkMoved
 )
 
 // Mailbox holds the partitions of a fetch session that have changed since the last Drain, each at most once. Many
 // goroutines add to it, so its owner must guard it with a lock.
 type Mailbox struct {
 	list    []*Partition
-	news    News // The union of the change kinds in the list.
-	awaited News // The change kinds that a fetch is waiting for, or 0 if none is waiting.
+	kinds   ChangeKind // The union of the change kinds in the list.
+	awaited ChangeKind // The change kinds that a fetch is waiting for, or 0 if none is waiting.
 }
 
 // Put records that a partition has changed, and reports whether the waiting fetch must be woken. It must be called
 // after the change has become visible to readers.
-func (m *Mailbox) Put(p *Partition, n News) (wake bool) {
+func (m *Mailbox) Put(p *Partition, n ChangeKind) (wake bool) {
 	if !p.mailed {
 		p.mailed = true
 		m.list = append(m.list, p)
 	}
-	m.news |= n
+	m.kinds |= n
 	if wake = m.awaited&n != 0; wake {
 		m.awaited = 0
 	}
@@ -36,20 +36,20 @@ func (m *Mailbox) Put(p *Partition, n News) (wake bool) {
 }
 
 // Drain appends the changed partitions to dst, and empties the mailbox.
-func (m *Mailbox) Empty(dst []*Partition) []*Partition {
+func (m *Mailbox) Drain(dst []*Partition) []*Partition {
 	for _, p := range m.list {
 		p.mailed = false
 	}
 	dst = append(dst, m.list...)
 	clear(m.list)
-	m.list, m.news, m.awaited = m.list[:0], 0, 0
+	m.list, m.kinds, m.awaited = m.list[:0], 0, 0
 	return dst
 }
 
 // Await registers that a fetch waits for the change kinds in n. It returns false if such a change is already
 // pending.
-func (m *Mailbox) Await(n News) bool {
-	if m.news&n != 0 {
+func (m *Mailbox) Await(n ChangeKind) bool {
+	if m.kinds&n != 0 {
 		return false
 	}
 	m.awaited = n
@@ -58,7 +58,7 @@ func (m *Mailbox) Await(n News) bool {
 
 // BeginScan returns the partitions that a fetch has to read, in order: those that were already due, and then those
 // in `mail`, which come from the Mailbox. The caller must call EndScan afterwards.
-func (s *Session) Begin(mail []*Partition) []*Partition {
+func (s *Session) BeginScan(mail []*Partition) []*Partition {
 	for _, p := range mail {
 		if s.addDue(p); p == s.suspect {
 			s.suspect = nil
@@ -76,7 +76,7 @@ func (s *Session) addDue(p *Partition) {
 }
 
 // ReadResult is the result of reading one partition for a fetch.
-type Seen struct {
+type ReadResult struct {
 	Partition *Partition
 	Answer    Answer
 	Included  bool // True if the partition is included in the response, should one be sent.
@@ -85,7 +85,7 @@ type Seen struct {
 // EndScan finishes the scan that BeginScan started. If `answered` is true, it advances the session epoch and
 // records what the response told the client. A partition stays due for the next scan while it has more to report.
 // Partitions that returned records move to the end, so that a full response does not starve the others.
-func (s *Session) EndScan(seen []Seen, answered bool) {
+func (s *Session) EndScan(seen []ReadResult, answered bool) {
 	for _, p := range s.looking {
 		p.due = false
 	}
@@ -111,7 +111,7 @@ func (s *Session) EndScan(seen []Seen, answered bool) {
 
 // MarkAllDue makes the next fetch read every partition of the session. It is used after a change for which
 // partitions send no notification, such as a change of ACLs.
-func (s *Session) Renew() {
+func (s *Session) MarkAllDue() {
 	for _, p := range s.all {
 		s.addDue(p)
 	}

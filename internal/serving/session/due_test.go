@@ -152,8 +152,8 @@ func (w *dueWorld) partition(i int) *Partition {
 // look reads what is due, while things go on, and perhaps answers.
 func (w *dueWorld) look() {
 	room, answered := w.r.IntN(6), w.r.IntN(4) > 0
-	var seen []Seen
-	for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+	var seen []ReadResult
+	for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
 		if w.r.IntN(3) == 0 {
 			w.change()
 			w.tell()
@@ -161,14 +161,14 @@ func (w *dueWorld) look() {
 		a := w.answer(p, room)
 		room -= a.Bytes
 		known, _ := p.Knows(a)
-		seen = append(seen, Seen{Partition: p, Answer: a, Included: !known})
+		seen = append(seen, ReadResult{Partition: p, Answer: a, Included: !known})
 	}
 	if w.broken == readFirst {
-		w.mail.Empty(nil)
+		w.mail.Drain(nil)
 	}
 	w.s.EndScan(seen, answered)
 	w.leave(func(p *Partition) bool {
-		at := slices.IndexFunc(seen, func(x Seen) bool { return x.Partition == p })
+		at := slices.IndexFunc(seen, func(x ReadResult) bool { return x.Partition == p })
 		a := seen[at].Answer
 		return w.broken == forgetRecords && a.Bytes > 0 || w.broken == forgetErrors && a.Code != 0 ||
 			w.broken == forgetFull && a.More && a.Bytes == 0
@@ -289,14 +289,14 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 			w.mail.Put(w.partition(i), Urgent)
 		}
 		w.shelves[3].high = 1
-		var seen []Seen
+		var seen []ReadResult
 		room := 1
-		for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+		for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
 			a := w.answer(p, room)
 			if room -= a.Bytes; a.Bytes > 0 {
 				served[p.Want.Key.ID.Partition]++
 			}
-			seen = append(seen, Seen{Partition: p, Answer: a, Included: true})
+			seen = append(seen, ReadResult{Partition: p, Answer: a, Included: true})
 		}
 		w.s.EndScan(seen, true)
 	}
@@ -312,16 +312,16 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 func TestMailbox_Await(t *testing.T) {
 	var m Mailbox
 	a, b := &Partition{}, &Partition{}
-	if !m.Await(Urgent) || m.Put(a, Mark) || !m.Put(b, Urgent) || m.Put(a, Urgent) {
+	if !m.Await(Urgent) || m.Put(a, HighWatermarkMoved) || !m.Put(b, Urgent) || m.Put(a, Urgent) {
 		t.Error("want it woken once, by what is urgent")
 	}
 	if m.Await(Urgent) {
 		t.Error("it waits for what has come")
 	}
-	if got := m.Empty(nil); len(got) != 2 || got[0] != a || got[1] != b {
+	if got := m.Drain(nil); len(got) != 2 || got[0] != a || got[1] != b {
 		t.Errorf("%d partitions, want each once, in the order in which they changed", len(got))
 	}
-	if !m.Await(Urgent|Mark) || !m.Put(a, Mark) {
+	if !m.Await(Urgent|HighWatermarkMoved) || !m.Put(a, HighWatermarkMoved) {
 		t.Error("a high watermark does not wake who waits for it")
 	}
 }
@@ -339,10 +339,10 @@ func TestDue_CostsWhatHasChanged(t *testing.T) {
 				w.shelves[step%7].end++
 				w.mail.Put(w.partition(step%7), Urgent)
 			}
-			var seen []Seen
-			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
+			var seen []ReadResult
+			for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
 				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // it has everything
-				seen = append(seen, Seen{Partition: p, Answer: w.answer(p, 0), Included: true})
+				seen = append(seen, ReadResult{Partition: p, Answer: w.answer(p, 0), Included: true})
 			}
 			if w.s.EndScan(seen, true); step > 0 {
 				looks[i] = append(looks[i], len(seen))

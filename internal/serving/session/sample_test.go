@@ -15,9 +15,9 @@ func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
 		w.begin()
 		at := time.Unix(1000, 0)
 		look := func() []*Partition {
-			var seen []Seen
-			for _, p := range w.s.Begin(w.mail.Empty(nil)) {
-				seen = append(seen, Seen{Partition: p, Included: true})
+			var seen []ReadResult
+			for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
+				seen = append(seen, ReadResult{Partition: p, Included: true})
 			}
 			list, _ := w.s.Sample(at)
 			w.s.EndScan(seen, true)
@@ -48,14 +48,14 @@ func TestSample_Unheard(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		w := newDueWorld(1, 3)
 		w.begin()
-		w.s.Begin(nil)
+		w.s.BeginScan(nil)
 		w.s.EndScan(nil, true)
 		at := time.Unix(1000, 0)
 		list, _ := w.s.Sample(at)
 		w.s.Suspect(list[0])
 		if told {
-			w.mail.Put(list[0], Mark)
-			w.s.Begin(w.mail.Empty(nil))
+			w.mail.Put(list[0], HighWatermarkMoved)
+			w.s.BeginScan(w.mail.Drain(nil))
 			w.s.EndScan(nil, true)
 		}
 		if _, unheard := w.s.Sample(at.Add(sampleEvery)); (unheard == list[0]) == told {

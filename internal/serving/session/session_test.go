@@ -33,15 +33,15 @@ func TestPartition_Knows(t *testing.T) {
 	moved := session.Answer{HighWatermark: 11, LogStart: 2}
 	knows := func(want bool) {
 		t.Helper()
-		s.Renew()
-		for _, p := range s.Begin(nil) {
+		s.MarkAllDue()
+		for _, p := range s.BeginScan(nil) {
 			if all, _ := p.Knows(answer); all != want {
 				t.Errorf("it knows the answer: %v, want %v", all, want)
 			}
 			if all, rest := p.Knows(moved); all || rest != want {
 				t.Errorf("a high watermark that has moved: %v %v", all, rest)
 			}
-			s.EndScan([]session.Seen{{Partition: p, Answer: answer, Included: true}}, true)
+			s.EndScan([]session.ReadResult{{Partition: p, Answer: answer, Included: true}}, true)
 		}
 	}
 	knows(false)
@@ -61,11 +61,11 @@ func TestPartition_Knows(t *testing.T) {
 func TestSession_Continue(t *testing.T) {
 	s := session.New(version, session.Wanted(request(0, [3]int{0, 1, 0}, [3]int{1, 1, 0}, [3]int{2, 1, 0}), version))
 	look := func(answered bool, bytes ...int) (list []kafka.PartitionIndex) {
-		var seen []session.Seen
-		for i, p := range s.Begin(nil) {
+		var seen []session.ReadResult
+		for i, p := range s.BeginScan(nil) {
 			list = append(list, p.Want.Key.ID.Partition)
 			a := session.Answer{Bytes: append(bytes, 0, 0, 0)[i], More: true}
-			seen = append(seen, session.Seen{Partition: p, Answer: a, Included: true})
+			seen = append(seen, session.ReadResult{Partition: p, Answer: a, Included: true})
 		}
 		s.EndScan(seen, answered)
 		return list

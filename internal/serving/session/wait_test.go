@@ -32,10 +32,10 @@ func TestWait(t *testing.T) {
 		s := session.New(13, session.Wanted(&wire.FetchRequest{Topics: []wire.FetchRequestTopic{
 			{Partitions: []wire.FetchRequestTopicPartition{{}}},
 		}}, 13))
-		p := s.Begin(nil)[0]
-		s.EndScan([]session.Seen{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Included: true}}, true)
+		p := s.BeginScan(nil)[0]
+		s.EndScan([]session.ReadResult{{Partition: p, Answer: session.Answer{HighWatermark: 5}, Included: true}}, true)
 		w := session.NewWait(began, time.Second, c.follower)
-		found := session.ScanResult{Bytes: c.bytes, Open: c.open}
+		found := session.ScanResult{Bytes: c.bytes, HasUncommitted: c.open}
 		w.Found(&found, p, session.Answer{HighWatermark: c.high, Bytes: c.bytes})
 		if got := w.Enough(&found, 1); got != c.enough {
 			t.Errorf("%s: enough is %v", c.name, got)
@@ -49,7 +49,7 @@ func TestWait(t *testing.T) {
 		if over := w.Over(began.Add(c.until)); over != (c.until == time.Second) {
 			t.Errorf("%s: over is %v after %v", c.name, over, c.until)
 		}
-		again := session.ScanResult{Open: c.open}
+		again := session.ScanResult{HasUncommitted: c.open}
 		w.Found(&again, p, session.Answer{HighWatermark: c.high})
 		if news := c.follower && c.high != 5; w.Enough(&again, 1) != news {
 			t.Errorf("%s: after the wait for records, enough is %v", c.name, !news)

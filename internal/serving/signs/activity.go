@@ -36,18 +36,18 @@ const ActiveFor = 24 * time.Hour
 // activities is the bounded table of producer statistics. When an owner (a user or a host) has no room for a new
 // producer, the owner's least recently active producer is evicted.
 type activities struct {
-	room     room
+	quota    rowQuota
 	byWriter map[Writer]*active
 	byOwner  map[Owner]*list.List // Each list holds *active elements, the least recently active first.
 	// lastOverflow is when a producer was last evicted or not recorded because the table was full.
-	crowded time.Time
+	lastOverflow time.Time
 }
 
 type active struct {
 	Activity
-	owner   Owner
-	line    *list.List
-	element *list.Element
+	owner     Owner
+	ownerList *list.List
+	element   *list.Element
 }
 
 func (all *activities) note(w Writer, c Client, at time.Time, more Counts) {
@@ -61,15 +61,15 @@ func (all *activities) note(w Writer, c Client, at time.Time, more Counts) {
 	a.add(more)
 	if !at.Before(a.LastSeen) {
 		a.Client, a.LastSeen = c, at
-		a.line.MoveToBack(a.element)
+		a.ownerList.MoveToBack(a.element)
 	}
 }
 
 // add inserts a producer, and evicts another of the same owner if necessary. It returns nil if the table is full
 // and the owner has no entry to evict.
 func (all *activities) add(w Writer, o Owner, at time.Time) *active {
-	if !all.room.admits(o, activityLimits) {
-		all.crowded = at
+	if !all.quota.admits(o, activityLimits) {
+		all.lastOverflow = at
 		if all.byOwner[o] == nil {
 			return nil
 		}
@@ -79,18 +79,18 @@ func (all *activities) add(w Writer, o Owner, at time.Time) *active {
 		all.byOwner[o] = list.New()
 	}
 	w.Topic = strings.Clone(w.Topic)
-	a := &active{Activity: Activity{Writer: w}, owner: o, line: all.byOwner[o]}
-	a.element = a.line.PushBack(a)
+	a := &active{Activity: Activity{Writer: w}, owner: o, ownerList: all.byOwner[o]}
+	a.element = a.ownerList.PushBack(a)
 	all.byWriter[w] = a
-	all.room.take(o)
+	all.quota.take(o)
 	return a
 }
 
 func (all *activities) remove(a *active) {
 	delete(all.byWriter, a.Writer)
-	all.room.release(a.owner)
-	a.line.Remove(a.element)
-	if a.line.Len() == 0 {
+	all.quota.release(a.owner)
+	a.ownerList.Remove(a.element)
+	if a.ownerList.Len() == 0 {
 		delete(all.byOwner, a.owner)
 	}
 }
@@ -101,7 +101,7 @@ func (all *activities) expire(before time.Time) {
 			all.remove(a)
 		}
 	}
-	if all.crowded.Before(before) {
-		all.crowded = time.Time{}
+	if all.lastOverflow.Before(before) {
+		all.lastOverflow = time.Time{}
 	}
 }

@@ -17,11 +17,11 @@ type Batch struct {
 	At       time.Time
 
 	// Code is the error returned to the producer. The fields below it matter only for a rejected batch.
-	Code       kafka.ErrorCode
-	Authorized bool              // See Cause.Authorized.
-	Led        kafka.LeaderEpoch // The partition's leader epoch if this broker is the leader, and otherwise NoLeaderEpoch.
+	Code        kafka.ErrorCode
+	Authorized  bool              // See Cause.Authorized.
+	LeaderEpoch kafka.LeaderEpoch // The partition's leader epoch if this broker is the leader, and otherwise NoLeaderEpoch.
 	// WasAppended is true if the batch was already reported as appended, but then was not committed in time.
-	WasTaken bool
+	WasAppended bool
 }
 
 // Stream is the scope of an idempotent producer's sequence numbers: one producer id and epoch in one partition.
@@ -36,7 +36,7 @@ type Stream struct {
 type batchOutcome int
 
 const (
-	isTaken batchOutcome = iota
+	isAppended batchOutcome = iota
 	isLost
 	isRefused
 	isRetryPending
@@ -46,7 +46,7 @@ const (
 func (b *Batch) outcome() batchOutcome {
 	switch {
 	case b.Code == kafka.ErrNone:
-		return isTaken
+		return isAppended
 	// A storage error can occur after the append, so the records may not be lost.
 	case b.Delivery == AcksZero && b.Code != kafka.ErrKafkaStorageError:
 		return isLost
@@ -54,7 +54,7 @@ func (b *Batch) outcome() batchOutcome {
 		return isUnknown
 	case !b.Code.Retriable() && !b.willBeSplit():
 		return isRefused
-	case b.canBeFollowed() && b.Sequence >= 0 && !b.TopicID.IsZero():
+	case b.hasTrackableRetries() && b.Sequence >= 0 && !b.TopicID.IsZero():
 		return isRetryPending
 	default:
 		return isUnknown

@@ -16,7 +16,7 @@ var (
 	began  = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	stream = Stream{TopicID: kafka.TopicID{1}, Producer: 7}
 	// nothingCame is a leader that takes writes.
-	nothingCame = ProducerState{Memory: Remembered, Committed: kafka.NoSequence, LeaderEpoch: 3, Open: true}
+	nothingCame = ProducerState{Knowledge: Remembered, Committed: kafka.NoSequence, LeaderEpoch: 3, Open: true}
 )
 
 const forNow = kafka.ErrNotEnoughReplicas
@@ -25,7 +25,7 @@ const forNow = kafka.ErrNotEnoughReplicas
 func batch(sequence kafka.Sequence, code kafka.ErrorCode, changes ...func(*Batch)) *Batch {
 	x := &Batch{Writer: Writer{Topic: "orders", User: "User:ann", ClientID: "shop"}, Stream: stream, Sequence: sequence, Records: 10,
 		Client: Client{Host: "a", Software: "librdkafka", Delivery: Idempotent}, Stamp: kafka.Timestamp(sequence), At: began, Code: code,
-		Authorized: true, Led: 3}
+		Authorized: true, LeaderEpoch: 3}
 	for _, change := range changes {
 		change(x)
 	}
@@ -38,11 +38,11 @@ func single(x *Batch)                 { x.Records = 1 }
 func bumped(x *Batch)                 { x.Epoch++ }
 func restamped(x *Batch)              { x.Stamp += 1000 }
 
-func hear(b *Book, s ProducerState) {
-	b.Settle(map[Stream]ProducerState{stream: s}, time.Second, time.Second)
+func hear(b *Tracker, s ProducerState) {
+	b.ResolveRetries(map[Stream]ProducerState{stream: s}, time.Second, time.Second)
 }
 
-func report(books ...*Book) Report {
+func report(books ...*Tracker) Report {
 	parts := map[kafka.BrokerID]Part{}
 	for i, b := range books {
 		parts[kafka.BrokerID(i)] = b.List(Filter{})
@@ -50,7 +50,7 @@ func report(books ...*Book) Report {
 	return Merge(parts)
 }
 
-func told(books ...*Book) string {
+func told(books ...*Tracker) string {
 	var words []string
 	say := func(what any, n int64) {
 		if n != 0 {
@@ -68,7 +68,7 @@ func told(books ...*Book) string {
 	return strings.Join(words, ", ")
 }
 
-func restarted(t testing.TB, b *Book) *Book {
+func restarted(t testing.TB, b *Tracker) *Tracker {
 	file, err := Encode(b.Stored())
 	if err == nil {
 		b, err = Decode(file)
@@ -82,12 +82,12 @@ func restarted(t testing.TB, b *Book) *Book {
 func TestBook_Traces(t *testing.T) {
 	const large, top = kafka.ErrMessageTooLarge, math.MaxInt32
 	stored := func(s kafka.Sequence) ProducerState {
-		return ProducerState{Memory: Remembered, Committed: s, Open: true}
+		return ProducerState{Knowledge: Remembered, Committed: s, Open: true}
 	}
 	forgotten := func(e kafka.LeaderEpoch) ProducerState {
-		return ProducerState{Memory: Forgotten, LeaderEpoch: e, Open: true}
+		return ProducerState{Knowledge: Forgotten, LeaderEpoch: e, Open: true}
 	}
-	quiet, ended, franz := nothingCame, ProducerState{Memory: Ended}, by(FranzGo)
+	quiet, ended, franz := nothingCame, ProducerState{Knowledge: Ended}, by(FranzGo)
 	for name, c := range map[string]struct {
 		events []any
 		want   string
@@ -116,7 +116,7 @@ func TestBook_Traces(t *testing.T) {
 		"stamped anew":             {[]any{batch(0, forNow), batch(0, 0, restamped)}, "10 retried"},
 		"another user's batch":     {[]any{batch(0, forNow), batch(0, large, func(x *Batch) { x.User += "e" })}, "10 waiting, 10 refused"},
 	} {
-		b := NewBook()
+		b := NewTracker()
 		for _, event := range c.events {
 			switch x := event.(type) {
 			case *Batch:
@@ -138,8 +138,8 @@ func TestBook_Model(t *testing.T) {
 	for _, mutant := range []string{"", "leaders are not asked", "nothing is stored", "books are not merged"} {
 		var wrong string
 		for life := 0; life < int(math.Pow(choices, steps)) && wrong == ""; life++ {
-			books, stored, refusedTo := []*Book{NewBook(), NewBook()}, kafka.Sequence(0), kafka.Sequence(0)
-			ask := func(b *Book) {
+			books, stored, refusedTo := []*Tracker{NewTracker(), NewTracker()}, kafka.Sequence(0), kafka.Sequence(0)
+			ask := func(b *Tracker) {
 				s := nothingCame
 				if mutant != "leaders are not asked" {
 					s.Committed = stored - 1
@@ -159,7 +159,7 @@ func TestBook_Model(t *testing.T) {
 				case act == 3:
 					ask(*b)
 				case mutant == "nothing is stored":
-					*b = NewBook()
+					*b = NewTracker()
 				default:
 					*b = restarted(t, *b)
 				}
@@ -173,7 +173,7 @@ func TestBook_Model(t *testing.T) {
 			}
 			var givenUp, waiting int64
 			for _, p := range producers {
-				givenUp, waiting = givenUp+p.Records(GivenUp), waiting+p.Waiting
+				givenUp, waiting = givenUp+p.Records(NotRetried), waiting+p.Waiting
 			}
 			if want := int64(max(0, refusedTo-stored)); givenUp != want || waiting != 0 {
 				wrong = fmt.Sprintf("life %04d: %s, not %d given up", life, told(books...), want)
@@ -188,7 +188,7 @@ func TestBook_Model(t *testing.T) {
 func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 	const crowd = 30_000
 	for _, users := range []int{1, 50, crowd} {
-		b := NewBook()
+		b := NewTracker()
 		b.Note(batch(0, kafka.ErrInvalidRecord, single))
 		for i := range crowd {
 			stranger := func(x *Batch) {
@@ -216,14 +216,14 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 			t.Errorf("%d users: %d are left out, and the shops are %v", users, cut.Omitted, shops)
 		}
 		b.Expire(began.Add(2*ActiveFor), time.Hour)
-		if !b.IsEmpty() || len(b.entryRoom[named].of)+len(b.retryQuota.of)+len(b.activities.byOwner) > 0 {
+		if !b.IsEmpty() || len(b.entryQuota[named].of)+len(b.retryQuota.of)+len(b.activities.byOwner) > 0 {
 			t.Errorf("%d users: something outlives its expiry", users)
 		}
 	}
 }
 
 func TestBook_AcceptsOnlyWhatIsSurelyMeant(t *testing.T) {
-	b := NewBook()
+	b := NewTracker()
 	b.Note(batch(0, kafka.ErrInvalidRecord))
 	b.Note(batch(0, forNow))
 	b.NoteReport(Writer{User: "User:ann", ClientID: "shop"}, Client{}, true, 3, began)

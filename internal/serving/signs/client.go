@@ -43,7 +43,7 @@ func (c Client) splits() bool {
 
 // hasTrackableRetries reports whether the client retries a batch on the same partition with the same sequence
 // numbers. KafkaJS, which reports no software name, chooses the partitions again.
-func (c Client) canBeFollowed() bool { return c.Delivery == Idempotent && c.Software != "" }
+func (c Client) hasTrackableRetries() bool { return c.Delivery == Idempotent && c.Software != "" }
 
 // reusesSequences reports whether the client assigns the sequence numbers of failed records to later records, and
 // never modifies a batch that it retries.

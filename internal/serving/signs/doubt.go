@@ -23,7 +23,7 @@ type PendingRetry struct {
 	quiet time.Duration // How long the partition has accepted writes without receiving a retry.
 	// The epoch in which this broker led the partition at the rejection. During that epoch, this broker sees every
 	// retry.
-	led kafka.LeaderEpoch
+	leaderEpoch kafka.LeaderEpoch
 }
 
 // retryKey identifies a PendingRetry. It includes the user and client id, so that a client cannot resolve or extend
@@ -37,15 +37,15 @@ func (d *PendingRetry) key() retryKey { return retryKey{d.Writer, d.Stream} }
 
 // sequenceDiff returns s minus `of`, which is negative if s comes first. Sequence numbers have 31 bits and wrap
 // around.
-func ahead(s, of kafka.Sequence) int64 { return int64(int32(s-of) << 1 >> 1) }
+func sequenceDiff(s, of kafka.Sequence) int64 { return int64(int32(s-of) << 1 >> 1) }
 
 func pendingRetryOf(x *Batch) *PendingRetry {
-	return &PendingRetry{Entry: x.entry(GivenUp), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, led: x.Led}
+	return &PendingRetry{Entry: x.entry(NotRetried), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, leaderEpoch: x.LeaderEpoch}
 }
 
 // extend merges the sequence range of `more` into d, without counting any sequence number twice.
 func (d *PendingRetry) extend(more *PendingRetry) {
-	before, behind := max(0, ahead(d.From, more.From)), max(0, ahead(more.To, d.To))
+	before, behind := max(0, sequenceDiff(d.From, more.From)), max(0, sequenceDiff(more.To, d.To))
 	if before > 0 {
 		d.From, d.Stamp = more.From, more.Stamp
 	}
@@ -61,7 +61,7 @@ func (d *PendingRetry) extend(more *PendingRetry) {
 }
 
 // addRetry creates a PendingRetry for a rejected batch. It returns false if the table is full.
-func (b *Book) open(x *Batch) bool {
+func (b *Tracker) addRetry(x *Batch) bool {
 	if !b.retryQuota.admits(OwnerOf(x.Writer, x.Client), storedLimits) {
 		return false
 	}
@@ -69,39 +69,39 @@ func (b *Book) open(x *Batch) bool {
 	return true
 }
 
-func (b *Book) insertRetry(d *PendingRetry) {
+func (b *Tracker) insertRetry(d *PendingRetry) {
 	d.Topic = strings.Clone(d.Topic)
 	b.retries[d.key()] = d
 	b.retryQuota.take(OwnerOf(d.Writer, d.Client))
-	b.edition++
+	b.revision++
 }
 
-func (b *Book) close(d *PendingRetry) {
+func (b *Tracker) removeRetry(d *PendingRetry) {
 	delete(b.retries, d.key())
 	b.retryQuota.release(OwnerOf(d.Writer, d.Client))
-	b.edition++
+	b.revision++
 }
 
 // updateRetry applies a new batch to the PendingRetry of the same producer and partition, if there is one. It
 // reports whether the batch was merged into that entry.
-func (b *Book) follow(x *Batch, f batchOutcome) (merged bool) {
+func (b *Tracker) updateRetry(x *Batch, f batchOutcome) (merged bool) {
 	d := b.retries[retryKey{x.Writer, x.Stream}]
 	switch {
 	case d == nil:
 	case d.isReplacedBy(x):
-		b.close(d)
+		b.removeRetry(d)
 		b.count(d.Entry)
-	case f == isTaken:
+	case f == isAppended:
 		b.credit(d, Counts{Retried: b.trim(d, x.lastSequence())})
 	case f == isRetryPending:
 		d.extend(pendingRetryOf(x))
-		d.TimedOut, d.quiet, d.led = false, 0, x.Led
-		b.edition++
+		d.TimedOut, d.quiet, d.leaderEpoch = false, 0, x.LeaderEpoch
+		b.revision++
 		return true
 	// The client has continued without the timed-out records, so the evidence stays.
-	case d.TimedOut && ahead(x.Sequence, d.To) > 0:
+	case d.TimedOut && sequenceDiff(x.Sequence, d.To) > 0:
 	default: // This batch is counted separately, and the client may resend the other records with new sequence numbers.
-		b.close(d)
+		b.removeRetry(d)
 		b.credit(d, Counts{Unknown: max(0, d.Records-int64(x.Records))})
 	}
 	return false
@@ -110,11 +110,11 @@ func (b *Book) follow(x *Batch, f batchOutcome) (merged bool) {
 // endEarlierEpoch removes the PendingRetry of the producer's previous epoch, because the rejected batch may hold
 // the same records with new sequence numbers. The leader never learns of an epoch in which nothing was stored, so
 // the records would otherwise be counted twice.
-func (b *Book) endEarlierEpoch(x *Batch) {
+func (b *Tracker) endEarlierEpoch(x *Batch) {
 	earlier := retryKey{x.Writer, x.Stream}
 	earlier.Epoch--
 	if d := b.retries[earlier]; d != nil && !d.TimedOut {
-		b.close(d)
+		b.removeRetry(d)
 		b.credit(d, Counts{Unknown: d.Records})
 	}
 }
@@ -125,19 +125,19 @@ func (d *PendingRetry) isReplacedBy(x *Batch) bool {
 
 // trim removes the sequence numbers up to and including `stored` from the PendingRetry, and returns the number of
 // records removed.
-func (b *Book) trim(d *PendingRetry, stored kafka.Sequence) (records int64) {
-	if ahead(stored, d.From) < 0 {
+func (b *Tracker) trim(d *PendingRetry, stored kafka.Sequence) (records int64) {
+	if sequenceDiff(stored, d.From) < 0 {
 		return 0
 	}
-	left := min(d.Records, max(0, ahead(d.To, stored)))
+	left := min(d.Records, max(0, sequenceDiff(d.To, stored)))
 	records = d.Records - left
 	d.From, d.Stamp, d.Records = stored.Add(1), kafka.NoTimestamp, left
 	d.TimedOut, d.quiet = false, 0
-	b.edition++
+	b.revision++
 	if left == 0 {
-		b.close(d)
+		b.removeRetry(d)
 	}
 	return records
 }
 
-func (b *Book) credit(d *PendingRetry, c Counts) { b.activities.note(d.Writer, d.Client, d.Last, c) }
+func (b *Tracker) credit(d *PendingRetry, c Counts) { b.activities.note(d.Writer, d.Client, d.Last, c) }

@@ -46,12 +46,12 @@ func Encode(stored Part) ([]byte, error) {
 }
 
 // Decode parses the evidence file. It loads every row, even if a user exceeds its row quota.
-func Decode(file []byte) (*Book, error) {
+func Decode(file []byte) (*Tracker, error) {
 	head, body, _ := bytes.Cut(file, []byte("\n"))
 	if !bytes.Equal(head, headOf(body)) {
 		return nil, ErrFile
 	}
-	b := NewBook()
+	b := NewTracker()
 	for line := range bytes.Lines(body) {
 		var stored Part
 		if json.Unmarshal(line, &stored) != nil {
@@ -61,11 +61,11 @@ func Decode(file []byte) (*Book, error) {
 			b.insert(e)
 		}
 		for _, d := range stored.PendingRetries {
-			d.led = kafka.NoLeaderEpoch
+			d.leaderEpoch = kafka.NoLeaderEpoch
 			b.insertRetry(&d)
 		}
 		b.gap = cmp.Or(b.gap, stored.Gap)
 	}
-	b.edition = 0
+	b.revision = 0
 	return b, nil
 }

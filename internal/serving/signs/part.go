@@ -24,11 +24,11 @@ type Part struct {
 func (p Part) Limit(rows int) Part {
 	p.Omitted += max(0, len(p.Entries)-rows) + max(0, len(p.PendingRetries)-rows)
 	p.Crowded = p.Crowded || len(p.Activities) > rows
-	p.Entries = inTurns(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Evidence, y.Evidence) })
-	p.PendingRetries = inTurns(p.PendingRetries, rows, PendingRetry.owner, func(x, y PendingRetry) int {
+	p.Entries = selectFairly(p.Entries, rows, Entry.owner, func(x, y Entry) int { return worstFirst(x.Evidence, y.Evidence) })
+	p.PendingRetries = selectFairly(p.PendingRetries, rows, PendingRetry.owner, func(x, y PendingRetry) int {
 		return cmp.Or(trueFirst(x.TimedOut, y.TimedOut), worstFirst(x.Evidence, y.Evidence))
 	})
-	p.Activities = inTurns(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
+	p.Activities = selectFairly(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
 	return p
 }
 
@@ -40,7 +40,7 @@ func worstFirst(x, y Evidence) int {
 		cmp.Compare(y.Records, x.Records), cmp.Compare(x.Code, y.Code))
 }
 
-func inTurns[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y T) int) []T {
+func selectFairly[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y T) int) []T {
 	if len(all) <= most {
 		return all
 	}
@@ -82,7 +82,7 @@ func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 			all = append(all, Entry{Writer: key.Writer, Evidence: Evidence{Cause: key.Cause, Records: records}})
 		}
 	}
-	all = inTurns(all, rows, Entry.owner, func(x, y Entry) int { return cmp.Or(worstFirst(x.Evidence, y.Evidence), x.compare(y.Writer)) })
+	all = selectFairly(all, rows, Entry.owner, func(x, y Entry) int { return cmp.Or(worstFirst(x.Evidence, y.Evidence), x.compare(y.Writer)) })
 	for _, e := range all {
 		delete(sums, entryKey{e.Writer, e.Cause})
 	}

@@ -27,16 +27,16 @@ func OwnerOf(w Writer, c Client) Owner {
 }
 
 // rowQuota counts the rows of a table by owner, so that the table's limits can be enforced.
-type room struct {
+type rowQuota struct {
 	rows int
 	of   map[Owner]int
 }
 
-func (r *room) admits(o Owner, most limits) bool {
+func (r *rowQuota) admits(o Owner, most limits) bool {
 	return r.of[o] < most.share && r.rows < most.shared || r.of[o] < shareMin && r.rows < most.rows
 }
 
-func (r *room) take(o Owner) {
+func (r *rowQuota) take(o Owner) {
 	if r.of == nil {
 		r.of = map[Owner]int{}
 	}
@@ -44,7 +44,7 @@ func (r *room) take(o Owner) {
 	r.rows++
 }
 
-func (r *room) release(o Owner) {
+func (r *rowQuota) release(o Owner) {
 	r.rows--
 	r.of[o]--
 	if r.of[o] == 0 {

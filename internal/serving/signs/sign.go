@@ -16,18 +16,18 @@ const (
 	// The records got a non-retriable error. The application was told, and may have resent them in another form.
 	Refused Kind = "refused"
 	// The records got a retriable error and were not sent again, so the client has probably dropped them.
-	GivenUp Kind = "given-up"
+	NotRetried Kind = "given-up"
 	// The client's telemetry counts the records as failed. A record that timed out may still be stored.
 	Reported Kind = "reported"
 )
 
 // Kinds returns all kinds of evidence, the most certain first.
-func Kinds() []Kind { return []Kind{Lost, Refused, GivenUp, Reported} }
+func Kinds() []Kind { return []Kind{Lost, Refused, NotRetried, Reported} }
 
 // Words returns the kind as text for display.
 func (k Kind) Words() string {
 	switch k {
-	case GivenUp:
+	case NotRetried:
 		return "probably given up"
 	case Reported:
 		return "reported failed"

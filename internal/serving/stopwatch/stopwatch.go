@@ -18,18 +18,18 @@ const (
 )
 
 // Histogram counts requests by latency. Recording a request costs one clock read and one atomic addition.
-type Stopwatch struct {
+type Histogram struct {
 	buckets [bucketsMax]atomic.Int64
 }
 
 // Observe records the latency of a request that started at `began` and has just completed.
-func (s *Stopwatch) Stop(began time.Time, now clock.Clock) {
+func (s *Histogram) Observe(began time.Time, now clock.Clock) {
 	micros := max(1, now.Since(began).Microseconds())
 	s.buckets[min(int(math.Ceil(bucketsPerDoubling*math.Log2(float64(micros)))), bucketsMax-1)].Add(1)
 }
 
 // Read returns the request counts of the non-empty buckets, keyed by each bucket's upper bound in microseconds.
-func (s *Stopwatch) Read() map[int64]int64 {
+func (s *Histogram) Read() map[int64]int64 {
 	counts := map[int64]int64{}
 	for i := range s.buckets {
 		if n := s.buckets[i].Load(); n > 0 {

@@ -10,9 +10,9 @@ import (
 
 func TestStopwatch_CountsWhileNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s Stopwatch
+		var s Histogram
 		for _, took := range []time.Duration{1000 * time.Microsecond, 1024 * time.Microsecond, 0, time.Hour} {
-			s.Stop(time.Now().Add(-took), clock.Real{})
+			s.Observe(time.Now().Add(-took), clock.Real{})
 		}
 		if got := s.Read(); len(got) != 3 || got[1024] != 2 || got[1] != 1 || got[1<<27] != 1 {
 			t.Errorf("got %v", got)

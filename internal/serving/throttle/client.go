@@ -11,7 +11,7 @@ import (
 type Client struct {
 	muted atomic.Pointer[mute]
 	// The cached result of the last quota lookup, because a connection's client id rarely changes.
-	spends atomic.Pointer[Spending]
+	quotas atomic.Pointer[ClientQuotas]
 }
 
 // mute is a period during which the broker reads no requests from a throttled client.
@@ -22,7 +22,7 @@ type mute struct {
 
 // ThrottledFor returns the remaining time during which no request may be read from the client. Any goroutine may
 // call it.
-func (c *Client) Muted() time.Duration {
+func (c *Client) ThrottledFor() time.Duration {
 	if m := c.muted.Load(); m != nil {
 		return max(0, m.until.Sub(m.clock.Now()))
 	}
@@ -31,7 +31,7 @@ func (c *Client) Muted() time.Duration {
 
 // Throttle throttles the client for at least `wait` from now, and returns by how much that extends the current
 // throttle.
-func (c *Client) Silence(by clock.Clock, wait time.Duration) (longer time.Duration) {
+func (c *Client) Throttle(by clock.Clock, wait time.Duration) (longer time.Duration) {
 	if wait <= 0 {
 		return 0
 	}

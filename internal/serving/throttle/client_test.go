@@ -17,13 +17,13 @@ func TestClient_SilenceOnlyGrows(t *testing.T) {
 			{time.Second, 0, 2 * time.Second},
 			{3 * time.Second, time.Second, 3 * time.Second},
 		} {
-			if longer := c.Silence(clock.Real{}, x.wait); longer != x.longer || c.Muted() != x.muted {
-				t.Errorf("%+v: longer by %v, muted for %v", x, longer, c.Muted())
+			if longer := c.Throttle(clock.Real{}, x.wait); longer != x.longer || c.ThrottledFor() != x.muted {
+				t.Errorf("%+v: longer by %v, muted for %v", x, longer, c.ThrottledFor())
 			}
 		}
 		time.Sleep(time.Minute)
-		if c.Muted() != 0 {
-			t.Errorf("still muted for %v", c.Muted())
+		if c.ThrottledFor() != 0 {
+			t.Errorf("still muted for %v", c.ThrottledFor())
 		}
 	})
 }

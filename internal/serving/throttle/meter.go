@@ -19,14 +19,14 @@ import (
 )
 
 // ThrottleTimes holds the total nanoseconds for which clients were throttled, indexed by quota kind.
-type Waits [quota.KindsMax]atomic.Int64
+type ThrottleTimes [quota.KindsMax]atomic.Int64
 
 // Meter charges the clients of one broker against their quotas. All fields are required. It is safe for concurrent
 // use.
 type Meter struct {
-	Book  *usage.Tracker
-	Clock clock.Clock
-	Waits *Waits
+	Accounts      *usage.Tracker
+	Clock         clock.Clock
+	ThrottleTimes *ThrottleTimes
 }
 
 // Admits charges a new connection to the connection rate quota of its IP address. It returns false if that quota is
@@ -40,23 +40,23 @@ func (m *Meter) Admits(limits *quota.Limits, ip string) bool {
 		return true
 	}
 	now := m.Clock.Now()
-	_, ok = m.Book.Account(quota.Connections, limit.Shared, now).TrySpend(1, limit.Rate, now)
+	_, ok = m.Accounts.Account(quota.Connections, limit.Shared, now).TrySpend(1, limit.Rate, now)
 	return ok
 }
 
 // QuotasFor returns the quotas that apply to a principal and client id, or nil if there are none. The result is
 // cached on the Client, with a copy of clientID.
-func (m *Meter) Spending(c *Client, limits *quota.Limits, who kafka.Principal, clientID string) *Spending {
-	s := c.spends.Load()
+func (m *Meter) QuotasFor(c *Client, limits *quota.Limits, who kafka.Principal, clientID string) *ClientQuotas {
+	s := c.quotas.Load()
 	if s == nil || s.limits != limits || s.clientID != clientID {
 		_, user, _ := strings.Cut(string(who), ":")
-		s = &Spending{meter: m, client: c, limits: limits, clientID: strings.Clone(clientID), of: make(map[quota.Kind]allowance)}
+		s = &ClientQuotas{meter: m, client: c, limits: limits, clientID: strings.Clone(clientID), of: make(map[quota.Kind]allowance)}
 		for _, k := range quota.Kinds() {
 			if limit, ok := limits.For(k, user, s.clientID); ok {
-				s.of[k] = allowance{m.Book.Account(k, limit.Shared, m.Clock.Now()), limit.Rate}
+				s.of[k] = allowance{m.Accounts.Account(k, limit.Shared, m.Clock.Now()), limit.Rate}
 			}
 		}
-		c.spends.Store(s)
+		c.quotas.Store(s)
 	}
 	if len(s.of) == 0 {
 		return nil

@@ -9,7 +9,7 @@ import (
 
 // ClientQuotas holds the quotas that applied to a client when they were looked up, and the accounts to which its
 // usage is charged.
-type Spending struct {
+type ClientQuotas struct {
 	meter    *Meter
 	client   *Client
 	limits   *quota.Limits
@@ -23,35 +23,35 @@ type allowance struct {
 }
 
 // Spend charges usage to the client's quota of kind k, and throttles the client if the quota is exceeded.
-func (s *Spending) Spend(k quota.Kind, amount float64) {
+func (s *ClientQuotas) Spend(k quota.Kind, amount float64) {
 	if x, limited := s.of[k]; limited {
-		s.silence(k, x.account.Spend(amount, x.rate, s.meter.Clock.Now()))
+		s.throttle(k, x.account.Spend(amount, x.rate, s.meter.Clock.Now()))
 	}
 }
 
 // TrySpend charges usage unless the client's quota is already exhausted. In that case it throttles the client, and
 // returns false and the time after which the client may retry.
-func (s *Spending) TrySpend(k quota.Kind, amount float64) (wait time.Duration, ok bool) {
+func (s *ClientQuotas) TrySpend(k quota.Kind, amount float64) (wait time.Duration, ok bool) {
 	x, limited := s.of[k]
 	if !limited {
 		return 0, true
 	}
 	if wait, ok = x.account.TrySpend(amount, x.rate, s.meter.Clock.Now()); !ok {
-		s.silence(k, wait)
+		s.throttle(k, wait)
 	}
 	return wait, ok
 }
 
-func (s *Spending) silence(k quota.Kind, wait time.Duration) {
-	s.meter.Waits[k].Add(int64(s.client.Silence(s.meter.Clock, min(wait, k.ThrottleMax()))))
+func (s *ClientQuotas) throttle(k quota.Kind, wait time.Duration) {
+	s.meter.ThrottleTimes[k].Add(int64(s.client.Throttle(s.meter.Clock, min(wait, k.ThrottleMax()))))
 }
 
 // Rate returns the client's quota of kind k, or 0 if there is no limit.
-func (s *Spending) Rate(k quota.Kind) float64 { return s.of[k].rate }
+func (s *ClientQuotas) Rate(k quota.Kind) float64 { return s.of[k].rate }
 
 // Share returns the part of the client's cluster-wide quota that this broker currently grants. The result `limited`
 // is false if there is no quota.
-func (s *Spending) Share(k quota.Kind) (rate float64, limited bool) {
+func (s *ClientQuotas) Share(k quota.Kind) (rate float64, limited bool) {
 	x, limited := s.of[k]
 	if !limited {
 		return 0, false
@@ -62,12 +62,12 @@ func (s *Spending) Share(k quota.Kind) (rate float64, limited bool) {
 // Work measures the broker's processing time for one request, for the request time quota. It is not safe for
 // concurrent use.
 type Work struct {
-	*Spending
+	*ClientQuotas
 	since time.Time
 }
 
 // Begin starts to measure the processing time of a request.
-func (s *Spending) Begin() *Work { return &Work{Spending: s, since: s.meter.Clock.Now()} }
+func (s *ClientQuotas) Begin() *Work { return &Work{ClientQuotas: s, since: s.meter.Clock.Now()} }
 
 // Count charges the client for the time since the last call of Begin, Count or Resume.
 func (w *Work) Count() {

@@ -59,14 +59,14 @@ func bringBackForNobody(s *stage) (string, error) {
 
 func awaitDropReport(s *stage) (string, error) {
 	err := s.await(fastPace, "the brokers have a sign", func(p *testbed.Snapshot) bool {
-		return p.SeenWriter != nil && p.SeenWriter.Records(signs.GivenUp) > 0
+		return p.SeenWriter != nil && p.SeenWriter.Records(signs.NotRetried) > 0
 	})
 	if err != nil {
 		return "", err
 	}
 	seen := s.now.SeenWriter
-	evidence := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, signs.GivenUp.Words(),
-		web.Plural(seen.Records(signs.GivenUp), "record"), seen.Topic)
+	evidence := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, signs.NotRetried.Words(),
+		web.Plural(seen.Records(signs.NotRetried), "record"), seen.Topic)
 	s.diary.add(&s.now, uneasy, "The brokers report that %s.", evidence)
 	return fmt.Sprintf("No retry has come for %s. The brokers now report that %s. "+
 		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", web.Duration(dropTimeout), evidence), nil
