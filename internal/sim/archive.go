@@ -40,9 +40,9 @@ const (
 
 // archiveFeature simulates the backup archive: the object store and the operator who configures backups. The
 // pointer is nil in a simulation without backups.
-type archiving struct {
+type archiveFeature struct {
 	w     *World
-	shelf *shelf
+	store *faultyStore
 	check *archiveCheck
 
 	interval, history      time.Duration
@@ -55,11 +55,11 @@ func armArchive(w *World) {
 	if err := disk.MkdirAll("/backups"); err != nil {
 		w.find("the store is not made: %v", err)
 	}
-	x := &archiving{w: w, interval: w.between(200*time.Millisecond, 1500*time.Millisecond), history: w.upTo(time.Second),
+	x := &archiveFeature{w: w, interval: w.between(200*time.Millisecond, 1500*time.Millisecond), history: w.upTo(time.Second),
 		chunkBytes: 1024 << w.r.IntN(5), pageChunks: 2 + w.r.IntN(6), restoreAt: w.now + w.between(time.Second, 8*time.Second)}
-	x.shelf = &shelf{w: w, directory: objects.Directory{FS: disk, Root: "/backups"}, listed: map[string][]objects.Entry{},
+	x.store = &faultyStore{w: w, directory: objects.Directory{FS: disk, Root: "/backups"}, listed: map[string][]objects.Entry{},
 		slowest: w.between(time.Millisecond, 10*time.Millisecond), failsOneIn: []int{0, 200, 60}[w.r.IntN(3)]}
-	x.check = newArchiveCheck(w, x.shelf.directory)
+	x.check = newArchiveCheck(w, x.store.directory)
 	w.archiving = x
 	w.after(time.Second, x.operate)
 }
@@ -68,30 +68,30 @@ func armArchive(w *World) {
 // and creating restore points.
 func (n *node) beginArchiving() {
 	buffers := archive.NewBuffers(1)
-	when := func(f func(*archiving, *coroutine)) func(*coroutine) {
+	when := func(f func(*archiveFeature, *coroutine)) func(*coroutine) {
 		return func(e *coroutine) {
 			if x := n.w.archiving; x != nil && !n.hang.blocks() {
 				f(x, e)
 			}
 		}
 	}
-	n.repeatedly(2*uploadEvery, when(func(x *archiving, e *coroutine) {
+	n.repeatedly(2*uploadEvery, when(func(x *archiveFeature, e *coroutine) {
 		for _, r := range slices.Clone(n.order) {
 			x.upload(e, r, buffers)
 			x.restore(e, r)
 		}
 	}))
-	n.repeatedly(sweepEvery, when((*archiving).sweep))
-	n.repeatedly(2*uploadEvery, when((*archiving).keep))
+	n.repeatedly(sweepEvery, when((*archiveFeature).sweep))
+	n.repeatedly(2*uploadEvery, when((*archiveFeature).runController))
 }
 
-func (x *archiving) of(e *coroutine) archive.Archive {
-	return archive.Archive{Store: remoteShelf{x.shelf, e}, ID: archiveID}
+func (x *archiveFeature) archiveFor(e *coroutine) archive.Archive {
+	return archive.Archive{Store: storeClient{x.store, e}, ID: archiveID}
 }
 
 // operate acts as the operator: it sets how long restore points are kept, and occasionally excludes the topic from
 // backups for a short time.
-func (x *archiving) operate() {
+func (x *archiveFeature) operate() {
 	w := x.w
 	w.after(w.upTo(time.Second), x.operate)
 	alter := func(kind string, r meta.Resource, change controller.ConfigChange) {
@@ -131,14 +131,14 @@ func (r *replica) logOf(image *meta.Image) (l catalog.LogState, ok bool) {
 	if planted.upload.passStable {
 		l.Stable = max(l.Stable, l.High)
 	}
-	if !planted.upload.meanwhile {
-		l.Compaction = planted.upload.bend(l.Compaction)
+	if !planted.upload.duringUpload {
+		l.Compaction = planted.upload.falsify(l.Compaction)
 	}
 	return l, ok
 }
 
 // upload runs the next backup upload of a partition leader and submits the resulting manifest to the controller.
-func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
+func (x *archiveFeature) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 	w, image := x.w, e.n.quorum.Image()
 	l, leads := r.logOf(image)
 	if !leads {
@@ -160,7 +160,7 @@ func (x *archiving) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
 	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) {
 		defer r.p.PinTombstones()()
 	}
-	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Compaction}, Task: task, Previous: m,
+	u := archive.Upload{Archive: x.archiveFor(e), Replica: faultyReplica{r.p, w.plant.upload, l.Compaction}, Task: task, Previous: m,
 		Next: task.Manifest(r.id, a.NextVersion(m), m, now),
 		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
 	next, err := u.Run(w.context)
@@ -190,7 +190,7 @@ func (w *World) hasLost(id kafka.TopicIDPartition) bool {
 
 // sweeper confirms the settings with the controller and returns a Sweep for deleting backup objects. It returns nil
 // if nothing may be deleted.
-func (x *archiving) sweeper(e *coroutine) *archive.Sweep {
+func (x *archiveFeature) sweeper(e *coroutine) *archive.Sweep {
 	n := e.n
 	if a := n.quorum.Image().Archive(); !a.IsOwned() || a.Horizon == 0 || e.submit(controller.Confirm()) != nil {
 		return nil
@@ -200,12 +200,12 @@ func (x *archiving) sweeper(e *coroutine) *archive.Sweep {
 	if err != nil || controller.ExpiryBlocker(image, n.settings.at(n, image)) != "" {
 		return nil
 	}
-	return &archive.Sweep{Archive: x.of(e), Of: image.Archive(), Confirmed: confirmed}
+	return &archive.Sweep{Archive: x.archiveFor(e), Of: image.Archive(), Confirmed: confirmed}
 }
 
 // sweep deletes the backup objects that predate the oldest retained restore point, for each partition that this
 // broker leads.
-func (x *archiving) sweep(e *coroutine) {
+func (x *archiveFeature) sweep(e *coroutine) {
 	w, n := x.w, e.n
 	s := x.sweeper(e)
 	if s == nil {
@@ -231,7 +231,7 @@ func (x *archiving) sweep(e *coroutine) {
 }
 
 // pending returns a message while a restore is still running, and "" otherwise. The receiver may be nil.
-func (x *archiving) unrest() string {
+func (x *archiveFeature) pending() string {
 	if x == nil {
 		return ""
 	}
@@ -240,7 +240,7 @@ func (x *archiving) unrest() string {
 
 // finalCheck waits for a complete restore point of every partition, and then reads all retained restore points
 // again.
-func (x *archiving) rest() {
+func (x *archiveFeature) finalCheck() {
 	if x == nil || x.w.load.isPurged() {
 		return
 	}
@@ -248,12 +248,12 @@ func (x *archiving) rest() {
 	for i := range x.w.plan.partitions {
 		x.awaitComplete(x.w.load.partition(i), began)
 	}
-	x.check.rest()
+	x.check.finalCheck()
 }
 
 // awaitComplete runs the simulation until a restore point that began at or after the time `from` holds all records
 // of the partition.
-func (x *archiving) awaitComplete(id kafka.TopicIDPartition, from time.Duration) {
+func (x *archiveFeature) awaitComplete(id kafka.TopicIDPartition, from time.Duration) {
 	x.w.await("no point is complete", func() string {
 		isOver := x.check.completeAt[id] >= from || x.w.load.isPurged()
 		return unless(isOver, fmt.Sprintf("partition %d: %s", id.Partition, x.check.lacks[id]))

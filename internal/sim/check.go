@@ -19,10 +19,10 @@ type checker struct {
 	committed map[kafka.TopicIDPartition]*history
 	leaders   map[term]kafka.BrokerID
 	producers map[kafka.ProducerID]*account
-	retention *retention
+	retention *retentionCheck
 	unread    *unreadCheck
 	written   map[span][]byte // of a compacted world, the batches that no idempotent producer has sent
-	ledger    *ledger
+	ledger    *txnCheck
 	// looksAway: what becomes of logs now is going to be undone.
 	looksAway bool
 	// unseen is a partition whose new records are going to be given up.
@@ -206,9 +206,9 @@ func (c *checker) changed(before, image *meta.Image) {
 	for _, p := range partitionsOf(image) {
 		switch old, existed := before.Partition(idOf(p)); {
 		case !existed:
-			c.placed(image, p)
+			c.checkPlacement(image, p)
 		case p.Move != meta.NotPlanned && !old.IsReassigning():
-			c.planned(old, p)
+			c.checkRackLoss(old, p)
 		case old.Move != meta.NotPlanned && !p.IsReassigning() && slices.Equal(p.Replicas, old.Target()):
 			w.count("moved: " + old.Move.String())
 			w.count(plannedMoves)

@@ -65,13 +65,13 @@ func newArchiveCheck(w *World, store objects.Store) *archiveCheck {
 
 // noteLogStart records a replica's log start offset for the backup checker. Like applied, it accepts a nil
 // receiver.
-func (x *archiving) noteLogStart(r *replica, start kafka.Offset) {
+func (x *archiveFeature) noteLogStart(r *replica, start kafka.Offset) {
 	if x != nil {
 		x.check.starts[r.id] = max(x.check.starts[r.id], start)
 	}
 }
 
-func (x *archiving) applied(image *meta.Image) {
+func (x *archiveFeature) applied(image *meta.Image) {
 	if a := image.Archive(); x != nil && a != nil && a.Horizon > 0 {
 		x.check.expiredBelow = meta.PointID{Generation: a.Generation, Number: a.Horizon}
 	}
@@ -79,13 +79,13 @@ func (x *archiving) applied(image *meta.Image) {
 
 // requiredRanges holds the offsets that a complete restore point must contain: those that were committed and not
 // deleted when its start offsets were recorded.
-type debt struct {
+type requiredRanges struct {
 	began    time.Duration
 	from, to map[kafka.TopicIDPartition]kafka.Offset
 }
 
-func (c *archiveCheck) owed(began time.Duration) debt {
-	d := debt{began, maps.Clone(c.starts), map[kafka.TopicIDPartition]kafka.Offset{}}
+func (c *archiveCheck) required(began time.Duration) requiredRanges {
+	d := requiredRanges{began, maps.Clone(c.starts), map[kafka.TopicIDPartition]kafka.Offset{}}
 	for id, h := range c.w.check.committed {
 		d.to[id] = h.end()
 	}
@@ -93,19 +93,19 @@ func (c *archiveCheck) owed(began time.Duration) debt {
 }
 
 // readRecorder wraps an object store and records the name of every object that is read.
-type noting struct {
+type readRecorder struct {
 	objects.Store
 	names map[string]bool
 }
 
 // Get implements objects.Store.
-func (s noting) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+func (s readRecorder) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	s.names[name] = true
 	return s.Store.Get(ctx, name, from, most)
 }
 
 func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, index kafka.PartitionIndex) (list []plainRecord) {
-	cursor, part := archive.Archive{Store: noting{c.store, p.needs}, ID: archiveID}.Cursor(t, index), t.Partition(index)
+	cursor, part := archive.Archive{Store: readRecorder{c.store, p.needs}, ID: archiveID}.Cursor(t, index), t.Partition(index)
 	for at := part.From; at < part.To; {
 		piece, err := cursor.Read(c.w.context, at, 1<<20)
 		for rest := piece.Batches; err == nil && len(rest) > 0; {
@@ -128,7 +128,7 @@ func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, 
 
 // checkPoint reads a restore point that the metadata has just recorded, and compares it with the committed records.
 // From this moment the point may be in the object store.
-func (c *archiveCheck) recorded(id meta.PointID, point *catalog.Point, owed debt) {
+func (c *archiveCheck) checkPoint(id meta.PointID, point *catalog.Point, owed requiredRanges) {
 	p := &checkedPoint{point, map[string]bool{archiveID + "/" + catalog.PointName(id, catalog.KindPoint): true},
 		map[kafka.TopicIDPartition][]plainRecord{}}
 	// The point has already expired, because the controller that made it was paused.
@@ -165,7 +165,7 @@ func (c *archiveCheck) recorded(id meta.PointID, point *catalog.Point, owed debt
 // deleted or compacted.
 func (c *checker) committedIn(id kafka.TopicIDPartition, from, to kafka.Offset) (list []plainRecord) {
 	for _, x := range c.historyOf(id).before(from, to) {
-		if x.count > 0 && c.ledger.counts(id, x) {
+		if x.count > 0 && c.ledger.isVisible(id, x) {
 			c.eachSent(x, func(r record.Record) { list = append(list, plainOf(r)) })
 		}
 	}
@@ -211,7 +211,7 @@ func (c *archiveCheck) isKept(id meta.PointID) bool {
 }
 
 // checkDelete fails the simulation if the object being deleted is needed by a restore point that is still retained.
-func (c *archiveCheck) deletes(by *node, name string) {
+func (c *archiveCheck) checkDelete(by *node, name string) {
 	for _, id := range c.order {
 		if c.points[id].needs[name] && c.isKept(id) {
 			c.w.find("SWEPT: %s deletes %s, and point %s is kept", by, name, id)
@@ -220,7 +220,7 @@ func (c *archiveCheck) deletes(by *node, name string) {
 }
 
 // checkRestored verifies that a restored topic has exactly the records of its restore point, at the same offsets.
-func (c *archiveCheck) restored(id meta.PointID, t *meta.Topic) {
+func (c *archiveCheck) checkRestored(id meta.PointID, t *meta.Topic) {
 	for _, p := range t.Partitions {
 		want := c.points[id].records[kafka.TopicIDPartition{TopicID: t.Mirror.SourceID, Partition: p.Index}]
 		if got := c.w.check.committedIn(idOf(p), 0, c.w.check.historyOf(idOf(p)).end()); !slices.Equal(got, want) {
@@ -231,7 +231,7 @@ func (c *archiveCheck) restored(id meta.PointID, t *meta.Topic) {
 
 // finalCheck verifies that every restore point that the metadata lists as stored still has the records it had when
 // it was created.
-func (c *archiveCheck) rest() {
+func (c *archiveCheck) finalCheck() {
 	for _, stored := range c.w.check.newest.Points() {
 		if stored.Stored == 0 {
 			continue

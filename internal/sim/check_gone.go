@@ -15,7 +15,7 @@ import (
 
 // removalCheck verifies that an idle cluster has removed from every disk all data that retention, compaction,
 // deletions and reassignments require it to remove.
-type gone struct {
+type removalCheck struct {
 	w  *World
 	at time.Duration // at is when the check began. Data that was due for removal by then must go.
 }
@@ -27,7 +27,7 @@ const shortLag = 1024
 const datedWithin = 10 * time.Second
 
 func (w *World) awaitGone() {
-	g := gone{w, w.now}
+	g := removalCheck{w, w.now}
 	w.load.isQuiet = true
 	w.await("KEPT", func() string {
 		for _, n := range w.nodes {
@@ -41,7 +41,7 @@ func (w *World) awaitGone() {
 	w.load.isQuiet = false
 }
 
-func (g gone) keptBy(n *node) string {
+func (g removalCheck) keptBy(n *node) string {
 	if n.isDown() {
 		return n.String() + " is down"
 	}
@@ -53,13 +53,13 @@ func (g gone) keptBy(n *node) string {
 			return r.String() + " " + why
 		}
 	}
-	return g.strays(n)
+	return g.strayDirs(n)
 }
 
 // overLimit returns a message if the leader's oldest segment should have been deleted under retention.ms or
 // retention.bytes, and "" otherwise. A group in retention.groups that has not committed past the segment holds it
 // back, for up to retention.groups.max.ms.
-func (g gone) overLimit(r *replica) string {
+func (g removalCheck) overLimit(r *replica) string {
 	o, demand := r.p.Offsets(), g.w.check.retention.demands()
 	if !o.Leading || o.LogStart == o.LogEnd || !g.w.plan.isOperated() {
 		return ""
@@ -83,7 +83,7 @@ func (g gone) overLimit(r *replica) string {
 
 // belowStart returns a message if the replica's log start offset is below the leader's or below an acknowledged
 // DeleteRecords, or if the replica still has files of earlier records. Otherwise it returns "".
-func (g gone) belowStart(r *replica) string {
+func (g removalCheck) belowStart(r *replica) string {
 	start := r.l.Start()
 	p, _ := g.w.check.newest.Partition(r.id) // A deleted partition yields the zero value, which has no leader.
 	if s := g.w.check.shadows[place{p.Leader, r.id}]; s != nil && start < s.start {
@@ -115,7 +115,7 @@ func (g gone) belowStart(r *replica) string {
 
 // uncompacted returns a message if the replica still has a superseded value, an aborted record, or an expired
 // tombstone before its last record. Otherwise it returns "".
-func (g gone) uncompacted(r *replica) string {
+func (g removalCheck) uncompacted(r *replica) string {
 	c, settings := g.w.check, r.p.Config()
 	if !g.w.plan.compacted || !c.retention.demands().Compacts {
 		return ""
@@ -148,7 +148,7 @@ func (g gone) uncompacted(r *replica) string {
 
 // strayDirs returns a message if the broker still has the directory of a purged topic or of a replica that was
 // reassigned away. A broker that never learned of the removal is allowed to keep the directory, and warns about it.
-func (g gone) strays(n *node) string {
+func (g removalCheck) strayDirs(n *node) string {
 	dirs, err := n.dir.PartitionDirs()
 	if err != nil {
 		return err.Error()
@@ -158,7 +158,7 @@ func (g gone) strays(n *node) string {
 			return n.dirOf(t) == d.Name.Topic && t.Partitions[d.Name.Partition].HasReplica(n.id)
 		}
 		if !d.Aside && d.Name.Topic != kafka.MetadataTopic && !slices.ContainsFunc(g.w.check.newest.Topics(), isIt) {
-			if n.leftovers.names(d.Name) {
+			if n.leftovers.includes(d.Name) {
 				return fmt.Sprintf("%s has the directory %s, and no such replica", n, d.Dir)
 			}
 			g.w.count("looks at a stray directory")

@@ -24,19 +24,19 @@ type offsetCommit struct {
 	label   string
 	request wire.OffsetCommitRequest
 	batch   *txnBatch // batch is nil unless the commit is part of a transaction.
-	at      turn
+	at      callOrder
 	// otherOwners holds, by partition, any other consumer that owned the partition when the request arrived.
-	rivals map[int32]*member
+	otherOwners map[int32]*member
 }
 
 // callOrder is the position of a request among all that the group coordinators have received. It matches the order
 // in the coordinator's log.
-type turn struct {
+type callOrder struct {
 	epoch  kafka.LeaderEpoch
 	number int
 }
 
-func (t turn) isBefore(other turn) bool {
+func (t callOrder) isBefore(other callOrder) bool {
 	return cmp.Or(cmp.Compare(t.epoch, other.epoch), cmp.Compare(t.number, other.number)) < 0
 }
 
@@ -45,7 +45,7 @@ func (c *offsetCommit) partitions() []wire.OffsetCommitRequestTopicPartition {
 }
 
 // isEffective reports whether the commit is outside any transaction, or its transaction has committed.
-func (c *offsetCommit) counts() bool { return c.batch == nil || c.batch.work.result == committed }
+func (c *offsetCommit) isEffective() bool { return c.batch == nil || c.batch.work.result == committed }
 
 // accepted builds an OffsetCommit response that reports success for every partition.
 func (c *offsetCommit) accepted() host.Outcome {
@@ -67,27 +67,27 @@ func (x *groups) labelledIn(b []byte) *offsetCommit {
 }
 
 // offsetCheck verifies the partition ownership and the committed offsets that the consumers of one group observe.
-type offsetBook struct {
-	of         *readers
-	partitions []bookmark
+type offsetCheck struct {
+	of         *simGroup
+	partitions []partitionOffsets
 	calls      int
 }
 
 // partitionOffsets is what the checker knows about one group's progress in one partition.
-type bookmark struct {
+type partitionOffsets struct {
 	acked       []*offsetCommit
 	processed   kafka.Offset // Every record below this offset was processed by some consumer.
 	lastFetched kafka.Offset // lastFetched is the offset in the latest OffsetFetch response.
 }
 
-func (b *offsetBook) nextTurn(h *groupHost) turn {
+func (b *offsetCheck) nextOrder(h *groupHost) callOrder {
 	b.calls++
-	return turn{h.epoch(), b.calls}
+	return callOrder{h.epoch(), b.calls}
 }
 
 // otherOwner returns a consumer other than m that owns the partition and whose session cannot have expired yet, or
 // nil if there is none.
-func (b *offsetBook) rival(m *member, partition int32) *member {
+func (b *offsetCheck) otherOwner(m *member, partition int32) *member {
 	for _, other := range b.of.members {
 		if other != m && other.hasLease() && other.assigned[partition] != nil {
 			return other
@@ -97,28 +97,28 @@ func (b *offsetBook) rival(m *member, partition int32) *member {
 }
 
 // checkSoleOwner fails the simulation if another consumer with a live session owns one of m's partitions.
-func (b *offsetBook) owns(m *member) {
+func (b *offsetCheck) checkSoleOwner(m *member) {
 	for i, c := range m.assigned {
-		if other := b.rival(m, int32(i)); c != nil && other != nil && m.hasLease() {
+		if other := b.otherOwner(m, int32(i)); c != nil && other != nil && m.hasLease() {
 			m.w.find("TWO OWNERS: in %q, %s has partition %d in epoch %d, and %s in epoch %d",
 				b.of.name, m.name, i, m.epoch, other.name, other.epoch)
 		}
 	}
 }
 
-func (b *offsetBook) arrived(c *offsetCommit, h *groupHost) {
-	c.at, c.rivals = b.nextTurn(h), map[int32]*member{}
+func (b *offsetCheck) arrived(c *offsetCommit, h *groupHost) {
+	c.at, c.otherOwners = b.nextOrder(h), map[int32]*member{}
 	b.of.w.note("%s takes %s of %s in epoch %d, as %+v", h.n, c.label, c.by.name, c.request.Generation, c.at)
 	for _, p := range c.partitions() {
-		if other := b.rival(c.by, p.Partition); other != nil {
-			c.rivals[p.Partition] = other
+		if other := b.otherOwner(c.by, p.Partition); other != nil {
+			c.otherOwners[p.Partition] = other
 		}
 	}
 }
 
 // answered checks an OffsetCommit response: no commit may be accepted for a partition that another consumer owned.
 // It reports whether all offsets were acknowledged.
-func (b *offsetBook) answered(c *offsetCommit, o host.Outcome) bool {
+func (b *offsetCheck) answered(c *offsetCommit, o host.Outcome) bool {
 	r, ok := o.Value.(*wire.OffsetCommitResponse)
 	if !ok {
 		return false
@@ -128,7 +128,7 @@ func (b *offsetBook) answered(c *offsetCommit, o host.Outcome) bool {
 		if p.ErrorCode != 0 {
 			continue
 		}
-		if other := c.rivals[p.Partition]; other != nil {
+		if other := c.otherOwners[p.Partition]; other != nil {
 			b.of.w.find("TWO OWNERS: in %q, %s of %s is taken for partition %d, which %s has",
 				b.of.name, c.label, c.by.name, p.Partition, other.name)
 		}
@@ -144,18 +144,18 @@ func (b *offsetBook) answered(c *offsetCommit, o host.Outcome) bool {
 // fetched checks one partition of an OffsetFetch response. The offset must have been committed, and must not be
 // older than a commit that was acknowledged and arrived before the fetch. "No offset" counts as older than any
 // commit, because it sends a consumer to the end of the partition.
-func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at turn) {
+func (b *offsetCheck) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at callOrder) {
 	w, mark := b.of.w, &b.partitions[p.Partition]
 	got := w.load.groups.labelledIn([]byte(*p.Metadata))
 	isIt := func(sent wire.OffsetCommitRequestTopicPartition) bool {
 		return sent.Partition == p.Partition && sent.Offset == p.Offset
 	}
-	if p.Offset >= 0 && (got == nil || got.by.of != b.of || !got.counts() || !slices.ContainsFunc(got.partitions(), isIt)) {
+	if p.Offset >= 0 && (got == nil || got.by.of != b.of || !got.isEffective() || !slices.ContainsFunc(got.partitions(), isIt)) {
 		w.find("SKIPPED: %q is told offset %d (%s) of partition %d, which it has not committed",
 			b.of.name, p.Offset, *p.Metadata, p.Partition)
 	}
 	for _, c := range mark.acked {
-		if c.counts() && c.at.isBefore(at) && (got == nil || got.at.isBefore(c.at)) {
+		if c.isEffective() && c.at.isBefore(at) && (got == nil || got.at.isBefore(c.at)) {
 			w.find("COMMIT LOST: %q is told offset %d (%s) of partition %d, after %s was acknowledged",
 				b.of.name, p.Offset, *p.Metadata, p.Partition, c.label)
 		}
@@ -165,7 +165,7 @@ func (b *offsetBook) fetched(p wire.OffsetFetchResponseGroupTopicPartition, at t
 
 // processed notes that the group has consumed [from, to), and fails the simulation if records were skipped. Reading
 // a record twice is allowed.
-func (b *offsetBook) processed(partition int, from, to kafka.Offset) {
+func (b *offsetCheck) processed(partition int, from, to kafka.Offset) {
 	mark := &b.partitions[partition]
 	if from > mark.processed {
 		b.of.w.find("SKIPPED: %q goes on at %d of partition %d, and has read up to %d", b.of.name, from, partition, mark.processed)

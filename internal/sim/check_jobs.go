@@ -20,11 +20,11 @@ import (
 // shareCheck verifies the delivery guarantees of the share group. It sees requests as they arrive at a broker and
 // responses as they leave. Its times are simulation step numbers.
 type shareCheck struct {
-	w        *World
-	settings config.ShareGroup
-	queues   map[kafka.TopicIDPartition]*sharePartition
-	resets   []*resetting
-	lost     *lostRecords // lost is nil until the final forced-recovery scenario begins.
+	w          *World
+	settings   config.ShareGroup
+	partitions map[kafka.TopicIDPartition]*sharePartition
+	resets     []*shareReset
+	lost       *lostRecords // lost is nil until the final forced-recovery scenario begins.
 }
 
 // sharePartition is what the checker knows about one share-partition.
@@ -38,20 +38,20 @@ type sharePartition struct {
 
 // shareRecord is the delivery history of one record in a share group.
 type shareRecord struct {
-	accepts    []*acks // accepts lists the requests that acknowledged the record with Accept.
-	accepted   *acks   // accepted is the last accepting request that the broker confirmed.
-	isRejected bool
-	deliveries int
-	letteredAt int
+	accepts        []*partitionAcks // accepts lists the requests that acknowledged the record with Accept.
+	accepted       *partitionAcks   // accepted is the last accepting request that the broker confirmed.
+	isRejected     bool
+	deliveries     int
+	deadLetterStep int
 }
 
 func (j *shareRecord) String() string {
 	return fmt.Sprintf("delivered %d times, accepted in %d requests, rejected: %t, last dead letter at step %d",
-		j.deliveries, len(j.accepts), j.isRejected, j.letteredAt)
+		j.deliveries, len(j.accepts), j.isRejected, j.deadLetterStep)
 }
 
 // partitionAcks holds the acknowledgements that one share consumer request carries for one partition.
-type acks struct {
+type partitionAcks struct {
 	dispatching.RequestPartition
 	at      int
 	epoch   kafka.LeaderEpoch
@@ -61,7 +61,7 @@ type acks struct {
 // requestAcks holds all acknowledgements of one share consumer request, and the broker that received it.
 type requestAcks struct {
 	at   *node
-	list []*acks
+	list []*partitionAcks
 }
 
 func (c requestAcks) refused() {
@@ -70,7 +70,7 @@ func (c requestAcks) refused() {
 	}
 }
 
-func (c *acks) each(fn func(kafka.Offset, queued.AckType)) {
+func (c *partitionAcks) each(fn func(kafka.Offset, queued.AckType)) {
 	for _, a := range c.Acks {
 		for o := a.First; o <= a.Last; o++ {
 			fn(o, a.Types[min(int(o-a.First), len(a.Types)-1)])
@@ -80,14 +80,14 @@ func (c *acks) each(fn func(kafka.Offset, queued.AckType)) {
 
 // shareReset is a request to reset the share group's offsets that has reached a coordinator. Unless it was refused,
 // it may have taken effect.
-type resetting struct {
+type shareReset struct {
 	to                     []share.ResetTarget
 	at                     int
 	isRefused, isConfirmed bool
 }
 
 func newJobBook(w *World, settings config.ShareGroup) shareCheck {
-	return shareCheck{w: w, settings: settings, queues: map[kafka.TopicIDPartition]*sharePartition{}}
+	return shareCheck{w: w, settings: settings, partitions: map[kafka.TopicIDPartition]*sharePartition{}}
 }
 
 // topic returns the ID of the topic that newly started share consumers read.
@@ -99,10 +99,10 @@ func (b *shareCheck) topic() kafka.TopicID {
 }
 
 func (b *shareCheck) of(id kafka.TopicIDPartition) *sharePartition {
-	if b.queues[id] == nil {
-		b.queues[id] = &sharePartition{records: map[kafka.Offset]*shareRecord{}, first: kafka.NoOffset}
+	if b.partitions[id] == nil {
+		b.partitions[id] = &sharePartition{records: map[kafka.Offset]*shareRecord{}, first: kafka.NoOffset}
 	}
-	return b.queues[id]
+	return b.partitions[id]
 }
 
 func (q *sharePartition) at(o kafka.Offset) *shareRecord {
@@ -115,22 +115,22 @@ func (q *sharePartition) at(o kafka.Offset) *shareRecord {
 // noteLogStart records a replica's log start offset for the share group checker. The receiver may be nil.
 func (x *shareFeature) noteLogStart(r *replica, start kafka.Offset) {
 	if x != nil {
-		q := x.book.of(r.id)
+		q := x.check.of(r.id)
 		q.logStart = max(q.logStart, start)
 	}
 }
 
-func (b *shareCheck) resetting(to []share.ResetTarget) *resetting {
-	b.resets = append(b.resets, &resetting{to: to, at: b.w.steps})
+func (b *shareCheck) noteReset(to []share.ResetTarget) *shareReset {
+	b.resets = append(b.resets, &shareReset{to: to, at: b.w.steps})
 	return b.resets[len(b.resets)-1]
 }
 
-func (r *resetting) answered(o host.Outcome) {
+func (r *shareReset) answered(o host.Outcome) {
 	r.isConfirmed, r.isRefused = o.Value == kafka.ErrNone, o.Value == kafka.ErrNonEmptyGroup
 }
 
 func (b *shareCheck) mayBeResetSince(step int) bool {
-	return slices.ContainsFunc(b.resets, func(r *resetting) bool { return r.at >= step && !r.isRefused })
+	return slices.ContainsFunc(b.resets, func(r *shareReset) bool { return r.at >= step && !r.isRefused })
 }
 
 // responded records each share-partition's initial start offset from a coordinator's response. With the reset
@@ -144,7 +144,7 @@ func (b *shareCheck) responded(by *node, request wire.Request, response wire.Mes
 		return
 	}
 	for i, answer := range response.(*wire.StoreQueuesResponse).Queues {
-		id := idOfQueue(&asked.Queues[i])
+		id := sharePartitionID(&asked.Queues[i])
 		q := b.of(id)
 		s, err := queued.Decode(answer.State)
 		if err != nil || q.first != kafka.NoOffset {
@@ -156,7 +156,7 @@ func (b *shareCheck) responded(by *node, request wire.Request, response wire.Mes
 	}
 }
 
-func idOfQueue(q *wire.StoreQueuesRequestQueue) kafka.TopicIDPartition {
+func sharePartitionID(q *wire.StoreQueuesRequestQueue) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)}
 }
 
@@ -180,10 +180,10 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-func (b *shareCheck) claimed(at *node, list []dispatching.RequestPartition) requestAcks {
+func (b *shareCheck) noteAcks(at *node, list []dispatching.RequestPartition) requestAcks {
 	all := requestAcks{at: at}
 	for _, named := range list {
-		c, q := &acks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
+		c, q := &partitionAcks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
 		all.list = append(all.list, c)
 		c.each(func(o kafka.Offset, v queued.AckType) {
 			j := q.at(o)
@@ -229,7 +229,7 @@ func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 
 // confirmed checks an acknowledgement that the broker has confirmed. A record may be accepted only once, and a
 // rejected record's dead letter must be committed before the confirmation.
-func (b *shareCheck) confirmed(c *acks, o kafka.Offset, v queued.AckType) {
+func (b *shareCheck) confirmed(c *partitionAcks, o kafka.Offset, v queued.AckType) {
 	q := b.of(c.TopicIDPartition)
 	switch j := q.at(o); v {
 	case queued.Renew:
@@ -244,7 +244,7 @@ func (b *shareCheck) confirmed(c *acks, o kafka.Offset, v queued.AckType) {
 		j.accepted = c
 		b.w.count(shareAccepted)
 	case queued.Reject:
-		if b.settings.DeadLetterTopic != "" && j.letteredAt == 0 && o >= q.logStart && !b.mayBeCompacted(c.TopicIDPartition, o) {
+		if b.settings.DeadLetterTopic != "" && j.deadLetterStep == 0 && o >= q.logStart && !b.mayBeCompacted(c.TopicIDPartition, o) {
 			b.w.find("NO LETTER: the reject of job %d of partition %d is confirmed, and no dead letter is committed", o, c.Partition)
 		}
 		b.w.count("jobs rejected")
@@ -284,7 +284,7 @@ func (b *shareCheck) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offs
 	switch j.deliveries++; {
 	case !isSent:
 		w.find("%s delivers offset %d of partition %d, and sends no such record", by, o, id.Partition)
-	case b.settings.ReadCommitted && !w.check.ledger.counts(id, x):
+	case b.settings.ReadCommitted && !w.check.ledger.isVisible(id, x):
 		w.find("READ: %s delivers job %d of partition %d, whose transaction is not committed", by, o, id.Partition)
 	case j.accepted == nil || b.mayBeResetSince(j.accepted.at):
 	case by.epochOf(id) < j.accepted.epoch:
@@ -297,7 +297,7 @@ func (b *shareCheck) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offs
 
 // checkDeadLetters checks a committed batch of the dead letter topic. Each record must be a copy of a record that
 // was rejected or reached the delivery limit.
-func (b *shareCheck) lettered(batch []byte) {
+func (b *shareCheck) checkDeadLetters(batch []byte) {
 	if b.lost != nil {
 		return
 	}
@@ -312,7 +312,7 @@ func (b *shareCheck) lettered(batch []byte) {
 		if !isCopy || !b.hasFailed(j) {
 			return fmt.Errorf("that of job %d of partition %d is no copy (%t), or the job has not failed: %s", o, id.Partition, !isCopy, j)
 		}
-		j.letteredAt = b.w.steps
+		j.deadLetterStep = b.w.steps
 		b.w.count("dead letters")
 		return nil
 	})
@@ -350,7 +350,7 @@ func (b *shareCheck) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bo
 
 // accountingStart returns the offset from which the share group must account for every record, and the simulation
 // step after which acknowledgements count. Offset resets move both.
-func (b *shareCheck) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
+func (b *shareCheck) accountingStart(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
 	from = b.of(id).first
 	for _, r := range b.resets {
 		if r.isConfirmed {
@@ -366,7 +366,7 @@ func (b *shareCheck) owed(id kafka.TopicIDPartition) (from kafka.Offset, since i
 // counted as dropped or expired.
 func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored) {
 	c, q := b.w.check, b.of(id)
-	from, since := b.owed(id)
+	from, since := b.accountingStart(id)
 	var kept map[kafka.Offset]bool
 	if b.w.plan.compacted {
 		kept = b.newestValues(id)
@@ -374,8 +374,8 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored)
 	var givenUp, gone int64
 	account := func(r record.Record) {
 		switch j := q.at(r.Offset); {
-		case r.Offset < from, j.letteredAt > since, kept != nil && !kept[r.Offset]:
-		case slices.ContainsFunc(j.accepts, func(c *acks) bool { return c.at > since && !c.isEmpty }):
+		case r.Offset < from, j.deadLetterStep > since, kept != nil && !kept[r.Offset]:
+		case slices.ContainsFunc(j.accepts, func(c *partitionAcks) bool { return c.at > since && !c.isEmpty }):
 		case r.Offset < q.logStart:
 			gone++
 		case b.settings.DeadLetterTopic == "" && b.hasFailed(j):
@@ -385,7 +385,7 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored)
 		}
 	}
 	for _, x := range c.historyOf(id).spans {
-		if x.marker == undecided && x.count > 0 && (!b.settings.ReadCommitted || c.ledger.counts(id, x)) {
+		if x.marker == undecided && x.count > 0 && (!b.settings.ReadCommitted || c.ledger.isVisible(id, x)) {
 			c.eachSent(x, account)
 		}
 	}

@@ -27,7 +27,7 @@ type span struct {
 
 	producerEpoch kafka.ProducerEpoch
 	transactional bool
-	marker        result // undecided: it is none
+	marker        txnResult // undecided: it is none
 }
 
 // shadow is a replica's log as it was seen last.
@@ -189,7 +189,7 @@ func (c *checker) look(r *replica) {
 		s.cut(o.LogEnd)
 	case o.LogEnd > end:
 		s.spans = append(s.spans, c.readFrom(r, end, o.LogEnd)...)
-		c.copied(r, end)
+		c.checkSegmentAge(r, end)
 	}
 	if s.end() != o.LogEnd || o.Durable > o.LogEnd {
 		c.w.find("%s ends at %d, durable up to %d; its last batch ends at %d", r, o.LogEnd, o.Durable, s.end())
@@ -207,7 +207,7 @@ func (c *checker) look(r *replica) {
 	}
 	c.verify(r, s, h)
 	c.commit(r, s, h)
-	c.ledger.stable(r, o.LastStable, o.LogStart)
+	c.ledger.checkLSO(r, o.LastStable, o.LogStart)
 }
 
 // led: an epoch of a partition has one leader.
@@ -258,9 +258,9 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		switch {
 		case r.p.Topic() == restoredName: // it is compared with its point when it is whole
 		case r.p.Topic() == deadLetterTopic:
-			c.w.load.jobs.book.lettered(c.written[next])
+			c.w.load.jobs.check.checkDeadLetters(c.written[next])
 		case next.isCopy() && !r.isInternal():
-			c.mirrors(r, h, next)
+			c.checkMirrored(r, h, next)
 		case next.transactional:
 			c.ledger.commit(r, next)
 		case !r.isInternal():

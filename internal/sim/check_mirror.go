@@ -12,7 +12,7 @@ func (x span) isCopy() bool { return x.producer == kafka.NoProducerID }
 
 // checkMirrored verifies a batch that a mirror has committed. The mirror's log must match one history of the
 // source, at the same offsets, and must not omit a committed record that the source still has.
-func (c *checker) mirrors(r *replica, h *history, x span) {
+func (c *checker) checkMirrored(r *replica, h *history, x span) {
 	m := c.w.mirroring
 	earlier := h.spans[:len(h.spans)-1]
 	switch {

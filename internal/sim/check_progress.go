@@ -27,29 +27,29 @@ const (
 
 // progressCheck verifies that every long wait is explained by an injected fault, and that the cluster reports the
 // problem.
-type progress struct {
+type progressCheck struct {
 	w *World
 	// waits and seen hold the waiting operations, by description, at the previous check and at the current one.
-	waits, seen map[string]wait
-	unwell      time.Duration // lastUnhealthy is when the health check last reported a problem.
+	waits, seen   map[string]waitTimes
+	lastUnhealthy time.Duration // lastUnhealthy is when the health check last reported a problem.
 }
 
 // waitTimes holds three simulation times of a waiting operation: when it began, when a fault last explained the
 // wait, and when it was last listed as stuck.
-type wait struct{ began, excused, listed time.Duration }
+type waitTimes struct{ began, excused, listed time.Duration }
 
 // works reports whether the broker is running and its disk responds, however slowly.
 func works(n *node) bool { return !n.isDown() && !n.hang.blocks() }
 
 func hasRoom(n *node) bool { return works(n) && !n.dir.Full() }
 
-func (x *progress) hasQuorum() bool {
+func (x *progressCheck) hasQuorum() bool {
 	return 2*len(slices.DeleteFunc(slices.Clone(x.w.nodes), works)) < len(x.w.nodes) // Every broker is a voter.
 }
 
 // serves reports whether the partition should be able to accept writes: a majority of voters works, and at least
 // min ISR replicas, one of them eligible as leader, pass isSound.
-func (x *progress) serves(p meta.Partition, isSound func(*node) bool) bool {
+func (x *progressCheck) serves(p meta.Partition, isSound func(*node) bool) bool {
 	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
 		// A replica that is still being added does not count. Its reassignment has a separate time limit.
 		isArriving := slices.Contains(p.Adding, id) && !p.InSync(id)
@@ -61,7 +61,7 @@ func (x *progress) serves(p meta.Partition, isSound func(*node) bool) bool {
 
 // takesMarkers reports whether the partition should be able to accept transaction markers. Unlike for other writes,
 // a replica with a full disk counts as working, unless it lacks committed records.
-func (x *progress) takesMarkers(p meta.Partition) bool {
+func (x *progressCheck) takesMarkers(p meta.Partition) bool {
 	return x.serves(p, func(n *node) bool {
 		r := n.replicas[idOf(p)]
 		return hasRoom(n) || works(n) && r != nil && r.l.End() >= x.w.check.historyOf(r.id).end()
@@ -72,20 +72,20 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
-func (x *progress) check() {
+func (x *progressCheck) check() {
 	w := x.w
 	if w.healing {
 		return
 	}
 	w.after(progressEvery, x.check)
 	if w.unhealthy() != "" {
-		x.unwell = w.now
+		x.lastUnhealthy = w.now
 	}
-	x.waits, x.seen = x.seen, map[string]wait{}
+	x.waits, x.seen = x.seen, map[string]waitTimes{}
 	for _, p := range w.load.producers {
 		if state, ok := w.check.newest.Partition(p.id()); ok && len(p.window) > 0 {
 			what := fmt.Sprintf("the write %d of producer %d to partition %d", p.window[0].sequence, p.pid, p.partition)
-			x.client(what, x.serves(state, hasRoom))
+			x.checkClientWait(what, x.serves(state, hasRoom))
 		}
 	}
 	all := partitionsOf(w.check.newest)
@@ -101,27 +101,27 @@ func (x *progress) check() {
 
 // transactions checks that transactions keep committing and ending. It assumes that every transaction involves
 // every partition.
-func (x *progress) transactions(all []meta.Partition) {
+func (x *progressCheck) transactions(all []meta.Partition) {
 	canBegin, canEnd := true, true
 	for _, p := range all {
 		canBegin = canBegin && x.serves(p, hasRoom)
 		canEnd = canEnd && x.takesMarkers(p)
 	}
-	x.client(fmt.Sprint("commit number ", x.w.result.Faults["transactions "+committed.String()]+1), canBegin)
+	x.checkClientWait(fmt.Sprint("commit number ", x.w.result.Faults["transactions "+committed.String()]+1), canBegin)
 	for _, p := range all {
 		for _, b := range x.w.check.ledger.open[idOf(p)] {
-			x.client("the end of "+b.work.String(), canEnd)
+			x.checkClientWait("the end of "+b.work.String(), canEnd)
 		}
 	}
 }
 
 // noteWait records an operation that has not finished. It fails the simulation if nothing has prevented the
 // operation from finishing for longer than limit.
-func (x *progress) waiting(what string, canEnd bool, limit time.Duration) wait {
+func (x *progressCheck) noteWait(what string, canEnd bool, limit time.Duration) waitTimes {
 	now := x.w.now
 	it, known := x.waits[what]
 	if !known {
-		it = wait{now, now, now}
+		it = waitTimes{now, now, now}
 	}
 	if !canEnd {
 		it.excused = now
@@ -133,22 +133,22 @@ func (x *progress) waiting(what string, canEnd bool, limit time.Duration) wait {
 	return it
 }
 
-func (x *progress) client(what string, canEnd bool) {
-	waited := x.w.now - x.waiting(what, canEnd, waitMax).began
+func (x *progressCheck) checkClientWait(what string, canEnd bool) {
+	waited := x.w.now - x.noteWait(what, canEnd, waitMax).began
 	if waited <= waitMax {
 		return
 	}
 	x.w.count("looks at a stall")
-	if x.w.now-x.unwell > quietMax {
+	if x.w.now-x.lastUnhealthy > quietMax {
 		x.w.find("SILENT: %s has waited for %s, and health is 0", what, waited)
 	}
 }
 
-func (x *progress) checkReassignment(p meta.Partition) {
+func (x *progressCheck) checkReassignment(p meta.Partition) {
 	w := x.w
 	what := fmt.Sprintf("the move of %s-%d to %v", w.check.newest.TopicByID(p.TopicID).Name, p.Index, p.Target())
 	isUnfit := func(id kafka.BrokerID) bool { return !hasRoom(w.node(id)) || w.node(id).lag > 0 }
-	it := x.waiting(what, x.serves(p, works) && !slices.ContainsFunc(p.Target(), isUnfit), moveMax)
+	it := x.noteWait(what, x.serves(p, works) && !slices.ContainsFunc(p.Target(), isUnfit), moveMax)
 	isListed := slices.ContainsFunc(w.nodes, func(n *node) bool { return works(n) && n.moving.listsAsStuck(p) })
 	if isListed {
 		w.count("looks at a stuck move")

@@ -17,48 +17,48 @@ import (
 
 // retentionCheck verifies that log start offsets advance only as far as the settings allow, and that no
 // acknowledged DeleteRecords is undone.
-type retention struct {
+type retentionCheck struct {
 	w        *World
 	settings operator.Settings
 	held     bool // held is true while the topic is deleted or deletion is paused.
 	copied   bool // copied is true while the topic is a mirror, which has no retention of its own.
 	// files holds every configuration file that a broker has had, keyed by the values that the broker reports to
 	// the controller. A file takes effect once the metadata has that report.
-	files map[string]operator.Values
-	books map[kafka.TopicIDPartition]*kept
+	files      map[string]operator.Values
+	partitions map[kafka.TopicIDPartition]*partitionRetention
 }
 
 // partitionRetention is what the retention checker knows about one partition. Its book has one entry per committed
 // batch.
-type kept struct {
-	book  operator.Book
+type partitionRetention struct {
+	book  operator.WriteLog
 	trims []isr.Trim // trims lists the acknowledged DeleteRecords requests.
 	// compactable is the committed end offset at the last moment when the topic's cleanup policy included
 	// compaction.
 	compactable kafka.Offset
 }
 
-func newRetention(w *World) *retention {
-	x := &retention{w: w, files: map[string]operator.Values{}, books: map[kafka.TopicIDPartition]*kept{}}
+func newRetention(w *World) *retentionCheck {
+	x := &retentionCheck{w: w, files: map[string]operator.Values{}, partitions: map[kafka.TopicIDPartition]*partitionRetention{}}
 	x.settings.Files = map[kafka.BrokerID]operator.Values{}
 	return x
 }
 
-func (x *retention) of(id kafka.TopicIDPartition) *kept {
-	if x.books[id] == nil {
-		x.books[id] = &kept{}
+func (x *retentionCheck) of(id kafka.TopicIDPartition) *partitionRetention {
+	if x.partitions[id] == nil {
+		x.partitions[id] = &partitionRetention{}
 	}
-	return x.books[id]
+	return x.partitions[id]
 }
 
-func (x *retention) know(file *config.Broker, lines operator.Values) {
+func (x *retentionCheck) registerFile(file *config.Broker, lines operator.Values) {
 	x.files[fmt.Sprint(file.StaticPolicy())] = lines
 }
 
 // applied updates the checker's settings from new metadata, after accounting for the time during which the previous
 // settings were in force.
-func (x *retention) applied(image *meta.Image) {
-	x.pass()
+func (x *retentionCheck) applied(image *meta.Image) {
+	x.advance()
 	s := &x.settings
 	if t := x.topicIn(image); t != nil {
 		s.Topics = map[string]operator.Values{topicName: t.Configs}
@@ -79,17 +79,17 @@ func (x *retention) applied(image *meta.Image) {
 	switch {
 	case len(s.Files) != len(s.Brokers): // No defaults are stored until every broker has reported its file.
 	case policy.Read(image).IsSettled():
-		s.Settle()
+		s.UpdateDefaults()
 	// A recovery has removed brokers. A file may change again before the controller stores the defaults of the
 	// remaining brokers.
 	default:
-		s.Notice()
+		s.NoteBrokers()
 	}
 }
 
 // topicIn returns the test topic in `image`. Until the clients know the topic's ID, it is looked up by its original
 // name.
-func (x *retention) topicIn(image *meta.Image) *meta.Topic {
+func (x *retentionCheck) topicIn(image *meta.Image) *meta.Topic {
 	if x.w.load == nil || x.w.load.topic.IsZero() {
 		return image.TopicByName(topicName)
 	}
@@ -98,13 +98,13 @@ func (x *retention) topicIn(image *meta.Image) *meta.Topic {
 
 // advance marks the batches that retention may have deleted by now. Nothing may be deleted before the controller
 // has first stored the cluster's defaults.
-func (x *retention) pass() {
+func (x *retentionCheck) advance() {
 	if !x.held {
 		x.allow()
 	}
 }
 
-func (x *retention) allow() {
+func (x *retentionCheck) allow() {
 	if !x.settings.IsFinal() || x.w.load == nil {
 		return
 	}
@@ -112,10 +112,10 @@ func (x *retention) allow() {
 	if x.copied {
 		inForce.Age, inForce.Bytes = operator.Never, operator.Never
 	}
-	for id, k := range x.books {
+	for id, k := range x.partitions {
 		allowed := inForce
 		allowed.Bytes -= x.w.load.underWay(id.Partition) // Batches in flight count towards the size of the leader's log.
-		k.book.Pass(epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli(), allowed)
+		k.book.Advance(epochOfWorld.Add(x.w.now+x.clockTolerance()).UnixMilli(), allowed)
 		if allowed.Compacts {
 			k.compactable = x.w.check.historyOf(id).end()
 		}
@@ -123,7 +123,7 @@ func (x *retention) allow() {
 }
 
 // demands returns the retention limits that the brokers are required to enforce on the topic.
-func (x *retention) demands() operator.Allowance {
+func (x *retentionCheck) demands() operator.Allowance {
 	stored := x.w.check.newest.Stored()
 	if x.held || stored == nil {
 		return operator.Allowance{Age: operator.Never, Bytes: operator.Never}
@@ -133,15 +133,15 @@ func (x *retention) demands() operator.Allowance {
 
 // checkCompaction verifies that a compaction round did not cover records that were written after the topic stopped
 // being compacted.
-func (x *retention) compacted(r *replica) {
-	if x.pass(); !r.isInternal() && r.round.Summary.To > x.of(r.id).compactable {
+func (x *retentionCheck) checkCompaction(r *replica) {
+	if x.advance(); !r.isInternal() && r.round.Summary.To > x.of(r.id).compactable {
 		x.w.find("GONE: %s is compacted up to %d, and nobody has allowed that: %+v", r, r.round.Summary.To, x.settings)
 	}
 }
 
 // clockTolerance returns how early records may expire after a clock jump. A broker uses its own clock while that is
 // within a second of the other brokers' clocks.
-func (x *retention) leeway() time.Duration {
+func (x *retentionCheck) clockTolerance() time.Duration {
 	if x.w.result.Faults["clock jump"] > 0 {
 		return time.Second
 	}
@@ -150,7 +150,7 @@ func (x *retention) leeway() time.Duration {
 
 // checkLogStart verifies that the settings allow the replica's log start offset, and that a leader has not undone
 // an acknowledged DeleteRecords.
-func (x *retention) checkLogStart(r *replica, s *shadow, h *history) {
+func (x *retentionCheck) checkLogStart(r *replica, s *shadow, h *history) {
 	o := r.p.Offsets()
 	if r.isInternal() {
 		if o.LogStart > 0 {
@@ -160,7 +160,7 @@ func (x *retention) checkLogStart(r *replica, s *shadow, h *history) {
 	}
 	k := x.of(r.id)
 	if o.LogStart > s.start {
-		x.pass()
+		x.advance()
 		last := slices.IndexFunc(h.spans, func(b span) bool { return b.end >= o.LogStart })
 		if last < 0 || !k.book.MayBeGone(last) && !x.agesEarlier(r, last) {
 			x.w.find("GONE: %s starts at %d, and nobody has allowed that; the settings allow %+v: %+v", r, o.LogStart,
@@ -180,7 +180,7 @@ func (x *retention) checkLogStart(r *replica, s *shadow, h *history) {
 // of the young batches determines the age of its segment. Records that compaction has removed do not. Neither do
 // back-filled records that share a segment with current transactional records: as in Kafka, such a segment is as
 // old as its newest timestamp.
-func (x *retention) agesEarlier(r *replica, last int) bool {
+func (x *retentionCheck) agesEarlier(r *replica, last int) bool {
 	c, k := x.w.check, x.of(r.id)
 	h := c.historyOf(r.id)
 	isMixed := false
@@ -208,14 +208,14 @@ func (x *retention) agesEarlier(r *replica, last int) bool {
 
 // olderThan returns the end offset of the records that may be in segments older than `age` milliseconds. If records
 // need not determine the age of their segment (see agesEarlier), it returns permit.Everything.
-func (x *retention) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset {
+func (x *retentionCheck) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset {
 	if age == operator.Never {
 		return 0
 	}
 	if p := &x.w.plan; p.compacted || p.transactional && p.has(backFill) {
 		return permit.Everything
 	}
-	h, until := x.w.check.historyOf(id), epochOfWorld.Add(x.w.now+x.leeway()).UnixMilli()-age
+	h, until := x.w.check.historyOf(id), epochOfWorld.Add(x.w.now+x.clockTolerance()).UnixMilli()-age
 	end := h.end()
 	for i, b := range slices.Backward(h.spans) {
 		if b.marker != undecided { // The checker does not know when a transaction marker was written.
@@ -229,7 +229,7 @@ func (x *retention) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset
 	return end
 }
 
-func (x *retention) trimmed(r *replica, t isr.Trim) {
+func (x *retentionCheck) trimmed(r *replica, t isr.Trim) {
 	x.w.note("%s acknowledges a trim to %d", r, t.Start)
 	k := x.of(r.id)
 	k.trims = append(k.trims, t)

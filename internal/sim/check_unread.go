@@ -45,11 +45,11 @@ type storedOffset struct {
 	offset kafka.Offset
 }
 
-func (s storedOffset) counts() bool { return s.commit == nil || s.commit.counts() }
+func (s storedOffset) isEffective() bool { return s.commit == nil || s.commit.isEffective() }
 
 // passStart identifies the policy and the committed offsets that were in effect when a retention pass began. Both
 // are indexes into the lists in unreadCheck.
-type outset struct {
+type passStart struct {
 	policy  int
 	offsets map[groupPartition]int
 }
@@ -113,15 +113,15 @@ func (x *unreadCheck) takeShare(r record.Record) error {
 	return err
 }
 
-func (x *unreadCheck) now() outset {
+func (x *unreadCheck) now() passStart {
 	if x == nil {
-		return outset{}
+		return passStart{}
 	}
 	x.scan()
-	o := outset{policy: max(len(x.policies)-1, 0), offsets: map[groupPartition]int{}}
+	o := passStart{policy: max(len(x.policies)-1, 0), offsets: map[groupPartition]int{}}
 	for at, list := range x.offsets {
 		for i, stored := range slices.Backward(list) {
-			if stored.counts() {
+			if stored.isEffective() {
 				o.offsets[at] = i
 				break
 			}
@@ -132,13 +132,13 @@ func (x *unreadCheck) now() outset {
 
 // committed takes each group's highest committed offset at any moment from `since` on, and returns the lowest of
 // these offsets.
-func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartition, since outset) kafka.Offset {
+func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartition, since passStart) kafka.Offset {
 	x.scan()
 	least := permit.Everything
 	for _, name := range groups.Names() {
 		at, most := groupPartition{name, id.Partition}, kafka.Offset(0)
 		for _, stored := range x.offsets[at][since.offsets[at]:] {
-			if stored.counts() {
+			if stored.isEffective() {
 				most = max(most, stored.offset)
 			}
 		}
@@ -149,7 +149,7 @@ func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartiti
 
 // released returns the highest offset up to which the groups, or the time limit, have allowed deletion at any
 // moment from `since` on.
-func (x *unreadCheck) released(r *replica, since outset) (end kafka.Offset) {
+func (x *unreadCheck) released(r *replica, since passStart) (end kafka.Offset) {
 	for _, p := range x.policies[since.policy:] {
 		end = max(end, x.committed(p.groups, r.id, since), x.w.check.retention.olderThan(r.id, p.maxAge))
 	}
@@ -158,9 +158,9 @@ func (x *unreadCheck) released(r *replica, since outset) (end kafka.Offset) {
 
 // checkRaise runs an action that may raise a leader's log start offset, and verifies that the groups allowed the
 // new offset. The effect of a failed action may appear only after a restart.
-func (x *unreadCheck) raises(r *replica, since outset, deed func() (failed bool)) {
+func (x *unreadCheck) checkRaise(r *replica, since passStart, action func() (failed bool)) {
 	before := r.l.Start()
-	failed := deed()
+	failed := action()
 	if x == nil || r.id.TopicID != x.w.load.topic {
 		return
 	}
@@ -191,13 +191,13 @@ func (x *unreadCheck) checkLogStart(r *replica, start kafka.Offset) {
 
 // notePassEnd records which tombstones a finished retention pass allows to be removed. Every replica removes
 // tombstones later, so a subsequent offset reset does not revoke that permission.
-func (x *unreadCheck) heeds(r *replica, since outset) {
+func (x *unreadCheck) notePassEnd(r *replica, since passStart) {
 	x.tombstones[r.id] = max(x.tombstones[r.id], x.released(r, since))
 }
 
 // beforeCleaning is called before the log cleaner examines a replica. A leader that sees no retention.groups allows
 // all tombstones in its log to be removed.
-func (x *unreadCheck) cleans(r *replica) {
+func (x *unreadCheck) beforeCleaning(r *replica) {
 	if x != nil && r.p.Offsets().Leading && r.p.Config().Groups == "" {
 		x.tombstones[r.id] = max(x.tombstones[r.id], r.l.End())
 	}

@@ -89,7 +89,7 @@ func (x *runNotes) open(n *node) (err error) {
 	return err
 }
 
-func (x *runNotes) keep(n *node) {
+func (x *runNotes) checkpoint(n *node) {
 	if n.w.now < x.next {
 		return
 	}
@@ -101,7 +101,7 @@ func (x *runNotes) keep(n *node) {
 
 // checkSegmentAge is called when a log has grown from the offset `from`. A segment that a follower has just begun
 // must be as old as the leader's copy of it.
-func (c *checker) copied(r *replica, from kafka.Offset) {
+func (c *checker) checkSegmentAge(r *replica, from kafka.Offset) {
 	o := r.p.Offsets()
 	leader := c.w.node(c.leaders[term{r.id, o.Epoch}])
 	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil || from < r.l.CompactionState().Used {

@@ -61,15 +61,15 @@ func (n *node) clean() {
 			continue
 		}
 		var err error
-		n.w.check.unread.cleans(r)
+		n.w.check.unread.beforeCleaning(r)
 		wasCleaning := r.round != nil
 		if r.round == nil {
-			r.round, err = cleaner.Begin(r.p, n.job())
+			r.round, err = cleaner.Begin(r.p, n.cleanerJob())
 		} else if done, failure := r.round.Step(); done || failure != nil && !errors.Is(failure, permit.ErrUnconfirmed) {
 			if err = failure; done {
 				n.w.note("%s is compacted: %+v", r, r.round.Summary)
 				n.w.count("log compacted")
-				n.w.check.retention.compacted(r)
+				n.w.check.retention.checkCompaction(r)
 				n.w.result.Faults["tombstone removed"] += int(r.round.Summary.Reaped)
 			}
 			if r.round.IsStale() {
@@ -89,12 +89,12 @@ func (n *node) clean() {
 			n.w.find("%s is not compacted: %v", r, err)
 		}
 		if wasCleaning || n.w.chance(10) {
-			n.w.check.keys(r)
+			n.w.check.checkKeys(r)
 		}
 	}
 }
 
-func (n *node) job() cleaner.Job {
+func (n *node) cleanerJob() cleaner.Job {
 	c := &confirmer{n: n}
 	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
 		Rand: n.rand, Now: c.now, Stamp: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }, Confirm: c.confirm,
@@ -198,20 +198,20 @@ func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h recor
 // checkKeys verifies compaction: reading the replica's committed records must yield the newest value of each key
 // and no deleted key, and the replica must know which tombstones it has removed. A replica that is still copying
 // what its leader has compacted is not in sync and is skipped.
-func (c *checker) keys(r *replica) {
+func (c *checker) checkKeys(r *replica) {
 	s := c.shadowOf(r)
 	end := s.verifiedEnd()
 	if s.rotten || end < r.l.CompactionState().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
 		return
 	}
 	end = c.ledger.decidedBelow(r.id, end)
-	got, want := map[string]newest{}, s.newest.upTo(c, r.id, end)
+	got, want := map[string]lastRecord{}, s.newest.upTo(c, r.id, end)
 	err := eachBatch(r.l, r.l.Start(), end, func(h record.Header, b []byte) error {
-		if !c.ledger.counts(r.id, spanOf(h, b)) {
+		if !c.ledger.isVisible(r.id, spanOf(h, b)) {
 			return nil
 		}
 		return record.Iterate(b, 0, func(x record.Record) error {
-			got[string(x.Key)] = newest{x.Offset, x.Value == nil}
+			got[string(x.Key)] = lastRecord{x.Offset, x.Value == nil}
 			return nil
 		})
 	})
@@ -234,7 +234,7 @@ func (c *checker) keys(r *replica) {
 }
 
 // lastRecord is the offset of a key's newest record, and whether that record is a tombstone.
-type newest struct {
+type lastRecord struct {
 	At      kafka.Offset
 	Deleted bool
 }
@@ -243,17 +243,17 @@ type newest struct {
 type keyTable struct {
 	end  kafka.Offset
 	keys []string // keys lists the keys in order of first appearance.
-	of   map[string]newest
+	of   map[string]lastRecord
 }
 
 // upTo brings the table to the offset `end` and returns the newest record of each key. All transactions below `end`
 // must have ended.
-func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset) map[string]newest {
+func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset) map[string]lastRecord {
 	if t.of == nil || end < t.end {
-		*t = keyTable{of: map[string]newest{}}
+		*t = keyTable{of: map[string]lastRecord{}}
 	}
 	for _, x := range c.historyOf(id).before(t.end, end) {
-		if t.end = x.end; !c.ledger.counts(id, x) {
+		if t.end = x.end; !c.ledger.isVisible(id, x) {
 			continue
 		}
 		c.eachSent(x, func(x record.Record) {
@@ -261,7 +261,7 @@ func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset)
 			if _, known := t.of[key]; !known {
 				t.keys = append(t.keys, key)
 			}
-			t.of[key] = newest{x.Offset, x.Value == nil}
+			t.of[key] = lastRecord{x.Offset, x.Value == nil}
 		})
 	}
 	return t.of
@@ -269,7 +269,7 @@ func (t *keyTable) upTo(c *checker, id kafka.TopicIDPartition, end kafka.Offset)
 
 // checkRetryHeaders verifies, at the end of the simulation, that compaction has kept the headers of each producer's
 // last batches, which the producer may still retry.
-func (c *checker) repeatable(r *replica) {
+func (c *checker) checkRetryHeaders(r *replica) {
 	held, left := map[kafka.Offset]bool{}, map[kafka.ProducerID]int{}
 	// checker.rest has already read this log successfully.
 	_ = eachBatch(r.l, r.l.Start(), r.l.End(), func(h record.Header, _ []byte) error {

@@ -79,7 +79,7 @@ func (n *node) consume(id kafka.TopicIDPartition, q partition.ReadRequest, reply
 	q.MaxBytes, q.MinOne, q.LastFetchedEpoch, q.Replica = cmp.Or(q.MaxBytes, pollBytes), true, kafka.NoLeaderEpoch, kafka.NoBroker
 	var x partition.ReadResult
 	if q.Committed && n.w.plant.stableEarly {
-		x = leader{n}.readBeyond(r, q)
+		x = txnLeader{n}.readBeyond(r, q)
 	} else {
 		x = r.p.Read(q)
 	}

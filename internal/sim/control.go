@@ -14,7 +14,7 @@ import (
 
 // led is told by the quorum.
 func (n *node) led(leading bool, term kafka.LeaderEpoch) {
-	n.office.Led(leading, n.w.moment(), n.heardOf)
+	n.brokerSessions.Led(leading, n.w.moment(), n.lastHeardFrom)
 	n.beats.wake()
 	n.reports.wake()
 	if leading {
@@ -110,7 +110,7 @@ func (n *node) registration() controller.RegisterBroker {
 
 // endSessions fences brokers that were silent for too long.
 func (n *node) endSessions() {
-	over := n.office.Over(n.quorum.Image(), n.id, n.quorum.Leader(), n.w.moment(), sessionTimeout)
+	over := n.brokerSessions.Over(n.quorum.Image(), n.id, n.quorum.Leader(), n.w.moment(), sessionTimeout)
 	if !n.quorum.Decides() {
 		return
 	}
@@ -134,7 +134,7 @@ func (n *node) controllerUpkeep() {
 	image := n.quorum.Image()
 	n.replaceVoters(image)
 	n.inquire(image)
-	if n.w.chance(4) && len(n.office.Full(image)) == 0 {
+	if n.w.chance(4) && len(n.brokerSessions.Full(image)) == 0 {
 		n.note(n.quorum.Submit(controller.BalanceLeaders{}, func(controller.Reply, error) {}))
 	}
 }
@@ -142,7 +142,7 @@ func (n *node) controllerUpkeep() {
 // replaceVoters gives a voter whose directory was replaced its vote back, and takes that of a removed one.
 func (n *node) replaceVoters(image *meta.Image) {
 	if n.w.plan.growing {
-		n.followVoters(image)
+		n.updateVoters(image)
 		return
 	}
 	have := n.quorum.Describe().Voters

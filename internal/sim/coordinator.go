@@ -37,7 +37,7 @@ var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.
 
 func newCoordinator(n *node) *coordinator {
 	c := &coordinator{n: n}
-	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hosted{n},
+	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hostedPartitions{n},
 		Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
 		Wall: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
 		Act: func(s *shard, markers []txn.Marker) {
@@ -54,9 +54,9 @@ func (c *coordinator) newMachine(s *shard) *txn.Machine {
 	settings.Epoch, settings.FirstConnection = s.Epoch(), c.n.w.load.transactions.connections+1
 	settings.TruncatedAt, settings.RecoveredAt = s.Forced().LostAt(), s.Forced().RecoveredAt()
 	m := txn.New(settings)
-	for id := range wornIDs {
+	for id := range oldEpochIDs {
 		if name := transactionalID(id); host.PartitionOf(name, shards) == s.Index() {
-			if err := m.Replay(effect.Stored{Record: worn()[id]}); err != nil {
+			if err := m.Replay(effect.Stored{Record: oldEpochRecords()[id]}); err != nil {
 				c.n.w.find("the record of %s is not read: %v", name, err)
 			}
 		}
@@ -66,11 +66,11 @@ func (c *coordinator) newMachine(s *shard) *txn.Machine {
 
 // oldEpochIDs is the number of transactional IDs that start at producer epoch 32,760, close to exhaustion: one per
 // transaction version.
-const wornIDs = 2
+const oldEpochIDs = 2
 
 // oldEpochRecords returns the state records that put the first transactional IDs at epoch 32,760. They are replayed
 // before any record of the coordinator's log.
-var worn = sync.OnceValue(func() (records [wornIDs]effect.Record) {
+var oldEpochRecords = sync.OnceValue(func() (records [oldEpochIDs]effect.Record) {
 	m := txn.New(txnSettings)
 	m.Loaded(0)
 	m.At(effect.Moment{Wall: kafka.Timestamp(epochOfWorld.UnixMilli())})
@@ -85,10 +85,10 @@ var worn = sync.OnceValue(func() (records [wornIDs]effect.Record) {
 })
 
 // hostedPartitions gives a simulated broker's coordinators access to its partitions.
-type hosted struct{ n *node }
+type hostedPartitions struct{ n *node }
 
 // ByID implements coordruntime.Partitions.
-func (c hosted) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+func (c hostedPartitions) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	r := c.n.replicas[kafka.TopicIDPartition{TopicID: topic, Partition: index}]
 	if r == nil {
 		return nil, kafka.ErrNotLeaderOrFollower
@@ -97,7 +97,7 @@ func (c hosted) ByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partitio
 }
 
 // Failed implements coordruntime.Partitions.
-func (hosted) Failed() map[kafka.TopicIDPartition]error { return nil }
+func (hostedPartitions) Failed() map[kafka.TopicIDPartition]error { return nil }
 
 // Leader implements txnmarker.View.
 func (c *coordinator) Leader(id kafka.TopicIDPartition) (delivery.Leader, bool) {
@@ -135,15 +135,15 @@ func (c *coordinator) work() {
 	}
 	for _, r := range requests {
 		to := c.n.w.node(r.Broker)
-		if c.n.w.chance(stragglers) {
-			c.n.w.load.transactions.straggle(to, func() { leader{to}.writeMarkers(&r.Body, func(*wire.WriteMarkersResponse) {}) })
+		if c.n.w.chance(lateDuplicateOneIn) {
+			c.n.w.load.transactions.deliverLate(to, func() { txnLeader{to}.writeMarkers(&r.Body, func(*wire.WriteMarkersResponse) {}) })
 		}
 		ask(c.n.w, rpc[*wire.WriteMarkersResponse]{from: c.n, to: to, limit: brokerLimit,
-			handle: func(reply func(*wire.WriteMarkersResponse)) { leader{to}.writeMarkers(&r.Body, reply) },
+			handle: func(reply func(*wire.WriteMarkersResponse)) { txnLeader{to}.writeMarkers(&r.Body, reply) },
 			done:   func(answer *wire.WriteMarkersResponse, _ bool) { c.report(c.outbox.Answered(c.host.Now(), r, answer)) }})
 	}
-	if w := c.n.w; len(requests) > 0 && w.load.transactions.trap && !w.healing && c.n.mayLosePower() {
-		w.load.transactions.trap = false
+	if w := c.n.w; len(requests) > 0 && w.load.transactions.crashOnMarkers && !w.healing && c.n.mayLosePower() {
+		w.load.transactions.crashOnMarkers = false
 		w.happened("power cut", "%s, which has just sent markers", c.n)
 		c.n.die(death{kind: powerDrop, back: w.plan.downtime(w)})
 	}
@@ -180,15 +180,15 @@ func (c *coordinator) report(done []delivery.Marker) {
 }
 
 // txnReply is the transaction coordinator's response to any type of request.
-type ruling struct {
+type txnReply struct {
 	code        kafka.ErrorCode
 	producer    txn.Producer    // producer is set for InitProducerId and EndTxn.
 	transaction txn.Transaction // transaction is set for AddPartitionsToTxn and for verifications.
 }
 
-func rulingOf(o host.Outcome) ruling {
-	of := func(code int16, id int64, epoch int16) ruling {
-		return ruling{code: kafka.ErrorCode(code), producer: txn.Producer{ID: kafka.ProducerID(id), Epoch: kafka.ProducerEpoch(epoch)}}
+func txnReplyOf(o host.Outcome) txnReply {
+	of := func(code int16, id int64, epoch int16) txnReply {
+		return txnReply{code: kafka.ErrorCode(code), producer: txn.Producer{ID: kafka.ProducerID(id), Epoch: kafka.ProducerEpoch(epoch)}}
 	}
 	switch r := o.Value.(type) {
 	case *wire.InitProducerIDResponse:
@@ -196,21 +196,21 @@ func rulingOf(o host.Outcome) ruling {
 	case *wire.EndTxnResponse:
 		return of(r.ErrorCode, r.ProducerID, r.ProducerEpoch)
 	case *txn.Admission:
-		return ruling{code: r.Code, transaction: r.Transaction}
+		return txnReply{code: r.Code, transaction: r.Transaction}
 	}
-	return ruling{code: o.Code}
+	return txnReply{code: o.Code}
 }
 
 // txnRequest applies one request to the transaction coordinator's state machine.
-type question func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects
+type txnRequest func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects
 
 // call runs the request q on the coordinator of the transactional ID and passes the response to `reply`. It
 // allocates a new producer ID if the request needs one.
-func (c *coordinator) call(id string, from txn.Client, q question, reply func(ruling)) {
+func (c *coordinator) call(id string, from txn.Client, q txnRequest, reply func(txnReply)) {
 	var ticket *host.Ticket
 	answer := func() {
 		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
-		v := rulingOf(outcome)
+		v := txnReplyOf(outcome)
 		if v.code != txn.ErrNeedsProducerID {
 			reply(v)
 			return

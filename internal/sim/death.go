@@ -57,7 +57,7 @@ func (w *World) proveDeath(dead *node, epoch kafka.BrokerEpoch) {
 		}
 		m.after(w.between(5*time.Millisecond, 60*time.Millisecond), func() {
 			if cut := w.net.cut[dead.id][m.id] || w.net.cut[m.id][dead.id]; dead.life == life && dead.isDown() && !cut {
-				m.saw(dead.id, epoch)
+				m.suspectDead(dead.id, epoch)
 			}
 		})
 	}
@@ -71,7 +71,7 @@ func (w *World) refuse() {
 		return
 	}
 	w.happened("refused connection", "%s by %s", n, m)
-	n.saw(m.id, m.epoch)
+	n.suspectDead(m.id, m.epoch)
 }
 
 // rise starts the node again in d, unless somebody else does before.

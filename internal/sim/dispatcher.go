@@ -23,14 +23,14 @@ type dispatcher struct {
 }
 
 func newDispatcher(n *node) *dispatcher {
-	o := dispatching.Options{Self: n.id, Partitions: hosted{n}, Groups: n.groups.Coordinator,
+	o := dispatching.Options{Self: n.id, Partitions: hostedPartitions{n}, Groups: n.groups.Coordinator,
 		Image: func() *meta.Image { return n.quorum.Image() }, Settings: groupSettings, Clock: n.w.clock, Rand: n.rand, Log: n.log(),
 		Wall: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }}
 	return &dispatcher{dispatching.New(o), n}
 }
 
 // ServedByID implements sharepartitionsvc.Partitions.
-func (c hosted) ServedByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+func (c hostedPartitions) ServedByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	p, code := c.ByID(topic, index)
 	if t := c.n.quorum.Image().Served().TopicByID(topic); p != nil && (t == nil || t.Name != p.Topic()) {
 		return nil, kafka.ErrUnknownTopicID
@@ -61,7 +61,7 @@ func (d *dispatcher) run(e *dispatching.Task) {
 			handle: func(reply func(wire.Message)) { to.dispatcher.respond(copyOf(q), reply) },
 			done:   func(response wire.Message, _ bool) { done(response) }})
 	}
-	w.load.jobs.planted.carry(d.n, q, send, e.OnResponse)
+	w.load.jobs.planted.intercept(d.n, q, send, e.OnResponse)
 }
 
 // copyOf copies a request, as sending it over the network would. The sender may modify the original later, and
@@ -82,7 +82,7 @@ func copyOf(request wire.Request) wire.Request {
 // dead letters.
 func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 	n, x := d.n, d.n.w.load.jobs
-	if n.hang.turnsAway() {
+	if n.hang.rejectsClients() {
 		return
 	}
 	x.planted.arrive(n.groups, q)
@@ -91,7 +91,7 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 		if response != nil {
 			answer := response.Finish()
 			response = nil
-			x.book.responded(n, q, answer)
+			x.check.responded(n, q, answer)
 			reply(answer)
 		}
 	}
@@ -100,16 +100,16 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 }
 
 // shareReply is one partition's part of a ShareFetch or ShareAcknowledge response.
-type shared struct {
+type shareReply struct {
 	id            kafka.TopicIDPartition
 	code, ackCode kafka.ErrorCode
 	deliveries    []queued.Delivery
 }
 
 // serve handles a ShareFetch or ShareAcknowledge request. It replies with nil if the whole request is refused.
-func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
-	n, book := d.n, &d.n.w.load.jobs.book
-	claims := book.claimed(n, r.Partitions)
+func (d *dispatcher) serve(r dispatching.Request, reply func([]shareReply)) {
+	n, book := d.n, &d.n.w.load.jobs.check
+	claims := book.noteAcks(n, r.Partitions)
 	var x *dispatching.Exchange
 	polls := n.loop(func(rest func(time.Duration)) {
 		if x == nil {
@@ -119,10 +119,10 @@ func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
 			rest(x.Deadline().Sub(n.w.moment()))
 			return
 		}
-		answers := []shared{}
+		answers := []shareReply{}
 		for _, o := range x.End(0) {
 			book.replied(claims, o)
-			answers = append(answers, shared{o.TopicIDPartition, o.Code, o.AckCode, o.Deliveries})
+			answers = append(answers, shareReply{o.TopicIDPartition, o.Code, o.AckCode, o.Deliveries})
 		}
 		x.Release()
 		x = nil

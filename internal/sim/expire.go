@@ -63,7 +63,7 @@ func (c *settingsCache) at(n *node, image *meta.Image) *config.Broker {
 }
 
 // heartbeatReply is the controller's response to a broker heartbeat, with the median cluster time if that is known.
-type timed struct {
+type heartbeatReply struct {
 	lifecycle.Heard
 	median *walltime.Median
 }
@@ -114,26 +114,26 @@ func (n *node) expire() {
 	if len(due)+len(named) == 0 {
 		return
 	}
-	n.clear(at, named, func(c clearance) {
+	n.permitDeletion(at, named, func(c deletionPermit) {
 		for _, x := range due {
 			x.r.expire(c, x.below)
 		}
 		for _, r := range named {
-			r.heed(c)
+			r.finishPass(c)
 		}
 	})
 }
 
 // dueReplica is a replica whose records under the offset `below` have expired according to settings that the
 // controller has not confirmed yet.
-type expiring struct {
+type dueReplica struct {
 	r     *replica
 	below kafka.Offset
 }
 
 // maintain runs log maintenance on every replica. It returns the replicas with expired records, and the leaders
 // whose topic sets retention.groups.
-func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
+func (n *node) maintain(at kafka.Timestamp) (due []dueReplica, named []*replica) {
 	for _, r := range n.order {
 		if n.w.plant.keepSegments && !r.p.Offsets().Leading {
 			continue
@@ -143,7 +143,7 @@ func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 		// Keep each producer's last batches. A replica that has never seen a batch would store a retry of it as a
 		// duplicate.
 		if old := n.w.check.beyondRetries(r.id); done.Due > 0 && old > 0 {
-			due = append(due, expiring{r, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end)})
+			due = append(due, dueReplica{r, min(done.Due, n.w.check.historyOf(r.id).spans[old-1].end)})
 		}
 		if _, asks := r.p.OffsetQuery(); asks {
 			named = append(named, r)
@@ -152,12 +152,12 @@ func (n *node) maintain(at kafka.Timestamp) (due []expiring, named []*replica) {
 	return due, named
 }
 
-func (r *replica) expire(c clearance, below kafka.Offset) {
+func (r *replica) expire(c deletionPermit, below kafka.Offset) {
 	if !r.isOpen() {
 		return
 	}
 	w := r.n.w
-	w.check.unread.raises(r, c.began, func() (failed bool) {
+	w.check.unread.checkRaise(r, c.began, func() (failed bool) {
 		done, err := r.p.Expire(c.confirmed, below, c.releases[r].released)
 		r.n.mayNotFail(r, err)
 		w.result.Faults["segment expired"] += len(done.Deleted)

@@ -63,7 +63,7 @@ func (w *World) kill() {
 
 func (w *World) powerCut() {
 	if w.plan.transactional && w.chance(2) {
-		w.load.transactions.trap = true
+		w.load.transactions.crashOnMarkers = true
 		return
 	}
 	if n := w.someNode(); n != nil && n.mayLosePower() {
@@ -298,7 +298,7 @@ func (w *World) allowPageCache() bool {
 func (w *World) leavePageCache() {
 	change := controller.ResourceChange{Resource: meta.TopicResource(w.load.name()),
 		Changes: []controller.ConfigChange{{Key: "durability", Op: controller.ConfigSet, Value: new("fsync")}}}
-	w.insist(controller.AlterConfigs{Resources: []controller.ResourceChange{change}},
+	w.submitUntil(controller.AlterConfigs{Resources: []controller.ResourceChange{change}},
 		func() bool { return w.check.newest.TopicByID(w.load.topic).Configs["durability"] == "fsync" })
 	hasCached := func(n *node) bool {
 		return slices.ContainsFunc(n.order, func(r *replica) bool { return r.p.IsCached() })

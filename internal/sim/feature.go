@@ -75,7 +75,7 @@ func features() []feature {
 		{name: undeleted, oneIn: 3, arm: armUndelete},
 		{name: inRacks, oneIn: 3, shape: shapeRacks},
 		{name: hangingDisk, oneIn: 3, every: 6 * s, inject: hangForAMoment},
-		{name: demotion, oneIn: 2, every: 2 * s, inject: drawMark, effectCounter: demoted},
+		{name: demotion, oneIn: 2, every: 2 * s, inject: randomDemotion, effectCounter: demoted},
 		{name: wrongClock, oneIn: 4, every: s, inject: bootWithWrongClock, shape: shapeOperator},
 		{name: slowStart, oneIn: 4, every: s, inject: bootMostBehind, shape: shapeOperator},
 		{name: backFill, oneIn: 3, shape: smallSegments},
@@ -140,6 +140,6 @@ func shapeOperator(w *World, p *plan) {
 
 func shapeTransactions(w *World, p *plan) {
 	p.transactional = true
-	p.makeRoom()
+	p.slowProducers()
 	smallSegments(w, p) // Small segments make transactions span segments.
 }

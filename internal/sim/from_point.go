@@ -19,7 +19,7 @@ const (
 
 // orderRestore restores the topic once, under another name, from a random retained restore point. If the restore
 // has already begun, orderRestore tries to finish it.
-func (x *archiving) orderRestore(e *coroutine) {
+func (x *archiveFeature) orderRestore(e *coroutine) {
 	w, image := x.w, e.n.quorum.Image()
 	if restores := image.Restores(); len(restores) > 0 {
 		x.endRestore(e, restores[0])
@@ -30,7 +30,7 @@ func (x *archiving) orderRestore(e *coroutine) {
 		return
 	}
 	id := points[w.r.IntN(len(points))].ID
-	point, err := x.of(e).Point(w.context, id)
+	point, err := x.archiveFor(e).Point(w.context, id)
 	if err != nil {
 		return
 	}
@@ -45,7 +45,7 @@ func (x *archiving) orderRestore(e *coroutine) {
 }
 
 // endRestore ends the restore, which opens the topic to clients, once all restored records are committed.
-func (x *archiving) endRestore(e *coroutine, r *meta.Restore) {
+func (x *archiveFeature) endRestore(e *coroutine, r *meta.Restore) {
 	w, t := x.w, e.n.quorum.Image().TopicByName(restoredName)
 	if !r.IsRunning() {
 		return
@@ -57,25 +57,25 @@ func (x *archiving) endRestore(e *coroutine, r *meta.Restore) {
 		}
 		topic.Ends = append(topic.Ends, part.To)
 	}
-	x.check.restored(r.Point, t)
+	x.check.checkRestored(r.Point, t)
 	if e.submit(controller.EndRestore{Number: r.Number, Topics: []controller.PromotedTopic{topic}, At: stampOf(w.moment())}) == nil {
 		w.count(restoreEnded)
 	}
 }
 
 // restore makes a leader of the restored topic append the next batches from the restore point.
-func (x *archiving) restore(e *coroutine, r *replica) {
+func (x *archiveFeature) restore(e *coroutine, r *replica) {
 	w, image, epoch := x.w, e.n.quorum.Image(), r.p.Offsets().Epoch
 	t := image.TopicByID(r.id.TopicID)
 	if t == nil || t.Name != restoredName || !t.Mirror.IsCopying() || !r.isOpen() || !r.p.Mirror(epoch).Leads() {
 		return
 	}
-	point, err := x.of(e).Point(w.context, image.RestoreOf(t.Mirror.Link).Point)
+	point, err := x.archiveFor(e).Point(w.context, image.RestoreOf(t.Mirror.Link).Point)
 	if err != nil {
 		return
 	}
 	there := point.ByID()[t.Mirror.SourceID]
-	cursor, part := x.of(e).Cursor(there, r.id.Partition), there.Partition(r.id.Partition)
+	cursor, part := x.archiveFor(e).Cursor(there, r.id.Partition), there.Partition(r.id.Partition)
 	for range 8 {
 		end := r.p.Offsets().LogEnd
 		if max(end, part.From) >= part.To {

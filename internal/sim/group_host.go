@@ -36,7 +36,7 @@ var groupSettings = sync.OnceValue(func() *config.Broker {
 func newGroupHost(n *node) *groupHost {
 	o := coord.Options{Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.clock, Rand: n.rand, Log: n.log()}
 	wall := func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }
-	h := &groupHost{coord.NewStepped(o, hosted{n}, groupSettings, wall), n}
+	h := &groupHost{coord.NewStepped(o, hostedPartitions{n}, groupSettings, wall), n}
 	n.every(commandLimit, func() {
 		if confirm := h.Unconfirmed(); confirm != nil {
 			n.checkMetadataCurrent(func(isCurrent bool) {
@@ -55,7 +55,7 @@ func (h *groupHost) reconciled() {
 	}
 }
 
-func (h *groupHost) learned(delta meta.Delta, image *meta.Image) {
+func (h *groupHost) metadataChanged(delta meta.Delta, image *meta.Image) {
 	if h != nil {
 		h.Changed(delta, image)
 	}
@@ -112,7 +112,7 @@ func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
 // take registers the arrival of a commit with the checker, and returns its request with the topic name that this
 // broker knows.
 func (h *groupHost) take(c *offsetCommit) *wire.OffsetCommitRequest {
-	c.by.of.book.arrived(c, h)
+	c.by.of.check.arrived(c, h)
 	if t := h.n.quorum.Image().TopicByID(h.n.w.load.topic); t != nil {
 		c.request.Topics[0].Topic = t.PlainName()
 	}
@@ -137,11 +137,11 @@ func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func
 		commit(code)
 		return
 	}
-	leader{h.n}.verify(b, &joining.Claim, commit)
+	txnLeader{h.n}.verify(b, &joining.Claim, commit)
 }
 
 // fetch handles an OffsetFetch request that identifies the topic by name.
-func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
+func (h *groupHost) fetch(g *simGroup, name string, reply func(host.Outcome)) {
 	w := h.n.w
 	asked := func() wire.OffsetFetchRequestGroup {
 		topic := wire.OffsetFetchRequestGroupTopic{Topic: name}
@@ -158,10 +158,10 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 			reply(host.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // The name belongs to a different topic at the moment.
 			return
 		}
-		at := g.book.nextTurn(h)
+		at := g.check.nextOrder(h)
 		h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) }, func(o host.Outcome) {
 			for _, p := range offsetsIn(o) {
-				g.book.fetched(p, at)
+				g.check.fetched(p, at)
 			}
 			reply(o)
 		})

@@ -30,14 +30,14 @@ func shapeGroups(_ *World, p *plan) {
 	p.grouped = true
 	p.partitions = max(p.partitions, 2)
 	p.producers = max(p.producers, p.partitions)
-	p.makeRoom()
+	p.slowProducers()
 }
 
 // groups holds the state that all consumer groups of a simulation share.
 type groups struct {
 	w       *World
 	topic   kafka.TopicID // topic is the ID of __consumer_offsets.
-	all     []*readers
+	all     []*simGroup
 	commits []*offsetCommit // commits lists all offset commits, indexed by the number in their label.
 	members int             // members counts the consumers started so far.
 }
@@ -51,8 +51,8 @@ func (x *groups) begin(topic kafka.TopicID) {
 	for _, kind := range groupKinds {
 		if x.w.plan.hasGroup(kind) {
 			x.w.count(kind)
-			g := &readers{w: x.w, name: kind}
-			g.book = offsetBook{of: g, partitions: make([]bookmark, x.w.plan.partitions)}
+			g := &simGroup{w: x.w, name: kind}
+			g.check = offsetCheck{of: g, partitions: make([]partitionOffsets, x.w.plan.partitions)}
 			x.all = append(x.all, g)
 			g.launch()
 			x.w.after(x.w.upTo(churnEvery), g.churn)
@@ -62,9 +62,9 @@ func (x *groups) begin(topic kafka.TopicID) {
 
 // pending describes a group for which OffsetFetch has not yet returned the end offset of some partition, or returns
 // "" if there is none.
-func (x *groups) unrest() string {
+func (x *groups) pending() string {
 	for _, g := range x.all {
-		for i, p := range g.book.partitions {
+		for i, p := range g.check.partitions {
 			if end := x.w.check.historyOf(x.w.load.partition(i)).end(); p.lastFetched != end && !x.w.load.isPurged() {
 				return fmt.Sprintf("the group %q is at %d of partition %d, which ends at %d", g.name, p.lastFetched, i, end)
 			}
@@ -74,14 +74,14 @@ func (x *groups) unrest() string {
 }
 
 // simGroup is one simulated consumer group. It is named after its feature, such as "classic group".
-type readers struct {
+type simGroup struct {
 	w       *World
 	name    string
 	members []*member // members lists the consumers that are running.
-	book    offsetBook
+	check   offsetCheck
 }
 
-func (g *readers) launch() {
+func (g *simGroup) launch() {
 	x := &g.w.load.groups
 	x.members++
 	m := &member{w: g.w, of: g, name: fmt.Sprint("reader-", x.members), conn: coordinatorConn{w: g.w}, epoch: -1,
@@ -89,18 +89,18 @@ func (g *readers) launch() {
 	g.members = append(g.members, m)
 	switch g.name {
 	case classicGroup:
-		m.protocol = classic{m}
+		m.protocol = classicProtocol{m}
 	case consumerGroup:
-		m.protocol = &incremental{member: m}
+		m.protocol = &consumerProtocol{member: m}
 	default:
-		m.protocol = alone{m}
+		m.protocol = manualAssignment{m}
 	}
 	m.later(m.protocol.join)
 	m.later(m.work)
 }
 
 // churn periodically makes a consumer join, leave, crash, or pause for about a session timeout.
-func (g *readers) churn() {
+func (g *simGroup) churn() {
 	w := g.w
 	if w.healing {
 		return
@@ -140,16 +140,16 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	if c == nil {
 		return false
 	}
-	c.batch = &txnBatch{of: p, work: p.work, to: x.shard(), producer: p.producer, written: w.moment()}
+	c.batch = &txnBatch{of: p, work: p.current, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
 		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
 			func(a groupReply) {
-				if g.book.answered(c, a.Outcome) {
+				if g.check.answered(c, a.Outcome) {
 					w.count("commits in transactions")
 					next()
 					return
 				}
-				p.work.unsure = true
+				p.current.hasUnackedBatch = true
 				p.end(false)
 			})
 	})
@@ -186,7 +186,7 @@ func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, f
 	// The coordinator counts whole milliseconds, so the session may end up to 1 ms early.
 	to, number, lease := l.to, l.sent, w.now+memberSession-time.Millisecond
 	ask(w, rpc[groupReply]{to: to, limit: limit, handle: func(reply func(groupReply)) {
-		if number <= l.arrived || to.hang.turnsAway() {
+		if number <= l.arrived || to.hang.rejectsClients() {
 			return
 		}
 		l.arrived = number

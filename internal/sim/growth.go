@@ -39,7 +39,7 @@ func shapeGrowth(w *World, p *plan) {
 	p.growing = true
 	p.nodes, p.partitions = 5, max(p.partitions, 2)
 	p.producers = p.partitions
-	p.makeRoom()
+	p.slowProducers()
 	requireTwoReplicas(w, p)
 }
 
@@ -55,7 +55,7 @@ func armGrowth(w *World) {
 	g := &growth{w: w}
 	w.count(growing)
 	w.after(time.Second, g.act)
-	w.after(time.Second, g.tend)
+	w.after(time.Second, g.replaceMachines)
 	w.growth = g
 }
 
@@ -137,9 +137,9 @@ func (g *growth) exchangeDisk(n *node) {
 
 // replaceMachines stops a decommissioned broker once it may go, and gives the ID of a removed broker to a new
 // machine. Until then the broker is restarted on its old data directory, as a supervisor would do.
-func (g *growth) tend() {
+func (g *growth) replaceMachines() {
 	w, image := g.w, g.w.check.newest
-	w.after(w.about(tendEvery), g.tend)
+	w.after(w.about(tendEvery), g.replaceMachines)
 	for _, n := range w.nodes {
 		b := image.Broker(n.id)
 		switch stage := image.DepartureOf(n.id).Stage; {
@@ -173,7 +173,7 @@ func (g *growth) mayVote(n *node) bool {
 
 // pending describes an unfinished drain, replacement or rebalance, or returns "" if there is none. It also takes
 // the operator actions that are needed to finish.
-func (g *growth) unfinished() string {
+func (g *growth) pending() string {
 	if g == nil {
 		return ""
 	}

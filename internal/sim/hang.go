@@ -13,15 +13,15 @@ const hangingDisk = "hanging disk"
 
 // diskHang is the state of a broker whose disk hangs. The production diskstall.Watch decides when the broker
 // notices the hang.
-type hang struct {
+type diskHang struct {
 	n     *node
 	until time.Duration
 	// blocksQuorum is true if the broker's metadata quorum member also waits for the disk. Otherwise that member
 	// keeps running and could stay leader forever.
-	ofMember bool
-	watch    stall.Watch
-	probes   int64 // probes counts the completed disk probes.
-	fenced   bool  // fenced is true once the controller has confirmed that the broker is fenced.
+	blocksQuorum bool
+	watch        stall.Watch
+	probes       int64 // probes counts the completed disk probes.
+	fenced       bool  // fenced is true once the controller has confirmed that the broker is fenced.
 }
 
 func hangForAMoment(w *World) {
@@ -32,8 +32,8 @@ func (w *World) hangDisks(count int, d time.Duration) {
 	ofMember := !w.chance(3)
 	for _, i := range w.r.Perm(len(w.nodes))[:count] {
 		if n := w.nodes[i]; !n.isDown() && n.hang == nil {
-			n.hang = &hang{n: n, until: w.now + d, ofMember: ofMember}
-			w.happened(hangingDisk, "%s for %s, with its member of the quorum: %v", n, d, n.hang.ofMember)
+			n.hang = &diskHang{n: n, until: w.now + d, blocksQuorum: ofMember}
+			w.happened(hangingDisk, "%s for %s, with its member of the quorum: %v", n, d, n.hang.blocksQuorum)
 			n.after(stall.Tick, n.hang.tick)
 		}
 	}
@@ -41,16 +41,16 @@ func (w *World) hangDisks(count int, d time.Duration) {
 
 // blocks reports whether disk writes currently hang. Like the next three methods, it accepts a nil receiver, which
 // means a healthy disk.
-func (h *hang) blocks() bool { return h != nil && h.n.w.now < h.until }
+func (h *diskHang) blocks() bool { return h != nil && h.n.w.now < h.until }
 
-func (h *hang) blocksMember() bool { return h.blocks() && h.ofMember }
+func (h *diskHang) blocksMember() bool { return h.blocks() && h.blocksQuorum }
 
-func (h *hang) isNoticed() bool { return h != nil && h.watch.Hangs() > 0 }
+func (h *diskHang) isNoticed() bool { return h != nil && h.watch.Hangs() > 0 }
 
 // rejectsClients reports whether the broker closes client connections because it was fenced for its hung disk.
-func (h *hang) turnsAway() bool { return h != nil && h.fenced }
+func (h *diskHang) rejectsClients() bool { return h != nil && h.fenced }
 
-func (h *hang) tick() {
+func (h *diskHang) tick() {
 	n := h.n
 	if !h.blocks() {
 		h.probes++
@@ -63,12 +63,12 @@ func (h *hang) tick() {
 		return
 	}
 	if h.isNoticed() && n.epoch >= 0 {
-		h.giveUpRoles()
+		h.resignRoles()
 	}
 	n.after(stall.Tick, h.tick)
 }
 
-func (h *hang) giveUpRoles() {
+func (h *diskHang) resignRoles() {
 	n := h.n
 	if n.quorum.Decides() && !h.blocksMember() {
 		n.note(n.quorum.Resign())
@@ -76,7 +76,7 @@ func (h *hang) giveUpRoles() {
 	beat := controller.Heartbeat{Broker: n.id, Epoch: n.epoch, Applied: n.applied, WantFence: true}
 	if to := n.w.someNode(); to != nil && to != n {
 		ask(n.w, rpc[lifecycle.Heard]{from: n, to: to, limit: heartbeatTimeout,
-			handle: func(reply func(lifecycle.Heard)) { to.hear(beat, false, reply) },
+			handle: func(reply func(lifecycle.Heard)) { to.handleHeartbeat(beat, false, reply) },
 			done:   func(a lifecycle.Heard, ok bool) { h.fenced = h.fenced || ok && a.Err == nil && a.Result.Fenced }})
 	}
 }

@@ -39,13 +39,13 @@ const (
 // shareFeature simulates the share group and the operator who manages it. The pointer is nil in a simulation
 // without a share group.
 type shareFeature struct {
-	w        *World
-	settings map[string]string
-	workers  []*worker // consumers lists the share consumers that are running.
-	hired    int       // started counts the share consumers started so far.
-	idle     []*line   // idle lists the share sessions that stopped consumers have left open.
-	book     shareCheck
-	planted  sharePlant
+	w         *World
+	settings  map[string]string
+	consumers []*shareConsumer // consumers lists the share consumers that are running.
+	started   int              // started counts the share consumers started so far.
+	idle      []*shareSession  // idle lists the share sessions that stopped consumers have left open.
+	check     shareCheck
+	planted   sharePlant
 	// isOver is true once the final checks are done and the share consumers have stopped for good.
 	isOver bool
 }
@@ -62,7 +62,7 @@ func newShareFeature(w *World) *shareFeature {
 	if !w.chance(4) {
 		x.settings[config.DeadLetterTopicKey] = deadLetterTopic
 	}
-	x.book = newJobBook(w, groupSettings().ShareGroupInForce(x.settings))
+	x.check = newJobBook(w, groupSettings().ShareGroupInForce(x.settings))
 	x.planted = sharePlant{shareFaults: w.plant.jobs}
 	return x
 }
@@ -83,7 +83,7 @@ func (x *shareFeature) setUp(next func()) {
 				controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(x.settings[key])})
 		}
 		w.order("settings of the share group", controller.AlterConfigs{Resources: []controller.ResourceChange{change}})
-	case x.book.settings.DeadLetterTopic != "" && image.TopicByName(deadLetterTopic) == nil:
+	case x.check.settings.DeadLetterTopic != "" && image.TopicByName(deadLetterTopic) == nil:
 		w.order("dead letter topic", keptTopic(deadLetterTopic, 2, 3, 2))
 	default:
 		next()
@@ -109,10 +109,10 @@ func (x *shareFeature) begin() {
 	}
 	w := x.w
 	w.count(shareGroup)
-	x.hire()
+	x.startConsumer()
 	w.after(w.upTo(churnEvery), x.churn)
-	if x.book.settings.DeadLetterTopic != "" {
-		w.after(w.upTo(4*time.Second), x.meddle)
+	if x.check.settings.DeadLetterTopic != "" {
+		w.after(w.upTo(4*time.Second), x.toggleDeadLetters)
 	}
 	if w.plan.has(soughtBack) {
 		w.after(w.between(time.Second, 2*resetsEvery), x.stopAndReset)
@@ -126,17 +126,17 @@ func (x *shareFeature) churn() {
 		return
 	}
 	w.after(w.upTo(2*churnEvery), x.churn)
-	if len(x.workers) == 0 {
+	if len(x.consumers) == 0 {
 		return
 	}
-	k := x.workers[w.r.IntN(len(x.workers))]
+	k := x.consumers[w.r.IntN(len(x.consumers))]
 	switch draw := w.r.IntN(8); {
-	case draw < 4 && len(x.workers) < membersMax:
-		x.hire()
+	case draw < 4 && len(x.consumers) < membersMax:
+		x.startConsumer()
 	case draw < 5:
 		w.happened("workers left", "%s", k.name)
 		k.leave()
-		k.hangUp()
+		k.closeSessions()
 		x.replace()
 	case draw < 6:
 		k.die()
@@ -147,19 +147,19 @@ func (x *shareFeature) churn() {
 }
 
 func (x *shareFeature) replace() {
-	if len(x.workers) == 0 {
-		x.hire()
+	if len(x.consumers) == 0 {
+		x.startConsumer()
 	}
 }
 
 // toggleDeadLetters repeatedly makes the dead letter topic refuse dead letters for a while. A settings change may
 // be applied late, so the function keeps running after faults have stopped.
-func (x *shareFeature) meddle() {
+func (x *shareFeature) toggleDeadLetters() {
 	if x.isOver {
 		return
 	}
 	w := x.w
-	w.after(w.between(commandLimit, 3*commandLimit), x.meddle)
+	w.after(w.between(commandLimit, 3*commandLimit), x.toggleDeadLetters)
 	set := func(kind, value string) {
 		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.TopicResource(deadLetterTopic),
 			Changes: []controller.ConfigChange{{Key: config.DeadLettersKey, Op: controller.ConfigSet, Value: &value}}}}})
@@ -174,10 +174,10 @@ func (x *shareFeature) meddle() {
 // stop makes all share consumers leave the group. Their share sessions stay open, so the partition leaders keep the
 // group's state in memory.
 func (x *shareFeature) stop() {
-	for len(x.workers) > 0 {
-		k := x.workers[0]
+	for len(x.consumers) > 0 {
+		k := x.consumers[0]
 		k.leave()
-		x.idle = append(x.idle, k.lines...)
+		x.idle = append(x.idle, k.sessions...)
 	}
 }
 
@@ -221,7 +221,7 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 		to = append(to, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: start}})
 	}
 	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
-		asked := x.book.resetting(to)
+		asked := x.check.noteReset(to)
 		h.call(func(waiter *purgatory.Waiter) *host.Ticket { return h.ResetShares(waiter, shareGroup, to) }, func(o host.Outcome) {
 			asked.answered(o)
 			reply(o)
@@ -261,7 +261,7 @@ func (x *shareFeature) stored(id kafka.TopicIDPartition) *queued.Stored {
 }
 
 // pending describes a share-partition that still has unfinished records, or returns "" if there is none.
-func (x *shareFeature) unrest() string {
+func (x *shareFeature) pending() string {
 	if x == nil || x.isOver || x.w.load.isPurged() {
 		return ""
 	}
@@ -271,12 +271,12 @@ func (x *shareFeature) unrest() string {
 			return fmt.Sprintf("the share group has %+v of partition %d, which ends at %d", s, i, end)
 		}
 	}
-	return unless(len(x.workers) > 0, "the share group is stopped")
+	return unless(len(x.consumers) > 0, "the share group is stopped")
 }
 
 // finalCheck verifies that every record is accounted for, and then stops the share consumers, because the later
 // phases of the simulation need logs that nothing writes to.
-func (x *shareFeature) rest() {
+func (x *shareFeature) finalCheck() {
 	if x == nil {
 		return
 	}
@@ -288,22 +288,22 @@ func (x *shareFeature) rest() {
 		x.stop()
 		x.reset(w.now+peaceMax, func() { isReset = true })
 		w.await("the share group is not reset", func() string { return unless(isReset, "it is refused") })
-		x.hire()
+		x.startConsumer()
 		w.await("UNDELIVERED after a reset", w.unrest)
 		x.checkAccounted()
 	}
-	x.dismiss()
+	x.shutDown()
 }
 
 func (x *shareFeature) checkAccounted() {
 	for i := range x.w.plan.partitions {
 		if id := x.w.load.partition(i); !x.w.load.isPurged() {
-			x.book.checkAccounted(id, x.stored(id))
+			x.check.checkAccounted(id, x.stored(id))
 		}
 	}
 }
 
-func (x *shareFeature) dismiss() {
+func (x *shareFeature) shutDown() {
 	x.isOver = true
 	x.stop()
 	x.closeIdle()

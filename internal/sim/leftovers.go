@@ -40,6 +40,6 @@ func (x *leftovers) remove(n *node, image *meta.Image) {
 
 // includes reports whether this process has learned that the directory may be deleted. Loading a metadata snapshot
 // can hide a removal.
-func (x *leftovers) names(dir kafka.TopicPartition) bool {
+func (x *leftovers) includes(dir kafka.TopicPartition) bool {
 	return slices.ContainsFunc(x.noted, func(r datadir.Removal) bool { return r.Topic == dir.Topic && r.ID.Partition == dir.Partition })
 }

@@ -12,26 +12,26 @@ import (
 
 // livenessState holds a simulated broker's heartbeat state and its evidence that other brokers have died. Package
 // lifecycle decides which messages are sent to whom.
-type presence struct {
-	heartbeater   lifecycle.Heartbeater
-	shutdown      *lifecycle.ControlledShutdown // shutdown is set only during a controlled shutdown.
-	lastContact   time.Time                     // lastContact is the send time of the last heartbeat that got a response.
-	isolated      bool                          // isolated is true if the controller has not responded for a session timeout.
-	members       map[kafka.BrokerID]time.Time
-	office        lifecycle.Sessions
-	deathDetector lifecycle.Witness
+type livenessState struct {
+	heartbeater    lifecycle.Heartbeater
+	shutdown       *lifecycle.ControlledShutdown // shutdown is set only during a controlled shutdown.
+	lastContact    time.Time                     // lastContact is the send time of the last heartbeat that got a response.
+	isolated       bool                          // isolated is true if the controller has not responded for a session timeout.
+	members        map[kafka.BrokerID]time.Time
+	brokerSessions lifecycle.Sessions
+	deathDetector  lifecycle.Witness
 	// These background loops send heartbeats, notify the local quorum member of deaths, probe suspected brokers,
 	// and report deaths to the controller.
-	beats, tellings, questions, reports *loop
+	beats, quorumNotices, deathProbes, reports *loop
 }
 
-func (n *node) newPresence() presence {
-	return presence{heartbeater: lifecycle.NewHeartbeater(n.id), office: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, lastContact: n.w.moment(),
-		beats: n.loop(n.beat), tellings: n.loop(n.notifyQuorum), questions: n.loop(n.probeSuspects), reports: n.loop(n.reportTheDead)}
+func (n *node) newLivenessState() livenessState {
+	return livenessState{heartbeater: lifecycle.NewHeartbeater(n.id), brokerSessions: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, lastContact: n.w.moment(),
+		beats: n.loop(n.beat), quorumNotices: n.loop(n.notifyQuorum), deathProbes: n.loop(n.probeSuspects), reports: n.loop(n.reportDeaths)}
 }
 
 // lastHeardFrom returns when the last metadata quorum message arrived from the given broker.
-func (n *node) heardOf(id kafka.BrokerID) time.Time { return n.members[id] }
+func (n *node) lastHeardFrom(id kafka.BrokerID) time.Time { return n.members[id] }
 
 var heartbeatTimeout = lifecycle.HeartbeatTimeout(sessionTimeout, heartbeatEvery)
 
@@ -44,12 +44,12 @@ func (n *node) beat(rest func(time.Duration)) {
 	}
 	leader, sent := n.quorum.Leader(), n.w.moment()
 	send := func() {
-		n.say(lifecycle.HeartbeatRoute{To: leader}, func(a lifecycle.Heard) {
+		n.sendHeartbeat(lifecycle.HeartbeatRoute{To: leader}, func(a lifecycle.Heard) {
 			if a.Err == nil {
-				n.contact(leader, sent)
+				n.noteContact(leader, sent)
 			}
 			if n.shutdown != nil {
-				n.goOnLeaving(a, rest)
+				n.continueShutdown(a, rest)
 				return
 			}
 			n.heartbeater.RecordResult(leader, a.Err)
@@ -76,11 +76,11 @@ func (n *node) beat(rest func(time.Duration)) {
 }
 
 // continueShutdown handles a heartbeat response during a controlled shutdown, and stops the broker once it may go.
-func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
+func (n *node) continueShutdown(a lifecycle.Heard, rest func(time.Duration)) {
 	now := n.w.moment()
 	majority := now
 	if n.quorum.Leader() == n.id {
-		majority = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.heardOf, now)
+		majority = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.lastHeardFrom, now)
 	}
 	again, over, _ := n.shutdown.HandleReply(a.Result, a.Err, now, majority)
 	if over {
@@ -91,9 +91,9 @@ func (n *node) goOnLeaving(a lifecycle.Heard, rest func(time.Duration)) {
 }
 
 // noteContact records that the controller has responded to a heartbeat that was sent at the time `sent`.
-func (n *node) contact(leader kafka.BrokerID, sent time.Time) {
+func (n *node) noteContact(leader kafka.BrokerID, sent time.Time) {
 	if leader == n.id {
-		sent = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.heardOf, sent)
+		sent = lifecycle.LastMajorityContact(n.id, n.quorum.Describe().Voters, n.lastHeardFrom, sent)
 	}
 	n.lastContact = sent
 	n.updateIsolation()
@@ -109,7 +109,7 @@ func (n *node) updateIsolation() {
 }
 
 // sendHeartbeat sends a heartbeat to the presumed quorum leader, and follows any redirect to another broker.
-func (n *node) say(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
+func (n *node) sendHeartbeat(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
 	none := lifecycle.Heard{Result: controller.HeartbeatResult{Fenced: true}, Hint: kafka.NoBroker, Err: errNoAnswer}
 	if r.To == kafka.NoBroker {
 		done(none)
@@ -119,10 +119,10 @@ func (n *node) say(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
 	to := n.w.node(r.To)
 	reading, sent := n.time.Read(), n.clock.Now()
 	report, full := n.slowReport(), n.relief != nil && n.dir.Full()
-	ask(n.w, rpc[timed]{from: n, to: to, limit: heartbeatTimeout, handle: func(reply func(timed)) {
-		to.relief.hear(n.id, report)
-		to.hear(h, full, func(a lifecycle.Heard) { reply(timed{a, to.median(n.id, reading)}) })
-	}, done: func(t timed, ok bool) {
+	ask(n.w, rpc[heartbeatReply]{from: n, to: to, limit: heartbeatTimeout, handle: func(reply func(heartbeatReply)) {
+		to.relief.noteReport(n.id, report)
+		to.handleHeartbeat(h, full, func(a lifecycle.Heard) { reply(heartbeatReply{a, to.median(n.id, reading)}) })
+	}, done: func(t heartbeatReply, ok bool) {
 		a := t.Heard
 		if !ok {
 			a = none
@@ -130,7 +130,7 @@ func (n *node) say(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
 			n.time.SetMedian(*t.median, sent)
 		}
 		if r.Follow(a.Hint) {
-			n.say(r, done)
+			n.sendHeartbeat(r, done)
 			return
 		}
 		done(a)
@@ -138,19 +138,19 @@ func (n *node) say(r lifecycle.HeartbeatRoute, done func(lifecycle.Heard)) {
 }
 
 // handleHeartbeat processes a broker's heartbeat on the quorum leader.
-func (n *node) hear(h controller.Heartbeat, full bool, reply func(lifecycle.Heard)) {
+func (n *node) handleHeartbeat(h controller.Heartbeat, full bool, reply func(lifecycle.Heard)) {
 	now := n.w.moment()
-	if a, known := n.office.Hear(n.quorum.Image(), n.quorum.Leader(), h, full, now); known {
+	if a, known := n.brokerSessions.Hear(n.quorum.Image(), n.quorum.Leader(), h, full, now); known {
 		reply(a)
 		return
 	}
 	n.note(n.quorum.Submit(h, func(r controller.Reply, err error) {
-		reply(n.office.Decided(n.quorum.Image(), h, r, err, now.Add(-lifecycle.Mute(heartbeatEvery))))
+		reply(n.brokerSessions.Decided(n.quorum.Image(), h, r, err, now.Add(-lifecycle.Mute(heartbeatEvery))))
 	}))
 }
 
 // metadataChanged wakes the death reports, and if necessary the heartbeat, when broker registrations have changed.
-func (n *node) learned(delta meta.Delta, image *meta.Image) {
+func (n *node) metadataChanged(delta meta.Delta, image *meta.Image) {
 	if len(delta.Brokers()) == 0 {
 		return
 	}
@@ -161,10 +161,10 @@ func (n *node) learned(delta meta.Delta, image *meta.Image) {
 }
 
 // suspectDead records that the connections to another broker were closed and a new connection was refused.
-func (n *node) saw(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
+func (n *node) suspectDead(other kafka.BrokerID, epoch kafka.BrokerEpoch) {
 	n.deathDetector.Saw(other, epoch)
-	n.tellings.wake()
-	n.questions.wake()
+	n.quorumNotices.wake()
+	n.deathProbes.wake()
 	n.reports.wake()
 }
 
@@ -193,7 +193,7 @@ func (n *node) probeSuspects(rest func(time.Duration)) {
 			done: func(epoch kafka.BrokerEpoch, ok bool) {
 				if ok && !n.w.plant.neverForgive {
 					n.deathDetector.Answered(q, epoch)
-					n.tellings.wake()
+					n.quorumNotices.wake()
 				}
 				if open--; open == 0 {
 					rest(lifecycle.Pause(len(questions)))
@@ -203,7 +203,7 @@ func (n *node) probeSuspects(rest func(time.Duration)) {
 }
 
 // reportDeaths reports the brokers that appear dead to the quorum leader.
-func (n *node) reportTheDead(rest func(time.Duration)) {
+func (n *node) reportDeaths(rest func(time.Duration)) {
 	leader := n.quorum.Leader()
 	reports := n.deathDetector.Reports(n.quorum.Image(), leader)
 	open, left := len(reports), 0
@@ -224,14 +224,14 @@ func (n *node) reportTheDead(rest func(time.Duration)) {
 			continue
 		}
 		to := n.w.node(leader)
-		ask(n.w, rpc[kafka.ErrorCode]{from: n, to: to, limit: commandLimit, handle: func(reply func(kafka.ErrorCode)) { to.examine(r, n.id, reply) },
+		ask(n.w, rpc[kafka.ErrorCode]{from: n, to: to, limit: commandLimit, handle: func(reply func(kafka.ErrorCode)) { to.verifyDeath(r, n.id, reply) },
 			done: func(code kafka.ErrorCode, ok bool) { end(ok && n.deathDetector.Reported(r, code)) }})
 	}
 }
 
 // verifyDeath handles a death report on the controller. It checks the reported broker itself before fencing it.
-func (n *node) examine(r lifecycle.Report, reporter kafka.BrokerID, reply func(kafka.ErrorCode)) {
-	if !n.office.Leads() {
+func (n *node) verifyDeath(r lifecycle.Report, reporter kafka.BrokerID, reply func(kafka.ErrorCode)) {
+	if !n.brokerSessions.Leads() {
 		reply(kafka.ErrNotController)
 		return
 	}

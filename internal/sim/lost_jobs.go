@@ -43,12 +43,12 @@ func (x *shareFeature) rewind() {
 		w.leavePageCache()
 	}
 	w.await("before a forced recovery", w.unrest)
-	w.insist(keptTopic(lostTopic, 1, 2, 1), func() bool { return w.check.newest.TopicByName(lostTopic) != nil })
+	w.submitUntil(keptTopic(lostTopic, 1, 2, 1), func() bool { return w.check.newest.TopicByName(lostTopic) != nil })
 	id := kafka.TopicIDPartition{TopicID: w.check.newest.TopicByName(lostTopic).ID}
 	state := func() meta.Partition { now, _ := w.check.newest.Partition(id); return now }
 	w.await("the topic for a forced recovery", w.unrest)
-	w.check.unseen, x.book.lost = id, &lostRecords{id: id}
-	x.workOff(state, math.MaxInt64) // Require no deliveries yet, because the group may start at the log end.
+	w.check.unseen, x.check.lost = id, &lostRecords{id: id}
+	x.appendAndConsume(state, math.MaxInt64) // Require no deliveries yet, because the group may start at the log end.
 
 	ahead := w.node(state().Leader)
 	kept := ahead.replicas[id].l.End()
@@ -57,18 +57,18 @@ func (x *shareFeature) rewind() {
 	w.await("a follower stays in sync", func() string {
 		return unless(!state().InSync(behind.id) && len(state().ELR) == 0 && state().Leader == ahead.id, state().String())
 	})
-	x.workOff(state, kept)
+	x.appendAndConsume(state, kept)
 
 	ahead.die(death{kind: processEnd, back: -1})
 	behind.boot()
-	w.force(shareRewound, behind, id, state)
-	x.workOff(state, kept)
+	w.forceRecovery(shareRewound, behind, id, state)
+	x.appendAndConsume(state, kept)
 }
 
 // appendAndConsume appends records while no share consumer runs. It then starts a consumer and requires every
 // record from the offset `from` on to be delivered and finished.
-func (x *shareFeature) workOff(state func() meta.Partition, from kafka.Offset) {
-	w, lost := x.w, x.book.lost
+func (x *shareFeature) appendAndConsume(state func() meta.Partition, from kafka.Offset) {
+	w, lost := x.w, x.check.lost
 	var r *replica
 	w.await("the jobs have no leader", func() string {
 		if n := w.node(state().Leader); n != nil {
@@ -79,7 +79,7 @@ func (x *shareFeature) workOff(state func() meta.Partition, from kafka.Offset) {
 	r.n.after(0, r.appendUnseen)
 	w.goOn(tickEvery)
 	lost.seen = map[kafka.Offset]bool{}
-	x.hire()
+	x.startConsumer()
 	w.await("UNDELIVERED, or not finished", func() string {
 		s := x.stored(lost.id)
 		return unless(s != nil && s.Epoch == state().LeaderEpoch && s.Start() == r.l.End(), fmt.Sprintf("the share group has %+v", s))

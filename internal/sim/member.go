@@ -16,7 +16,7 @@ import (
 // reads records and commits offsets.
 type member struct {
 	w        *World
-	of       *readers
+	of       *simGroup
 	name     string
 	protocol protocol
 	conn     coordinatorConn
@@ -82,12 +82,12 @@ func (m *member) own(partitions []int32) {
 			m.assigned[i] = &ownedPartition{position: kafka.NoOffset}
 		}
 	}
-	m.of.book.owns(m)
+	m.of.check.checkSoleOwner(m)
 }
 
 func (m *member) renew(a groupReply) {
 	m.lease = max(m.lease, a.lease)
-	m.of.book.owns(m)
+	m.of.check.checkSoleOwner(m)
 }
 
 // work starts the consumer's next action: fetching committed offsets, or reading. It sometimes fetches offsets that
@@ -141,7 +141,7 @@ func (m *member) read(index int) {
 				// The retention checker has already verified this log start offset.
 				c.position = max(c.position, a.offsets.LogStart)
 			}
-			m.of.book.processed(index, q.From, c.position)
+			m.of.check.processed(index, q.From, c.position)
 			hasMore := c.position > q.From && c.position < a.offsets.HighWatermark
 			switch {
 			case !m.runs():
@@ -165,7 +165,7 @@ func (m *member) commit() {
 	}
 	send := func() {
 		m.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
-			if m.of.book.answered(c, a.Outcome) {
+			if m.of.check.answered(c, a.Outcome) {
 				m.w.count(commitsOf + m.of.name)
 				for _, p := range c.partitions() {
 					claims[p.Partition].committed = kafka.Offset(p.Offset)

@@ -35,7 +35,7 @@ const (
 
 // mirrorFeature simulates the source cluster of a mirror and the operator who migrates from it. The pointer is nil
 // in a simulation without a mirror.
-type mirroring struct {
+type mirrorFeature struct {
 	w       *World
 	sources []*sourceLog
 	// isLossy is true if the source loses records. Only a source that does not lose records applies retention,
@@ -51,7 +51,7 @@ type mirroring struct {
 }
 
 func armMirror(w *World) {
-	m := &mirroring{w: w, isLossy: !w.plan.compacted && w.chance(3), cutover: w.now + w.between(time.Second, 4*time.Second)}
+	m := &mirrorFeature{w: w, isLossy: !w.plan.compacted && w.chance(3), cutover: w.now + w.between(time.Second, 4*time.Second)}
 	if m.forceAt = m.cutover; w.chance(2) {
 		m.forceAt += time.Second
 	}
@@ -62,18 +62,18 @@ func armMirror(w *World) {
 		m.sources = append(m.sources, &sourceLog{w: w, all: map[sourceKey]*sourceBatch{}})
 	}
 	w.mirroring = m
-	m.live()
+	m.runSource()
 	w.after(m.cutover-w.now, m.promote)
 }
 
 // runSource writes to the source cluster until the cutover, and occasionally makes the source restart, lose records
 // or apply retention.
-func (m *mirroring) live() {
+func (m *mirrorFeature) runSource() {
 	w := m.w
 	if w.now >= m.cutover || w.healing {
 		return
 	}
-	w.after(w.upTo(w.plan.writeEvery), m.live)
+	w.after(w.upTo(w.plan.writeEvery), m.runSource)
 	s := m.sources[w.r.IntN(len(m.sources))]
 	switch s.write(); {
 	case w.chance(30):
@@ -87,7 +87,7 @@ func (m *mirroring) live() {
 }
 
 // command converts the topic creation into a mirror creation. With a nil receiver it returns `create` unchanged.
-func (m *mirroring) command(create controller.CreateTopics) controller.Command {
+func (m *mirrorFeature) command(create controller.CreateTopics) controller.Command {
 	if m == nil {
 		return create
 	}
@@ -109,7 +109,7 @@ func (m *mirroring) command(create controller.CreateTopics) controller.Command {
 
 // isSetUp reports whether the mirror topic has the settings that are not copied from the source. If not, it
 // requests them.
-func (m *mirroring) isSetUp(t *meta.Topic, configs func() []controller.Setting) bool {
+func (m *mirrorFeature) isSetUp(t *meta.Topic, configs func() []controller.Setting) bool {
 	if m == nil || t.Configs["min.insync.replicas"] != "" {
 		return true
 	}
@@ -123,13 +123,13 @@ func (m *mirroring) isSetUp(t *meta.Topic, configs func() []controller.Setting) 
 	return false
 }
 
-func (m *mirroring) alter(t *meta.Topic, changes []controller.ConfigChange) {
+func (m *mirrorFeature) alter(t *meta.Topic, changes []controller.ConfigChange) {
 	of := controller.ResourceChange{Resource: meta.TopicResource(t.Name), Changes: changes}
 	m.w.order("settings of the mirror", controller.AlterConfigs{Resources: []controller.ResourceChange{of}})
 }
 
 // isCopying reports whether the topic is still a mirror, that is, not yet promoted.
-func (m *mirroring) isCopying() bool {
+func (m *mirrorFeature) isCopying() bool {
 	if m == nil || m.w.load.isPurged() {
 		return false
 	}
@@ -139,7 +139,7 @@ func (m *mirroring) isCopying() bool {
 
 // afterPromotion calls `begin` once the mirror has been promoted. It starts clients that would fail on a read-only
 // mirror.
-func (m *mirroring) afterPromotion(begin func()) {
+func (m *mirrorFeature) afterPromotion(begin func()) {
 	if m.isCopying() {
 		m.w.after(100*time.Millisecond, func() { m.afterPromotion(begin) })
 		return
@@ -148,7 +148,7 @@ func (m *mirroring) afterPromotion(begin func()) {
 }
 
 // promote keeps requesting the mirror's promotion until it has happened, and then removes the settings in unstated.
-func (m *mirroring) promote() {
+func (m *mirrorFeature) promote() {
 	w := m.w
 	t := w.check.newest.TopicByID(w.load.topic)
 	if !m.isCopying() {
@@ -179,7 +179,7 @@ func (m *mirroring) promote() {
 // copier is the fetch state of a mirror partition's leader in one leader epoch. It stands in for package mirrorsvc.
 type copier struct {
 	epoch      kafka.LeaderEpoch
-	course     convert.CopyState
+	progress   convert.CopyState
 	tail       convert.Tail
 	connection int // connection identifies the connection to the source. -1 means that the divergence check must start again.
 	waits      bool
@@ -204,7 +204,7 @@ func (n *node) copy() {
 			continue
 		}
 		if r.copier == nil || r.copier.epoch != epoch {
-			r.copier = &copier{epoch: epoch, course: convert.CopyState{DivergenceDelay: 5 * copyEvery}, connection: -1}
+			r.copier = &copier{epoch: epoch, progress: convert.CopyState{DivergenceDelay: 5 * copyEvery}, connection: -1}
 		}
 		r.copier.fetch(r, n.w.mirroring.sources[r.id.Partition])
 	}
@@ -223,19 +223,19 @@ func (c *copier) fetch(r *replica, s *sourceLog) {
 	}
 	if c.connection < 0 || c.connection != s.connection && !w.plant.copyUnchecked {
 		c.tail, c.connection = mirror.TailOf(r.p), s.connection
-		c.course.Begin(c.tail, true)
+		c.progress.Begin(c.tail, true)
 	}
 	var copied convert.AppendBuffer
-	skipped := c.course.Skipped()
+	skipped := c.progress.Skipped()
 	own := func() ([]byte, error) { return mirror.LastBatch(r.p, c.tail) }
-	outcome := c.course.HandleFetch(w.moment(), s.fetch(c.course.From(), 1+w.r.IntN(12)), own, &copied)
-	w.result.Faults[skippedOffsets] += int(c.course.Skipped() - skipped)
+	outcome := c.progress.HandleFetch(w.moment(), s.fetch(c.progress.From(), 1+w.r.IntN(12)), own, &copied)
+	w.result.Faults[skippedOffsets] += int(c.progress.Skipped() - skipped)
 	if c.diverged = outcome.Diverged; c.diverged != nil && !s.hasLost {
 		w.find("%s says that it has diverged from a source that has lost nothing: %+v", r, *c.diverged)
 	}
 	if len(copied.Headers) > 0 && !c.append(r, copied) || outcome.Pause != nil && !w.plant.copyUnchecked {
 		c.connection = -1
-	} else if !c.course.IsChecking() && c.diverged == nil {
+	} else if !c.progress.IsChecking() && c.diverged == nil {
 		c.followStart(r)
 	}
 }
@@ -251,19 +251,19 @@ func (c *copier) append(r *replica, copied convert.AppendBuffer) bool {
 // It runs only with the operator feature, and stops at a batch boundary, because the checkers expect logs to start
 // at one.
 func (c *copier) followStart(r *replica) {
-	n, w, start := r.n, r.n.w, c.course.SourceOffsets().Start
+	n, w, start := r.n, r.n.w, c.progress.SourceOffsets().Start
 	below := w.check.historyOf(r.id).before(0, min(start, r.p.Offsets().HighWatermark))
 	at, err := n.time.Now()
 	if err != nil || !w.plan.isOperated() || len(below) == 0 || below[len(below)-1].end <= r.l.Start() || !w.chance(4) {
 		return
 	}
-	n.clear(at, []*replica{r}, func(cleared clearance) {
+	n.permitDeletion(at, []*replica{r}, func(cleared deletionPermit) {
 		image := n.quorum.Image()
 		if t := image.TopicByID(r.id.TopicID); !r.isOpen() || t == nil || t.IsHeld() || isPaused(image) {
 			return
 		}
 		w.check.retention.of(r.id).book.Trim(len(below))
-		w.check.unread.raises(r, cleared.began, func() (failed bool) {
+		w.check.unread.checkRaise(r, cleared.began, func() (failed bool) {
 			code := r.p.Mirror(c.epoch).Trim(cleared.confirmed, below[len(below)-1].end, cleared.releases[r].released)
 			if code == kafka.ErrNone {
 				w.count(mirrorTrimmed)

@@ -21,9 +21,9 @@ const reassignEvery = 150 * time.Millisecond
 // reassigner runs automatic partition reassignment on a simulated broker, with the growth or progress feature.
 // Package reassignmentsvc makes the decisions.
 type reassigner struct {
-	n      *node
-	course mover.Scheduler
-	seen   planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
+	n        *node
+	progress mover.Scheduler
+	seen     planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
 }
 
 func (n *node) beginReassigning() {
@@ -43,8 +43,8 @@ func (m *reassigner) plan() {
 		return
 	}
 	now := n.w.moment()
-	n.w.undeleter.noteRoom()
-	s := mover.View{Input: m.course.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
+	n.w.undeleter.noteDiskSpace()
+	s := mover.View{Input: m.progress.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*planner.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {
@@ -58,10 +58,10 @@ func (m *reassigner) plan() {
 	if n.w.plant.neverStuck {
 		m.seen.Stalls = nil
 	}
-	for _, command := range m.course.Commands(s) {
+	for _, command := range m.progress.Commands(s) {
 		n.note(n.quorum.Submit(command, func(reply controller.Reply, err error) {
 			if n.w.note("%s plans %T%+v: %v", n, command, command, err); err == nil {
-				m.course.Done(s, command, reply)
+				m.progress.Done(s, command, reply)
 			}
 		}))
 	}
@@ -90,7 +90,7 @@ func (n *node) plannerDisk() *planner.Disk {
 }
 
 // updateVoters changes the metadata quorum's voters to the set that package lifecycle chooses.
-func (n *node) followVoters(image *meta.Image) {
+func (n *node) updateVoters(image *meta.Image) {
 	d := n.quorum.Describe()
 	want := lifecycle.NextVoters(d.Voters, image, func(kafka.BrokerID) bool { return false })
 	isSame := func(x quorum.Replica, y quorum.Voter) bool { return x.Node == y.Node && x.Directory == y.Directory }

@@ -20,7 +20,7 @@ const (
 )
 
 // unknownGroup is a group name that no group has. It simulates a typo in retention.groups.
-const misspelt = "nobody"
+const unknownGroup = "nobody"
 
 func shapeNamed(w *World, p *plan) {
 	if !p.isOperated() {
@@ -47,23 +47,23 @@ func (w *World) drawNames() string {
 	names := append(slices.Clone(groupKinds), shareGroup)
 	names = slices.DeleteFunc(names, func(kind string) bool { return !w.plan.hasGroup(kind) || w.chance(5) })
 	if w.chance(6) {
-		names = append(names, misspelt)
+		names = append(names, unknownGroup)
 	}
 	return strings.Join(names, ",")
 }
 
 // groupsOperator is the simulated operator who changes retention.groups and deletes records.
-type namer struct {
+type groupsOperator struct {
 	w      *World
 	limits bool // limits is true if the operator also changes retention.groups.max.ms.
 }
 
 func armNamed(w *World) {
 	w.count(namedGroups)
-	namer{w: w, limits: w.chance(3)}.act()
+	groupsOperator{w: w, limits: w.chance(3)}.act()
 }
 
-func (x namer) act() {
+func (x groupsOperator) act() {
 	w := x.w
 	if w.healing {
 		return

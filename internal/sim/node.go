@@ -50,7 +50,7 @@ type node struct {
 
 // process is what a death takes away.
 type process struct {
-	presence
+	livenessState
 	file        *config.Broker
 	time        *walltime.Clock
 	runs        runNotes
@@ -72,7 +72,7 @@ type process struct {
 	fetcher     *fetcher.Fetcher
 	lateAnswers lateAnswers                     // planted
 	sessions    map[kafka.BrokerID]*openSession // of followers
-	pushings    map[kafka.BrokerID]*pushing     // to followers
+	pushings    map[kafka.BrokerID]*pushDriver  // to followers
 	sessionID   int32                           // the last one
 	order       []*replica
 	leftovers   leftovers
@@ -87,13 +87,13 @@ type process struct {
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
 	fills   *partition.DiskFills
-	cramped cramped
-	misread misreading // planted
+	cramped lowSpaceSet
+	misread groupFaults // planted
 
 	fullFollowers *partition.FullFollowers
 	lag           time.Duration // that every sync takes at least
-	hang          *hang         // nil: the disk works
-	relief        *relief
+	hang          *diskHang     // nil: the disk works
+	relief        *slowBrokerHandler
 	moving        *reassigner
 }
 
@@ -191,9 +191,9 @@ func (n *node) openDir() error {
 	n.running = true
 	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.DamagedReplicas{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
-	n.pushings = map[kafka.BrokerID]*pushing{}
+	n.pushings = map[kafka.BrokerID]*pushDriver{}
 	n.fullFollowers = &partition.FullFollowers{}
-	n.presence, n.file = n.newPresence(), n.nextFile
+	n.livenessState, n.file = n.newLivenessState(), n.nextFile
 	n.time = walltime.New(n.clock, n.log(), func() bool { return true })
 	n.incarnation = kafka.NewUUID(n.rand)
 	var err error
@@ -207,7 +207,7 @@ func (n *node) openDir() error {
 	if err == nil {
 		n.dir.AllowReplacing()
 		n.gate = &gate{Dir: n.dir, n: n}
-		n.fills, n.cramped = partition.NewDiskFills(n.room(), func() int { return n.file.Growth.GroupsFill }), cramped{}
+		n.fills, n.cramped = partition.NewDiskFills(n.diskSpace(), func() int { return n.file.Growth.GroupsFill }), lowSpaceSet{}
 		n.fetcher = n.newFetcher()
 		n.restored.found = false
 		err = n.runs.open(n)
@@ -234,9 +234,9 @@ func (n *node) openQuorum(voters []quorum.Voter) error {
 	var err error
 	n.quorum, err = quorum.OpenStepped(o, n.w.plant.decide, func(delta meta.Delta, image *meta.Image) {
 		n.w.check.applied(n, image)
-		n.learned(delta, image)
+		n.metadataChanged(delta, image)
 		n.leftovers.note(n, delta.From(), image)
-		n.groups.learned(delta, image)
+		n.groups.metadataChanged(delta, image)
 		n.heard()
 	})
 	if err != nil {
@@ -260,7 +260,7 @@ func (n *node) begin() {
 		n.dispatcher = newDispatcher(n)
 	}
 	n.every(tickEvery, n.tick)
-	for _, x := range []*loop{n.beats, n.tellings, n.questions, n.reports, n.asksISR} {
+	for _, x := range []*loop{n.beats, n.quorumNotices, n.deathProbes, n.reports, n.asksISR} {
 		x.in(n.w.upTo(heartbeatEvery))
 	}
 	n.every(200*time.Millisecond, n.keepUp)
@@ -281,7 +281,7 @@ func (n *node) begin() {
 		n.beginArchiving()
 	}
 	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
-		n.relief = newRelief(n)
+		n.relief = newSlowBrokerHandler(n)
 	}
 	if n.wiped || n.w.plan.isOperated() || n.w.plan.growing { // there a voter may lose its vote
 		n.every(50*time.Millisecond, n.pull)
@@ -319,7 +319,7 @@ func (n *node) keepUp() {
 	all := n.w.chance(40)
 	n.dir.Upkeep(all)
 	n.scrub()
-	n.runs.keep(n)
+	n.runs.checkpoint(n)
 	n.reportTails()
 	if err := n.dir.LookAtSpace(); err != nil {
 		n.w.note("%s: %v", n, err)

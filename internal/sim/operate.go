@@ -130,7 +130,7 @@ func (w *World) drawFile(limit int) *config.Broker {
 			lines = append(lines, config.Setting{Key: retentionKey, Value: values[retentionKey]})
 		}
 		if file, _, err := config.Load(config.Sources{File: lines}); err == nil {
-			w.check.retention.know(file, values)
+			w.check.retention.registerFile(file, values)
 			return file
 		}
 	}
@@ -205,10 +205,10 @@ func (r *replica) deleteRecords(before kafka.Offset) {
 		if err != nil {
 			return
 		}
-		n.clear(at, []*replica{r}, func(c clearance) {
+		n.permitDeletion(at, []*replica{r}, func(c deletionPermit) {
 			if r.isOpen() {
 				hasFailed := func() bool { return r.trim(before, c.releases[r].released) == kafka.ErrKafkaStorageError }
-				w.check.unread.raises(r, c.began, hasFailed)
+				w.check.unread.checkRaise(r, c.began, hasFailed)
 			}
 		})
 	}

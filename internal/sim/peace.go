@@ -46,8 +46,8 @@ func (w *World) heal() {
 			w.result.Liveness = w.now - began
 			w.check.rest()
 			w.trap = false
-			w.load.jobs.rest()
-			w.archiving.rest()
+			w.load.jobs.finalCheck()
+			w.archiving.finalCheck()
 			w.awaitGone()
 			if w.plan.has(minorityAway) && w.result.Faults[minorityAway] == 0 {
 				w.leaveOneBehind()
@@ -78,7 +78,7 @@ func (w *World) calm() {
 	next, lacking := w.now+tickEvery, "commands are under way"
 	w.await("STUCK: the cluster does not finish what its operator has begun", func() string {
 		if w.now >= next {
-			next, lacking = w.now+commandLimit, cmp.Or(w.undeleter.unfinished(), w.growth.unfinished())
+			next, lacking = w.now+commandLimit, cmp.Or(w.undeleter.pending(), w.growth.pending())
 		}
 		return lacking
 	})
@@ -159,7 +159,7 @@ func (w *World) unrest() string {
 	if w.mirroring.isCopying() {
 		return "the mirror is not promoted"
 	}
-	if why := w.archiving.unrest(); why != "" {
+	if why := w.archiving.pending(); why != "" {
 		return why
 	}
 	if w.check.anyRotten() {
@@ -212,7 +212,7 @@ func (l *workload) unrest() string {
 			return "a producer waits for its acknowledgement"
 		}
 	}
-	if why := l.w.check.ledger.unrest(); why != "" {
+	if why := l.w.check.ledger.pending(); why != "" {
 		return why
 	}
 	if l.w.plan.transactional && (l.transactions.topic.IsZero() || l.transactions.busy > 0) {
@@ -223,7 +223,7 @@ func (l *workload) unrest() string {
 			return "a consumer has not read everything"
 		}
 	}
-	return cmp.Or(l.groups.unrest(), l.jobs.unrest())
+	return cmp.Or(l.groups.pending(), l.jobs.pending())
 }
 
 // rest is the last look: every replica holds what is committed and nothing else, as
@@ -233,8 +233,8 @@ func (c *checker) rest() {
 		c.fold(n)
 		for _, r := range n.order {
 			if c.w.plan.compacted {
-				c.keys(r)
-				c.repeatable(r)
+				c.checkKeys(r)
+				c.checkRetryHeaders(r)
 			}
 			h := c.historyOf(r.id)
 			spans := c.readFrom(r, 0, r.p.Offsets().LogEnd)
@@ -245,7 +245,7 @@ func (c *checker) rest() {
 			}
 		}
 	}
-	c.ledger.rest()
+	c.ledger.finalCheck()
 	for pid, a := range c.producers {
 		for sequence, d := range a.sent {
 			if d.acked != kafka.NoOffset && sequence >= a.next {

@@ -19,13 +19,13 @@ type plan struct {
 	racks                                  int // racks is the number of racks, or 0 if brokers have no rack.
 	// pageCache is true if the topic may acknowledge records before fsync. The first change of the topic's
 	// durability also sets it.
-	pageCache     bool
-	compacted     bool
-	transactional bool
-	grouped       bool
-	growing       bool
-	crowded       bool // slowedProducers is true once slowProducers has run.
-	overtime      bool // overtime is true if playOvertime extends the fault injection.
+	pageCache       bool
+	compacted       bool
+	transactional   bool
+	grouped         bool
+	growing         bool
+	slowedProducers bool // slowedProducers is true once slowProducers has run.
+	overtime        bool // overtime is true if playOvertime extends the fault injection.
 	// actions lists what the simulated operator may do. It is empty if there is no operator.
 	actions []string
 	// unlimitedBroker is the only broker whose file sets unlimited retention (see raise.go), or 0.
@@ -105,9 +105,9 @@ func (w *World) wantedFaults() []string {
 
 // slowProducers makes producers write larger batches less often, to leave simulation steps for a feature that needs
 // many. Only the first call has an effect.
-func (p *plan) makeRoom() {
-	if !p.crowded {
-		p.crowded = true
+func (p *plan) slowProducers() {
+	if !p.slowedProducers {
+		p.slowedProducers = true
 		p.writeEvery *= 3
 		p.batchRecords += 10
 	}

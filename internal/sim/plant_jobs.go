@@ -25,7 +25,7 @@ type sharePlant struct {
 
 // intercept sends a share-partition leader's request, and applies the planted faults to the request or its
 // response.
-func (p *sharePlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
+func (p *sharePlant) intercept(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
 	switch q, isStore := request.(*wire.StoreQueuesRequest); {
 	case request.Key() == wire.KeyWriteLetters && p.deadLetterLate:
 		answered(&wire.WriteLettersResponse{})
@@ -35,7 +35,7 @@ func (p *sharePlant) carry(from *node, request wire.Request, send func(done func
 	case isStore && (p.joinUnchecked || p.epochOfLoad):
 		send(func(response wire.Message) {
 			if answers, ok := response.(*wire.StoreQueuesResponse); ok {
-				p.hear(q, answers)
+				p.noteResponse(q, answers)
 			}
 			answered(response)
 		})
@@ -53,7 +53,7 @@ func (p *sharePlant) changesNothing(request *wire.StoreQueuesRequest) bool {
 	return true
 }
 
-func (p *sharePlant) hear(request *wire.StoreQueuesRequest, response *wire.StoreQueuesResponse) {
+func (p *sharePlant) noteResponse(request *wire.StoreQueuesRequest, response *wire.StoreQueuesResponse) {
 	if p.stored == nil {
 		p.stored = map[int64][]byte{}
 	}
@@ -78,14 +78,14 @@ func (p *sharePlant) arrive(h *groupHost, request wire.Request) {
 	}
 	for i := range writes.Queues {
 		q := &writes.Queues[i]
-		state, ok := h.stateOf(idOfQueue(q))
+		state, ok := h.stateOf(sharePartitionID(q))
 		if !ok || q.Number == 0 {
 			continue
 		}
 		if p.keepToken && state.Token == 0 {
 			load := wire.StoreQueuesRequestQueue{Group: q.Group, TopicID: q.TopicID, Partition: q.Partition, LeaderEpoch: q.LeaderEpoch}
 			h.StoreSharePartition(purgatory.New(1, func() {}), &load).Abandon()
-			state, _ = h.stateOf(idOfQueue(q)) // The state still exists after the load.
+			state, _ = h.stateOf(sharePartitionID(q)) // The state still exists after the load.
 			q.Token = state.Token
 		}
 		if p.writes++; p.anyToken && state.Token != 0 {

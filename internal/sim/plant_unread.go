@@ -14,17 +14,17 @@ import (
 
 // groupFaults holds the state of the planted faults (deliberate bugs) that make a broker misjudge the committed
 // offsets of the groups in retention.groups.
-type misreading struct {
+type groupFaults struct {
 	highest map[groupPartition]unread.GroupOffset
 	// known is the metadata in which the broker last found a coordinator. It is nil if there is none, or if that
 	// coordinator has since returned NOT_COORDINATOR.
 	known *meta.Image
 	// lastResponses holds the broker's last response as a coordinator to each distinct request.
-	said map[string]*wire.FindPositionsResponse
+	lastResponses map[string]*wire.FindPositionsResponse
 }
 
 // image returns the metadata in which group coordinators are looked up. With the askDeposed fault it may be stale.
-func (x *misreading) image(n *node) *meta.Image {
+func (x *groupFaults) image(n *node) *meta.Image {
 	if x.known == nil || !n.w.plant.askDeposed {
 		return n.quorum.Image()
 	}
@@ -33,7 +33,7 @@ func (x *misreading) image(n *node) *meta.Image {
 
 // noteResponse remembers the metadata in which a coordinator was found, unless the coordinator returned
 // NOT_COORDINATOR.
-func (x *misreading) heard(image *meta.Image, response *wire.FindPositionsResponse) {
+func (x *groupFaults) noteResponse(image *meta.Image, response *wire.FindPositionsResponse) {
 	if x.known = image; isRefusal(response) {
 		x.known = nil
 	}
@@ -42,18 +42,18 @@ func (x *misreading) heard(image *meta.Image, response *wire.FindPositionsRespon
 // response returns the coordinator's response. With the askDeposed fault, a deposed coordinator repeats its last
 // response instead of refusing. It refuses once faults have stopped, because otherwise the checkers would find only
 // that nothing is deleted.
-func (x *misreading) response(w *World, q *wire.FindPositionsRequest, honest *wire.FindPositionsResponse) *wire.FindPositionsResponse {
+func (x *groupFaults) response(w *World, q *wire.FindPositionsRequest, honest *wire.FindPositionsResponse) *wire.FindPositionsResponse {
 	if !w.plant.askDeposed || w.healing {
 		return honest
 	}
-	if x.said == nil {
-		x.said = map[string]*wire.FindPositionsResponse{}
+	if x.lastResponses == nil {
+		x.lastResponses = map[string]*wire.FindPositionsResponse{}
 	}
 	key := fmt.Sprint(q)
-	if x.said[key] == nil || !isRefusal(honest) {
-		x.said[key] = honest
+	if x.lastResponses[key] == nil || !isRefusal(honest) {
+		x.lastResponses[key] = honest
 	}
-	return x.said[key]
+	return x.lastResponses[key]
 }
 
 func isRefusal(response *wire.FindPositionsResponse) bool {
@@ -61,7 +61,7 @@ func isRefusal(response *wire.FindPositionsResponse) bool {
 }
 
 // positions returns the groups' committed offsets as a leader with planted faults interprets them.
-func (x *misreading) positions(r *replica, answers []unread.GroupOffset) []unread.GroupOffset {
+func (x *groupFaults) positions(r *replica, answers []unread.GroupOffset) []unread.GroupOffset {
 	list, planted := slices.Clone(answers), &r.n.w.plant
 	for i, p := range list {
 		switch {
@@ -74,7 +74,7 @@ func (x *misreading) positions(r *replica, answers []unread.GroupOffset) []unrea
 	return list
 }
 
-func (x *misreading) remember(at groupPartition, p unread.GroupOffset) unread.GroupOffset {
+func (x *groupFaults) remember(at groupPartition, p unread.GroupOffset) unread.GroupOffset {
 	if x.highest == nil {
 		x.highest = map[groupPartition]unread.GroupOffset{}
 	}
@@ -85,7 +85,7 @@ func (x *misreading) remember(at groupPartition, p unread.GroupOffset) unread.Gr
 }
 
 // diskSpace returns the disk space information that is used for topics with retention.groups.
-func (n *node) room() datadir.Room {
+func (n *node) diskSpace() datadir.Room {
 	if n.w.plant.noRoomForCommits {
 		return halfReserve{n.dir}
 	}
@@ -100,6 +100,6 @@ type halfReserve struct{ datadir.Room }
 func (r halfReserve) Wanted() int64 { return r.Room.Wanted() / 2 }
 
 // frequentExpiry sets the write load so that nearly every retention pass finds an expired segment.
-func muchDue(p *plan) {
+func frequentExpiry(p *plan) {
 	p.unlimitedBroker, p.partitions, p.producers, p.batchRecords, p.writeEvery = 0, 2, 2, 30, 100*time.Millisecond
 }

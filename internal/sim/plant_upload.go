@@ -9,10 +9,10 @@ import (
 type uploadFaults struct {
 	ignoreUsed, ignoreReaped, passStable, keepAborted bool
 	// duringUpload restricts ignoreUsed and ignoreReaped to changes that compaction makes during an upload.
-	meanwhile bool
+	duringUpload bool
 }
 
-func (f uploadFaults) bend(state compaction.PeerState) compaction.PeerState {
+func (f uploadFaults) falsify(state compaction.PeerState) compaction.PeerState {
 	if f.ignoreUsed {
 		state.Used = 0
 	}
@@ -23,20 +23,20 @@ func (f uploadFaults) bend(state compaction.PeerState) compaction.PeerState {
 }
 
 // faultyReplica wraps a partition leader and applies the planted upload faults to its reads.
-type bentReplica struct {
+type faultyReplica struct {
 	p *partition.Partition
 	uploadFaults
 	began compaction.PeerState
 }
 
 // Read implements archivestore.Replica.
-func (b bentReplica) Read(r partition.ReadRequest) partition.ReadResult {
+func (b faultyReplica) Read(r partition.ReadRequest) partition.ReadResult {
 	isOpen := b.passStable && r.From >= b.p.Offsets().LastStable
 	r.Committed = r.Committed && !isOpen
 	result := b.p.Read(r)
 	switch {
-	case !b.meanwhile:
-		result.Told = b.bend(result.Told)
+	case !b.duringUpload:
+		result.Told = b.falsify(result.Told)
 	case b.ignoreUsed:
 		result.Told.Used = b.began.Used
 	case b.ignoreReaped:

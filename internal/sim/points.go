@@ -21,7 +21,7 @@ const (
 
 // runController runs one round of the controller's backup work: claiming the archive, or creating and expiring
 // restore points. It also issues the operator's restore commands.
-func (x *archiving) keep(e *coroutine) {
+func (x *archiveFeature) runController(e *coroutine) {
 	w, n := x.w, e.n
 	switch a := n.quorum.Image().Archive(); {
 	case !n.quorum.Decides() || w.load.topic.IsZero():
@@ -37,8 +37,8 @@ func (x *archiving) keep(e *coroutine) {
 }
 
 // claim makes this cluster the owner of the archive, as `archive init` or `archive claim` does.
-func (x *archiving) claim(e *coroutine, had *meta.Archive) {
-	w, store := x.w, x.of(e)
+func (x *archiveFeature) claim(e *coroutine, had *meta.Archive) {
+	w, store := x.w, x.archiveFor(e)
 	take := controller.TakeArchive{Random: catalog.Random(w.r.Uint64()), At: stampOf(w.moment())}
 	if had != nil {
 		take.Replaces = controller.ClaimOf(had)
@@ -55,8 +55,8 @@ func (x *archiving) claim(e *coroutine, had *meta.Archive) {
 // owns lists the restore points and claims in the object store, and reports whether this cluster owns the archive.
 // If the listing shows that it does not, which a failed claim of this cluster can also cause, the cluster gives up
 // the archive.
-func (x *archiving) owns(e *coroutine) (roll catalog.Inventory, ok bool) {
-	roll, err := x.of(e).Inventory(x.w.context)
+func (x *archiveFeature) owns(e *coroutine) (roll catalog.Inventory, ok bool) {
+	roll, err := x.archiveFor(e).Inventory(x.w.context)
 	image := e.n.quorum.Image()
 	if err != nil || !image.Archive().IsOwned() || !e.n.quorum.Decides() {
 		return roll, false
@@ -69,8 +69,8 @@ func (x *archiving) owns(e *coroutine) (roll catalog.Inventory, ok bool) {
 }
 
 // pointDraft is a restore point under construction.
-type draft struct {
-	x *archiving
+type pointDraft struct {
+	x *archiveFeature
 	e *coroutine
 	// open holds the partitions that the restore point still waits for. settled holds those that are complete or
 	// never will be.
@@ -82,7 +82,7 @@ type marks map[kafka.TopicIDPartition]catalog.LeaderOffsets
 
 // queryLeaders sends the partition leaders the offsets that the restore point needs, and returns the log positions
 // reported by those that are still leaders afterwards.
-func (d *draft) queryLeaders() marks {
+func (d *pointDraft) queryLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
 		wants := map[kafka.TopicIDPartition]catalog.UploadTarget{}
@@ -123,7 +123,7 @@ func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.UploadTarget) marks
 
 // await records each partition's high watermark, and waits for the first manifest that covers it. After one backup
 // interval it settles for incomplete partitions.
-func (d *draft) await() {
+func (d *pointDraft) await() {
 	w := d.x.w
 	for until := w.now + d.x.interval; len(d.open) > 0; d.e.sleep(uploadEvery) {
 		for id, mark := range d.queryLeaders() {
@@ -149,7 +149,7 @@ func (d *draft) await() {
 func isExcluded(t *meta.Topic) bool { return t.Configs[config.ArchiveEnableKey] == "false" }
 
 // point builds the restore point from the topics that exist in both metadata images, `first` and `last`.
-func (d *draft) point(first, last *meta.Image) *catalog.Point {
+func (d *pointDraft) point(first, last *meta.Image) *catalog.Point {
 	p := &catalog.Point{}
 	for _, t := range first.Topics() {
 		if isOfBrokers(t.Name) || last.TopicByID(t.ID) == nil {
@@ -171,10 +171,10 @@ func (d *draft) point(first, last *meta.Image) *catalog.Point {
 
 // makePoint creates a restore point. It collects the log start offsets and then the end offsets, waits for the
 // uploads, records the point in the metadata, and writes it to the object store.
-func (x *archiving) makePoint(e *coroutine) {
+func (x *archiveFeature) makePoint(e *coroutine) {
 	w, first := x.w, e.n.quorum.Image()
 	a, began := first.Archive(), w.now
-	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Coverage{}, map[kafka.TopicIDPartition]catalog.Partition{}}
+	d := &pointDraft{x, e, map[kafka.TopicIDPartition]*catalog.Coverage{}, map[kafka.TopicIDPartition]catalog.Partition{}}
 	for _, p := range partitionsOf(first) {
 		if !isOfBrokers(first.TopicByID(p.TopicID).Name) {
 			d.open[idOf(p)] = &catalog.Coverage{Before: first.Manifest(idOf(p))}
@@ -183,7 +183,7 @@ func (x *archiving) makePoint(e *coroutine) {
 	for id, mark := range d.queryLeaders() {
 		d.open[id].Start = mark.Start
 	}
-	owed := x.check.owed(began)
+	owed := x.check.required(began)
 	d.await()
 	point := d.point(first, e.n.quorum.Image())
 	noted := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{Began: stampOf(epochOfWorld.Add(began)),
@@ -191,8 +191,8 @@ func (x *archiving) makePoint(e *coroutine) {
 	if _, ok := x.owns(e); !ok || e.submit(noted) != nil {
 		return
 	}
-	x.check.recorded(noted.Point.ID, point, owed)
-	if x.of(e).PutPoint(w.context, noted.Point.ID, point) != nil {
+	x.check.checkPoint(noted.Point.ID, point, owed)
+	if x.archiveFor(e).PutPoint(w.context, noted.Point.ID, point) != nil {
 		return
 	}
 	noted.Point.Stored = stampOf(w.moment())
@@ -206,7 +206,7 @@ func (x *archiving) makePoint(e *coroutine) {
 
 // expire advances the expiry horizon, deletes the restore points below it, and deletes the objects of topics that
 // no remaining point contains.
-func (x *archiving) expire(e *coroutine) {
+func (x *archiveFeature) expire(e *coroutine) {
 	w, n := x.w, e.n
 	roll, ok := x.owns(e)
 	if !ok {
@@ -222,7 +222,7 @@ func (x *archiving) expire(e *coroutine) {
 	}
 }
 
-func (x *archiving) retire(e *coroutine, s *archive.Sweep) {
+func (x *archiveFeature) retire(e *coroutine, s *archive.Sweep) {
 	w, command := x.w, controller.RetireTopics{Claim: controller.ClaimOf(s.Of)}
 	found, _ := s.Topics(w.context) // If the listing fails, the next round tries again.
 	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })

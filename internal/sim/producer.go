@@ -193,7 +193,7 @@ func (l *workload) writeNow() {
 // nobody knows.
 func (l *workload) believed(id kafka.TopicIDPartition) (*node, kafka.LeaderEpoch) {
 	n := l.w.someNode()
-	if n == nil || n.hang.turnsAway() {
+	if n == nil || n.hang.rejectsClients() {
 		return nil, kafka.NoLeaderEpoch
 	}
 	state, ok := n.quorum.Image().Partition(id)
@@ -343,7 +343,7 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 // produce takes a batch of a client.
 func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendRequest, reply func(produced)) {
 	r := n.replicas[id]
-	if r == nil || n.hang.turnsAway() {
+	if r == nil || n.hang.rejectsClients() {
 		reply(produced{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}
@@ -366,7 +366,7 @@ func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendReques
 	request.Asked, request.Wait, request.Waiter = -1, partition.WaitISR, waiter
 	before := r.l.End()
 	if result = p.Append(request); r.l.End() > before {
-		n.w.check.leavesRoom(r)
+		n.w.check.checkCommitSpace(r)
 	}
 	if n.w.o.Trace != nil {
 		n.w.note("%s appends: code %d, %+v", r, result.Code, result.Receipt)

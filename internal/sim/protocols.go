@@ -13,23 +13,23 @@ import (
 )
 
 // manualAssignment simulates a consumer that uses assign(): it takes every partition without joining the group.
-type alone struct{ *member }
+type manualAssignment struct{ *member }
 
-func (m alone) join() {
+func (m manualAssignment) join() {
 	for i := range m.assigned {
 		m.assigned[i] = &ownedPartition{position: kafka.NoOffset}
 	}
 }
 
-func (alone) leave() {}
+func (manualAssignment) leave() {}
 
 // classicProtocol simulates a member that uses JoinGroup and SyncGroup with an eager assignor. An assignment is
 // encoded as one byte per partition.
-type classic struct{ *member }
+type classicProtocol struct{ *member }
 
 const rebalanceLimit = memberSession + 2*memberBeat
 
-func (m classic) join() {
+func (m classicProtocol) join() {
 	m.own(nil)
 	m.lease = 0
 	q := &wire.JoinGroupRequest{Group: m.of.name, MemberID: m.id, ProtocolType: "world",
@@ -44,7 +44,7 @@ func (m classic) join() {
 		case kafka.ErrorCode(r.ErrorCode) == kafka.ErrMemberIDRequired:
 			m.id = r.MemberID
 			m.join()
-		case m.goesOn(r.ErrorCode):
+		case m.succeeded(r.ErrorCode):
 			m.epoch = r.Generation
 			m.sync(r.Members)
 		}
@@ -52,7 +52,7 @@ func (m classic) join() {
 }
 
 // succeeded reports whether a response has no error code. After an error it schedules a rejoin.
-func (m classic) goesOn(answer int16) bool {
+func (m classicProtocol) succeeded(answer int16) bool {
 	switch code := kafka.ErrorCode(answer); {
 	case code == kafka.ErrNone:
 		return true
@@ -68,7 +68,7 @@ func (m classic) goesOn(answer int16) bool {
 
 // sync sends SyncGroup. Only the group leader has received the members, and it includes a random assignment for
 // them.
-func (m classic) sync(members []wire.JoinGroupResponseMember) {
+func (m classicProtocol) sync(members []wire.JoinGroupResponseMember) {
 	q := &wire.SyncGroupRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
 	for turn, i := range m.w.r.Perm(len(members)) {
 		share := wire.SyncGroupRequestGroupAssignment{MemberID: members[i].MemberID}
@@ -81,7 +81,7 @@ func (m classic) sync(members []wire.JoinGroupResponseMember) {
 		switch r, ok := a.Value.(*wire.SyncGroupResponse); {
 		case !ok:
 			m.later(m.join)
-		case m.goesOn(r.ErrorCode):
+		case m.succeeded(r.ErrorCode):
 			var share []int32
 			for _, p := range r.MemberAssignment {
 				share = append(share, int32(p))
@@ -93,35 +93,35 @@ func (m classic) sync(members []wire.JoinGroupResponseMember) {
 	})
 }
 
-func (m classic) beat() {
+func (m classicProtocol) beat() {
 	q := &wire.HeartbeatRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
 	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Heartbeat(w, q) }, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.HeartbeatResponse); {
 		case !ok:
 			m.later(m.beat)
-		case m.goesOn(r.ErrorCode):
+		case m.succeeded(r.ErrorCode):
 			m.renew(a)
 			m.later(m.beat)
 		}
 	})
 }
 
-func (m classic) leave() {
+func (m classicProtocol) leave() {
 	q := &wire.LeaveGroupRequest{Group: m.of.name, MemberID: m.id}
 	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Leave(w, 2, q) }, func(groupReply) {})
 }
 
 // consumerProtocol simulates a member that uses the KIP-848 protocol. It subscribes to both names that the test
 // topic can have, and ignores any other topic with one of those names.
-type incremental struct {
+type consumerProtocol struct {
 	*member
 	// owned is the assignment that the member reports in heartbeats. target is the assignment that it last
 	// received.
 	owned, target []wire.ConsumerGroupHeartbeatRequestTopic
 	// reconcileDone is the event at which the application finishes applying an assignment, which may be outdated by
 	// then. It is nil if no assignment is being applied.
-	taking *event
-	next   heartbeatKind
+	reconcileDone *event
+	next          heartbeatKind
 }
 
 // heartbeatKind selects which optional fields a ConsumerGroupHeartbeat request includes.
@@ -129,27 +129,27 @@ type heartbeatKind uint8
 
 const (
 	minimalHeartbeat heartbeatKind = iota
-	acknowledgement                // ackHeartbeat includes the owned partitions.
-	everything                     // fullHeartbeat includes all fields. It is sent on joining and after a failure.
+	ackHeartbeat                   // ackHeartbeat includes the owned partitions.
+	fullHeartbeat                  // fullHeartbeat includes all fields. It is sent on joining and after a failure.
 )
 
-func (m *incremental) join() {
+func (m *consumerProtocol) join() {
 	m.id, m.epoch, m.lease, m.target = m.name, 0, 0, nil
-	if m.taking != nil {
-		m.taking.run = nil
+	if m.reconcileDone != nil {
+		m.reconcileDone.run = nil
 	}
-	m.takeUp(nil)
-	m.next = everything
+	m.applyAssignment(nil)
+	m.next = fullHeartbeat
 	m.beat()
 }
 
-func (m *incremental) leave() {
+func (m *consumerProtocol) leave() {
 	m.id, m.epoch = m.name, -1
 	m.beat()
 }
 
-func (m *incremental) takeUp(assignment []wire.ConsumerGroupHeartbeatRequestTopic) {
-	m.taking, m.next = nil, max(m.next, acknowledgement)
+func (m *consumerProtocol) applyAssignment(assignment []wire.ConsumerGroupHeartbeatRequestTopic) {
+	m.reconcileDone, m.next = nil, max(m.next, ackHeartbeat)
 	m.owned = append([]wire.ConsumerGroupHeartbeatRequestTopic{}, assignment...)
 	var share []int32
 	for _, t := range m.owned {
@@ -160,12 +160,12 @@ func (m *incremental) takeUp(assignment []wire.ConsumerGroupHeartbeatRequestTopi
 	m.own(share)
 }
 
-func (m *incremental) beat() {
+func (m *consumerProtocol) beat() {
 	q := &wire.ConsumerGroupHeartbeatRequest{Group: m.of.name, MemberID: m.id, MemberEpoch: m.epoch, RebalanceTimeoutMillis: -1}
-	if m.next >= acknowledgement {
+	if m.next >= ackHeartbeat {
 		q.Topics = m.owned
 	}
-	if m.next == everything {
+	if m.next == fullHeartbeat {
 		q.SubscribedTopicNames, q.RebalanceTimeoutMillis = []string{topicName, otherName}, 300_000
 	}
 	if m.w.plant.freeUnrevoked {
@@ -180,11 +180,11 @@ func (m *incremental) beat() {
 }
 
 // answered handles a ConsumerGroupHeartbeat response. It sometimes drops the response, as if it had been lost.
-func (m *incremental) answered(a groupReply) {
+func (m *consumerProtocol) answered(a groupReply) {
 	w := m.w
 	r, ok := a.Value.(*wire.ConsumerGroupHeartbeatResponse)
 	if !ok || !w.healing && w.chance(10) {
-		m.next = everything
+		m.next = fullHeartbeat
 		m.later(m.beat)
 		return
 	}
@@ -200,7 +200,7 @@ func (m *incremental) answered(a groupReply) {
 		m.take(r)
 		m.renew(a)
 	case code.Retriable():
-		m.next = everything
+		m.next = fullHeartbeat
 	default:
 		w.find("%s of %q is told %v", m.name, m.of.name, code)
 	}
@@ -209,7 +209,7 @@ func (m *incremental) answered(a groupReply) {
 
 // take records the assignment in a heartbeat response. The application starts applying the newest assignment once
 // the previous one is acknowledged, and heartbeats continue meanwhile.
-func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
+func (m *consumerProtocol) take(r *wire.ConsumerGroupHeartbeatResponse) {
 	m.epoch = r.MemberEpoch
 	if r.Assignment != nil {
 		m.target = nil
@@ -220,18 +220,18 @@ func (m *incremental) take(r *wire.ConsumerGroupHeartbeatResponse) {
 	isSame := func(x, y wire.ConsumerGroupHeartbeatRequestTopic) bool {
 		return x.TopicID == y.TopicID && slices.Equal(x.Partitions, y.Partitions)
 	}
-	if m.taking != nil || m.next != minimalHeartbeat || r.Assignment == nil && slices.EqualFunc(m.owned, m.target, isSame) {
+	if m.reconcileDone != nil || m.next != minimalHeartbeat || r.Assignment == nil && slices.EqualFunc(m.owned, m.target, isSame) {
 		return
 	}
 	assignment, takes := m.target, []time.Duration{time.Millisecond, 2 * memberSession / 3}[m.w.r.IntN(2)]
-	m.taking = &event{at: m.w.now + m.w.upTo(takes), run: func() {
+	m.reconcileDone = &event{at: m.w.now + m.w.upTo(takes), run: func() {
 		if !m.runs() {
 			return
 		}
 		if !slices.EqualFunc(assignment, m.target, isSame) {
 			m.w.count("members an assignment behind")
 		}
-		m.takeUp(assignment)
+		m.applyAssignment(assignment)
 	}}
-	m.w.push(m.taking)
+	m.w.push(m.reconcileDone)
 }

@@ -31,7 +31,7 @@ func (p *plan) racksOf(brokers []kafka.BrokerID) int {
 }
 
 // checkPlacement verifies that a new partition's replicas span as many racks as the eligible brokers allow.
-func (c *checker) placed(image *meta.Image, p meta.Partition) {
+func (c *checker) checkPlacement(image *meta.Image, p meta.Partition) {
 	plan := &c.w.plan
 	if plan.racks == 0 {
 		return
@@ -50,7 +50,7 @@ func (c *checker) placed(image *meta.Image, p meta.Partition) {
 
 // checkRackLoss verifies that an automatic reassignment to fewer racks marks the partition as Narrowed, so that it
 // is spread out again later.
-func (c *checker) planned(old, p meta.Partition) {
+func (c *checker) checkRackLoss(old, p meta.Partition) {
 	if plan := &c.w.plan; plan.racksOf(p.Target()) < plan.racksOf(old.Replicas) && !p.Narrowed {
 		c.w.find("RACKS: the planner moves a partition into fewer racks, and does not note that: %s", p)
 	}

@@ -21,12 +21,12 @@ const forcedRecovery = "forced recovery"
 
 // survivorState describes the data of the surviving broker and what the operator declares about it. The values are
 // also counter names.
-type survival string
+type survivorState string
 
 const (
-	survivesWhole  survival = "recovered whole"
-	survivesStale  survival = "recovered as stale"    // The survivor has all data, but the operator declares it stale.
-	survivesBehind survival = "recovered with a loss" // The survivor has dropped out of the ISRs of __transaction_state.
+	survivesWhole  survivorState = "recovered whole"
+	survivesStale  survivorState = "recovered as stale"    // The survivor has all data, but the operator declares it stale.
+	survivesBehind survivorState = "recovered with a loss" // The survivor has dropped out of the ISRs of __transaction_state.
 )
 
 type recoveryStage uint8
@@ -40,24 +40,24 @@ const (
 // recovery simulates the loss of all brokers but one, and the operator who recovers the cluster. The pointer is nil
 // in a simulation without that feature.
 type recovery struct {
-	w        *World
-	stage    recoveryStage
-	survival survival
-	from     *node
+	w             *World
+	stage         recoveryStage
+	survivorState survivorState
+	from          *node
 	// waitUntil is the time after which the loss stops waiting for the worst moment.
-	choosyUntil time.Duration
-	nextOrder   time.Duration
+	waitUntil time.Duration
+	nextOrder time.Duration
 }
 
 func armRecovery(w *World) {
-	x := &recovery{w: w, survival: survivesWhole}
+	x := &recovery{w: w, survivorState: survivesWhole}
 	latest := 6 * time.Second
 	if w.plan.transactional {
 		latest = 2 * time.Second // Simulations with transactions cover less time.
-		x.survival = []survival{survivesWhole, survivesStale, survivesBehind}[w.r.IntN(3)]
+		x.survivorState = []survivorState{survivesWhole, survivesStale, survivesBehind}[w.r.IntN(3)]
 	}
 	w.recovery = x
-	w.after(w.between(time.Second, latest), x.approach)
+	w.after(w.between(time.Second, latest), x.awaitMoment)
 }
 
 // founding returns the number of cluster recoveries so far, 0 or 1. Brokers with different numbers refuse each
@@ -73,21 +73,21 @@ func (x *recovery) isRegrowing() bool { return x != nil && x.stage == regrowing 
 
 // awaitMoment polls until one broker could survive alone and the moment is as bad as possible, and then destroys
 // the other brokers.
-func (x *recovery) approach() {
+func (x *recovery) awaitMoment() {
 	w := x.w
 	switch {
 	case w.healing || w.load.isPurged():
 		x.catchUp()
-	case w.load.topic.IsZero() || !w.load.hasTopics() || !x.gather() || !x.canSurvive():
-		w.after(w.upTo(50*time.Millisecond), x.approach)
-	case !x.isWorstMoment() || !x.strike():
-		w.after(w.upTo(10*time.Millisecond), x.approach)
+	case w.load.topic.IsZero() || !w.load.hasTopics() || !x.gatherReplicas() || !x.canSurvive():
+		w.after(w.upTo(50*time.Millisecond), x.awaitMoment)
+	case !x.isWorstMoment() || !x.loseMajority():
+		w.after(w.upTo(10*time.Millisecond), x.awaitMoment)
 	}
 }
 
 // gatherReplicas picks the broker with the most replicas as the survivor and reassigns a replica of every partition
 // to it. It reports whether the survivor has them all.
-func (x *recovery) gather() bool {
+func (x *recovery) gatherReplicas() bool {
 	w, image := x.w, x.w.check.newest
 	if x.from == nil || x.from.away || image.DepartureOf(x.from.id).Stage != meta.Staying {
 		x.catchUp()
@@ -126,20 +126,20 @@ func (x *recovery) canSurvive() bool {
 }
 
 func (x *recovery) mayLose(p meta.Partition) bool {
-	return x.survival == survivesBehind && p.TopicID == x.w.load.transactions.topic
+	return x.survivorState == survivesBehind && p.TopicID == x.w.load.transactions.topic
 }
 
 // isWorstMoment reports whether to destroy the brokers now: a decided transaction still lacks a marker, and the
 // survivor lags as much as planned. Without transactions, or after waitUntil, any moment will do.
 func (x *recovery) isWorstMoment() bool {
 	w := x.w
-	if x.choosyUntil == 0 {
-		x.choosyUntil = w.now + 2*lagMax
+	if x.waitUntil == 0 {
+		x.waitUntil = w.now + 2*lagMax
 	}
-	if !w.plan.transactional || w.now > x.choosyUntil {
+	if !w.plan.transactional || w.now > x.waitUntil {
 		return true
 	}
-	if x.survival == survivesBehind && !x.fallBehind() {
+	if x.survivorState == survivesBehind && !x.fallBehind() {
 		return false
 	}
 	isHalfMarked := func(b openBatch) bool { return b.work.result != undecided && (b.of.version == 1 || w.chance(4)) }
@@ -169,7 +169,7 @@ func (x *recovery) catchUp() {
 
 // loseMajority destroys all brokers but the survivor and recovers the cluster, and reports whether it did. If
 // uncommitted metadata turns out to remove a replica from the survivor, the survivor merely restarts.
-func (x *recovery) strike() bool {
+func (x *recovery) loseMajority() bool {
 	w, n := x.w, x.from
 	end := death{kind: processEnd, back: -1}
 	if w.correctClocks() || !w.mayEnd(n) { // Clocks must be correct first, because the new disks have no saved time.
@@ -182,7 +182,7 @@ func (x *recovery) strike() bool {
 	n.disk.Heal()
 	n.disk.CrashAfter(-1)
 	n.makeRoom()
-	plan, err := x.foundAnew()
+	plan, err := x.recoverCluster()
 	if err != nil {
 		w.find("the cluster is not recovered from %s: %v", n, err)
 	}
@@ -190,13 +190,13 @@ func (x *recovery) strike() bool {
 		n.boot()
 		return false
 	}
-	w.happened(forcedRecovery, "from %s, %s: %+v", n, x.survival, plan.Partitions)
+	w.happened(forcedRecovery, "from %s, %s: %+v", n, x.survivorState, plan.Partitions)
 	x.stage = regrowing
 	w.backup = nil
 	x.replaceOthers()
 	x.forgetLost()
 	if w.plan.transactional {
-		w.beginResolving(x.survival != survivesStale && !w.plan.pageCache && plan.Count(survivor.Behind) == 0)
+		w.beginResolving(x.survivorState != survivesStale && !w.plan.pageCache && plan.Count(survivor.Behind) == 0)
 	}
 	n.boot()
 	x.regrow()
@@ -205,13 +205,13 @@ func (x *recovery) strike() bool {
 
 // recoverCluster does what `cluster recover` does on the survivor's data directory. It returns a nil plan if a
 // partition would be lost entirely.
-func (x *recovery) foundAnew() (plan *survivor.Plan, err error) {
+func (x *recovery) recoverCluster() (plan *survivor.Plan, err error) {
 	d, err := rescue.Open(rescue.Options{Env: x.from.ground(), Dir: dataDir, Log: x.from.log()})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	if x.survival == survivesStale || x.w.plant.doubtAll {
+	if x.survivorState == survivesStale || x.w.plant.doubtAll {
 		d.AsStale()
 	}
 	if plan, err = d.Plan(nil, false); err != nil || plan.Count(survivor.Gone) > 0 {
@@ -244,8 +244,8 @@ func (x *recovery) replaceOthers() {
 func (x *recovery) forgetLost() {
 	c := x.w.check
 	clear(c.deeds)
-	if x.survival != survivesBehind {
-		x.w.count(string(x.survival))
+	if x.survivorState != survivesBehind {
+		x.w.count(string(x.survivorState))
 	}
 	for _, p := range partitionsOf(c.newest) {
 		s, h := c.shadows[place{x.from.id, idOf(p)}], c.historyOf(idOf(p))

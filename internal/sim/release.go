@@ -15,11 +15,11 @@ import (
 
 // deletionPermit holds what a retention pass or DeleteRecords needs before it deletes: confirmed settings, and the
 // offsets that the groups allow.
-type clearance struct {
+type deletionPermit struct {
 	confirmed permit.Confirmed
 	// releases has an entry for each leader whose topic sets retention.groups.
 	releases map[*replica]release
-	began    outset // began records the state at the start of the pass, for the checker.
+	began    passStart // began records the state at the start of the pass, for the checker.
 }
 
 type release struct {
@@ -29,11 +29,11 @@ type release struct {
 
 // permitDeletion confirms the settings with the controller, fetches the committed offsets of the groups in
 // retention.groups, and then calls `act`. If the confirmation fails, `act` is not called.
-func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) {
+func (n *node) permitDeletion(at kafka.Timestamp, named []*replica, act func(deletionPermit)) {
 	began := n.w.check.unread.now()
 	confirm := func(settings, committed kafka.Offset) {
 		if confirmed, err := permit.Confirm(at, settings, n.applied); err == nil {
-			n.queryGroups(clearance{confirmed: confirmed, releases: map[*replica]release{}, began: began}, committed, named, act)
+			n.queryGroups(deletionPermit{confirmed: confirmed, releases: map[*replica]release{}, began: began}, committed, named, act)
 		}
 	}
 	if n.w.plant.unconfirmed {
@@ -47,7 +47,7 @@ func (n *node) clear(at kafka.Timestamp, named []*replica, act func(clearance)) 
 	})
 }
 
-func (n *node) queryGroups(c clearance, committed kafka.Offset, named []*replica, act func(clearance)) {
+func (n *node) queryGroups(c deletionPermit, committed kafka.Offset, named []*replica, act func(deletionPermit)) {
 	var (
 		asked     []*replica
 		questions []unread.OffsetQuery
@@ -89,7 +89,7 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.OffsetQu
 			done: func(response *wire.FindPositionsResponse, ok bool) {
 				if ok {
 					x.AddResponse(id, response)
-					n.misread.heard(image, response)
+					n.misread.noteResponse(image, response)
 				}
 				if open--; open == 0 {
 					done(x.Answers)
@@ -100,7 +100,7 @@ func (n *node) findPositions(committed kafka.Offset, questions []unread.OffsetQu
 
 // positions handles a FindPositions request, with which a partition leader fetches groups' committed offsets.
 func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.FindPositionsResponse)) {
-	if h.n.hang.turnsAway() {
+	if h.n.hang.rejectsClients() {
 		return
 	}
 	var response func() *wire.FindPositionsResponse
@@ -112,12 +112,12 @@ func (h *groupHost) positions(q *wire.FindPositionsRequest, reply func(*wire.Fin
 }
 
 // finishPass ends a retention pass by giving the partition the offset up to which its groups allow deletion.
-func (r *replica) heed(c clearance) {
+func (r *replica) finishPass(c deletionPermit) {
 	x, asked := c.releases[r]
 	if !asked || !r.isOpen() {
 		return
 	}
-	r.n.w.check.unread.heeds(r, c.began)
+	r.n.w.check.unread.notePassEnd(r, c.began)
 	if _, overdue := r.p.RecordGroupHold(x.released, x.least); overdue {
 		r.n.w.count(keptForGroup)
 	}

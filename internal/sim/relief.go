@@ -16,7 +16,7 @@ const demotion = "demotion"
 // slowLimit is the simulation's value of slow.broker.ms.
 const slowLimit = 50 * time.Millisecond
 
-func drawMark(w *World) {
+func randomDemotion(w *World) {
 	n := w.someNode()
 	if n == nil {
 		return
@@ -26,7 +26,7 @@ func drawMark(w *World) {
 		command = promotion(d)
 	}
 	w.happened(demotion, "%T%+v", command, command)
-	n.after(0, func() { n.submit(command, unheeded) })
+	n.after(0, func() { n.submit(command, ignoreReply) })
 }
 
 // promotion returns the command that ends the demotion d. The command is marked as manual only if the demotion was,
@@ -36,19 +36,19 @@ func promotion(d *meta.Demotion) controller.Command {
 }
 
 // ignoreReply discards the controller's reply to a command whose effect is observed in the metadata instead.
-func unheeded(controller.Reply, error) {}
+func ignoreReply(controller.Reply, error) {}
 
 // slowBrokerHandler moves leadership and ISR membership away from slow brokers and brokers with full disks.
 // Simulations without the demotion feature have none, so their leaders stay on full disks.
-type relief struct {
+type slowBrokerHandler struct {
 	n       *node
 	judge   slow.Detector
 	starved []kafka.TopicIDPartition
 }
 
-func newRelief(n *node) *relief {
-	x := &relief{n: n}
-	n.every(time.Second, x.second)
+func newSlowBrokerHandler(n *node) *slowBrokerHandler {
+	x := &slowBrokerHandler{n: n}
+	n.every(time.Second, x.everySecond)
 	n.every(heartbeatEvery, x.leaveISRs)
 	return x
 }
@@ -62,13 +62,13 @@ func (n *node) slowReport() slow.Report {
 	return r
 }
 
-func (x *relief) hear(from kafka.BrokerID, r slow.Report) {
+func (x *slowBrokerHandler) noteReport(from kafka.BrokerID, r slow.Report) {
 	if x != nil {
 		x.judge.AddReport(from, r)
 	}
 }
 
-func (x *relief) second() {
+func (x *slowBrokerHandler) everySecond() {
 	n := x.n
 	if !n.quorum.Decides() || n.hang.blocksMember() {
 		x.judge = slow.Detector{}
@@ -83,9 +83,9 @@ func (x *relief) second() {
 		command = promotion(d)
 	}
 	if command != nil {
-		n.submit(command, unheeded)
+		n.submit(command, ignoreReply)
 	}
-	n.submit(controller.RelieveLeaders{Full: n.office.Full(image)}, unheeded)
+	n.submit(controller.RelieveLeaders{Full: n.brokerSessions.Full(image)}, ignoreReply)
 	if image.IsDemoted(n.id) && n.w.chance(2) {
 		n.after(tickEvery, func() { n.note(n.quorum.Resign()) })
 	}
@@ -93,7 +93,7 @@ func (x *relief) second() {
 
 // noteStarved is the callback for partition.Options.Starved. If a follower that is out of disk space is still in
 // the ISR, it is queued for removal from the ISR.
-func (x *relief) noteStarved(p *partition.Partition) {
+func (x *slowBrokerHandler) noteStarved(p *partition.Partition) {
 	if x == nil {
 		return
 	}
@@ -102,9 +102,9 @@ func (x *relief) noteStarved(p *partition.Partition) {
 	}
 }
 
-func (x *relief) leaveISRs() {
+func (x *slowBrokerHandler) leaveISRs() {
 	if len(x.starved) > 0 {
-		x.n.submit(controller.LeaveISR{Broker: x.n.id, Epoch: x.n.epoch, Replicas: x.starved}, unheeded)
+		x.n.submit(controller.LeaveISR{Broker: x.n.id, Epoch: x.n.epoch, Replicas: x.starved}, ignoreReply)
 		x.starved = nil
 	}
 }

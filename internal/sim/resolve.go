@@ -19,19 +19,19 @@ import (
 // producers received, but still tries the opposite of each stored decision, which must be refused.
 type resolver struct {
 	w       *World
-	isWhole bool    // isWhole is true if the survivor had every record and was not declared stale.
-	works   []*work // txns lists the transactions that began before the recovery.
-	opposed []*work
+	isWhole bool      // isWhole is true if the survivor had every record and was not declared stale.
+	txns    []*appTxn // txns lists the transactions that began before the recovery.
+	opposed []*appTxn
 }
 
 const resolveEvery = 100 * time.Millisecond
 
 func (w *World) beginResolving(isWhole bool) {
-	x := &resolver{w: w, isWhole: isWhole, works: w.check.ledger.works}
+	x := &resolver{w: w, isWhole: isWhole, txns: w.check.ledger.txns}
 	w.after(resolveEvery, x.poll)
 	repeated := map[string]bool{}
-	for _, each := range slices.Backward(x.works) {
-		if each.wanted && !repeated[each.id] {
+	for _, each := range slices.Backward(x.txns) {
+		if each.commitRequested && !repeated[each.id] {
 			repeated[each.id] = true
 			x.repeatCommit(each, 3)
 		}
@@ -40,20 +40,20 @@ func (w *World) beginResolving(isWhole bool) {
 
 // repeatCommit sends EndTxn again for an earlier transaction, as Flink does at every restart. The response must be
 // the true outcome, or an error that Flink ignores.
-func (x *resolver) repeatCommit(each *work, times int) {
+func (x *resolver) repeatCommit(each *appTxn, times int) {
 	w, by := x.w, each.batches[0].producer
 	q := &wire.EndTxnRequest{TransactionalID: each.id, Commit: true, ProducerID: int64(by.ID), ProducerEpoch: int16(by.Epoch)}
 	end := func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
 		return m.EndTxn(now, call, from, q)
 	}
-	done := func(v ruling, ok bool) {
+	done := func(v txnReply, ok bool) {
 		switch {
 		case !ok || v.code.Retriable():
 			times++
 		case v.code == kafka.ErrNone:
 			w.count("commits repeated")
 			w.check.ledger.noteResult(each, committed)
-		case v.code == kafka.ErrInvalidTxnState && each.named.Version == 2:
+		case v.code == kafka.ErrInvalidTxnState && each.identity.Version == 2:
 			w.check.ledger.noteResult(each, aborted)
 		case v.code == kafka.ErrInvalidProducerIDMapping:
 			w.find("RESTART: the repeated commit of %s is told %v", each, v.code)
@@ -65,11 +65,11 @@ func (x *resolver) repeatCommit(each *work, times int) {
 	w.after(w.upTo(2*resolveEvery), func() {
 		to := w.load.transactions.coordinatorBy(w.someNode(), each.id)
 		if to == nil {
-			done(ruling{}, false)
+			done(txnReply{}, false)
 			return
 		}
-		ask(w, rpc[ruling]{to: to, limit: requestLimit, done: done,
-			handle: func(reply func(ruling)) { to.coordinator.call(each.id, txn.Client{Version: 4}, end, reply) }})
+		ask(w, rpc[txnReply]{to: to, limit: requestLimit, done: done,
+			handle: func(reply func(txnReply)) { to.coordinator.call(each.id, txn.Client{Version: 4}, end, reply) }})
 	})
 }
 
@@ -122,7 +122,7 @@ func (x *resolver) poll() {
 type unresolvedTxn struct {
 	partition.OpenTransaction
 	in   *replica
-	work *work
+	work *appTxn
 }
 
 // openOf returns the transactional ID's transactions from before the recovery that are still open. isMarking is
@@ -131,7 +131,7 @@ func (x *resolver) openOf(id string) (list []unresolvedTxn, isMarking bool) {
 	for _, p := range partitionsOf(x.w.check.newest) {
 		r := x.leading(idOf(p))
 		for _, b := range x.w.check.ledger.open[r.id] {
-			if b.work.id != id || b.work.number >= len(x.works) {
+			if b.work.id != id || b.work.number >= len(x.txns) {
 				continue
 			}
 			t, isOpen := openOf(r, b.producer.ID)
@@ -152,9 +152,9 @@ func (x *resolver) resolveID(d txn.Description) {
 	if x.isWhole && (d.InDoubt || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.Doubt != "" })) {
 		w.find("IN DOUBT: the survivor had every record, and a transaction waits for an operator: %+v, open: %+v", d, open)
 	}
-	hasOthers := isMarking || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.work.named != d.Transaction })
+	hasOthers := isMarking || slices.ContainsFunc(open, func(t unresolvedTxn) bool { return t.work.identity != d.Transaction })
 	for _, t := range open {
-		isOwn := t.work.named == d.Transaction
+		isOwn := t.work.identity == d.Transaction
 		switch {
 		case t.Doubt == "" && !d.InDoubt, w.chance(4):
 			x.inquire(t, delivery.Query, t.Number)
@@ -175,7 +175,7 @@ func (x *resolver) resolveID(d txn.Description) {
 	}
 }
 
-func storedIn(d txn.Description) result {
+func storedIn(d txn.Description) txnResult {
 	switch d.State {
 	case txn.PrepareCommit, txn.CompleteCommit:
 		return committed
@@ -194,15 +194,15 @@ func actionOf(commit bool) delivery.Action {
 
 // commits reports whether the operator should commit the transaction. If no outcome is known anywhere, the operator
 // follows the producer's request.
-func (x *resolver) commits(each *work, d txn.Description) bool {
+func (x *resolver) commits(each *appTxn, d txn.Description) bool {
 	switch {
 	case each.result != undecided:
 		return each.result == committed
-	case each.named == d.Transaction && storedIn(d) != undecided:
+	case each.identity == d.Transaction && storedIn(d) != undecided:
 		return storedIn(d) == committed
 	}
 	if each.chosen == undecided {
-		each.chosen = resultOf(each.wanted)
+		each.chosen = resultOf(each.commitRequested)
 	}
 	return each.chosen == committed
 }
@@ -210,16 +210,16 @@ func (x *resolver) commits(each *work, d txn.Description) bool {
 // resolveAtCoordinator commits or aborts an in-doubt transaction that is not open in any partition.
 func (x *resolver) resolveAtCoordinator(d txn.Description) {
 	commit := storedIn(d) == committed
-	if at := slices.IndexFunc(x.works, func(each *work) bool { return each.named == d.Transaction }); at >= 0 {
-		commit = x.commits(x.works[at], d)
+	if at := slices.IndexFunc(x.txns, func(each *appTxn) bool { return each.identity == d.Transaction }); at >= 0 {
+		commit = x.commits(x.txns[at], d)
 	}
 	n := x.coordinatorOf(d.TransactionalID).n
 	n.after(0, func() {
-		n.coordinator.call(d.TransactionalID, txn.Client{}, resolving(d.TransactionalID, commit), func(ruling) {})
+		n.coordinator.call(d.TransactionalID, txn.Client{}, resolveRequest(d.TransactionalID, commit), func(txnReply) {})
 	})
 }
 
-func resolving(id string, commit bool) question {
+func resolveRequest(id string, commit bool) txnRequest {
 	return func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, _ txn.Client) txn.Effects {
 		return m.Resolve(now, call, id, commit)
 	}
@@ -243,7 +243,7 @@ func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64
 		}})
 }
 
-func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
+func (n *node) answerInquiry(each *appTxn, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
 	var ticket *host.Ticket
 	judge := func() {
 		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
@@ -251,7 +251,7 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 		if !ok {
 			return
 		}
-		isOpposed := f.Transaction == each.named && f.Decision != txn.Unknown && action == actionOf(f.Decision != txn.Committed)
+		isOpposed := f.Transaction == each.identity && f.Decision != txn.Unknown && action == actionOf(f.Decision != txn.Committed)
 		if n.w.plant.forgetDecision && f.Outcome == txn.InDoubt {
 			f.Decision = txn.Unknown
 		}
@@ -263,7 +263,7 @@ func (n *node) answerInquiry(each *work, action delivery.Action, q delivery.Ques
 		case delivery.NoStep:
 			reply(answer)
 		case delivery.ResolveStep:
-			n.coordinator.call(each.id, txn.Client{}, resolving(each.id, action == delivery.Commit), func(v ruling) {
+			n.coordinator.call(each.id, txn.Client{}, resolveRequest(each.id, action == delivery.Commit), func(v txnReply) {
 				answer.Code = v.code
 				reply(answer)
 			})

@@ -106,7 +106,7 @@ func (w *World) restoreMost() {
 			n.die(death{kind: powerDrop, back: w.upTo(200 * time.Millisecond)})
 			n.disk = snapshots[i]
 		}
-		goOnWithout(good, p)
+		restartGoodLater(good, p)
 		w.await("SILENT", func() string {
 			return unless(isAccountedFor(good, p, at), "the good copy has cut an acknowledged record, and the loss ledger does not say so")
 		})
@@ -142,7 +142,7 @@ func (w *World) writeUnseen(p meta.Partition) bool {
 
 // restartGoodLater restarts the broker that has the acknowledged write, once a restored broker has become leader or
 // a timeout has passed.
-func goOnWithout(good *node, p meta.Partition) {
+func restartGoodLater(good *node, p meta.Partition) {
 	w, before := good.w, kafka.BrokerEpoch(good.w.check.newest.Offset())
 	for until := w.now + peaceMax/4; w.now < until; w.goOn(tickEvery) {
 		now, _ := w.check.newest.Partition(idOf(p))

@@ -18,7 +18,7 @@ const rewound = "archived records given up"
 
 // rewind runs the forced-recovery scenario for backups on an idle cluster. The checkers never see the discarded
 // records, and the brokers that hold them never serve again.
-func (x *archiving) rewind() {
+func (x *archiveFeature) rewind() {
 	if x == nil || x.w.load.isPurged() || slices.ContainsFunc(x.w.nodes, (*node).isDown) || x.w.chance(2) {
 		return
 	}
@@ -34,7 +34,7 @@ func (x *archiving) rewind() {
 	}
 	change := controller.ResourceChange{Resource: meta.TopicResource(w.load.name()),
 		Changes: []controller.ConfigChange{{Key: "min.insync.replicas", Op: controller.ConfigSet, Value: new("1")}}}
-	w.insist(controller.AlterConfigs{Resources: []controller.ResourceChange{change}}, func() bool { return state().MinISR == 1 })
+	w.submitUntil(controller.AlterConfigs{Resources: []controller.ResourceChange{change}}, func() bool { return state().MinISR == 1 })
 	behind := w.node(p.Replicas[w.r.IntN(len(p.Replicas))])
 	behind.die(death{kind: processEnd, back: -1})
 	w.await("a follower stays in sync", func() string {
@@ -52,7 +52,7 @@ func (x *archiving) rewind() {
 	w.check.unseen = kafka.TopicIDPartition{}
 	behind.boot()
 	w.net.heal()
-	w.force(rewound, behind, id, state)
+	w.forceRecovery(rewound, behind, id, state)
 
 	for range 1 + w.r.IntN(6) {
 		w.load.writeNow()
@@ -63,7 +63,7 @@ func (x *archiving) rewind() {
 }
 
 // archiveUnseen gets records committed and backed up without any client or checker seeing them.
-func (x *archiving) archiveUnseen(id kafka.TopicIDPartition, state func() meta.Partition) {
+func (x *archiveFeature) archiveUnseen(id kafka.TopicIDPartition, state func() meta.Partition) {
 	w := x.w
 	w.check.unseen, x.check.rewound, x.check.rewoundUntil = id, id, time.Duration(1<<62)
 	for _, n := range w.nodes {
@@ -93,11 +93,11 @@ func (r *replica) appendUnseen() {
 
 // forceRecovery does what `topic recover` does: it fences the other replicas and makes the broker `behind` the
 // leader, although that broker lacks records.
-func (w *World) force(kind string, behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
+func (w *World) forceRecovery(kind string, behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
 	before := state().Forced.LostAt()
 	for _, other := range state().Replicas {
 		if b := w.check.newest.Broker(other); other != behind.id {
-			w.insist(controller.FenceBroker{Broker: other, Epoch: b.Epoch, Reason: "silent"},
+			w.submitUntil(controller.FenceBroker{Broker: other, Epoch: b.Epoch, Reason: "silent"},
 				func() bool { return w.check.newest.Broker(other).Fenced })
 		}
 	}

@@ -163,7 +163,7 @@ func (w *World) removeBroker(n *node) {
 		if m == n {
 			stage = meta.Draining
 		}
-		w.insist(controller.MarkBrokers{Brokers: []kafka.BrokerID{m.id}, Stage: stage},
+		w.submitUntil(controller.MarkBrokers{Brokers: []kafka.BrokerID{m.id}, Stage: stage},
 			func() bool { return w.check.newest.DepartureOf(m.id).Stage == stage })
 	}
 	var moves controller.AlterReassignments
@@ -175,15 +175,15 @@ func (w *World) removeBroker(n *node) {
 		}
 	}
 	isThere := func(p meta.Partition) bool { return p.HasReplica(n.id) }
-	w.insist(moves, func() bool { return !slices.ContainsFunc(partitionsOf(w.check.newest), isThere) })
+	w.submitUntil(moves, func() bool { return !slices.ContainsFunc(partitionsOf(w.check.newest), isThere) })
 	w.await("the cluster does not become healthy", w.unhealthy)
 	n.die(death{kind: processEnd, back: -1})
 	n.away = true
-	w.insist(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })
+	w.submitUntil(controller.UnregisterBroker{Broker: n.id}, func() bool { return w.check.newest.Broker(n.id) == nil })
 }
 
 // submitUntil submits a controller command repeatedly until `done` returns true.
-func (w *World) insist(command controller.Command, done func() bool) {
+func (w *World) submitUntil(command controller.Command, done func() bool) {
 	next := w.now
 	w.await("an operator's command", func() string {
 		if n := w.someNode(); n != nil && w.now >= next && !done() {

@@ -37,9 +37,9 @@ func (x *groups) stopOne() {
 	}
 }
 
-func (g *readers) isStopped() bool { return len(g.members) == 0 }
+func (g *simGroup) isStopped() bool { return len(g.members) == 0 }
 
-func (g *readers) stop() {
+func (g *simGroup) stop() {
 	w := g.w
 	w.happened("groups stopped", "%q", g.name)
 	for !g.isStopped() {
@@ -62,7 +62,7 @@ func (x *groups) coordinatorEpoch() kafka.LeaderEpoch {
 
 // seek is an offset reset of a stopped group. It is retried until it is stored or the consumers are back.
 type seek struct {
-	of    *readers
+	of    *simGroup
 	until time.Duration
 	// The reset waits until the coordinator's leader epoch exceeds `after`. The worst moment is when the deposed
 	// coordinator does not know of its successor yet.
@@ -79,12 +79,12 @@ func (s *seek) try() {
 		return
 	}
 	tool := &member{w: w, of: g, name: "group seek", conn: coordinatorConn{w: w}, epoch: -1}
-	for i, mark := range g.book.partitions {
+	for i, mark := range g.check.partitions {
 		tool.assigned = append(tool.assigned, &ownedPartition{position: w.drawEarlier(w.load.partition(i), mark.processed)})
 	}
 	c := tool.newCommit()
 	tool.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
-		if g.book.answered(c, a.Outcome) {
+		if g.check.answered(c, a.Outcome) {
 			w.happened(soughtBack, "%q, by %s", g.name, c.label)
 			return
 		}

@@ -91,9 +91,9 @@ func (w *World) beginCut() (refused bool, what string) {
 			w.net.cut[from.id][to.id] = true
 			w.net.cut[to.id][from.id] = w.net.cut[to.id][from.id] || !oneWay
 			if refused {
-				from.after(w.upTo(5*time.Millisecond), func() { from.saw(to.id, to.epoch) })
+				from.after(w.upTo(5*time.Millisecond), func() { from.suspectDead(to.id, to.epoch) })
 				if !oneWay {
-					to.after(w.upTo(5*time.Millisecond), func() { to.saw(from.id, from.epoch) })
+					to.after(w.upTo(5*time.Millisecond), func() { to.suspectDead(from.id, from.epoch) })
 				}
 			}
 		}

@@ -31,7 +31,7 @@ type sourceBatch struct {
 	record.Header
 	bytes  []byte
 	at     int64        // at is when the batch was written, in Unix milliseconds.
-	void   bool         // hidden is true for an aborted batch or a transaction marker.
+	hidden bool         // hidden is true for an aborted batch or a transaction marker.
 	before *sourceBatch // before is the previous batch that has committed records.
 }
 
@@ -71,9 +71,9 @@ func (s *sourceLog) add(data []byte, void bool) {
 	if err != nil {
 		s.w.find("a batch is not read: %v", err)
 	}
-	b := &sourceBatch{Header: h, bytes: data, at: s.w.moment().UnixMilli(), void: void}
+	b := &sourceBatch{Header: h, bytes: data, at: s.w.moment().UnixMilli(), hidden: void}
 	for _, earlier := range slices.Backward(s.batches) {
-		if !earlier.void {
+		if !earlier.hidden {
 			b.before = earlier
 			break
 		}
@@ -110,7 +110,7 @@ func (s *sourceLog) fetch(from kafka.Offset, most int) source.Fetched {
 			continue
 		}
 		f.Batches, most = append(f.Batches, b.bytes...), most-1
-		if b.void && !b.Attributes.Control() {
+		if b.hidden && !b.Attributes.Control() {
 			f.Aborted = append(f.Aborted, source.Aborted{Producer: b.ProducerID, First: b.BaseOffset})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // pushDriver drives the production push.Sender with which a leader replicates to one follower.
-type pushing struct {
+type pushDriver struct {
 	from, to *node
 	sender   *push.Sender
 	stream   *stream // stream is nil while no connection is open.
@@ -18,7 +18,7 @@ type pushing struct {
 // stream simulates one replication connection. Bytes arrive in order, with delays and in arbitrary portions. Packet
 // loss or a network partition breaks the connection without notifying either side.
 type stream struct {
-	*pushing
+	*pushDriver
 	receiver        *push.Receiver
 	pieces, reports pipe
 	broken          bool
@@ -37,7 +37,7 @@ type pipe struct {
 // pusherOf returns the sender that pushes this broker's batches to the follower, and creates it on first use.
 func (n *node) pusherOf(follower kafka.BrokerID) partition.Pusher {
 	if n.pushings[follower] == nil {
-		x := &pushing{from: n, to: n.w.node(follower)}
+		x := &pushDriver{from: n, to: n.w.node(follower)}
 		x.sender = push.NewSender(follower, x)
 		n.pushings[follower] = x
 	}
@@ -45,12 +45,12 @@ func (n *node) pusherOf(follower kafka.BrokerID) partition.Pusher {
 }
 
 // Open implements push.Driver.
-func (x *pushing) Open() {
+func (x *pushDriver) Open() {
 	ask(x.from.w, rpc[*stream]{from: x.from, to: x.to, limit: commandLimit,
 		handle: func(reply func(*stream)) { reply(x.accept()) },
 		done: func(s *stream, ok bool) {
 			if !ok {
-				x.lose()
+				x.closeStream()
 				return
 			}
 			x.stream, s.reports.life = s, x.from.life
@@ -60,8 +60,8 @@ func (x *pushing) Open() {
 }
 
 // accept sets up the follower's end of a new replication connection.
-func (x *pushing) accept() *stream {
-	n, s := x.to, &stream{pushing: x}
+func (x *pushDriver) accept() *stream {
+	n, s := x.to, &stream{pushDriver: x}
 	find := func(id kafka.TopicIDPartition) *partition.Partition {
 		if r := n.replicas[id]; r != nil {
 			return r.p
@@ -71,28 +71,28 @@ func (x *pushing) accept() *stream {
 	s.receiver = push.NewReceiver(push.Follower{Find: find, Epoch: func() kafka.BrokerEpoch { return n.epoch }}, x.from.id,
 		func() { n.after(0, s.report) })
 	s.pieces = pipe{from: x.from, to: n, life: n.life, take: s.takePieces}
-	s.reports = pipe{from: n, to: x.from, take: s.hear}
+	s.reports = pipe{from: n, to: x.from, take: s.takeReports}
 	return s
 }
 
 // Send implements push.Driver.
-func (x *pushing) Send() { x.sendAfter(x.from.w.upTo(hopMin)) }
+func (x *pushDriver) Send() { x.sendAfter(x.from.w.upTo(hopMin)) }
 
 // SendSoon implements push.Driver.
-func (x *pushing) SendSoon() { x.sendAfter(push.HighWatermarkDelay) }
+func (x *pushDriver) SendSoon() { x.sendAfter(push.HighWatermarkDelay) }
 
-func (x *pushing) sendAfter(d time.Duration) {
+func (x *pushDriver) sendAfter(d time.Duration) {
 	x.from.after(d, func() {
 		if s := x.stream; s != nil {
-			s.carry(&s.pieces, x.sender.Next(nil))
+			s.transmit(&s.pieces, x.sender.Next(nil))
 		}
 	})
 }
 
-func (x *pushing) sweepLater() {
+func (x *pushDriver) sweepLater() {
 	x.from.after(push.SweepEvery, func() {
 		if x.sender.Sweep() != nil {
-			x.lose()
+			x.closeStream()
 			return
 		}
 		x.sweepLater()
@@ -101,7 +101,7 @@ func (x *pushing) sweepLater() {
 
 // closeStream closes the leader's end of the connection and schedules a retry. Bytes in flight still reach the
 // follower.
-func (x *pushing) lose() {
+func (x *pushDriver) closeStream() {
 	x.from.w.count("streams lost")
 	x.stream = nil
 	x.sender.Lost()
@@ -124,9 +124,9 @@ func (s *stream) takePieces(b []byte) int {
 	return used
 }
 
-func (s *stream) report() { s.carry(&s.reports, s.receiver.Next(nil)) }
+func (s *stream) report() { s.transmit(&s.reports, s.receiver.Next(nil)) }
 
-func (s *stream) hear(b []byte) int {
+func (s *stream) takeReports(b []byte) int {
 	if s.stream != s {
 		return len(b)
 	}
@@ -134,7 +134,7 @@ func (s *stream) hear(b []byte) int {
 }
 
 // transmit sends bytes through the pipe, sometimes split into two portions.
-func (s *stream) carry(p *pipe, b []byte) {
+func (s *stream) transmit(p *pipe, b []byte) {
 	w := p.from.w
 	if len(b) == 0 || s.broken {
 		return

@@ -27,14 +27,14 @@ func fitsTrials(f feature) bool {
 
 // These are the names of the trials, the long-lasting faults under which progress is checked.
 const (
-	longHang      = "trial: disks hang"
-	allHang       = "trial: all disks hang"
-	longSlowness  = "trial: slow disk"
-	markAndDeath  = "trial: mark and death"
-	fullDisks     = "trial: full disks"
-	fullCluster   = "trial: full cluster"
-	corruptLeader = "trial: corrupt leader"
-	deadTarget    = "trial: dead target"
+	longHang         = "trial: disks hang"
+	allHang          = "trial: all disks hang"
+	longSlowness     = "trial: slow disk"
+	demotionAndDeath = "trial: mark and death"
+	fullDisks        = "trial: full disks"
+	fullCluster      = "trial: full cluster"
+	corruptLeader    = "trial: corrupt leader"
+	deadTarget       = "trial: dead target"
 )
 
 const (
@@ -50,7 +50,7 @@ func shapeProgress(w *World, p *plan) {
 	p.nodes, p.partitions, p.producers, p.replication, p.minISR, p.pageCache = 3+w.r.IntN(3), 3, 3, 3, 2, false
 	p.batchRecords, p.writeEvery, p.segmentBytes = 50, 200*time.Millisecond, 32<<10
 	ofMoves := []string{fullCluster, corruptLeader, deadTarget}
-	kinds := append([]string{longHang, allHang, longSlowness, markAndDeath, fullDisks}, ofMoves...)
+	kinds := append([]string{longHang, allHang, longSlowness, demotionAndDeath, fullDisks}, ofMoves...)
 	for _, i := range w.r.Perm(trialsEach) { // Any three consecutive seeds cover every kind of trial.
 		kind := kinds[(w.o.Seed*trialsEach+uint64(i))%uint64(len(kinds))]
 		p.trials = append(p.trials, kind)
@@ -74,11 +74,11 @@ func (w *World) runTrials() {
 	t := &trials{w: w}
 	w.trials = t
 	w.count(progressing)
-	w.trap, w.load.transactions.trap = false, false
-	t.hold(3 * time.Second) // Wait for the short faults to end.
+	w.trap, w.load.transactions.crashOnMarkers = false, false
+	t.runFor(3 * time.Second) // Wait for the short faults to end.
 	t.heal()
-	(&progress{w: w}).check()
-	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, markAndDeath: t.markAndKill, fullDisks: t.fillSome,
+	(&progressCheck{w: w}).check()
+	run := map[string]func(){longHang: t.hang, longSlowness: t.slowDown, demotionAndDeath: t.demoteAndKill, fullDisks: t.fillSome,
 		allHang: t.hangAll, fullCluster: t.fillAndRescue, corruptLeader: t.corruptAndReassign, deadTarget: t.reassignToDead}
 	for _, kind := range w.plan.trials {
 		t.current = kind
@@ -95,7 +95,7 @@ func (t *trials) holdsScrub() bool { return t != nil && t.current == corruptLead
 // proposed checks an ISR change during the trial that demotes one broker and kills one. A leader must not shrink
 // the ISR below min ISR by removing a live broker that is merely demoted.
 func (t *trials) proposed(by *node, isr []controller.Member, before meta.Partition) {
-	if t == nil || t.current != markAndDeath || len(isr) >= before.MinISR {
+	if t == nil || t.current != demotionAndDeath || len(isr) >= before.MinISR {
 		return
 	}
 	for _, id := range before.ISR {
@@ -105,7 +105,7 @@ func (t *trials) proposed(by *node, isr []controller.Member, before meta.Partiti
 	}
 }
 
-func (t *trials) hold(d time.Duration) {
+func (t *trials) runFor(d time.Duration) {
 	for end := t.w.now + d; t.w.now < end; {
 		t.w.step()
 	}
@@ -118,57 +118,57 @@ func (t *trials) heal() {
 	for _, n := range w.nodes {
 		n.heal()
 	}
-	t.hold(4 * time.Second) // Wait, or the controller would demote the broker again based on old measurements.
+	t.runFor(4 * time.Second) // Wait, or the controller would demote the broker again based on old measurements.
 	w.await("the cluster does not recover", func() string {
 		if d := w.check.newest.Demoted(); d != nil && w.someNode() != nil {
-			w.insist(promotion(d), func() bool { return !w.check.newest.IsDemoted(d.Broker) })
+			w.submitUntil(promotion(d), func() bool { return !w.check.newest.IsDemoted(d.Broker) })
 		}
 		return cmp.Or(w.unhealthy(), unless(w.isWhole(), "a replica or a vote is missing"))
 	})
-	t.hold(time.Second)
+	t.runFor(time.Second)
 }
 
 func (t *trials) kill(n *node) { n.die(death{kind: processEnd, back: -1}) }
 
 func (t *trials) demote(n *node) {
-	t.w.insist(controller.DemoteBroker{Broker: n.id, ByHand: true}, func() bool { return t.w.check.newest.IsDemoted(n.id) })
+	t.w.submitUntil(controller.DemoteBroker{Broker: n.id, ByHand: true}, func() bool { return t.w.check.newest.IsDemoted(n.id) })
 }
 
 // perhapsDemote demotes a random broker at the start of one trial in three.
 func (t *trials) perhapsDemote() {
 	if t.w.chance(3) {
 		t.demote(t.w.someNode())
-		t.hold(t.w.upTo(3 * time.Second))
+		t.runFor(t.w.upTo(3 * time.Second))
 	}
 }
 
 func (t *trials) hang() {
 	t.perhapsDemote()
 	t.w.hangDisks(1+t.w.r.IntN(2), trialTime)
-	t.hold(trialTime)
+	t.runFor(trialTime)
 }
 
 func (t *trials) hangAll() {
 	t.w.hangDisks(len(t.w.nodes), trialTime)
-	t.hold(trialTime)
+	t.runFor(trialTime)
 }
 
 func (t *trials) slowDown() {
 	w, n := t.w, t.w.someNode()
 	n.lag = w.between(slowLimit+time.Millisecond, 2*slowLimit)
-	t.hold(trialTime)
+	t.runFor(trialTime)
 	if rank := w.check.newest.DemotionOf(n.id).Rank; rank != meta.DemotedAsSlow && rank != meta.PromotedByHand {
 		w.find("STALLED: the disk of %s has taken %s for %s, and it is not demoted", n, n.lag, trialTime)
 	}
 	t.kill(w.someNode())
-	t.hold(trialTime)
+	t.runFor(trialTime)
 }
 
-func (t *trials) markAndKill() {
+func (t *trials) demoteAndKill() {
 	t.demote(t.w.someNode())
-	t.hold(t.w.upTo(3 * time.Second))
+	t.runFor(t.w.upTo(3 * time.Second))
 	t.kill(t.w.someNode())
-	t.hold(trialTime)
+	t.runFor(trialTime)
 }
 
 // fill shrinks the broker's disk until the free space is just below the reserve.
@@ -190,14 +190,14 @@ func (t *trials) fillSome() {
 	t.perhapsDemote()
 	for _, i := range w.r.Perm(len(w.nodes))[w.r.IntN(len(w.nodes)):] {
 		t.fill(w.nodes[i])
-		t.hold(w.upTo(time.Second))
+		t.runFor(w.upTo(time.Second))
 	}
-	t.hold(trialTime + waitMax/2)
+	t.runFor(trialTime + waitMax/2)
 }
 
 func (t *trials) mark(stage meta.Stage, nodes []*node) {
 	for _, n := range nodes {
-		t.w.insist(controller.MarkBrokers{Brokers: []kafka.BrokerID{n.id}, Stage: stage}, func() bool {
+		t.w.submitUntil(controller.MarkBrokers{Brokers: []kafka.BrokerID{n.id}, Stage: stage}, func() bool {
 			image := t.w.check.newest
 			return image.DepartureOf(n.id).Stage == stage && (stage == meta.Staying || image.LoadOf(n.id).Replicas == 0)
 		})
@@ -211,7 +211,7 @@ func (t *trials) fillAndRescue() {
 	last, spare := w.nodes[2], w.nodes[3:]
 	t.mark(meta.Draining, spare)
 	isSmall := func(r *replica) bool { return !r.isInternal() && r.l.Size() < rescueBytes }
-	for until := w.now + growthMax; slices.ContainsFunc(last.order, isSmall); t.hold(time.Second) {
+	for until := w.now + growthMax; slices.ContainsFunc(last.order, isSmall); t.runFor(time.Second) {
 		if w.now > until {
 			w.find("STALLED: after %s a log of %s has not grown to %d bytes", growthMax, last, rescueBytes)
 		}
@@ -222,11 +222,11 @@ func (t *trials) fillAndRescue() {
 		n.pausedUntil = w.now + sessionTimeout/2 // Pause the follower, so that the leader learns of the full disk late.
 	}
 	w.load.writeNow()
-	t.hold(2 * time.Second)
+	t.runFor(2 * time.Second)
 	t.fill(last)
 	t.holdsWrites = true
 	t.mark(meta.Staying, spare[:1])
-	w.insist(controller.SetBalancing{On: true}, func() bool { return w.check.newest.IsBalancing() })
+	w.submitUntil(controller.SetBalancing{On: true}, func() bool { return w.check.newest.IsBalancing() })
 	w.await("STALLED: a new broker does not rescue the full cluster", func() string {
 		waits := slices.ContainsFunc(w.load.producers, func(p *producer) bool { return len(p.window) > 0 })
 		return unless(!waits && !w.check.newest.IsBalancing(), "writes wait, or the balance goes on")
@@ -239,19 +239,19 @@ func (t *trials) leadAll(n *node) {
 	for _, p := range t.w.check.newest.TopicByName(topicName).Partitions {
 		others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return id == n.id })
 		t.reassign(p, append([]kafka.BrokerID{n.id}, others...))
-		t.w.insist(controller.BalanceLeaders{}, func() bool { return t.now(p).Leader == n.id })
+		t.w.submitUntil(controller.BalanceLeaders{}, func() bool { return t.latest(p).Leader == n.id })
 	}
 }
 
 // latest returns the partition's state in the newest metadata.
-func (t *trials) now(p meta.Partition) meta.Partition {
+func (t *trials) latest(p meta.Partition) meta.Partition {
 	return t.w.check.newest.TopicByID(p.TopicID).Partitions[p.Index]
 }
 
 func (t *trials) reassign(p meta.Partition, to []kafka.BrokerID) {
 	move := controller.Reassignment{Topic: topicName, Partition: p.Index, Replicas: to}
-	t.w.insist(controller.AlterReassignments{Reassignments: []controller.Reassignment{move}},
-		func() bool { return slices.Equal(t.now(p).Target(), to) })
+	t.w.submitUntil(controller.AlterReassignments{Reassignments: []controller.Reassignment{move}},
+		func() bool { return slices.Equal(t.latest(p).Target(), to) })
 }
 
 // someReassignment returns a random partition and a target replica list in which a new broker replaces the last
@@ -264,16 +264,16 @@ func (t *trials) someReassignment() (p meta.Partition, to []kafka.BrokerID) {
 }
 
 func (t *trials) corruptAndReassign() {
-	t.hold(waitMax) // Wait until segments have been closed and preferred leaders are back.
+	t.runFor(waitMax) // Wait until segments have been closed and preferred leaders are back.
 	p, to := t.someReassignment()
 	t.w.damageAt(p.Leader, idOf(p), closedSegment{}, "bit rot", (*vfs.Mem).FlipBit)
 	t.reassign(p, to)
-	t.w.await("a move", func() string { return unless(!t.now(p).IsReassigning(), "it has not ended") })
+	t.w.await("a move", func() string { return unless(!t.latest(p).IsReassigning(), "it has not ended") })
 }
 
 func (t *trials) reassignToDead() {
 	p, to := t.someReassignment()
 	t.kill(t.w.node(to[len(to)-1]))
 	t.reassign(p, to)
-	t.hold(unlistedMax + time.Second)
+	t.runFor(unlistedMax + time.Second)
 }

@@ -16,11 +16,11 @@ import (
 
 // txnLeader is a simulated broker in its role as a partition leader in transactions. It verifies transactional
 // batches with the coordinator and writes markers.
-type leader struct{ n *node }
+type txnLeader struct{ n *node }
 
 // produce handles a Produce request with a transactional batch, and first verifies the transaction with the
 // coordinator if necessary.
-func (l leader) produce(b *txnBatch, reply func(produced)) {
+func (l txnLeader) produce(b *txnBatch, reply func(produced)) {
 	w, r := l.n.w, l.n.replicas[b.to]
 	if r == nil {
 		reply(produced{code: kafka.ErrNotLeaderOrFollower})
@@ -31,8 +31,8 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 	case code != kafka.ErrNone:
 		reply(produced{code: code})
 		return
-	case w.plant.joinAny && meetsAnother(r, b):
-		l.smuggle(r, b, reply)
+	case w.plant.joinAny && hasOtherEpochOpen(r, b):
+		l.appendUnchecked(r, b, reply)
 		return
 	case !verify:
 		l.append(b, claim, reply)
@@ -49,7 +49,7 @@ func (l leader) produce(b *txnBatch, reply func(produced)) {
 
 // verify asks the transaction coordinator whether the partition is part of the transaction, and stores the
 // transaction's identity in `claim`.
-func (l leader) verify(b *txnBatch, claim *table.Verification, done func(kafka.ErrorCode)) {
+func (l txnLeader) verify(b *txnBatch, claim *table.Verification, done func(kafka.ErrorCode)) {
 	w := l.n.w
 	to := w.load.transactions.coordinatorBy(l.n, b.of.id)
 	if to == nil {
@@ -57,26 +57,26 @@ func (l leader) verify(b *txnBatch, claim *table.Verification, done func(kafka.E
 		return
 	}
 	q := txn.VerifyRequest{AddRequest: b.addRequest(), Add: b.of.version == 2, MaxWait: answerWithin}
-	ask(w, rpc[ruling]{from: l.n, to: to, limit: brokerLimit, handle: func(reply func(ruling)) {
+	ask(w, rpc[txnReply]{from: l.n, to: to, limit: brokerLimit, handle: func(reply func(txnReply)) {
 		to.coordinator.call(b.of.id, txn.Client{}, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, _ txn.Client) txn.Effects {
 			return m.Verify(now, call, q)
 		}, reply)
-	}, done: func(v ruling, ok bool) {
+	}, done: func(v txnReply, ok bool) {
 		if !ok {
 			v.code = kafka.ErrConcurrentTransactions
 		}
 		t := v.transaction
-		b.work.named = cmp.Or(b.work.named, t)
+		b.work.identity = cmp.Or(b.work.identity, t)
 		claim.Txn = table.Txn{Producer: t.ID, Epoch: t.Epoch, Number: t.Number, Version: t.Version}
 		done(v.code)
 	}})
 }
 
-func (l leader) append(b *txnBatch, claim table.Verification, reply func(produced)) {
+func (l txnLeader) append(b *txnBatch, claim table.Verification, reply func(produced)) {
 	if r := l.n.replicas[b.to]; r != nil && l.n.w.plant.verifyOnce && !b.stored {
 		code := r.p.Transactions().Admit(claim, b.producer.ID, b.producer.Epoch)
 		if code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerEpoch {
-			l.smuggle(r, b, reply)
+			l.appendUnchecked(r, b, reply)
 			return
 		}
 	}
@@ -85,14 +85,14 @@ func (l leader) append(b *txnBatch, claim table.Verification, reply func(produce
 
 // appendUnchecked is a planted fault: it appends a client's batch as if the broker had written it, which bypasses
 // the partition's checks.
-func (l leader) smuggle(r *replica, b *txnBatch, reply func(produced)) {
+func (l txnLeader) appendUnchecked(r *replica, b *txnBatch, reply func(produced)) {
 	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{}, Own: true, Epoch: r.p.Offsets().Epoch}
 	l.n.produce(b.to, request, reply)
 }
 
 // hasOtherEpochOpen reports whether the batch is not yet stored and its producer has an open transaction with a
 // different epoch in the partition.
-func meetsAnother(r *replica, b *txnBatch) bool {
+func hasOtherEpochOpen(r *replica, b *txnBatch) bool {
 	open, ok := openOf(r, b.producer.ID)
 	return ok && open.Epoch != b.producer.Epoch && !b.stored
 }
@@ -108,7 +108,7 @@ func openOf(r *replica, id kafka.ProducerID) (partition.OpenTransaction, bool) {
 
 // writeMarkers handles a WriteMarkers request. It replies when every marker is committed or refused, or after a
 // timeout.
-func (l leader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.WriteMarkersResponse)) {
+func (l txnLeader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.WriteMarkersResponse)) {
 	outcomes := make([]func() kafka.ErrorCode, len(q.Markers))
 	waiter := purgatory.New(len(q.Markers), func() {
 		l.n.after(0, func() {
@@ -127,7 +127,7 @@ func (l leader) writeMarkers(q *wire.WriteMarkersRequest, reply func(*wire.Write
 }
 
 // writeMarker appends one transaction marker, and returns a function that yields the marker's error code.
-func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.Waiter) func() kafka.ErrorCode {
+func (l txnLeader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.Waiter) func() kafka.ErrorCode {
 	r := l.n.replicas[kafka.TopicIDPartition{TopicID: k.TopicID, Partition: kafka.PartitionIndex(k.Partition)}]
 	if r == nil {
 		waiter.Arrive()
@@ -166,7 +166,7 @@ func (l leader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgatory.
 
 // readBeyond is a read_committed fetch with a planted fault. It reads up to the first transaction that is open in
 // the local log, even if the markers of earlier transactions are not committed yet.
-func (l leader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadResult {
+func (l txnLeader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadResult {
 	q.Committed = false
 	x := r.p.Read(q)
 	if x.Range.Source == nil {

@@ -26,7 +26,7 @@ const (
 	requestLimit = 300 * time.Millisecond
 	// One in lateDuplicateOneIn markers and batches arrives a second time much later, as if from an abandoned
 	// connection.
-	stragglers = 15
+	lateDuplicateOneIn = 15
 )
 
 var noProducer = txn.Producer{ID: kafka.NoProducerID, Epoch: kafka.NoProducerEpoch}
@@ -40,18 +40,18 @@ func initRequest(id string, p txn.Producer) *wire.InitProducerIDRequest {
 
 // transactions holds the state that all transactional producers of a simulation share.
 type transactions struct {
-	l           *workload
-	topic       kafka.TopicID // topic is the ID of __transaction_state.
-	newest      map[string]*txnProducer
-	busy        int // busy counts the producer instances that are still running.
-	connections uint64
-	trap        bool             // crashOnMarkers makes the next coordinator that sends markers lose power at that moment.
-	producers   kafka.ProducerID // producers counts the producer IDs allocated so far.
+	l              *workload
+	topic          kafka.TopicID // topic is the ID of __transaction_state.
+	newest         map[string]*txnProducer
+	busy           int // busy counts the producer instances that are still running.
+	connections    uint64
+	crashOnMarkers bool             // crashOnMarkers makes the next coordinator that sends markers lose power at that moment.
+	producers      kafka.ProducerID // producers counts the producer IDs allocated so far.
 }
 
 func (x *transactions) begin(topic kafka.TopicID) {
 	x.l.w.count(transacting)
-	x.topic, x.newest, x.producers = topic, map[string]*txnProducer{}, wornIDs
+	x.topic, x.newest, x.producers = topic, map[string]*txnProducer{}, oldEpochIDs
 	for i := range transactionalIDs {
 		x.launch(transactionalID(i), int8(1+i%2))
 	}
@@ -63,7 +63,7 @@ func (x *transactions) freshProducer() kafka.ProducerID {
 }
 
 // deliverLate delays a request until later transactions are in progress. Its response is ignored.
-func (x *transactions) straggle(to *node, arrive func()) {
+func (x *transactions) deliverLate(to *node, arrive func()) {
 	w := x.l.w
 	w.after(w.upTo(2*w.plan.writeEvery), func() { w.send(nil, to, anyLife, arrive) })
 }
@@ -71,7 +71,7 @@ func (x *transactions) straggle(to *node, arrive func()) {
 // coordinatorBy returns the coordinator of the transactional ID according to the metadata of the broker n, or nil
 // if n names none.
 func (x *transactions) coordinatorBy(n *node, id string) *node {
-	if n == nil || n.hang.turnsAway() {
+	if n == nil || n.hang.rejectsClients() {
 		return nil
 	}
 	p, ok := n.quorum.Image().Partition(kafka.TopicIDPartition{TopicID: x.topic, Partition: host.PartitionOf(id, shards)})
@@ -100,12 +100,12 @@ type txnProducer struct {
 	sequences   map[kafka.PartitionIndex]kafka.Sequence
 	coordinator *node
 	connection  uint64
-	work        *work
+	current     *appTxn
 }
 
 // request sends q to the transaction coordinator, retries after retriable errors, and passes the final response to
 // `done`.
-func (p *txnProducer) request(version int16, q question, done func(ruling)) {
+func (p *txnProducer) request(version int16, q txnRequest, done func(txnReply)) {
 	w := p.w
 	again := func() { w.after(w.between(produceRetry/2, produceRetry), func() { p.request(version, q, done) }) }
 	if p.coordinator == nil {
@@ -117,12 +117,12 @@ func (p *txnProducer) request(version int16, q question, done func(ruling)) {
 		return
 	}
 	to, from, arrived := p.coordinator, txn.Client{Version: version, Connection: p.connection}, false
-	ask(w, rpc[ruling]{to: to, limit: requestLimit, handle: func(reply func(ruling)) {
+	ask(w, rpc[txnReply]{to: to, limit: requestLimit, handle: func(reply func(txnReply)) {
 		if !arrived { // Ignore network duplicates, because a connection never delivers a request twice.
 			arrived = true
 			to.coordinator.call(p.id, from, q, reply)
 		}
-	}, done: func(v ruling, ok bool) {
+	}, done: func(v txnReply, ok bool) {
 		switch {
 		case ok && v.code == kafka.ErrConcurrentTransactions:
 			again()
@@ -142,10 +142,10 @@ func (p *txnProducer) start() {
 	q := initRequest(p.id, p.producer)
 	p.request(5, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
 		return m.InitProducerID(now, call, from, q)
-	}, func(v ruling) {
+	}, func(v txnReply) {
 		switch v.code {
 		case kafka.ErrNone:
-			p.become(v.producer)
+			p.adopt(v.producer)
 			p.begin()
 		case kafka.ErrProducerFenced:
 			p.w.count("producers fenced")
@@ -156,7 +156,7 @@ func (p *txnProducer) start() {
 	})
 }
 
-func (p *txnProducer) become(next txn.Producer) {
+func (p *txnProducer) adopt(next txn.Producer) {
 	p.w.note("%s is %v after %v", p.id, next, p.producer)
 	p.w.check.ledger.granted(p, next)
 	if p.producer != noProducer && p.producer.ID != next.ID {
@@ -183,7 +183,7 @@ func (p *txnProducer) begin() {
 	if w.chance(40) {
 		p.x.launch(p.id, p.version)
 	}
-	p.work = w.check.ledger.begin(p.id)
+	p.current = w.check.ledger.begin(p.id)
 	w.after(w.upTo(w.plan.writeEvery), func() { p.write(1 + w.r.IntN(4)) })
 }
 
@@ -205,7 +205,7 @@ func (p *txnProducer) write(left int) {
 	b := p.build(kafka.PartitionIndex(w.r.IntN(w.plan.partitions)))
 	p.add(b, func() {
 		if w.chance(8) {
-			p.giveUp(b)
+			p.abortInFlight(b)
 			return
 		}
 		p.send(b, func() { p.write(left - 1) })
@@ -215,13 +215,13 @@ func (p *txnProducer) write(left int) {
 // add sends AddPartitionsToTxn for the batch's partition if the transaction version requires it, and then calls
 // `send`.
 func (p *txnProducer) add(b *txnBatch, send func()) {
-	if p.version == 2 || slices.ContainsFunc(p.work.batches, func(other *txnBatch) bool { return other != b && other.to == b.to }) {
+	if p.version == 2 || slices.ContainsFunc(p.current.batches, func(other *txnBatch) bool { return other != b && other.to == b.to }) {
 		send()
 		return
 	}
 	p.request(3, func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
 		return m.AddPartitions(now, call, from, b.addRequest())
-	}, func(v ruling) {
+	}, func(v txnReply) {
 		if v.code != kafka.ErrNone {
 			p.recover(v.code)
 			return
@@ -231,31 +231,31 @@ func (p *txnProducer) add(b *txnBatch, send func()) {
 }
 
 // abortInFlight aborts the transaction while the batch is still in flight. The batch may arrive at any later time.
-func (p *txnProducer) giveUp(b *txnBatch) {
+func (p *txnProducer) abortInFlight(b *txnBatch) {
 	w := p.w
 	if to, _ := p.x.l.believed(b.to); to != nil {
-		arrive := func() { leader{to}.produce(b, func(produced) {}) }
+		arrive := func() { txnLeader{to}.produce(b, func(produced) {}) }
 		if w.chance(2) {
-			p.x.straggle(to, arrive)
+			p.x.deliverLate(to, arrive)
 		} else {
 			w.send(nil, to, anyLife, arrive)
 		}
 	}
-	p.work.unsure = true
+	p.current.hasUnackedBatch = true
 	w.after(w.upTo(10*time.Millisecond), func() { p.end(false) })
 }
 
 // txnBatch is one record batch that is written in a transaction.
 type txnBatch struct {
 	of       *txnProducer
-	work     *work
+	work     *appTxn
 	to       kafka.TopicIDPartition
 	producer txn.Producer
 	sequence kafka.Sequence
 	bytes    []byte
 	written  time.Time
 	stored   bool // stored is true once the batch is below its partition's high watermark, whatever the transaction's outcome.
-	result   result
+	result   txnResult
 }
 
 func (b *txnBatch) addRequest() txn.AddRequest {
@@ -269,13 +269,13 @@ func (b *txnBatch) addRequest() txn.AddRequest {
 
 func (p *txnProducer) build(index kafka.PartitionIndex) *txnBatch {
 	w := p.w
-	b := &txnBatch{of: p, work: p.work, to: kafka.TopicIDPartition{TopicID: p.x.l.topic, Partition: index},
+	b := &txnBatch{of: p, work: p.current, to: kafka.TopicIDPartition{TopicID: p.x.l.topic, Partition: index},
 		producer: p.producer, sequence: p.sequences[index], written: w.moment()}
 	builder := record.NewBuilder(record.Options{Transactional: true,
 		Producer: &record.Producer{ID: p.producer.ID, Epoch: p.producer.Epoch, BaseSequence: b.sequence}})
 	count := 1 + w.r.Int32N(3)
 	for i := range count {
-		key, value := w.keyed(fmt.Appendf(nil, "%s, batch %d, record %d", p.work, len(p.work.batches), i))
+		key, value := w.keyed(fmt.Appendf(nil, "%s, batch %d, record %d", p.current, len(p.current.batches), i))
 		builder.Append(kafka.Timestamp(b.written.UnixMilli()), key, value)
 	}
 	var err error
@@ -292,7 +292,7 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 	w := p.w
 	again := func() { w.after(w.between(produceRetry/2, produceRetry), func() { p.send(b, next) }) }
 	if p.x.l.isPurged() {
-		p.giveUp(b)
+		p.abortInFlight(b)
 		return
 	}
 	to, _ := p.x.l.believed(b.to)
@@ -300,11 +300,11 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 		again()
 		return
 	}
-	if w.chance(stragglers) {
-		p.x.straggle(to, func() { leader{to}.produce(b, func(produced) {}) })
+	if w.chance(lateDuplicateOneIn) {
+		p.x.deliverLate(to, func() { txnLeader{to}.produce(b, func(produced) {}) })
 	}
 	ask(w, rpc[produced]{to: to, limit: requestLimit,
-		handle: func(reply func(produced)) { leader{to}.produce(b, reply) },
+		handle: func(reply func(produced)) { txnLeader{to}.produce(b, reply) },
 		done: func(a produced, ok bool) {
 			// A real client never returns to an earlier leader, which lacks batches that the current leader has
 			// acknowledged. A sequence error from such a leader is therefore retried.
@@ -330,22 +330,22 @@ func (p *txnProducer) recover(code kafka.ErrorCode) {
 	}
 	switch code {
 	case kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidTxnState:
-		p.w.note("%s is told %v", p.work, code)
+		p.w.note("%s is told %v", p.current, code)
 		p.start()
 	default:
-		p.w.find("the producer of %s is told %v", p.work, code)
+		p.w.find("the producer of %s is told %v", p.current, code)
 	}
 }
 
 func (p *txnProducer) end(commit bool) {
-	w, each := p.w, p.work
+	w, each := p.w, p.current
 	q := &wire.EndTxnRequest{TransactionalID: p.id, Commit: commit,
 		ProducerID: int64(p.producer.ID), ProducerEpoch: int16(p.producer.Epoch)}
-	each.wanted = commit
+	each.commitRequested = commit
 	w.note("%s ends, commit: %v", each, commit)
 	p.request(int16(3+p.version), func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, from txn.Client) txn.Effects {
 		return m.EndTxn(now, call, from, q)
-	}, func(v ruling) {
+	}, func(v txnReply) {
 		if v.code != kafka.ErrNone {
 			p.recover(v.code)
 			return
@@ -353,9 +353,9 @@ func (p *txnProducer) end(commit bool) {
 		w.check.ledger.noteResult(each, resultOf(commit))
 		switch {
 		case p.version == 2:
-			p.become(v.producer)
+			p.adopt(v.producer)
 			p.begin()
-		case each.unsure: // Bump the epoch, or the unacknowledged batch could still join the next transaction.
+		case each.hasUnackedBatch: // Bump the epoch, or the unacknowledged batch could still join the next transaction.
 			p.start()
 		default:
 			p.begin()

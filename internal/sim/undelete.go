@@ -27,7 +27,7 @@ const (
 type undeleter struct {
 	w *World
 	// sawFullDisk is true if a controller has seen a full disk since the topic was deleted.
-	hadNoRoom bool
+	sawFullDisk bool
 }
 
 func armUndelete(w *World) {
@@ -68,7 +68,7 @@ func (u *undeleter) undelete(name string) {
 
 // pending describes what remains to be undeleted or purged after faults have stopped, or returns "". It also
 // requests the undelete. The receiver may be nil.
-func (u *undeleter) unfinished() string {
+func (u *undeleter) pending() string {
 	if u == nil {
 		return ""
 	}
@@ -90,19 +90,19 @@ func (u *undeleter) applied(before, image *meta.Image) {
 	w := u.w
 	switch was, is := before.TopicByID(w.load.topic), image.TopicByID(w.load.topic); {
 	case was == nil:
-	case is == nil && (was.Deleted == nil || !u.hadNoRoom || isPaused(before)):
+	case is == nil && (was.Deleted == nil || !u.sawFullDisk || isPaused(before)):
 		w.find("LOST: the topic is purged before its time")
 	case is == nil:
 		w.happened(purgedTopic, "")
 		w.load.abandon()
 	case is.Deleted == nil:
-		u.hadNoRoom = false
+		u.sawFullDisk = false
 	}
 }
 
 // noteDiskSpace records whether any disk is full. It is called whenever the controller examines the disks.
-func (u *undeleter) noteRoom() {
+func (u *undeleter) noteDiskSpace() {
 	if u != nil && slices.ContainsFunc(u.w.nodes, func(n *node) bool { return n.full }) {
-		u.hadNoRoom = true
+		u.sawFullDisk = true
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // shareConsumer is a simulated member of the share group.
-type worker struct {
+type shareConsumer struct {
 	w     *World
 	of    *shareFeature
 	name  string
@@ -25,16 +25,16 @@ type worker struct {
 	topic kafka.TopicID // topic is the ID of the topic that the consumer reads.
 	// leaders holds the leader of each assigned partition, or nil where the leader has to be looked up.
 	leaders     []*node
-	lines       []*line
+	sessions    []*shareSession
 	pausedUntil time.Duration
 }
 
 // shareSession is a share consumer's connection to one broker and the share session on it. Requests are neither
 // duplicated nor reordered.
-type line struct {
+type shareSession struct {
 	to    *node
 	epoch int32
-	held  []holding
+	held  []heldRange
 	busy  bool
 
 	conn          dispatching.Connection
@@ -43,7 +43,7 @@ type line struct {
 }
 
 // heldRange is a range of records whose acquisition locks a share consumer believes it holds.
-type holding struct {
+type heldRange struct {
 	id kafka.TopicIDPartition
 	queued.Range
 }
@@ -52,29 +52,29 @@ const (
 	workEvery = 120 * time.Millisecond
 	shareWait = 200 * time.Millisecond
 	// shareTimeout is how long a share consumer waits for a response before it closes the connection.
-	shareGive = 1200 * time.Millisecond
+	shareTimeout = 1200 * time.Millisecond
 )
 
 // isBadRecord reports whether the record at the offset always fails processing, so that consumers reject it.
 func isBadRecord(o kafka.Offset) bool { return o%53 == 17 }
 func isPoison(o kafka.Offset) bool    { return o%1201 == 299 }
 
-func (x *shareFeature) hire() {
-	x.hired++
-	k := &worker{w: x.w, of: x, name: fmt.Sprint("worker-", x.hired), conn: coordinatorConn{w: x.w}, topic: x.book.topic()}
-	x.workers = append(x.workers, k)
+func (x *shareFeature) startConsumer() {
+	x.started++
+	k := &shareConsumer{w: x.w, of: x, name: fmt.Sprint("worker-", x.started), conn: coordinatorConn{w: x.w}, topic: x.check.topic()}
+	x.consumers = append(x.consumers, k)
 	k.later(workEvery/4, k.beat)
 	k.later(workEvery, k.work)
 }
 
-func (k *worker) runs() bool { return slices.Contains(k.of.workers, k) }
+func (k *shareConsumer) runs() bool { return slices.Contains(k.of.consumers, k) }
 
-func (k *worker) end() {
-	k.of.workers = slices.DeleteFunc(k.of.workers, func(other *worker) bool { return other == k })
+func (k *shareConsumer) end() {
+	k.of.consumers = slices.DeleteFunc(k.of.consumers, func(other *shareConsumer) bool { return other == k })
 }
 
 // later runs f after roughly d, or after the consumer's pause, unless the consumer has stopped by then.
-func (k *worker) later(d time.Duration, f func()) {
+func (k *shareConsumer) later(d time.Duration, f func()) {
 	k.w.after(max(k.w.between(d/2, 3*d/2), k.pausedUntil-k.w.now), func() {
 		if k.runs() {
 			f()
@@ -82,7 +82,7 @@ func (k *worker) later(d time.Duration, f func()) {
 	})
 }
 
-func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatResponse)) {
+func (k *shareConsumer) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatResponse)) {
 	q := wire.NewShareGroupHeartbeatRequest()
 	q.GroupID, q.MemberID, q.MemberEpoch = shareGroup, k.name, epoch
 	if t := k.w.check.newest.TopicByID(k.topic); t != nil {
@@ -100,7 +100,7 @@ func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatRespo
 	})
 }
 
-func (k *worker) beat() {
+func (k *shareConsumer) beat() {
 	k.heartbeat(k.epoch, func(r *wire.ShareGroupHeartbeatResponse) {
 		switch {
 		case r == nil:
@@ -109,13 +109,13 @@ func (k *worker) beat() {
 			k.assign(r.Assignment)
 		case !kafka.ErrorCode(r.ErrorCode).Retriable():
 			k.epoch, k.leaders = 0, nil
-			k.hangUp()
+			k.closeSessions()
 		}
 		k.later(2*memberBeat, k.beat)
 	})
 }
 
-func (k *worker) assign(a *wire.ShareGroupHeartbeatResponseAssignment) {
+func (k *shareConsumer) assign(a *wire.ShareGroupHeartbeatResponseAssignment) {
 	if a == nil {
 		return
 	}
@@ -130,31 +130,31 @@ func (k *worker) assign(a *wire.ShareGroupHeartbeatResponseAssignment) {
 	}
 }
 
-func (k *worker) leave() {
+func (k *shareConsumer) leave() {
 	k.end()
 	k.heartbeat(-1, func(*wire.ShareGroupHeartbeatResponse) {})
 }
 
-func (k *worker) hangUp() {
-	for _, l := range k.lines {
+func (k *shareConsumer) closeSessions() {
+	for _, l := range k.sessions {
 		l.close(0)
 	}
-	k.lines = nil
+	k.sessions = nil
 }
 
 // die simulates a crash of the share consumer's process or of its machine. After a machine crash, brokers notice
 // the closed connections only later.
-func (k *worker) die() {
+func (k *shareConsumer) die() {
 	k.w.happened("workers died", "%s", k.name)
 	k.end()
-	for _, l := range k.lines {
+	for _, l := range k.sessions {
 		l.close(time.Duration(k.w.r.IntN(2)) * 2 * acquisitionLock)
 	}
 	k.of.replace()
 }
 
 // close makes the broker see the connection as closed after the given delay.
-func (l *line) close(after time.Duration) {
+func (l *shareSession) close(after time.Duration) {
 	w := l.to.w
 	w.push(&event{at: w.now + after + w.net.hop(w), node: l.to, life: anyLife, run: func() {
 		if l.life == 0 || l.life == l.to.life {
@@ -165,25 +165,25 @@ func (l *line) close(after time.Duration) {
 
 // work sends a request to each leader that has responded to the previous one. The consumer learns of leader changes
 // with a small delay.
-func (k *worker) work() {
+func (k *shareConsumer) work() {
 	for i, to := range k.leaders {
 		if to == nil || k.w.chance(4) {
 			to, _ = k.w.load.believed(kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)})
 			k.leaders[i] = to
 		}
-		if to != nil && !slices.ContainsFunc(k.lines, func(l *line) bool { return l.to == to }) {
-			k.lines = append(k.lines, &line{to: to})
+		if to != nil && !slices.ContainsFunc(k.sessions, func(l *shareSession) bool { return l.to == to }) {
+			k.sessions = append(k.sessions, &shareSession{to: to})
 		}
 	}
-	for _, l := range k.lines {
+	for _, l := range k.sessions {
 		k.serve(l)
 	}
 	k.later(workEvery, k.work)
 }
 
-func (k *worker) serve(l *line) {
+func (k *shareConsumer) serve(l *shareSession) {
 	switch {
-	case !k.runs(), l.busy, !slices.Contains(k.lines, l):
+	case !k.runs(), l.busy, !slices.Contains(k.sessions, l):
 	case !k.w.healing && l.holdsPoison():
 		k.w.count("poison met")
 		k.die()
@@ -192,7 +192,7 @@ func (k *worker) serve(l *line) {
 	}
 }
 
-func (l *line) holdsPoison() bool {
+func (l *shareSession) holdsPoison() bool {
 	for _, h := range l.held {
 		for o := h.First; o < h.End; o++ {
 			if isPoison(o) {
@@ -205,7 +205,7 @@ func (l *line) holdsPoison() bool {
 
 // request builds a request that acknowledges or renews all records held on the session, and usually also fetches
 // more.
-func (k *worker) request(l *line) dispatching.Request {
+func (k *shareConsumer) request(l *shareSession) dispatching.Request {
 	w := k.w
 	r := dispatching.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
 		Renews: len(l.held) > 0 && !w.healing && w.chance(6)}
@@ -233,7 +233,7 @@ func (k *worker) request(l *line) dispatching.Request {
 	return r
 }
 
-func (k *worker) acknowledge(r queued.Range, renews bool) queued.Ack {
+func (k *shareConsumer) acknowledge(r queued.Range, renews bool) queued.Ack {
 	a := queued.Ack{First: r.First, Last: r.End - 1}
 	if renews {
 		a.Types = []queued.AckType{queued.Renew}
@@ -253,27 +253,27 @@ func (k *worker) acknowledge(r queued.Range, renews bool) queued.Ack {
 	return a
 }
 
-func (k *worker) send(l *line, r dispatching.Request) {
+func (k *shareConsumer) send(l *shareSession, r dispatching.Request) {
 	l.sent++
 	l.busy, l.epoch = true, l.epoch+1
 	number := l.sent
-	ask(k.w, rpc[[]shared]{to: l.to, limit: shareGive, handle: func(reply func([]shared)) {
-		if number > l.arrived && !l.to.hang.turnsAway() && (l.life == 0 || l.life == l.to.life) {
+	ask(k.w, rpc[[]shareReply]{to: l.to, limit: shareTimeout, handle: func(reply func([]shareReply)) {
+		if number > l.arrived && !l.to.hang.rejectsClients() && (l.life == 0 || l.life == l.to.life) {
 			l.arrived, l.life = number, l.to.life
 			l.to.dispatcher.serve(r, reply)
 		} else if number > l.arrived {
 			reply(nil)
 		}
-	}, done: func(answers []shared, _ bool) {
+	}, done: func(answers []shareReply, _ bool) {
 		l.busy = false
-		if k.runs() && slices.Contains(k.lines, l) {
+		if k.runs() && slices.Contains(k.sessions, l) {
 			k.answered(l, answers)
 		}
 	}})
 }
 
 // answered processes a broker's response. `answers` is nil if the connection or the share session has ended.
-func (k *worker) answered(l *line, answers []shared) {
+func (k *shareConsumer) answered(l *shareSession, answers []shareReply) {
 	forgetLeader := func(index int) {
 		if index < len(k.leaders) && k.leaders[index] == l.to {
 			k.leaders[index] = nil
@@ -281,7 +281,7 @@ func (k *worker) answered(l *line, answers []shared) {
 	}
 	if answers == nil {
 		l.close(0)
-		k.lines = slices.DeleteFunc(k.lines, func(other *line) bool { return other == l })
+		k.sessions = slices.DeleteFunc(k.sessions, func(other *shareSession) bool { return other == l })
 		for i := range k.leaders {
 			forgetLeader(i)
 		}
@@ -291,10 +291,10 @@ func (k *worker) answered(l *line, answers []shared) {
 			forgetLeader(int(a.id.Partition))
 		}
 		if a.ackCode != kafka.ErrNone {
-			l.held = slices.DeleteFunc(l.held, func(h holding) bool { return h.id == a.id })
+			l.held = slices.DeleteFunc(l.held, func(h heldRange) bool { return h.id == a.id })
 		}
 		for _, d := range a.deliveries {
-			l.held = append(l.held, holding{a.id, d.Range})
+			l.held = append(l.held, heldRange{a.id, d.Range})
 		}
 	}
 	// Continue sooner, because records on their last delivery attempt arrive one at a time.

@@ -67,14 +67,14 @@ type World struct {
 	plan       plan
 	check      *checker
 	load       *workload
-	growth     *growth    // nil: the brokers stay
-	undeleter  *undeleter // nil: the topic stays
-	mirroring  *mirroring // nil: the topic is an ordinary one
-	archiving  *archiving // nil: there are no backups
-	recovery   *recovery  // nil: the majority stays
-	trials     *trials    // nil until they begin
-	backup     *backup    // nil: there is none
-	errands    []func()   // end them
+	growth     *growth         // nil: the brokers stay
+	undeleter  *undeleter      // nil: the topic stays
+	mirroring  *mirrorFeature  // nil: the topic is an ordinary one
+	archiving  *archiveFeature // nil: there are no backups
+	recovery   *recovery       // nil: the majority stays
+	trials     *trials         // nil until they begin
+	backup     *backup         // nil: there is none
+	errands    []func()        // end them
 	context    context.Context
 	began      time.Duration // the safety phase
 	healing    bool          // the liveness phase has begun

@@ -24,7 +24,7 @@ const (
 var numbers = []string{"-1", "0", "1", "2", "3", "0.01", "100", "1024", "3000", "20000", "1048576", "3600000", "86400000", "2147483647"}
 
 // policyKeys are the topic settings that determine which records are kept.
-var ofPolicy = []string{"retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms",
+var policyKeys = []string{"retention.ms", "retention.bytes", "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms",
 	"delete.retention.ms", "min.insync.replicas", "durability"}
 
 // Menu holds the settings, with their valid values, that can be chosen at one Level.
@@ -41,7 +41,7 @@ type choice struct {
 
 // newMenu collects the settings of a level for which values can be generated, which rules out paths, addresses and
 // names. It omits settings whose name contains one of the `excluded` strings.
-func newMenu(level Level, spared []string) *Menu {
+func newMenu(level Level, excluded []string) *Menu {
 	keys := config.BrokerKeys()
 	if level == Topic {
 		keys = config.TopicKeys()
@@ -49,7 +49,7 @@ func newMenu(level Level, spared []string) *Menu {
 	m := &Menu{}
 	for _, k := range keys {
 		c := choice{k.Name, validValues(k)}
-		isSpared := slices.ContainsFunc(spared, func(text string) bool { return strings.Contains(k.Name, text) })
+		isSpared := slices.ContainsFunc(excluded, func(text string) bool { return strings.Contains(k.Name, text) })
 		if isSpared || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
 			continue
 		}
@@ -80,12 +80,12 @@ func (m *Menu) Draw(r *rand.Rand) config.Setting {
 
 // Menus returns one Menu per level, indexed by Level. Settings whose name contains one of the `excluded` strings
 // are omitted.
-func Menus(spared ...string) []*Menu {
-	return []*Menu{Topic: newMenu(Topic, spared), Dynamic: newMenu(Dynamic, spared), File: newMenu(File, spared)}
+func Menus(excluded ...string) []*Menu {
+	return []*Menu{Topic: newMenu(Topic, excluded), Dynamic: newMenu(Dynamic, excluded), File: newMenu(File, excluded)}
 }
 
 func decidesWhatIsKept(name string) bool {
-	return slices.ContainsFunc(ofPolicy, func(topicName string) bool {
+	return slices.ContainsFunc(policyKeys, func(topicName string) bool {
 		k, _ := config.TopicKey(topicName)
 		return name == topicName || slices.ContainsFunc(k.Broker, func(s config.Synonym) bool { return s.Name == name })
 	})

@@ -53,7 +53,7 @@ func TestSettings_FollowTheManual(t *testing.T) {
 		{"only compacted", func() { s.Topics["t"]["cleanup.policy"] = "compact" }, Never},
 	} {
 		step.change()
-		s.Settle()
+		s.UpdateDefaults()
 		if got := s.Clone().Allows("t").Age; got != step.age {
 			t.Errorf("%s: records may go after %d ms, want %d", step.what, got, step.age)
 		}
@@ -61,7 +61,7 @@ func TestSettings_FollowTheManual(t *testing.T) {
 }
 
 func TestBook_SaysWhatMayBeGone(t *testing.T) {
-	var b Book
+	var b WriteLog
 	for i, key := range []string{"a", "b", "c", "d", "c", "", ""} {
 		b.Add(key, int64(10*i), 100)
 	}
@@ -73,13 +73,13 @@ func TestBook_SaysWhatMayBeGone(t *testing.T) {
 			}
 		}
 	}
-	b.Pass(1000, Allowance{Age: Never, Bytes: Never})
+	b.Advance(1000, Allowance{Age: Never, Bytes: Never})
 	want("no limit")
-	b.Pass(1000, Allowance{Age: 995, Bytes: Never})
+	b.Advance(1000, Allowance{Age: 995, Bytes: Never})
 	want("by age", 0)
-	b.Pass(1000, Allowance{Age: Never, Bytes: 500})
+	b.Advance(1000, Allowance{Age: Never, Bytes: 500})
 	want("by size", 0, 1)
-	b.Pass(1000, Allowance{Age: Never, Bytes: Never, Compacts: true})
+	b.Advance(1000, Allowance{Age: Never, Bytes: Never, Compacts: true})
 	b.Add("d", 70, 100)
 	want("compacted before d was written again", 0, 1, 2)
 	b.Trim(4)

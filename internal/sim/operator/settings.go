@@ -76,7 +76,7 @@ func without(word string) func(string, int64) int64 {
 
 // readFrom returns the limit from the first of the given broker-level scopes that sets it. If none does, it returns
 // the built-in default and false.
-func (l limit) in(scopes ...Values) (keeps int64, ok bool) {
+func (l limit) readFrom(scopes ...Values) (keeps int64, ok bool) {
 	k, _ := config.TopicKey(l.key)
 	for _, place := range scopes {
 		for _, name := range k.Broker {
@@ -105,14 +105,14 @@ func cloneScopes[K comparable](places map[K]Values) map[K]Values {
 // Finalise switches to one retention policy for all brokers, starting with the most conservative values that any
 // broker uses.
 func (s *Settings) Finalise() {
-	s.Notice()
+	s.NoteBrokers()
 	s.stored = slices.Clone(s.alone[:])
 }
 
 func (s Settings) safestAlone() (safest [len(limits)]int64) {
 	for i, l := range limits {
 		for id, file := range s.Files {
-			keeps, _ := l.in(s.Brokers[id], file)
+			keeps, _ := l.readFrom(s.Brokers[id], file)
 			safest[i] = max(safest[i], keeps)
 		}
 	}
@@ -125,10 +125,10 @@ func (s Settings) IsFinal() bool { return s.stored != nil }
 // UpdateDefaults recomputes the stored defaults after a change of Files or Brokers. A default changes if all
 // brokers set a value, and retains at least as much as the built-in default if none does. A time or size limit
 // falls only when the brokers ask for less than before, and not when a broker joins or leaves or a limit is raised.
-func (s *Settings) Settle() {
+func (s *Settings) UpdateDefaults() {
 	alone := s.safestAlone()
 	for i := range s.stored {
-		builtIn, _ := limits[i].in()
+		builtIn, _ := limits[i].readFrom()
 		switch safest, count := s.stated(limits[i]); count {
 		case len(s.Files):
 			if isLowered := alone[i] < s.alone[i] && len(s.Files) == s.brokers; !isLowered && limits[i].key != "cleanup.policy" {
@@ -139,17 +139,17 @@ func (s *Settings) Settle() {
 			s.stored[i] = max(s.stored[i], builtIn)
 		}
 	}
-	s.Notice()
+	s.NoteBrokers()
 }
 
 // NoteBrokers records a change of Files or Brokers without updating the stored defaults.
-func (s *Settings) Notice() { s.alone, s.brokers = s.safestAlone(), len(s.Files) }
+func (s *Settings) NoteBrokers() { s.alone, s.brokers = s.safestAlone(), len(s.Files) }
 
 // stated returns the most conservative value that any broker sets for the limit, and the number of brokers that set
 // it.
 func (s Settings) stated(l limit) (safest int64, count int) {
 	for id, file := range s.Files {
-		if keeps, ok := l.in(s.Brokers[id], file); ok {
+		if keeps, ok := l.readFrom(s.Brokers[id], file); ok {
 			safest, count = max(safest, keeps), count+1
 		}
 	}
@@ -170,7 +170,7 @@ func (s Settings) Allows(topic string) Allowance {
 func (s Settings) Demands(topic string, stored Values) Allowance {
 	s.stored = make([]int64, len(limits))
 	for i, l := range limits {
-		s.stored[i], _ = l.in(stored)
+		s.stored[i], _ = l.readFrom(stored)
 	}
 	return s.Allows(topic)
 }
@@ -184,13 +184,13 @@ func (s Settings) keeps(topic string, i int) int64 {
 	if !s.IsFinal() {
 		return s.leastOfAnyBroker(l)
 	}
-	keeps, ok := l.in(s.Cluster)
+	keeps, ok := l.readFrom(s.Cluster)
 	if !ok {
 		safest, _ := s.stated(l)
 		return max(s.stored[i], safest)
 	}
 	for id := range s.Files {
-		if own, ok := l.in(s.Brokers[id]); ok {
+		if own, ok := l.readFrom(s.Brokers[id]); ok {
 			keeps = max(keeps, own)
 		}
 	}
@@ -200,7 +200,7 @@ func (s Settings) keeps(topic string, i int) int64 {
 func (s Settings) leastOfAnyBroker(l limit) int64 {
 	least := int64(Never)
 	for id, file := range s.Files {
-		keeps, _ := l.in(s.Brokers[id], s.Cluster, file)
+		keeps, _ := l.readFrom(s.Brokers[id], s.Cluster, file)
 		least = min(least, keeps)
 	}
 	return least

@@ -34,7 +34,7 @@ type load struct {
 type writer struct {
 	kafka.TopicPartition
 	sync.Mutex
-	book    model.Book
+	book    model.WriteLog
 	offsets []int64 // offsets maps each record's index to its acknowledged offset, or to noOffset.
 	refusal error   // lastErr is the produce error of the latest record, or nil.
 	trimmed int64   // trimmed is the offset of the latest acknowledged DeleteRecords request.
@@ -105,7 +105,7 @@ func (w *writer) newest() (index int, offset int64) {
 func (l *load) pass(s model.Settings) {
 	for _, w := range l.writers {
 		w.Lock()
-		w.book.Pass(time.Now().UnixMilli(), s.Allows(w.Topic))
+		w.book.Advance(time.Now().UnixMilli(), s.Allows(w.Topic))
 		w.Unlock()
 	}
 }

@@ -82,7 +82,7 @@ var errRefused = errors.New("refused")
 func (r *Run) change(edit func(*model.Settings), do func() error) error {
 	next := r.settings.Clone()
 	edit(&next)
-	next.Settle()
+	next.UpdateDefaults()
 	err := do()
 	r.load.pass(r.settings)
 	if errors.Is(err, errRefused) {
