@@ -28,7 +28,7 @@ func whyScrubIsLate(a broker.ScrubAge) string {
 	switch {
 	case a.Off:
 		return age + "; set scrub.bytes.per.second above 0"
-	case a.Progress.Stage == datadir.ScrubReads:
+	case a.Progress.Stage == datadir.ScrubRunning:
 		return fmt.Sprintf("%s; the pass under way has %d of %d MiB left", age, a.Left>>20, a.Stored>>20)
 	}
 	return age + "; the last pass could not read them all: see the broker's log"

@@ -285,7 +285,7 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 	}
 	err = eachBatch(r.l, from, to, func(h record.Header, b []byte) error {
 		was := []span{spanOf(h, b)}
-		if h.BaseOffset < r.l.CompactionState().Used {
+		if h.BaseOffset < r.l.CompactionState().SupersedeEnd {
 			was = c.original(r.id, from, h, b)
 		} else if c.needsBytes(r, was[0]) {
 			c.written[was[0]] = slices.Clone(b)

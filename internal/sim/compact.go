@@ -201,7 +201,7 @@ func (c *checker) original(id kafka.TopicIDPartition, from kafka.Offset, h recor
 func (c *checker) checkKeys(r *replica) {
 	s := c.shadowOf(r)
 	end := s.verifiedEnd()
-	if s.rotten || end < r.l.CompactionState().Used || s.checked == [2]int64{int64(end), r.l.Size()} {
+	if s.rotten || end < r.l.CompactionState().SupersedeEnd || s.checked == [2]int64{int64(end), r.l.Size()} {
 		return
 	}
 	end = c.ledger.decidedBelow(r.id, end)

@@ -19,7 +19,7 @@ type diskHang struct {
 	// blocksQuorum is true if the broker's metadata quorum member also waits for the disk. Otherwise that member
 	// keeps running and could stay leader forever.
 	blocksQuorum bool
-	watch        stall.Watch
+	watch        stall.Detector
 	probes       int64 // probes counts the completed disk probes.
 	fenced       bool  // fenced is true once the controller has confirmed that the broker is fenced.
 }

@@ -91,7 +91,7 @@ func (m repairAttempt) remake(donor compaction.PeerState) error {
 	if err != nil {
 		return err
 	}
-	if rewrite.Left().To > r.p.Offsets().HighWatermark {
+	if rewrite.Remaining().To > r.p.Offsets().HighWatermark {
 		rewrite.Abandon()
 		return log.ErrNotYet
 	}
@@ -100,7 +100,7 @@ func (m repairAttempt) remake(donor compaction.PeerState) error {
 }
 
 func (m repairAttempt) refill(rewrite *log.Rewrite) {
-	w, left := m.r.n.w, rewrite.Left()
+	w, left := m.r.n.w, rewrite.Remaining()
 	if left.From >= left.To {
 		err := rewrite.Replace()
 		rewrite.Abandon()
@@ -110,7 +110,7 @@ func (m repairAttempt) refill(rewrite *log.Rewrite) {
 		return
 	}
 	m.copy(left.From, pollBytes, func(batches []byte, donor compaction.PeerState) {
-		if err := rewrite.AddCopy(batches, donor); err != nil || rewrite.Left().From <= left.From {
+		if err := rewrite.AddCopy(batches, donor); err != nil || rewrite.Remaining().From <= left.From {
 			w.note("%s gets no copy of offset %d from %s: %v", m.r, left.From, m.from, err)
 			rewrite.Abandon()
 			return

@@ -14,7 +14,7 @@ type uploadFaults struct {
 
 func (f uploadFaults) falsify(state compaction.PeerState) compaction.PeerState {
 	if f.ignoreUsed {
-		state.Used = 0
+		state.SupersedeEnd = 0
 	}
 	if f.ignoreReaped {
 		state.Reaped = 0
@@ -38,9 +38,9 @@ func (b faultyReplica) Read(r partition.ReadRequest) partition.ReadResult {
 	case !b.duringUpload:
 		result.Told = b.falsify(result.Told)
 	case b.ignoreUsed:
-		result.Told.Used = b.began.Used
+		result.Told.SupersedeEnd = b.began.SupersedeEnd
 	case b.ignoreReaped:
-		result.Told.Reaped, result.Told.Reapings = b.began.Reaped, b.began.Reapings
+		result.Told.Reaped, result.Told.ReapCount = b.began.Reaped, b.began.ReapCount
 	}
 	if b.keepAborted {
 		result.Aborted = nil

@@ -177,14 +177,14 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 		row.Dates = wire.FetchResponseTopicPartitionDates{Base: int64(x.Dates.Base), End: int64(x.Dates.End), Epoch: int32(x.Dates.Epoch),
 			First: int64(x.Dates.First), Last: int64(x.Dates.Last)}
 		row.Blind = wire.FetchResponseTopicPartitionBlind{Below: int32(x.Blind.Below), RanUntil: int64(x.Blind.RanUntil)}
-		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.Everywhere), Used: int64(x.Told.Used),
-			Reaped: int64(x.Told.Reaped), Reapings: x.Told.Reapings, Wanted: int64(x.Told.Wanted)}
+		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.ReapableOnAll), Used: int64(x.Told.SupersedeEnd),
+			Reaped: int64(x.Told.Reaped), Reapings: x.Told.ReapCount, Wanted: int64(x.Told.CleanTarget)}
 		if x.Diverging != nil {
 			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
 		}
 		answer := session.Answer{HighWatermark: x.Offsets.HighWatermark, LogStart: x.Offsets.LogStart, Code: x.Code, Bytes: len(row.RecordBatches),
-			Special: x.Diverging != nil || row.ProgressCode != 0 || x.Urgent, More: x.More, Everywhere: x.Told.Everywhere,
-			Wanted: x.Told.Wanted, Pushed: x.Pushed}
+			Special: x.Diverging != nil || row.ProgressCode != 0 || x.Urgent, More: x.More, Everywhere: x.Told.ReapableOnAll,
+			Wanted: x.Told.CleanTarget, Pushed: x.Pushed}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
 		found.HasUncommitted = found.HasUncommitted || x.Offsets.HighWatermark < x.Offsets.LogEnd

@@ -138,7 +138,7 @@ func (d *Dispatcher) measurePartition(key partitionKey, part *partition.Partitio
 			return m
 		}
 		q = queue.Restore(s, part.CutFor(s.Epoch, s.Next), d.clockReading())
-		m.needsLoad = key.group != "" && part.Log().Hollows().Gone(q.Next(), o.LogStart, settings.ReadCommitted) > 0
+		m.needsLoad = key.group != "" && part.Log().SkippedOffsets().CountDeleted(q.Next(), o.LogStart, settings.ReadCommitted) > 0
 		trim(q, part, o.LogStart, settings)
 	}
 	m.next, m.reader = q.Next(), log.Reader{Committed: settings.ReadCommitted, Stable: o.LastStable, High: o.HighWatermark}
@@ -158,24 +158,24 @@ func (d *Dispatcher) measurePartition(key partitionKey, part *partition.Partitio
 // record. Only then is the count of expired records exact, because a stored count does not say whether the leader
 // that raised it could distinguish records from other offsets.
 func (d *Dispatcher) hadOnlyRecords(part *partition.Partition) bool {
-	if part.Config().Mirrored || part.Log().CompactionState().Used > 0 {
+	if part.Config().Mirrored || part.Log().CompactionState().SupersedeEnd > 0 {
 		return false
 	}
-	return d.o.Image().TopicByName(kafka.TransactionsTopic) == nil || part.Log().Hollows().HadNoTransactions()
+	return d.o.Image().TopicByName(kafka.TransactionsTopic) == nil || part.Log().SkippedOffsets().HadNoTransactions()
 }
 
 // readLog subtracts the offsets that hold no deliverable record from f.Waiting, and sets f.Oldest to the timestamp
 // of the oldest unfinished record.
 func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, budget *log.Budget) {
-	hollows, first := part.Log().Hollows(), kafka.Offset(f.Start)
+	hollows, first := part.Log().SkippedOffsets(), kafka.Offset(f.Start)
 	if first == m.next {
-		first = hollows.Pass(first, m.reader, budget)
+		first = hollows.NextRecord(first, m.reader, budget)
 		f.Waiting -= int64(first - m.next)
 	}
-	hollow, isExact := hollows.Ahead(max(first, m.next), m.reader, budget)
+	hollow, isExact := hollows.CountFrom(max(first, m.next), m.reader, budget)
 	f.Waiting -= hollow
 	// Compaction may have removed an unfinished record that was delivered before.
-	mayBeCompacted := first < min(m.next, part.Log().CompactionState().Used)
+	mayBeCompacted := first < min(m.next, part.Log().CompactionState().SupersedeEnd)
 	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
 		f.Oldest = int64(oldestTimestamp(part, first))

@@ -243,7 +243,7 @@ func (t *leaderState) warnOfExpired(from kafka.Offset, n int64) {
 // trim advances q to the log start offset, and returns how many unfinished records it counted as expired. Deleted
 // offsets that this broker knows held no deliverable record are not counted.
 func trim(q *queue.State, part *partition.Partition, logStart kafka.Offset, s *config.ShareGroup) (expired int64) {
-	return q.Trim(logStart, part.Log().Hollows().Gone(q.Next(), logStart, s.ReadCommitted))
+	return q.Trim(logStart, part.Log().SkippedOffsets().CountDeleted(q.Next(), logStart, s.ReadCommitted))
 }
 
 // followSettings applies a lowered retry backoff and a raised delivery limit to the records that have already

@@ -60,7 +60,7 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 		return false, kafka.ErrNotLeaderOrFollower
 	}
 	if l.pass == nil {
-		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, tombstoneRemovals: s.part.Log().CompactionState().Reapings}
+		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, tombstoneRemovals: s.part.Log().CompactionState().ReapCount}
 	}
 	p := l.pass
 	if p.next < l.end {
@@ -74,7 +74,7 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 	}
 	// Start over if compaction removed tombstones or markers during this pass, because they may have applied to
 	// records that were already replayed.
-	if s.part.Log().CompactionState().Reapings != p.tombstoneRemovals {
+	if s.part.Log().CompactionState().ReapCount != p.tombstoneRemovals {
 		l.pass = nil
 		return false, nil
 	}

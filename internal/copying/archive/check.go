@@ -72,7 +72,7 @@ func (a Archive) deleteProbes(ctx context.Context, names ...string) error {
 	for i, name := range names {
 		paths[i] = a.probePath(name)
 	}
-	_, err := a.Store.DeleteAll(objects.Impatient(ctx, deleteTimeout), permit.Probes(a.ID), paths)
+	_, err := a.Store.DeleteAll(objects.WithIdleTimeout(ctx, deleteTimeout), permit.Probes(a.ID), paths)
 	return err
 }
 

@@ -250,7 +250,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 		return ErrLogChanged
 	}
 	// Compaction may have removed records from the range that is being repaired.
-	if u.limit > 0 && min(result.Told.Used, result.Offsets.LogEnd) > u.Task.From {
+	if u.limit > 0 && min(result.Told.SupersedeEnd, result.Offsets.LogEnd) > u.Task.From {
 		return ErrLogChanged
 	}
 	hasRead := len(f.Batches) > 0

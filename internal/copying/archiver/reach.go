@@ -60,7 +60,7 @@ func (r *storeMonitor) probe(ctx context.Context) {
 	if !isDue {
 		return
 	}
-	bounded := objects.Impatient(ctx, checkLimit)
+	bounded := objects.WithIdleTimeout(ctx, checkLimit)
 	a, err := r.s.o.Stores.Archive("", of.ID)
 	switch {
 	case err != nil:

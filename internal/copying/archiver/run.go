@@ -74,7 +74,7 @@ func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.To
 
 // start runs a read-only call in a new goroutine, which continues after ctx is cancelled.
 func (all *backgroundReads) start(ctx context.Context, call archivecall.Call) *backgroundRead {
-	ctx, cancel := context.WithCancel(objects.Impatient(context.WithoutCancel(ctx), readSilence))
+	ctx, cancel := context.WithCancel(objects.WithIdleTimeout(context.WithoutCancel(ctx), readSilence))
 	r := &backgroundRead{cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)

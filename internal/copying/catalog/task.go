@@ -27,7 +27,7 @@ func MatchesLog(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.
 
 // used and reaped return how far compaction has used newer records and removed tombstones. Both are capped at the
 // log end offset, which they can exceed after a forced recovery.
-func (l LogState) used() kafka.Offset   { return min(l.Compaction.Used, l.End) }
+func (l LogState) used() kafka.Offset   { return min(l.Compaction.SupersedeEnd, l.End) }
 func (l LogState) reaped() kafka.Offset { return min(l.Compaction.Reaped, l.End) }
 
 // Backlog estimates how many bytes of the log are not yet in the manifest `m`, up to the last stable offset.
@@ -131,7 +131,7 @@ func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now ka
 // MayMissTombstone reports whether a read from the offset `from` may lack a tombstone for a value that is already
 // in the manifest. `state` is the compaction state that was returned with the read.
 func (t Task) MayMissTombstone(from kafka.Offset, state compaction.PeerState, logEnd kafka.Offset) bool {
-	isOneLog := t.Action == Replace && state.Reapings == t.Log.Compaction.Reapings
+	isOneLog := t.Action == Replace && state.ReapCount == t.Log.Compaction.ReapCount
 	return min(state.Reaped, logEnd) > from && !isOneLog
 }
 
@@ -139,7 +139,7 @@ func (t Task) MayMissTombstone(from kafka.Offset, state compaction.PeerState, lo
 // to which compaction has used records: K=v1 may have been removed in favour of a later K=v2, and a manifest that
 // ended between them would lack the key K.
 func (t Task) MinEnd(state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
-	return max(t.Floor, min(state.Used, logEnd))
+	return max(t.Floor, min(state.SupersedeEnd, logEnd))
 }
 
 // OnlyShrinks reports whether the task replaces a valid manifest only to drop compacted records, so that the task

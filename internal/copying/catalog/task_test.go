@@ -52,15 +52,15 @@ func TestNext(t *testing.T) {
 		{"damaged", func(x *leader) { x.m.State = meta.Damaged }, renew},
 		{"the log starts at its end", func(x *leader) { x.l.Start, x.w.End = 100, 205 }, extend},
 		{"the log starts beyond its end", func(x *leader) { x.l.Start, x.w.End = 101, 205 }, outcome{catalog.Replace, 101, 101, 0}},
-		{"reaped up to its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{Used: 150, Reaped: 100}, 205 }, extend},
-		{"reaped beyond its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{Used: 150, Reaped: 101}, 205 }, renew},
-		{"cleaned beyond what a new leader knows", func(x *leader) { x.l.Compaction.Used, x.w.End = 201, 205 }, rest},
-		{"cleaned beyond the end of a recovered log", func(x *leader) { x.l.Compaction.Used, x.l.Stable, x.w.End = 211, 210, 210 }, extend},
-		{"twice the size", func(x *leader) { x.l.Compaction.Used, x.m.Bytes, x.isQuiet = 50, 2001, true }, shrink},
-		{"twice the size, during a point", func(x *leader) { x.l.Compaction.Used, x.m.Bytes = 50, 2001 }, rest},
+		{"reaped up to its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 100}, 205 }, extend},
+		{"reaped beyond its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 101}, 205 }, renew},
+		{"cleaned beyond what a new leader knows", func(x *leader) { x.l.Compaction.SupersedeEnd, x.w.End = 201, 205 }, rest},
+		{"cleaned beyond the end of a recovered log", func(x *leader) { x.l.Compaction.SupersedeEnd, x.l.Stable, x.w.End = 211, 210, 210 }, extend},
+		{"twice the size", func(x *leader) { x.l.Compaction.SupersedeEnd, x.m.Bytes, x.isQuiet = 50, 2001, true }, shrink},
+		{"twice the size, during a point", func(x *leader) { x.l.Compaction.SupersedeEnd, x.m.Bytes = 50, 2001 }, rest},
 		{"twice the size, by retention", func(x *leader) { x.m.Bytes, x.isQuiet = 2001, true }, rest},
-		{"cleaned, after a week", func(x *leader) { x.l.Compaction.Used, x.now, x.isQuiet = 50, week+1, true }, shrink},
-		{"not cleaned since", func(x *leader) { x.l.Compaction.Used, x.m.Used, x.now, x.isQuiet = 50, 50, week+1, true }, rest},
+		{"cleaned, after a week", func(x *leader) { x.l.Compaction.SupersedeEnd, x.now, x.isQuiet = 50, week+1, true }, shrink},
+		{"not cleaned since", func(x *leader) { x.l.Compaction.SupersedeEnd, x.m.Used, x.now, x.isQuiet = 50, 50, week+1, true }, rest},
 		{"excluded", func(x *leader) { x.l.Excluded = true }, outcome{action: catalog.Exclude}},
 		{"excluded before", func(x *leader) { x.l.Excluded, x.l.Matches, x.m.State, x.w.End = true, false, meta.Excluded, 205 }, rest},
 		{"excluded from the start", func(x *leader) { x.l.Excluded, x.m, x.w.End = true, nil, 205 }, rest},
@@ -103,7 +103,7 @@ func TestTask_UnderTheCleaner(t *testing.T) {
 	x := newLeader()
 	extend := catalog.Task{Action: catalog.Extend, Until: 200, Chunks: 2, Log: x.l}
 	renew := catalog.Task{Action: catalog.Replace, Until: 200, Floor: 100, Chunks: 2, Log: x.l}
-	reaped, again := compaction.PeerState{Used: 150, Reaped: 120}, compaction.PeerState{Used: 150, Reaped: 120, Reapings: 1}
+	reaped, again := compaction.PeerState{SupersedeEnd: 150, Reaped: 120}, compaction.PeerState{SupersedeEnd: 150, Reaped: 120, ReapCount: 1}
 	if !extend.MayMissTombstone(119, reaped, 210) || extend.MayMissTombstone(120, reaped, 210) || extend.MayMissTombstone(110, reaped, 110) {
 		t.Error("new chunks miss a tombstone just where one was reaped within the log, and beyond the read")
 	}
@@ -119,7 +119,7 @@ func TestTask_UnderTheCleaner(t *testing.T) {
 
 func TestTask_Manifest(t *testing.T) {
 	old := &meta.Manifest{Version: 5, Break: 2, Whole: 3, WholeAt: 500, Used: 40}
-	l := catalog.LogState{Epoch: 4, End: 210, Compaction: compaction.PeerState{Used: 60}, Matches: true}
+	l := catalog.LogState{Epoch: 4, End: 210, Compaction: compaction.PeerState{SupersedeEnd: 60}, Matches: true}
 	whole := meta.Manifest{Version: 6, State: meta.Following, Epoch: 4, Break: 2, Whole: 6, WholeAt: 900, Used: 60}
 	extended, broken := whole, whole
 	extended.Whole, extended.WholeAt, extended.Used, broken.Break = 3, 500, 40, 6

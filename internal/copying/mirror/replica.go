@@ -110,7 +110,7 @@ func (r *replica) lastBatch() ([]byte, error) { return LastBatch(r.p, r.tail) }
 // reads.
 func TailOf(p *partition.Partition) convert.Tail {
 	l := p.Log()
-	tail := convert.Tail{Start: l.Start(), End: l.End(), Last: kafka.NoOffset, Cleaned: l.CompactionState().Used}
+	tail := convert.Tail{Start: l.Start(), End: l.End(), Last: kafka.NoOffset, Cleaned: l.CompactionState().SupersedeEnd}
 	if end := l.RecordsEnd(tail.Start, tail.End); end > tail.Start {
 		tail.Last = end - 1
 	}

@@ -155,7 +155,7 @@ func (s *Service) beginSave(ctx context.Context, from Source, t *meta.Topic, r c
 // local log, so that saving could duplicate them.
 func (x *saveTask) mayRepeat() bool {
 	l := x.p.Log()
-	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.CompactionState().Used > x.Promoted)
+	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.CompactionState().SupersedeEnd > x.Promoted)
 }
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part

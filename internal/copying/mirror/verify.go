@@ -74,7 +74,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	here, err = localDigests(p, call.From, to)
 	// The source may have compacted records away before they were copied, so gaps below the promotion are no
 	// difference.
-	if here.Cleaned = p.Log().CompactionState().Used; isCompacted(t) || t.Mirror.WasCompacted {
+	if here.Cleaned = p.Log().CompactionState().SupersedeEnd; isCompacted(t) || t.Mirror.WasCompacted {
 		here.Cleaned = max(here.Cleaned, t.Mirror.End(call.Partition))
 	}
 	if s.o.Faults.Plants(s.o.Faults.ComparesWithItself) {

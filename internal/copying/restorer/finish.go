@@ -122,7 +122,7 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	}
 	command := controller.EndRestore{Force: true}
 	// The whole call must take less than a minute.
-	bounded, cancel := clock.Within(objects.Impatient(ctx, 10*time.Second), s.o.Clock, 35*time.Second)
+	bounded, cancel := clock.Within(objects.WithIdleTimeout(ctx, 10*time.Second), s.o.Clock, 35*time.Second)
 	defer cancel()
 	var topics map[kafka.TopicID]*catalog.Topic
 	point, err := s.point(bounded, all[i].Origin)

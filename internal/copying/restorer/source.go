@@ -176,7 +176,7 @@ func (l *pointFetcher) expireBackoffs(point *loadedPoint, wants []source.FetchPa
 // partitions with nothing new. The reply is marked as throttled, because a partition without batches is only
 // waiting for its turn.
 func (l *pointFetcher) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
-	ctx = objects.Impatient(ctx, storeTimeout)
+	ctx = objects.WithIdleTimeout(ctx, storeTimeout)
 	point, err := l.point(ctx)
 	if err != nil {
 		return mirror.Reply{}, errorOf(err)

@@ -113,7 +113,7 @@ func Estimate(ctx context.Context, cl *kgo.Client, d kadm.TopicDetail) (compacti
 		each = append(each, *r.Estimate)
 	}
 	sum := compaction.Sum(each)
-	if sum.Blind {
+	if sum.Unsampled {
 		err = errors.New("the brokers had no time to read any records; try again")
 	}
 	return sum, err

@@ -8,7 +8,7 @@
 //
 // # A round
 //
-// A round is one compaction of one log. Its receipt (compaction.Receipt) independently verifies the output.
+// A round is one compaction of one log. Its receipt (compaction.Verifier) independently verifies the output.
 //
 //  1. The closed segments are synced, and the plan is made.
 //  2. The dirty records are read, and the round and the receipt each build their own key map. If the log has

@@ -30,8 +30,8 @@ type Faults struct {
 }
 
 // inject applies the selected faults to the parameters of a compaction round and of its verification.
-func (f Faults) inject(round, receipt *compaction.Terms) {
-	round.Secret.Blurred = f.Collide
+func (f Faults) inject(round, receipt *compaction.Params) {
+	round.Secret.ForceCollisions = f.Collide
 	if f.ReceiptFromMap {
 		receipt.Secret = round.Secret
 	}
@@ -39,7 +39,7 @@ func (f Faults) inject(round, receipt *compaction.Terms) {
 		round.Transactions, receipt.Transactions = compaction.Transactions{}, compaction.Transactions{}
 	}
 	if f.ForgetBatches {
-		round.Repeatable, receipt.Repeatable = nil, nil
+		round.Retryable, receipt.Retryable = nil, nil
 	}
 }
 

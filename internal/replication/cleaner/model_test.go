@@ -61,7 +61,7 @@ func (p *played) add(round *cleaner.Round, after compaction.Ledger) {
 	if round.Passes > 1 {
 		p.passes++
 	}
-	if after.Used > after.Cleaned {
+	if after.SupersedeEnd > after.Cleaned {
 		p.ahead++
 	}
 }
@@ -80,9 +80,9 @@ func (r *replica) ledgerIsTrue() error {
 		seen[string(x.Key)] = true
 	}
 	all := slices.SortedFunc(maps.Values(r.written), func(x, y stored) int { return cmp.Compare(x.Offset, y.Offset) })
-	above := func(x stored) bool { return x.Offset >= ledger.Used }
+	above := func(x stored) bool { return x.Offset >= ledger.SupersedeEnd }
 	if got, want := table(slices.DeleteFunc(records, above)), table(slices.DeleteFunc(all, above)); !maps.Equal(got, want) {
-		return fmt.Errorf("after a cut at %d, readers end with %v, expected %v", ledger.Used, got, want)
+		return fmt.Errorf("after a cut at %d, readers end with %v, expected %v", ledger.SupersedeEnd, got, want)
 	}
 	return nil
 }

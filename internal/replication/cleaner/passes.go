@@ -15,7 +15,7 @@ import (
 // the round ends at that key.
 func (r *Round) passes(limit kafka.Offset, unknown func(*record.Header) bool) error {
 	faults, dirty := r.job.Faults, r.began.plan.Dirty
-	reach := dirty + min(limit-dirty, r.round.Reach())
+	reach := dirty + min(limit-dirty, r.round.MaxDirtyOffsets())
 	for from := dirty; ; from, limit = r.cleaned, reach {
 		if err := r.pass(from, limit, reach, unknown); err != nil || r.cleaned >= reach {
 			return err
@@ -47,7 +47,7 @@ func (r *Round) pass(from, limit, reach kafka.Offset, unknown func(*record.Heade
 			ahead = x.Offset + 1
 		case compaction.NoRoom:
 			r.cleaned = min(r.cleaned, x.Offset)
-		case compaction.NoNews:
+		case compaction.Ignored:
 		}
 		return true
 	})

@@ -92,7 +92,7 @@ func (r *Round) replace(rewrite *log.Rewrite) error {
 		return err
 	}
 	reaped := r.receipt.ReapedEnd
-	if reaped > 0 && now.Everywhere < max(reaped, now.Ledger.Reaped) {
+	if reaped > 0 && now.ReapableOnAll < max(reaped, now.Ledger.Reaped) {
 		return fmt.Errorf("a replica has fallen behind the tombstones that were to be removed: %w", log.ErrChanged)
 	}
 	if err := r.cleaning.Replace(rewrite, r.used, reaped); err != nil {

@@ -38,8 +38,8 @@ func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 	wound, err := r.log.Wound(rot)
 	must(r.t, err)
 	rewrite, err := r.log.Remake(wound, donor.log.CompactionState())
-	for err == nil && rewrite.Left().From < rewrite.Left().To {
-		rng, failed := donor.log.Read(rewrite.Left().From, donor.log.End(), 1<<20, true)
+	for err == nil && rewrite.Remaining().From < rewrite.Remaining().To {
+		rng, failed := donor.log.Read(rewrite.Remaining().From, donor.log.End(), 1<<20, true)
 		b := make([]byte, rng.Length)
 		must(r.t, errors.Join(failed, vfs.ReadFull(rng.Source, b, rng.Position)))
 		rng.Source.Release()

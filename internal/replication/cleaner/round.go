@@ -77,8 +77,8 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 	now := j.Now()
 	p.UpdateTombstoneExpiry(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
-	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested, Copied: c.Copied,
-		Wanted: marks.Wanted, Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
+	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested, IsMirror: c.Copied,
+		CleanTarget: marks.Wanted, Full: j.Full, ReapableOnAll: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err
 	}
@@ -138,7 +138,7 @@ type Round struct {
 	skipped   bool // skipped is true if a segment was left uncompacted for lack of disk space.
 
 	round       *compaction.Round
-	receipt     *compaction.Receipt
+	receipt     *compaction.Verifier
 	in, out     batchReader
 	unthrottled int // unthrottled counts written bytes that have not been reported to Job.Throttle yet.
 }
@@ -220,7 +220,7 @@ var (
 // scanned for markers.
 func (r *Round) buildKeyMaps(t *compaction.Transactions) error {
 	plan, limit := r.began.plan, r.began.plan.Limit
-	terms := compaction.Terms{Keys: r.job.keys(), Repeatable: r.p.Log().Repeatable(), ReapFrom: plan.ReapFrom, ReapBelow: plan.ReapBelow}
+	terms := compaction.Params{Keys: r.job.keys(), Retryable: r.p.Log().Retryable(), ReapFrom: plan.ReapFrom, ReapBelow: plan.ReapBelow}
 	if t != nil {
 		terms.Transactions, limit = *t, r.job.Faults.stable(t)
 	}
@@ -234,10 +234,10 @@ func (r *Round) buildKeyMaps(t *compaction.Transactions) error {
 	own, other := terms, terms
 	own.Secret, other.Secret = r.job.secret(), r.job.secret()
 	r.job.Faults.inject(&own, &other)
-	r.round, r.receipt = compaction.NewRound(own), compaction.NewReceipt(other, plan.Dirty, limit)
+	r.round, r.receipt = compaction.NewRound(own), compaction.NewVerifier(other, plan.Dirty, limit)
 	r.Passes, r.reapBelow = 0, min(plan.ReapBelow, limit)
 	err := r.records(plan.ReapFrom, r.reapBelow, nil, func(h *record.Header, x *record.Record) bool {
-		if !r.receipt.Expect(h, x) {
+		if !r.receipt.NoteTombstone(h, x) {
 			r.reapOnlyBelow(x.Offset)
 		}
 		return x.Offset < r.reapBelow
@@ -305,7 +305,7 @@ func (r *Round) Step() (done bool, err error) {
 		return false, ErrNoRoom
 	}
 	err = r.cleaning.Finish(func(x compaction.Ledger) compaction.Ledger {
-		return x.After(r.Summary, r.cleaned, r.reapBelow, r.receipt.Waiting)
+		return x.AfterRound(r.Summary, r.cleaned, r.reapBelow, r.receipt.Waiting)
 	})
 	return err == nil, err
 }

@@ -210,7 +210,7 @@ func TestRot(t *testing.T) {
 	must(t, r.log.Roll())
 	_, err := r.log.Checkpoint()
 	must(t, errors.Join(err, r.disk.Corrupt(path.Join(dir, fmt.Sprintf("%020d.log", 0)), r.log.Size()-4, []byte("a"))))
-	if _, err := r.clean(); err == nil || r.unreadable == nil || r.log.Ledger().Used > 0 {
+	if _, err := r.clean(); err == nil || r.unreadable == nil || r.log.Ledger().SupersedeEnd > 0 {
 		t.Errorf("the round ends with %v, the partition hears %v, the ledger is %+v", err, r.unreadable, r.log.Ledger())
 	}
 }

@@ -100,7 +100,7 @@ func TestReport_NoTombstoneRipensByAnUncheckedClock(t *testing.T) {
 	c, list := watched(t, 1, 1, clock)
 	p := list[0]
 	must(t, p.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger {
-		return x.After(compaction.Summary{At: 1}, 1, 0, compaction.Wait{From: 0, End: 1})
+		return x.AfterRound(compaction.Summary{At: 1}, 1, 0, compaction.TombstoneRange{From: 0, End: 1})
 	}))
 	for _, want := range []kafka.Offset{0, 1} {
 		report, _ := c.Report(p)

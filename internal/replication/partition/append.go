@@ -174,7 +174,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 		return Transactions{p}.appendLocked(r, c, h, sums, now)
 	}
 	producers := p.producersLocked()
-	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.CompactionState().Used)
+	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.CompactionState().SupersedeEnd)
 	switch {
 	case verdict.Duplicate:
 		return p.duplicateLocked(r, c, h, verdict)

@@ -252,7 +252,9 @@ func TestScenario_HighWatermarkBelowWhatWasCleaned(t *testing.T) {
 	}
 	c.setISR(a)
 	a.clean(2, 3)
-	c.must(a.Log().ChangeLedger(func(compaction.Ledger) compaction.Ledger { return compaction.Ledger{Cleaned: 3, Used: 3, Reaped: 2} }))
+	c.must(a.Log().ChangeLedger(func(compaction.Ledger) compaction.Ledger {
+		return compaction.Ledger{Cleaned: 3, SupersedeEnd: 3, Reaped: 2}
+	}))
 	a.powerCut()
 	a.open()
 	b.fenced = false

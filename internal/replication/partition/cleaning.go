@@ -121,7 +121,7 @@ func (p *Partition) updateHorizonLocked(high kafka.Offset, replicaWait time.Dura
 	if r.epoch != p.mu.epoch {
 		before = nil
 	}
-	r.everywhere, r.wanted, r.epoch, r.behind = high, p.log.Ledger().Wanted(), p.mu.epoch, nil
+	r.everywhere, r.wanted, r.epoch, r.behind = high, p.log.Ledger().CleanTarget(), p.mu.epoch, nil
 	if own := p.expiredBelowLocked(); own != kafka.NoOffset {
 		r.everywhere = min(high, own)
 	}
@@ -190,14 +190,14 @@ func (p *Partition) readWithCompaction(r ReadRequest) ReadResult {
 		}
 		told.Reaped = max(told.Reaped, result.orphaned)
 		switch {
-		case result.Code != kafka.ErrNone || told.Used == 0 || result.standing == electable:
+		case result.Code != kafka.ErrNone || told.SupersedeEnd == 0 || result.standing == electable:
 		case result.standing == perhapsElectable && r.From < told.Reaped:
 			if result.Range.Source != nil {
 				result.Range.Source.Release()
 			}
 			result.Range = log.Range{}
 		default:
-			result.Told.Used, result.Told.Reaped, result.Told.Reapings = told.Used, told.Reaped, told.Reapings
+			result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = told.SupersedeEnd, told.Reaped, told.ReapCount
 		}
 		return result
 	}
@@ -217,7 +217,7 @@ const (
 // noteFollowerFetchLocked records a follower's fetch offset, and adds the leader's tombstone state and the
 // follower's electability to the result.
 func (p *Partition) noteFollowerFetchLocked(r ReadRequest, result *ReadResult) {
-	result.Told.Everywhere, result.Told.Wanted = p.everywhereLocked(), p.wantedLocked()
+	result.Told.ReapableOnAll, result.Told.CleanTarget = p.everywhereLocked(), p.wantedLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
 		switch {
 		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
@@ -241,10 +241,10 @@ func (p *Partition) noteFollowerFetchLocked(r ReadRequest, result *ReadResult) {
 // The caller holds the partition's turn lock.
 func (p *Partition) adoptLedger() {
 	end := p.log.End()
-	if p.log.CompactionState().Used <= end {
+	if p.log.CompactionState().SupersedeEnd <= end {
 		return
 	}
-	if err := p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Orphaned(end) }); err != nil {
+	if err := p.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.AfterLostTail(end) }); err != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		r := p.tombstonesLocked()
@@ -255,13 +255,13 @@ func (p *Partition) adoptLedger() {
 // isCompacted reports whether compaction on the leader or on this replica affects how the fetch response r must be
 // applied.
 func (p *Partition) isCompacted(r Replicated) bool {
-	return r.Told.Used > 0 || r.From < p.log.CompactionState().Used
+	return r.Told.SupersedeEnd > 0 || r.From < p.log.CompactionState().SupersedeEnd
 }
 
-func (p *Partition) copyStateLocked() compaction.Copy {
+func (p *Partition) copyStateLocked() compaction.FollowerLog {
 	r, rules, own := p.tombstonesLocked(), &p.mu.following.rules, p.log.Ledger()
-	return compaction.Copy{Start: p.log.Start(), End: p.log.End(), Began: r.began, Cleaned: own.Cleaned, Used: own.Used, Reaped: own.Reaped,
-		Overtaken: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
+	return compaction.FollowerLog{Start: p.log.Start(), End: p.log.End(), FirstSource: r.began, Cleaned: own.Cleaned, SupersedeEnd: own.SupersedeEnd, Reaped: own.Reaped,
+		PredatesRecovery: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
 
 // MustPrepare reports whether Replicate must do blocking disk I/O before it can append these records, because of
@@ -283,12 +283,12 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 // copyRulesLocked decides whether the follower must discard its log and copy the partition again (`anew`). If not,
 // `inherited` merges the leader's compaction state into the follower's ledger. Injected faults can alter both
 // results.
-func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
+func (p *Partition) copyRulesLocked(c compaction.FollowerLog, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
 	_, matched := p.mu.following.rules.Progress(0)
 	// Check for deleted keys only when the follower first reconnects. A leader of release 0.1.0 removes tombstones
 	// while a follower is still copying, so a continuous check would restart the copy forever.
 	returns := !matched && !p.mu.following.electable
-	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() || returns && c.ServesDeleted(r.Told)
+	anew = c.MustRecopy(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() || returns && c.ServesDeleted(r.Told)
 	if matched && c.End >= r.HighWatermark {
 		// Keep the log, because the leader may be expanding the ISR with this follower based on its reported
 		// progress.
@@ -345,11 +345,11 @@ func (p *Partition) resetLog(r Replicated, a *after) error {
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch
 // response.
 func (p *Partition) noteHorizonLocked(told compaction.PeerState) {
-	if told.Everywhere == 0 && told.Wanted == 0 && p.mu.reaping == nil {
+	if told.ReapableOnAll == 0 && told.CleanTarget == 0 && p.mu.reaping == nil {
 		return
 	}
 	r := p.tombstonesLocked()
-	r.everywhere, r.wanted = told.Everywhere, told.Wanted
+	r.everywhere, r.wanted = told.ReapableOnAll, told.CleanTarget
 }
 
 // CompactionOf returns the topic settings that determine when the log is compacted.

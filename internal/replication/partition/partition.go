@@ -162,7 +162,7 @@ type Partition struct {
 		lead  isr.Leader
 		// weakEnd is the end of what may have been acknowledged before it was committed.
 		weakEnd kafka.Offset
-		txns    *producer.Term // of the epoch; nil until it leads and has to do with a transaction
+		txns    *producer.LeaderTxns // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
 		pushes    *pushState // of a leader; nil before the first small append of its epoch

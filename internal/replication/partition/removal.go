@@ -38,7 +38,7 @@ func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) pendingRemova
 	if start <= from || !p.isListenedTo() {
 		return pendingRemoval{}
 	}
-	p.log.Hollows().BeforeRemoval(start)
+	p.log.SkippedOffsets().BeforeRemoval(start)
 	return pendingRemoval{Removal{ID: p.id, From: from, To: p.log.RecordsEnd(from, start), ByTrim: byTrim}, start}
 }
 

@@ -504,7 +504,7 @@ func (p *Partition) beginAt(start kafka.Offset) error {
 type Progress struct {
 	Epoch   kafka.LeaderEpoch
 	Durable kafka.Offset
-	// Ripe is compaction.Ledger.Ripe; NoOffset where the topic is not compacted.
+	// Ripe is compaction.Ledger.ReapableEnd; NoOffset where the topic is not compacted.
 	Ripe kafka.Offset
 }
 

@@ -13,7 +13,7 @@ func (p *Partition) UpdateTombstoneExpiry(now kafka.Timestamp) {
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
-	r, ripe := p.tombstonesLocked(), p.log.Ledger().Ripe(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
+	r, ripe := p.tombstonesLocked(), p.log.Ledger().ReapableEnd(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
 	a.progressed = ripe != r.expiredBelow && p.mu.role == follows
 	r.expiredBelow = ripe
 }

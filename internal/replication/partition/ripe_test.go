@@ -28,7 +28,7 @@ func withTombstone(t *testing.T, names string, minISR int) *cluster {
 // compactAt has the ledger say that a round has met the tombstone.
 func (n *node) compactAt(at kafka.Timestamp) {
 	n.c.must(n.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger {
-		return x.Inherit(3, 0).After(compaction.Summary{At: at}, 3, 0, compaction.Wait{From: 1, End: 2})
+		return x.Inherit(3, 0).AfterRound(compaction.Summary{At: at}, 3, 0, compaction.TombstoneRange{From: 1, End: 2})
 	}))
 }
 

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Transactions groups the partition's methods for transactions. The producer.Term of the current leader epoch
+// Transactions groups the partition's methods for transactions. The producer.LeaderTxns of the current leader epoch
 // decides which batches and markers are written. The methods are safe for concurrent use and never block.
 type Transactions struct{ p *Partition }
 
@@ -19,14 +19,14 @@ func (p *Partition) Transactions() Transactions { return Transactions{p} }
 
 // termLocked returns the leader's transaction state for the current leader epoch, created on first use, and the
 // log's producer state table.
-func (t Transactions) termLocked() (*producer.Term, *producer.Table) {
+func (t Transactions) termLocked() (*producer.LeaderTxns, *producer.Table) {
 	p := t.p
 	if p.mu.txns == nil {
 		cutBelow := kafka.Offset(0)
 		if forced := p.mu.term.Forced; forced > 0 {
 			_, cutBelow = p.log.EpochFloor(forced - 1)
 		}
-		p.mu.txns = producer.NewTerm(p.mu.epoch, cutBelow)
+		p.mu.txns = producer.NewLeaderTxns(p.mu.epoch, cutBelow)
 	}
 	return p.mu.txns, p.log.Producers()
 }
@@ -52,7 +52,7 @@ func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch k
 }
 
 // Admit checks whether the broker itself may append a transactional batch on behalf of a producer, and returns the
-// codes of producer.Term.Admit. The caller must ensure that no marker is written before that batch.
+// codes of producer.LeaderTxns.Admit. The caller must ensure that no marker is written before that batch.
 func (t Transactions) Admit(claim producer.Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
@@ -115,7 +115,7 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 	}
 	verdict, err := term.Check(table, *r.Claim, h, t.p.oldProducers)
 	if errors.Is(err, kafka.ErrOutOfOrderSequenceNumber) &&
-		(table.MayHaveMissed(h, t.p.log.CompactionState().Used) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
+		(table.MayHaveMissed(h, t.p.log.CompactionState().SupersedeEnd) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
 		return verdict, nil
 	}
 	return verdict, err
@@ -198,6 +198,6 @@ func (t Transactions) MarkInDoubt(id kafka.ProducerID, first kafka.Offset, why s
 	defer t.p.mu.Unlock()
 	if t.p.mu.role == leads {
 		term, table := t.termLocked()
-		term.Doubt(table, id, first, why)
+		term.MarkInDoubt(table, id, first, why)
 	}
 }

@@ -90,7 +90,7 @@ func (p *Partition) followStart(r Replicated) error {
 	// Followers record this too, because this replica may be the leader when a share group next checks for missed
 	// records.
 	if p.isListenedTo() {
-		p.log.Hollows().BeforeRemoval(start)
+		p.log.SkippedOffsets().BeforeRemoval(start)
 	}
 	return p.log.SetStart(start)
 }

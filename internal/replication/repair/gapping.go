@@ -118,7 +118,7 @@ func (x *gapWriter) countAsReaped(w *log.Wound) error {
 	if committed <= w.From {
 		return nil
 	}
-	return x.p.Log().ChangeLedger(func(l compaction.Ledger) compaction.Ledger { return l.GivingUp(committed) })
+	return x.p.Log().ChangeLedger(func(l compaction.Ledger) compaction.Ledger { return l.BeforeLoss(committed) })
 }
 
 // remakeFirst rewrites the segment that holds the first corrupt range, with gaps in place of the corrupt ranges. In
@@ -143,7 +143,7 @@ func (x *gapWriter) remakeFirst(ctx context.Context, corrupt []log.Wound) error 
 	defer r.Abandon()
 	l.NarrowCorruptRanges()
 	used := 0
-	for left := r.Left(); left.From < left.To; left = r.Left() {
+	for left := r.Remaining(); left.From < left.To; left = r.Remaining() {
 		var batches []byte
 		if used < len(corrupt) && corrupt[used].From == left.From {
 			batches = gaps[used]

@@ -22,8 +22,8 @@ func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wo
 	defer r.Abandon()
 	// Batches that the other replica cannot read may be taken from the local log. That is unsafe if one replica may
 	// still have values whose tombstones the other has removed.
-	mayMix := max(donor.Reaped, p.Log().CompactionState().Reaped) <= r.Left().From
-	for left := r.Left(); left.From < left.To; {
+	mayMix := max(donor.Reaped, p.Log().CompactionState().Reaped) <= r.Remaining().From
+	for left := r.Remaining(); left.From < left.To; {
 		batches, donorState, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, MendBytes)
 		if errors.Is(err, kafka.ErrKafkaStorageError) && mayMix {
 			batches, err = ownBatches(p.Log(), left, 1)
@@ -36,7 +36,7 @@ func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wo
 		if err != nil {
 			return err
 		}
-		next := r.Left()
+		next := r.Remaining()
 		if next.From <= left.From {
 			return fmt.Errorf("broker %d has sent nothing for offset %d", from, left.From)
 		}
@@ -55,7 +55,7 @@ func beginRemake(p *partition.Partition, w *log.Wound, donor compaction.PeerStat
 	if err != nil {
 		return nil, err
 	}
-	if end := r.Left().To; end > p.Offsets().HighWatermark {
+	if end := r.Remaining().To; end > p.Offsets().HighWatermark {
 		r.Abandon()
 		return nil, fmt.Errorf("the segment up to %d is not committed yet", end)
 	}

@@ -107,7 +107,7 @@ type Repairer struct {
 	scrubbed atomic.Int64 // bytes verified since the broker started
 	// savedProgress is the scrub progress that the previous process stored. lastTotals is this process's latest
 	// count of the bytes to scrub.
-	savedProgress datadir.ScrubMark
+	savedProgress datadir.ScrubProgress
 	lastTotals    atomic.Pointer[scrubTotals]
 
 	fileMissing atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.

@@ -37,7 +37,7 @@ type scrub struct {
 	// stock has the mark that the scrub goes by, and is taken anew at restock. stored is the mark on the disk.
 	stock   scrubTotals
 	restock time.Time
-	stored  datadir.ScrubMark
+	stored  datadir.ScrubProgress
 	offered []datadir.ScrubSpot // the rot of the last write, even if that failed: it is tried again with the next stock
 	// until is where the log at the mark ended when the pass came to it; 0: it has not yet. A pass that went on into what is
 	// written meanwhile would never leave a busy log.
@@ -79,7 +79,7 @@ func (s *scrub) tick(ctx context.Context) {
 	s.storeIfSpotsChanged()
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
-	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
+	if mark.Stage == datadir.ScrubIdle && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
 		s.beginPass(now)
 		pace.stored, lasted = s.stock.stored, 0
 	}
@@ -130,7 +130,7 @@ func (s *scrub) read(ctx context.Context, budget int64) (read int64) {
 		switch most := min(budget-read, ScrubStep); {
 		case len(s.rechecks) > 0:
 			read += s.recheck(most)
-		case s.stock.mark.Stage != datadir.ScrubRests:
+		case s.stock.mark.Stage != datadir.ScrubIdle:
 			read += s.step(most)
 		default:
 			return read
@@ -174,7 +174,7 @@ func (s *scrub) leave() {
 
 func (s *scrub) beginPass(now time.Time) {
 	mark := &s.stock.mark
-	mark.Stage, mark.Began = datadir.ScrubReads, kafka.Timestamp(now.UnixMilli())
+	mark.Stage, mark.Began = datadir.ScrubRunning, kafka.Timestamp(now.UnixMilli())
 	if mark.Proven > mark.Began { // by a clock that was ahead
 		mark.Proven = 0
 	}
@@ -184,10 +184,10 @@ func (s *scrub) beginPass(now time.Time) {
 // endPass lets the pass count, unless it has left something out.
 func (s *scrub) endPass() {
 	mark := &s.stock.mark
-	if mark.Stage == datadir.ScrubReads {
+	if mark.Stage == datadir.ScrubRunning {
 		mark.Proven = mark.Began
 	}
-	mark.Stage, mark.At, s.until = datadir.ScrubRests, datadir.ScrubSpot{}, 0
+	mark.Stage, mark.At, s.until = datadir.ScrubIdle, datadir.ScrubSpot{}, 0
 	s.takeStock()
 }
 
@@ -218,7 +218,7 @@ func (s *scrub) compare(p *partition.Partition, with comparison, place *log.Scru
 	default:
 		s.b.o.Log.Warn("cannot compare a segment with its checksums; the next pass tries again",
 			"topic", p.Topic(), "partition", p.ID().Partition, "error", err)
-		if mark := &s.stock.mark; mark.Stage == datadir.ScrubReads {
+		if mark := &s.stock.mark; mark.Stage == datadir.ScrubRunning {
 			mark.Stage = datadir.ScrubMissed
 		}
 		return read, readFailed

@@ -18,7 +18,7 @@ type ScrubAge struct {
 	// pass has yet to verify.
 	Stored, Left int64
 	// Progress is the position and stage of the current scrub pass.
-	Progress datadir.ScrubMark
+	Progress datadir.ScrubProgress
 	Off      bool
 }
 
@@ -28,14 +28,14 @@ func (a ScrubAge) IsOverdue() bool { return a.Age > a.MaxAge }
 // scrubTotals holds the total bytes of closed segments, and the bytes that are left to verify after the scrub
 // position `mark`.
 type scrubTotals struct {
-	mark         datadir.ScrubMark
+	mark         datadir.ScrubProgress
 	stored, left int64
 	oldest       kafka.Timestamp // last append time of the oldest closed segment
 }
 
 // countTotals sums the sizes of the closed segments of all open logs, in total and after the scrub position `mark`.
 // The second result is false until the broker has opened its logs.
-func (b *Repairer) countTotals(mark datadir.ScrubMark) (scrubTotals, bool) {
+func (b *Repairer) countTotals(mark datadir.ScrubProgress) (scrubTotals, bool) {
 	opened := b.host.LastImage() != nil
 	stock := scrubTotals{mark: mark, oldest: math.MaxInt64}
 	reached := datadir.ScrubSpot{TopicPartition: mark.At.TopicPartition}
@@ -79,13 +79,13 @@ func (b *Repairer) ScrubAge() (ScrubAge, bool) {
 
 // loadProgress returns the scrub progress that the previous process stored. Progress that is unreadable is
 // discarded. So is progress with a start time in the future, which came from a wrong clock.
-func (b *Repairer) loadProgress() datadir.ScrubMark {
+func (b *Repairer) loadProgress() datadir.ScrubProgress {
 	mark, err := b.o.Dir.Runs().Scrub()
 	if err != nil {
 		b.o.Log.Warn("cannot read how far the scrub has come; it begins anew", "error", err)
 	}
 	if err != nil || time.UnixMilli(int64(mark.Began)).After(b.o.Env.Clock.Now()) {
-		return datadir.ScrubMark{}
+		return datadir.ScrubProgress{}
 	}
 	return mark
 }

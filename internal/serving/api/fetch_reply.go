@@ -167,8 +167,8 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
 	if s != nil {
 		answer := session.Answer{HighWatermark: res.Offsets.HighWatermark, LogStart: res.Offsets.LogStart, Code: res.Code, Bytes: n,
-			Special: failed || res.progress != kafka.ErrNone || res.Urgent, More: res.More, Everywhere: res.Told.Everywhere,
-			Wanted: res.Told.Wanted, LastStable: res.Offsets.LastStable, Pushed: res.Pushed}
+			Special: failed || res.progress != kafka.ErrNone || res.Urgent, More: res.More, Everywhere: res.Told.ReapableOnAll,
+			Wanted: res.Told.CleanTarget, LastStable: res.Offsets.LastStable, Pushed: res.Pushed}
 		told := !f.wait.Found(&b.found, s, answer) || f.full
 		if b.seen = append(b.seen, session.ReadResult{Partition: s, Answer: answer, Included: told}); !told {
 			return
@@ -410,22 +410,22 @@ const (
 func (b *building) compaction(t compaction.PeerState) {
 	b.uv(compactionTag)
 	size := 3*8 + 4 + 1
-	if t.Wanted != 0 {
+	if t.CleanTarget != 0 {
 		size += 2 + 8
 	}
 	b.uv(size)
-	b.i64(int64(t.Everywhere))
-	b.i64(int64(t.Used))
+	b.i64(int64(t.ReapableOnAll))
+	b.i64(int64(t.SupersedeEnd))
 	b.i64(int64(t.Reaped))
-	b.i32(t.Reapings)
-	if t.Wanted == 0 {
+	b.i32(t.ReapCount)
+	if t.CleanTarget == 0 {
 		b.uv(0)
 		return
 	}
 	b.uv(1) // one tag: 0, of 8 bytes
 	b.uv(0)
 	b.uv(8)
-	b.i64(int64(t.Wanted))
+	b.i64(int64(t.CleanTarget))
 }
 
 func (b *building) seal(f *fetching) *Reply {

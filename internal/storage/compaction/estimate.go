@@ -14,7 +14,7 @@ type Estimate struct {
 	Keyless int64 `json:"keyless"`  // records that are kept because they have no key
 	Exact   bool  `json:"exact"`    // true if every record and every key was counted
 	// Unsampled is true if there was no time to read any record. Records is then the number of offsets in the log.
-	Blind bool `json:"blind,omitempty"`
+	Unsampled bool `json:"blind,omitempty"`
 }
 
 // Sum adds up the estimates of a topic's partitions. Unsampled partitions are assumed to have the same shares of
@@ -22,7 +22,7 @@ type Estimate struct {
 func Sum(each []Estimate) Estimate {
 	sum, blind := Estimate{Exact: true}, int64(0)
 	for _, e := range each {
-		if sum.Exact = sum.Exact && e.Exact; e.Blind {
+		if sum.Exact = sum.Exact && e.Exact; e.Unsampled {
 			blind += e.Records
 		} else {
 			sum.Records, sum.Go, sum.Keyless = sum.Records+e.Records, sum.Go+e.Go, sum.Keyless+e.Keyless
@@ -30,7 +30,7 @@ func Sum(each []Estimate) Estimate {
 	}
 	more := float64(blind) / float64(max(sum.Records, 1))
 	sum.Go, sum.Keyless = sum.Go+int64(more*float64(sum.Go)), sum.Keyless+int64(more*float64(sum.Keyless))
-	sum.Records, sum.Blind = sum.Records+blind, sum.Records == 0 && blind > 0
+	sum.Records, sum.Unsampled = sum.Records+blind, sum.Records == 0 && blind > 0
 	return sum
 }
 
@@ -38,13 +38,13 @@ func Sum(each []Estimate) Estimate {
 // every second key, then every fourth, and so on, selected by hash. All records of a tracked key are counted.
 type Sample struct {
 	seen           keyTable // maps each key to its record count instead of an offset
-	without        uint64   // a key is tracked only if its hash has none of these bits set
+	skipMask       uint64   // a key is tracked only if its hash has none of these bits set
 	keyed, keyless int64
 }
 
 // NewSample returns an empty Sample that tracks at most `keys` distinct keys.
 func NewSample(secret Secret, keys int) *Sample {
-	return &Sample{seen: keyTable{secret: secret, most: keys}}
+	return &Sample{seen: keyTable{secret: secret, maxKeys: keys}}
 }
 
 // Note counts the record x, whose batch has the header h. Control records are ignored.
@@ -57,7 +57,7 @@ func (s *Sample) Note(h *record.Header, x *record.Record) {
 		return
 	}
 	s.keyed++
-	for lo, hi := s.seen.hash(x.Key); hi&s.without == 0; {
+	for lo, hi := s.seen.hash(x.Key); hi&s.skipMask == 0; {
 		before, room := s.seen.raiseHash(lo, hi, 1)
 		if before != kafka.NoOffset {
 			s.seen.raiseHash(lo, hi, before+1)
@@ -65,15 +65,15 @@ func (s *Sample) Note(h *record.Header, x *record.Record) {
 		if room {
 			return
 		}
-		s.without = s.without<<1 | 1
-		s.seen.refill(len(s.seen.slots), s.without)
+		s.skipMask = s.skipMask<<1 | 1
+		s.seen.rehash(len(s.seen.slots), s.skipMask)
 	}
 }
 
 // keys estimates the number of distinct keys among the sampled records, and how many of those keys occur only once.
 func (s *Sample) keys() (all, alone float64) {
 	var records float64
-	each := float64(s.without) + 1 // the number of keys that one tracked key represents
+	each := float64(s.skipMask) + 1 // the number of keys that one tracked key represents
 	for _, x := range s.seen.slots {
 		if x.end == 0 {
 			continue
@@ -97,7 +97,7 @@ func (s *Sample) keys() (all, alone float64) {
 // more keys were not seen at all.
 func (s *Sample) Estimate(covered, all int64) Estimate {
 	if covered <= 0 {
-		return Estimate{Records: all, Exact: all == 0, Blind: all > 0}
+		return Estimate{Records: all, Exact: all == 0, Unsampled: all > 0}
 	}
 	share := float64(covered) / float64(all)
 	keys, alone := s.keys()
@@ -106,6 +106,6 @@ func (s *Sample) Estimate(covered, all int64) Estimate {
 	}
 	round := func(x float64) int64 { return int64(math.Round(max(x, 0))) }
 	keyed, keyless := float64(s.keyed)/share, float64(s.keyless)/share
-	exact := covered == all && s.without == 0
+	exact := covered == all && s.skipMask == 0
 	return Estimate{Records: round(keyed + keyless), Go: round(keyed - keys), Keyless: round(keyless), Exact: exact}
 }

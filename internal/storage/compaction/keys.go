@@ -13,7 +13,7 @@ import (
 type Secret struct {
 	K0, K1 uint64
 	// ForceCollisions injects a fault for tests: all record keys hash to one of four values.
-	Blurred bool
+	ForceCollisions bool
 }
 
 // KeyBytes is the maximum memory that a compaction round and its Verifier need per record key. Each of the two has
@@ -32,9 +32,9 @@ type slot struct {
 // keyTable is an open-addressing hash table that maps record keys to offsets. The table starts small and grows up
 // to a fixed size.
 type keyTable struct {
-	secret  Secret
-	slots   []slot
-	n, most int
+	secret     Secret
+	slots      []slot
+	n, maxKeys int
 	// hints is a Bloom filter with 8 bits per slot, in which each key sets one bit. The filter fits into the CPU
 	// cache and avoids nine out of ten searches for absent keys.
 	hints []byte
@@ -98,7 +98,7 @@ func (t *keyTable) insert(at int, s slot) {
 
 func (t *keyTable) hash(key []byte) (lo, hi uint64) {
 	lo, hi = siphash.Hash128(t.secret.K0, t.secret.K1, key)
-	if t.secret.Blurred {
+	if t.secret.ForceCollisions {
 		return lo >> 62 << 62, 0
 	}
 	return lo, hi
@@ -131,7 +131,7 @@ func (t *keyTable) raiseHash(lo, hi uint64, offset kafka.Offset) (before kafka.O
 	if t.n*2 >= len(t.slots) {
 		t.grow()
 	}
-	if t.n >= t.most && t.lacks(hi) {
+	if t.n >= t.maxKeys && t.lacks(hi) {
 		return kafka.NoOffset, false
 	}
 	at, found := t.find(lo, hi)
@@ -140,7 +140,7 @@ func (t *keyTable) raiseHash(lo, hi uint64, offset kafka.Offset) (before kafka.O
 		before = t.slots[at].end - 1
 		t.slots[at].end = max(before, offset) + 1
 		return before, true
-	case t.n >= t.most:
+	case t.n >= t.maxKeys:
 		return kafka.NoOffset, false
 	}
 	t.insert(at, slot{lo, hi, offset + 1})
@@ -148,7 +148,7 @@ func (t *keyTable) raiseHash(lo, hi uint64, offset kafka.Offset) (before kafka.O
 }
 
 // reset removes all keys and keeps the allocated memory.
-func (t *keyTable) forget() {
+func (t *keyTable) reset() {
 	clear(t.slots)
 	clear(t.hints)
 	t.n = 0
@@ -156,18 +156,18 @@ func (t *keyTable) forget() {
 
 // grow doubles the table, up to its final size. At the final size, a tenth of the slots stay free.
 func (t *keyTable) grow() {
-	size := t.most + t.most/9 + 1
+	size := t.maxKeys + t.maxKeys/9 + 1
 	for size/2 > max(len(t.slots), slotsFirst) {
 		size /= 2
 	}
 	if size != len(t.slots) {
-		t.refill(size, 0)
+		t.rehash(size, 0)
 	}
 }
 
 // rehash moves the keys into a new array of `size` slots. Keys whose hash has any bit of the mask `without` set are
 // dropped.
-func (t *keyTable) refill(size int, without uint64) {
+func (t *keyTable) rehash(size int, without uint64) {
 	old := t.slots
 	t.slots, t.hints, t.n = make([]slot, size), make([]byte, size), 0
 	for _, s := range old {

@@ -14,26 +14,26 @@ type Ledger struct {
 	// SupersedeEnd is the offset below which records may have caused older values to be removed, on this replica or
 	// on the replica that it copied from. A log that is truncated below this offset would lack both the old and the
 	// new values.
-	Used kafka.Offset
+	SupersedeEnd kafka.Offset
 	// Reaped is the offset after the highest tombstone or transaction marker that was removed, on this replica or
 	// on the replica that it copied from. The value is made durable before the removal.
 	Reaped kafka.Offset
 	// Waiting lists, in offset order, the tombstones below Cleaned that are still in the log, and when their
 	// delete.retention.ms started.
-	Waiting []Wait
+	Waiting []TombstoneRange
 	Last    Summary
 }
 
 // TombstoneRange is a range of offsets in which a compaction round left tombstones or transaction markers. Since is
 // the time at which that round ended. The deleted values have been unreadable since then, so delete.retention.ms
 // counts from that time.
-type Wait struct {
+type TombstoneRange struct {
 	From, End kafka.Offset
 	Since     kafka.Timestamp
 }
 
 // TombstoneRangesMax is the maximum length of Ledger.Waiting.
-const WaitsMax = 16
+const TombstoneRangesMax = 16
 
 // Summary describes the last compaction round that completed, with the counts from its Verifier.
 type Summary struct {
@@ -48,22 +48,22 @@ type Summary struct {
 
 // IsZero reports whether the ledger records no compaction at all.
 func (l Ledger) IsZero() bool {
-	return l.Cleaned == 0 && l.Used == 0 && l.Reaped == 0 && l.Last.At == 0
+	return l.Cleaned == 0 && l.SupersedeEnd == 0 && l.Reaped == 0 && l.Last.At == 0
 }
 
 // Equal reports whether two ledgers have the same content.
 func (l Ledger) Equal(o Ledger) bool {
-	return l.Cleaned == o.Cleaned && l.Used == o.Used && l.Reaped == o.Reaped && l.Last == o.Last && slices.Equal(l.Waiting, o.Waiting)
+	return l.Cleaned == o.Cleaned && l.SupersedeEnd == o.SupersedeEnd && l.Reaped == o.Reaped && l.Last == o.Last && slices.Equal(l.Waiting, o.Waiting)
 }
 
 // WorstCaseLedger returns the state to assume for a log whose ledger file is unreadable: any record below the log
 // end offset `end` may have been removed.
-func Lost(end kafka.Offset) Ledger { return Ledger{Used: end, Reaped: end} }
+func WorstCaseLedger(end kafka.Offset) Ledger { return Ledger{SupersedeEnd: end, Reaped: end} }
 
 // Inherit returns the ledger with SupersedeEnd raised to at least `used` and Reaped raised to at least `reaped`. A
 // log needs this when it receives records from a replica that was compacted that far.
 func (l Ledger) Inherit(used, reaped kafka.Offset) Ledger {
-	l.Used, l.Reaped = max(l.Used, used), max(l.Reaped, reaped)
+	l.SupersedeEnd, l.Reaped = max(l.SupersedeEnd, used), max(l.Reaped, reaped)
 	return l
 }
 
@@ -71,8 +71,8 @@ func (l Ledger) Inherit(used, reaped kafka.Offset) Ledger {
 // gap. The lost records may include a tombstone or marker, and other replicas may still have the records that
 // compaction removed here because of it. The lost offsets therefore count as reaped, unless the log was never
 // compacted.
-func (l Ledger) GivingUp(end kafka.Offset) Ledger {
-	if l.Used == 0 {
+func (l Ledger) BeforeLoss(end kafka.Offset) Ledger {
+	if l.SupersedeEnd == 0 {
 		return l
 	}
 	return l.Inherit(end, end)
@@ -83,32 +83,32 @@ func (l Ledger) GivingUp(end kafka.Offset) Ledger {
 func (l Ledger) Dirtied(from kafka.Offset) Ledger {
 	l.Cleaned = min(l.Cleaned, from)
 	l.Last.Current = l.Last.Current && l.Last.To <= from
-	l.Waiting = waitsWithin(l.Waiting, 0, l.Cleaned)
+	l.Waiting = clipRanges(l.Waiting, 0, l.Cleaned)
 	return l
 }
 
 // EndingAt returns the ledger of a log that ends at the offset `end` and continues with records that no replica has
 // compacted.
-func (l Ledger) Ending(end kafka.Offset) Ledger {
-	l.Used, l.Reaped = min(l.Used, end), min(l.Reaped, end)
+func (l Ledger) EndingAt(end kafka.Offset) Ledger {
+	l.SupersedeEnd, l.Reaped = min(l.SupersedeEnd, end), min(l.Reaped, end)
 	return l.Dirtied(end)
 }
 
 // AfterLostTail returns the ledger of a log that continues at `end` after losing later records that had superseded
 // older values. Such a log may lack keys that an older replica still has, even a replica that also ends at `end`.
 // Reaped is therefore set past the next record, which makes every older replica copy the partition from scratch.
-func (l Ledger) Orphaned(end kafka.Offset) Ledger {
-	l.Used, l.Reaped = end+1, end+1
+func (l Ledger) AfterLostTail(end kafka.Offset) Ledger {
+	l.SupersedeEnd, l.Reaped = end+1, end+1
 	return l.Dirtied(end)
 }
 
 // AfterRound returns the ledger after a completed compaction round. The round compacted up to the offset `cleaned`,
 // removed the tombstones below `reaped`, and saw the tombstones in `fresh` for the first time.
-func (l Ledger) After(s Summary, cleaned, reaped kafka.Offset, fresh Wait) Ledger {
+func (l Ledger) AfterRound(s Summary, cleaned, reaped kafka.Offset, fresh TombstoneRange) Ledger {
 	fresh.Since = s.At
 	l.Cleaned, l.Last = max(l.Cleaned, cleaned), s
-	l.Waiting = waitsWithin(append(slices.Clone(l.Waiting), fresh), reaped, l.Cleaned)
-	if len(l.Waiting) > WaitsMax { // Merge the two ranges that are closest in time. The merged range gets the later time.
+	l.Waiting = clipRanges(append(slices.Clone(l.Waiting), fresh), reaped, l.Cleaned)
+	if len(l.Waiting) > TombstoneRangesMax { // Merge the two ranges that are closest in time. The merged range gets the later time.
 		w, at := l.Waiting, 1
 		for i := 2; i < len(w); i++ {
 			if w[i].Since-w[i-1].Since < w[at].Since-w[at-1].Since {
@@ -122,7 +122,7 @@ func (l Ledger) After(s Summary, cleaned, reaped kafka.Offset, fresh Wait) Ledge
 }
 
 // clipRanges returns the parts of the tombstone ranges that lie within [from, end).
-func waitsWithin(all []Wait, from, end kafka.Offset) (left []Wait) {
+func clipRanges(all []TombstoneRange, from, end kafka.Offset) (left []TombstoneRange) {
 	for _, w := range all {
 		if w.From, w.End = max(w.From, from), min(w.End, end); w.From < w.End {
 			left = append(left, w)

@@ -4,14 +4,14 @@ import "holdfast/internal/protocol/kafka"
 
 // Bounds are the offsets that limit how far a log may be compacted. The replica's fsynced end offset is not a
 // bound, because a round fsyncs the closed segments before reading them.
-type Marks struct {
+type Bounds struct {
 	HighWatermark kafka.Offset
 	LastStable    kafka.Offset // the LSO; no transaction is open below this offset
 	Active        kafka.Offset // the base offset of the active segment
 	Young         kafka.Offset // the first offset that min.compaction.lag.ms protects
 	// IsMirror is true if the log mirrors a topic of another cluster. LastStable is then the end of the records
 	// whose cleanup.policy the source cluster has confirmed.
-	Copied bool
+	IsMirror bool
 }
 
 // HeldByLag is the reason that Bounds.Limit returns when records are too recent to be compacted.
@@ -19,10 +19,10 @@ const HeldByLag = "min.compaction.lag.ms"
 
 // Limit returns the exclusive offset up to which the log may be compacted, and a text for users that names what
 // compaction is waiting for.
-func (m Marks) Limit() (kafka.Offset, string) {
+func (m Bounds) Limit() (kafka.Offset, string) {
 	limit, why := m.Active, "the segment that is being written to close"
 	unstable := "a transaction that is open"
-	if m.Copied {
+	if m.IsMirror {
 		unstable = "the source to confirm the cleanup.policy of the mirror"
 	}
 	for _, x := range [...]struct {

@@ -23,14 +23,14 @@ type page [1 << pageBitsMax / 64]uint64
 type offsetSet struct {
 	pages    map[kafka.Offset]*page
 	pageBits int // log2 of the offsets per page; a small set uses small pages, so that it still has several
-	most     int
+	maxPages int
 	// overflowed is true if an offset could not be added because the set was full.
-	lacking bool
+	overflowed bool
 }
 
 func newOffsetSet(keys int) offsetSet {
 	pageBits := min(bits.Len(uint(keys/2)), pageBitsMax)
-	return offsetSet{pages: map[kafka.Offset]*page{}, pageBits: pageBits, most: keys * marksPerKey >> pageBits}
+	return offsetSet{pages: map[kafka.Offset]*page{}, pageBits: pageBits, maxPages: keys * marksPerKey >> pageBits}
 }
 
 func (s *offsetSet) place(offset kafka.Offset) (number, word kafka.Offset, bit uint64) {
@@ -48,8 +48,8 @@ func (s *offsetSet) add(offset kafka.Offset) {
 	number, word, bit := s.place(offset)
 	p := s.pages[number]
 	if p == nil {
-		if len(s.pages) >= s.most {
-			s.lacking = true
+		if len(s.pages) >= s.maxPages {
+			s.overflowed = true
 			return
 		}
 		p = new(page)
@@ -61,18 +61,18 @@ func (s *offsetSet) add(offset kafka.Offset) {
 // supersededTracker knows which records have a later record with the same key. It holds a table of the keys of the
 // current pass, and a set of the offsets found to be superseded in any pass. When either is full, the only effect
 // is that more records are kept.
-type newest struct {
+type supersededTracker struct {
 	table  keyTable
 	marked offsetSet
 }
 
-func newNewest(t *Terms) newest {
-	return newest{table: keyTable{secret: t.Secret, most: t.Keys}, marked: newOffsetSet(t.Keys)}
+func newSupersededTracker(t *Params) supersededTracker {
+	return supersededTracker{table: keyTable{secret: t.Secret, maxKeys: t.Keys}, marked: newOffsetSet(t.Keys)}
 }
 
 // note registers a record that may supersede older records with its key. The result is false if the key table has
 // no room for the key.
-func (n *newest) note(key []byte, offset kafka.Offset) bool {
+func (n *supersededTracker) note(key []byte, offset kafka.Offset) bool {
 	before, room := n.table.raise(key, offset)
 	if before != kafka.NoOffset && before < offset {
 		n.marked.add(before)
@@ -82,7 +82,7 @@ func (n *newest) note(key []byte, offset kafka.Offset) bool {
 
 // mark reports whether the key table has a later record with the given key. If so, mark adds the offset to the set
 // of superseded offsets.
-func (n *newest) mark(key []byte, offset kafka.Offset) bool {
+func (n *supersededTracker) mark(key []byte, offset kafka.Offset) bool {
 	superseded := n.table.get(key) > offset
 	if superseded {
 		n.marked.add(offset)
@@ -90,6 +90,6 @@ func (n *newest) mark(key []byte, offset kafka.Offset) bool {
 	return superseded
 }
 
-func (n *newest) supersedes(key []byte, offset kafka.Offset) bool {
+func (n *supersededTracker) supersedes(key []byte, offset kafka.Offset) bool {
 	return n.marked.has(offset) || n.table.get(key) > offset
 }

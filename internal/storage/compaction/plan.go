@@ -29,9 +29,9 @@ type View struct {
 	Ledger   Ledger
 	// ReapableOnAll and CleanTarget come from the leader, and are described at the PeerState fields of the same
 	// names.
-	HighWatermark, LastStable, Everywhere, Wanted kafka.Offset
-	Copied                                        bool // true if the log mirrors another cluster; see Bounds.IsMirror
-	Now                                           kafka.Timestamp
+	HighWatermark, LastStable, ReapableOnAll, CleanTarget kafka.Offset
+	IsMirror                                              bool // true if the log mirrors another cluster; see Bounds.IsMirror
+	Now                                                   kafka.Timestamp
 	// RequestedEnd is the offset below which compaction was explicitly requested. Such a request overrides
 	// min.cleanable.dirty.ratio.
 	RequestedEnd kafka.Offset
@@ -72,7 +72,7 @@ func (p *Plan) Ratio() float64 {
 }
 
 // addMillis returns the timestamp t plus `millis`, or Never if the sum overflows.
-func later(t kafka.Timestamp, millis int64) kafka.Timestamp {
+func addMillis(t kafka.Timestamp, millis int64) kafka.Timestamp {
 	if t = max(t, 0); millis >= int64(Never-t) {
 		return Never
 	}
@@ -80,7 +80,7 @@ func later(t kafka.Timestamp, millis int64) kafka.Timestamp {
 }
 
 // isDue reports whether the time t has been reached. If t is still in the future, isDue lowers p.Next to at most t.
-func (p *Plan) over(t, now kafka.Timestamp) bool {
+func (p *Plan) isDue(t, now kafka.Timestamp) bool {
 	if t > now {
 		p.Next = min(p.Next, t)
 	}
@@ -94,8 +94,8 @@ func Decide(v View, s Settings) Plan {
 	copyEnd := min(v.CopyEnd, active.End)
 	if active.Size > 0 {
 		holds := func(end kafka.Offset) bool { return active.Base < end && end <= active.End }
-		p.Roll = v.Full || holds(v.RequestedEnd) || holds(v.Wanted) || holds(copyEnd) ||
-			p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
+		p.Roll = v.Full || holds(v.RequestedEnd) || holds(v.CleanTarget) || holds(copyEnd) ||
+			p.isDue(addMillis(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
 	}
 	oldest := p.measure(&v, s)
 	tombstones := p.planReaping(&v, s)
@@ -107,9 +107,9 @@ func Decide(v View, s Settings) Plan {
 		p.Run = "the disk is full"
 	case p.DirtyBytes > 0 && p.Ratio() >= s.Ratio:
 		p.Run = "min.cleanable.dirty.ratio"
-	case p.DirtyBytes > 0 && p.over(later(oldest, s.MaxLag), v.Now):
+	case p.DirtyBytes > 0 && p.isDue(addMillis(oldest, s.MaxLag), v.Now):
 		p.Run = "max.compaction.lag.ms"
-	case p.DirtyBytes > 0 && p.Dirty < v.Wanted && v.Wanted <= p.Limit:
+	case p.DirtyBytes > 0 && p.Dirty < v.CleanTarget && v.CleanTarget <= p.Limit:
 		p.Run = "tombstones wait for this replica"
 	case p.DirtyBytes > 0 && p.Dirty < copyEnd && copyEnd <= p.Limit:
 		p.Run = "retention.bytes waits for the copied records"
@@ -123,10 +123,10 @@ func Decide(v View, s Settings) Plan {
 // dirty segment.
 func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 	closed := v.Segments[:len(v.Segments)-1]
-	m := Marks{HighWatermark: v.HighWatermark, LastStable: v.LastStable, Active: v.Segments[len(closed)].Base, Copied: v.Copied}
+	m := Bounds{HighWatermark: v.HighWatermark, LastStable: v.LastStable, Active: v.Segments[len(closed)].Base, IsMirror: v.IsMirror}
 	m.Young = m.Active
 	for _, x := range closed {
-		if x.End > p.Dirty && s.MinLag > 0 && !p.over(later(x.Newest, s.MinLag), v.Now) {
+		if x.End > p.Dirty && s.MinLag > 0 && !p.isDue(addMillis(x.Newest, s.MinLag), v.Now) {
 			m.Young = x.Base
 			break
 		}
@@ -155,15 +155,15 @@ func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 // wait until they have read it. No tombstone is removed while a replica is still copying offsets below
 // Ledger.Reaped, because that replica would have to start over.
 func (p *Plan) planReaping(v *View, s Settings) (due bool) {
-	waiting := waitsWithin(v.Ledger.Waiting, v.Start, v.Ledger.Cleaned)
+	waiting := clipRanges(v.Ledger.Waiting, v.Start, v.Ledger.Cleaned)
 	expired := min(v.Ledger.Cleaned, p.Limit, v.HighWatermark-1)
 	for _, w := range waiting {
-		if !p.over(later(w.Since, s.DeleteRetention), v.Now) {
+		if !p.isDue(addMillis(w.Since, s.DeleteRetention), v.Now) {
 			expired = min(expired, w.From)
 			break
 		}
 	}
-	if p.ReapBelow = max(0, min(expired, v.Everywhere)); v.Everywhere < v.Ledger.Reaped {
+	if p.ReapBelow = max(0, min(expired, v.ReapableOnAll)); v.ReapableOnAll < v.Ledger.Reaped {
 		p.ReapBelow = 0
 	}
 	p.ReapFrom = p.ReapBelow
@@ -176,5 +176,5 @@ func (p *Plan) planReaping(v *View, s Settings) (due bool) {
 	}
 	// A round reads the whole log, so running one round for each expired tombstone range would cost too much.
 	all := expired > waiting[len(waiting)-1].From
-	return all || p.Dirty < v.RequestedEnd || p.over(later(v.Ledger.Last.At, s.DeleteRetention/4), v.Now)
+	return all || p.Dirty < v.RequestedEnd || p.isDue(addMillis(v.Ledger.Last.At, s.DeleteRetention/4), v.Now)
 }

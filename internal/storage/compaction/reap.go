@@ -11,66 +11,66 @@ import "holdfast/internal/protocol/kafka"
 type PeerState struct {
 	// ReapableOnAll is the offset below which every replica that the leader waits for has all records on disk and
 	// allows tombstones to be removed (see Ledger.ReapableEnd).
-	Everywhere kafka.Offset
+	ReapableOnAll kafka.Offset
 	// CleanTarget is the offset up to which the leader needs its followers to compact. See Ledger.CleanTarget.
-	Wanted kafka.Offset
+	CleanTarget kafka.Offset
 	// SupersedeEnd and Reaped are copies of the fields of the same names in the sender's Ledger.
-	Used, Reaped kafka.Offset
+	SupersedeEnd, Reaped kafka.Offset
 	// ReapCount is the number of times that tombstones or markers were removed from the log since the log was
 	// opened.
-	Reapings int32
+	ReapCount int32
 }
 
 // Source identifies a leader's log between two removals of tombstones. A follower that copies its whole log from
 // one Source never gets a deleted value without also getting the tombstone.
 type Source struct {
-	Epoch    kafka.LeaderEpoch
-	Reapings int32
-	Known    bool
+	Epoch     kafka.LeaderEpoch
+	ReapCount int32
+	Known     bool
 }
 
 // Source returns the Source of the records that the leader sends with this state in the given leader epoch.
-func (t PeerState) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.Reapings, true} }
+func (t PeerState) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.ReapCount, true} }
 
 // FollowerLog holds the facts about a follower's log that decide whether the follower may have missed tombstones.
-type Copy struct {
+type FollowerLog struct {
 	Start, End kafka.Offset
 	// FirstSource is the Source from which the follower copied its first records. The value is known only if the
 	// current process copied those records.
-	Began Source
+	FirstSource Source
 	// Cleaned, SupersedeEnd and Reaped are copies of the fields of the same names in the follower's Ledger.
-	Cleaned, Used, Reaped kafka.Offset
+	Cleaned, SupersedeEnd, Reaped kafka.Offset
 	// PredatesRecovery is true if the follower's compaction ledger may date from before a forced recovery of the
 	// partition.
-	Overtaken bool
+	PredatesRecovery bool
 }
 
 // LacksKeys reports whether the follower may lack values that were compacted away in favour of later records, which
 // the follower had not yet copied when a forced recovery dropped them. The new leader may still have the older
 // values.
-func (c Copy) LacksKeys() bool { return c.Overtaken && c.End < c.Used }
+func (c FollowerLog) LacksKeys() bool { return c.PredatesRecovery && c.End < c.SupersedeEnd }
 
 // MustRecopy reports whether the follower may hold a value whose tombstone the leader has already removed. Such a
 // follower must copy the partition from scratch.
-func (c Copy) MustBeginAnew(leader PeerState, epoch kafka.LeaderEpoch) bool {
-	return c.End > c.Start && c.End < leader.Reaped && c.Began != leader.Source(epoch)
+func (c FollowerLog) MustRecopy(leader PeerState, epoch kafka.LeaderEpoch) bool {
+	return c.End > c.Start && c.End < leader.Reaped && c.FirstSource != leader.Source(epoch)
 }
 
 // ServesDeleted reports whether the follower may still have a value whose tombstone the leader removed without
 // waiting for this follower. The follower has the tombstone too, but a consumer that reads the value and then
 // switches to the leader would miss the tombstone.
-func (c Copy) ServesDeleted(leader PeerState) bool {
+func (c FollowerLog) ServesDeleted(leader PeerState) bool {
 	return c.End >= leader.Reaped && max(c.Start, c.Cleaned, c.Reaped) < leader.Reaped
 }
 
 // Inherited returns the ledger that the follower must make durable before appending the records that the leader
 // sent. A follower whose log already extends past the leader's compacted offsets keeps its own ledger unchanged.
-func (c Copy) Inherited(own Ledger, leader PeerState) Ledger {
+func (c FollowerLog) Inherited(own Ledger, leader PeerState) Ledger {
 	if c.End < leader.Reaped {
 		own = own.Inherit(0, leader.Reaped)
 	}
-	if c.End < leader.Used {
-		own = own.Inherit(leader.Used, 0)
+	if c.End < leader.SupersedeEnd {
+		own = own.Inherit(leader.SupersedeEnd, 0)
 	}
 	return own
 }

@@ -27,7 +27,7 @@ type entry struct{ key, value int }
 
 // replica is one copy of the partition.
 type replica struct {
-	compaction.Copy
+	compaction.FollowerLog
 	ledger   compaction.Ledger
 	reapings int32
 	log      map[kafka.Offset]entry
@@ -135,18 +135,18 @@ func (p *partition) fetch(i int) {
 	if !x.up || i == p.leader {
 		return
 	}
-	told := compaction.PeerState{Reaped: l.ledger.Reaped, Reapings: l.reapings}
+	told := compaction.PeerState{Reaped: l.ledger.Reaped, ReapCount: l.reapings}
 	if p.mutant == alwaysCounted {
-		told.Reapings = 0
+		told.ReapCount = 0
 	}
-	if p.mutant != withoutReaped && x.MustBeginAnew(told, p.epoch) {
+	if p.mutant != withoutReaped && x.MustRecopy(told, p.epoch) {
 		if p.wrong == nil && !p.left[i] {
 			p.wrong = fmt.Errorf("replica %d was waited for, and has to begin anew", i)
 		}
 		p.replaceDisk(i)
 	}
 	if x.End == 0 {
-		x.Began = told.Source(p.epoch)
+		x.FirstSource = told.Source(p.epoch)
 	}
 	if p.mutant != notInherited {
 		x.ledger = x.Inherited(x.ledger, told)

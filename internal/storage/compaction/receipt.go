@@ -52,51 +52,51 @@ func (t *Tally) AddBatch(h *record.Header) {
 //
 // The caller first registers the tombstones that may be removed (NoteTombstone) and the records that may supersede
 // others (NoteSuperseding). The caller then compares the log from its start, piece by piece (Compare).
-type Receipt struct {
+type Verifier struct {
 	Tally
 	// ReapedEnd is the offset after the highest removed tombstone or marker, or 0 if none was removed.
 	ReapedEnd kafka.Offset
 	// Waiting is the offset range of the tombstones and markers that are kept in the dirty part of the log.
-	Waiting Wait
+	Waiting TombstoneRange
 
-	terms        Terms
+	terms        Params
 	dirty, limit kafka.Offset
-	superseded   newest
+	superseded   supersededTracker
 	// reapable maps the key of each removable tombstone to its offset. If an older value of the key is kept, the
 	// offset is raised to mustKeep, which forbids removing the tombstone.
-	graves keyTable
-	left   map[kafka.ProducerID]bool // true if a batch of the producer's current transaction is kept
-	in, of record.Cursor
+	reapable keyTable
+	keptTxns map[kafka.ProducerID]bool // true if a batch of the producer's current transaction is kept
+	in, of   record.Cursor
 }
 
-const hiding kafka.Offset = 1 << 62
+const mustKeep kafka.Offset = 1 << 62
 
 // NewVerifier returns a Verifier for one compaction round. Records with offsets in [dirty, limit) may supersede
 // other records.
-func NewReceipt(t Terms, dirty, limit kafka.Offset) *Receipt {
-	return &Receipt{terms: t, dirty: dirty, limit: limit, left: map[kafka.ProducerID]bool{},
-		superseded: newNewest(&t), graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
+func NewVerifier(t Params, dirty, limit kafka.Offset) *Verifier {
+	return &Verifier{terms: t, dirty: dirty, limit: limit, keptTxns: map[kafka.ProducerID]bool{},
+		superseded: newSupersededTracker(&t), reapable: keyTable{secret: t.Secret, maxKeys: t.Keys/4 + 1}}
 }
 
 // NoteTombstone registers the record x if it is a tombstone that may be removed. The result is false if the table
 // is full, in which case this tombstone and all later tombstones must be kept.
-func (r *Receipt) Expect(h *record.Header, x *record.Record) bool {
+func (r *Verifier) NoteTombstone(h *record.Header, x *record.Record) bool {
 	if x.Key == nil || x.Value != nil || !r.isData(h) || x.Offset < r.terms.ReapFrom || x.Offset >= r.terms.ReapBelow {
 		return true
 	}
-	_, room := r.graves.raise(x.Key, x.Offset)
+	_, room := r.reapable.raise(x.Key, x.Offset)
 	return room
 }
 
 // NoteSuperseding registers a record of the original log that may supersede older records with the same key.
-func (r *Receipt) NoteSuperseding(h *record.Header, x *record.Record) {
+func (r *Verifier) NoteSuperseding(h *record.Header, x *record.Record) {
 	if x.Key != nil && x.Offset < r.limit && r.isData(h) {
 		r.superseded.note(x.Key, x.Offset) // if the table is full, this record justifies no removal
 	}
 }
 
 // Mark allows the record x to be missing from the output if a record registered in the current pass supersedes x.
-func (r *Receipt) Mark(h *record.Header, x *record.Record) {
+func (r *Verifier) Mark(h *record.Header, x *record.Record) {
 	if x.Key != nil && r.isData(h) {
 		r.superseded.mark(x.Key, x.Offset)
 	}
@@ -104,15 +104,15 @@ func (r *Receipt) Mark(h *record.Header, x *record.Record) {
 
 // ForgetKeys empties the key table for the next pass. Records that earlier passes found to be superseded stay
 // marked.
-func (r *Receipt) ForgetKeys() { r.superseded.table.forget() }
+func (r *Verifier) ForgetKeys() { r.superseded.table.reset() }
 
-func (r *Receipt) isData(h *record.Header) bool {
+func (r *Verifier) isData(h *record.Header) bool {
 	return !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
 }
 
 // Compare checks that the written batches are a valid compaction of the batches of the log. The error is a
 // *MismatchError or a read error.
-func (r *Receipt) Compare(log, written Batches) error {
+func (r *Verifier) Compare(log, written Batches) error {
 	out, oh, err := nextKept(written)
 	for err == nil {
 		var in []byte
@@ -148,7 +148,7 @@ func nextKept(from Batches) ([]byte, *record.Header, error) {
 
 // compare checks the original batch `in` against its compacted version `out`. The batch `out` is nil if the whole
 // batch was removed.
-func (r *Receipt) compare(in []byte, h *record.Header, out []byte, oh *record.Header) error {
+func (r *Verifier) compare(in []byte, h *record.Header, out []byte, oh *record.Header) error {
 	same := bytes.Equal(in, out)
 	switch {
 	case out == nil && r.terms.keepsHeader(h):
@@ -159,10 +159,10 @@ func (r *Receipt) compare(in []byte, h *record.Header, out []byte, oh *record.He
 		r.AddBatch(oh)
 	}
 	if h.Attributes.Control() {
-		return r.control(h, same)
+		return r.checkControl(h, same)
 	}
 	if out != nil && h.Attributes.Transactional() {
-		r.left[h.ProducerID] = true
+		r.keptTxns[h.ProducerID] = true
 	}
 	var x, y record.Record
 	r.in.Open(in, h)
@@ -174,15 +174,15 @@ func (r *Receipt) compare(in []byte, h *record.Header, out []byte, oh *record.He
 	for r.in.Next(&x) {
 		switch {
 		case same:
-			r.stays(h, &x)
+			r.countKept(h, &x)
 		case !more || y.Offset != x.Offset:
-			if why := r.goes(h, &x); why != "" {
+			if why := r.checkRemoved(h, &x); why != "" {
 				return &MismatchError{x.Offset, why}
 			}
 		case !bytes.Equal(r.in.Bytes(), r.of.Bytes()) || x.Timestamp != y.Timestamp || y.Timestamp > oh.MaxTimestamp:
 			return &MismatchError{x.Offset, "the record has changed"}
 		default:
-			r.stays(h, &x)
+			r.countKept(h, &x)
 			more = r.of.Next(&y)
 		}
 	}
@@ -206,39 +206,39 @@ func isThinned(was, is record.Header) bool {
 	return was == is
 }
 
-func (r *Receipt) control(h *record.Header, stays bool) error {
-	left := r.left[h.ProducerID]
-	delete(r.left, h.ProducerID)
+func (r *Verifier) checkControl(h *record.Header, stays bool) error {
+	left := r.keptTxns[h.ProducerID]
+	delete(r.keptTxns, h.ProducerID)
 	switch {
 	case stays && isMarker(h):
-		r.waits(h.BaseOffset)
+		r.noteWaiting(h.BaseOffset)
 	case stays:
 	case !isMarker(h) || left || h.BaseOffset >= r.terms.ReapBelow:
 		return &MismatchError{h.BaseOffset, "a control record is missing that has to stay"}
 	default:
 		r.Removed++
-		r.reaps(h.BaseOffset)
+		r.countReaped(h.BaseOffset)
 	}
 	return nil
 }
 
-func (r *Receipt) stays(h *record.Header, x *record.Record) {
+func (r *Verifier) countKept(h *record.Header, x *record.Record) {
 	switch {
 	case x.Key == nil || !r.isData(h):
 	case x.Value == nil:
 		r.Tombstones++
-		r.waits(x.Offset)
+		r.noteWaiting(x.Offset)
 	default:
 		r.Keys++
-		if r.graves.get(x.Key) > x.Offset {
-			r.graves.raise(x.Key, hiding)
+		if r.reapable.get(x.Key) > x.Offset {
+			r.reapable.raise(x.Key, mustKeep)
 		}
 	}
 }
 
 // checkRemoved counts a record that is missing from the output. It returns the reason why the record had to be
 // kept, or "" if the removal is allowed.
-func (r *Receipt) goes(h *record.Header, x *record.Record) (why string) {
+func (r *Verifier) checkRemoved(h *record.Header, x *record.Record) (why string) {
 	r.Removed++
 	switch {
 	case r.terms.Transactions.isAborted(h):
@@ -249,19 +249,19 @@ func (r *Receipt) goes(h *record.Header, x *record.Record) (why string) {
 		return ""
 	case x.Value != nil:
 		return "the newest value of a key is missing"
-	case r.graves.get(x.Key) != x.Offset:
+	case r.reapable.get(x.Key) != x.Offset:
 		return "a tombstone is missing that has to stay"
 	}
-	r.reaps(x.Offset)
+	r.countReaped(x.Offset)
 	return ""
 }
 
-func (r *Receipt) reaps(offset kafka.Offset) {
+func (r *Verifier) countReaped(offset kafka.Offset) {
 	r.Reaped++
 	r.ReapedEnd = offset + 1
 }
 
-func (r *Receipt) waits(offset kafka.Offset) {
+func (r *Verifier) noteWaiting(offset kafka.Offset) {
 	if offset < r.dirty {
 		return
 	}

@@ -9,9 +9,9 @@ import "holdfast/internal/protocol/kafka"
 
 // ReapableEnd returns the offset below which the log is compacted and every tombstone has waited for
 // deleteRetention milliseconds. The parameter `start` is the log start offset.
-func (l Ledger) Ripe(start kafka.Offset, now kafka.Timestamp, deleteRetention int64) kafka.Offset {
-	for _, w := range waitsWithin(l.Waiting, start, l.Cleaned) {
-		if later(w.Since, deleteRetention) > now {
+func (l Ledger) ReapableEnd(start kafka.Offset, now kafka.Timestamp, deleteRetention int64) kafka.Offset {
+	for _, w := range clipRanges(l.Waiting, start, l.Cleaned) {
+		if addMillis(w.Since, deleteRetention) > now {
 			return w.From
 		}
 	}
@@ -20,7 +20,7 @@ func (l Ledger) Ripe(start kafka.Offset, now kafka.Timestamp, deleteRetention in
 
 // CleanTarget returns the offset up to which the other replicas must compact before this replica can remove the
 // tombstones that it has seen. Their own dirty ratio might never trigger such a round.
-func (l Ledger) Wanted() kafka.Offset {
+func (l Ledger) CleanTarget() kafka.Offset {
 	wanted := min(l.Reaped, l.Cleaned)
 	if n := len(l.Waiting); n > 0 {
 		wanted = max(wanted, l.Waiting[n-1].End)

@@ -27,14 +27,14 @@ func (f Decision) String() string {
 }
 
 // Params are the inputs of one compaction round. The round's Verifier gets a copy.
-type Terms struct {
+type Params struct {
 	Secret Secret
 	// Keys is the maximum number of record keys that are held in memory.
 	Keys         int
 	Transactions Transactions
 	// Retryable maps each producer that the log knows to the last offset of the oldest batch that the producer may
 	// still retry.
-	Repeatable map[kafka.ProducerID]kafka.Offset
+	Retryable map[kafka.ProducerID]kafka.Offset
 	// Fenced holds the current epoch of each producer whose epoch was bumped by a transaction marker and that has
 	// written nothing since. Batches with an earlier epoch are never accepted again.
 	Fenced map[kafka.ProducerID]kafka.ProducerEpoch
@@ -46,11 +46,11 @@ type Terms struct {
 // keepsHeader reports whether a batch must be kept as an empty batch even if all its records are removed. The
 // producer may retry such a batch, and the broker must recognise the duplicate. A producer's last markers are also
 // kept, because they record its epoch.
-func (t *Terms) keepsHeader(h *record.Header) bool {
+func (t *Params) keepsHeader(h *record.Header) bool {
 	if epoch, fenced := t.Fenced[h.ProducerID]; !h.HasProducer() || fenced && h.ProducerEpoch < epoch {
 		return false
 	}
-	oldest, known := t.Repeatable[h.ProducerID]
+	oldest, known := t.Retryable[h.ProducerID]
 	return known && h.End()-1 >= oldest
 }
 
@@ -58,15 +58,15 @@ func (t *Terms) keepsHeader(h *record.Header) bool {
 // keys do not fit into memory, this takes several passes, and between passes the caller gives the older records to
 // Mark and calls ForgetKeys. Finally, the caller passes every batch to Filter, in order from the log start offset.
 type Round struct {
-	terms  Terms
-	latest newest
+	terms  Params
+	latest supersededTracker
 	// full is true once a key did not fit into the table in this pass. The next pass starts at that record and
 	// skips the offsets in `ahead`, which are already noted.
 	full  bool
 	ahead offsetSet
 	// keptTxns holds the producers for which a batch of the current transaction is kept. The marker of such a
 	// transaction must be kept too.
-	left map[kafka.ProducerID]bool
+	keptTxns map[kafka.ProducerID]bool
 
 	cursor record.Cursor
 	thin   record.SubsetBuilder
@@ -74,25 +74,25 @@ type Round struct {
 }
 
 // NewRound returns a compaction round with the given parameters.
-func NewRound(t Terms) *Round {
-	return &Round{terms: t, latest: newNewest(&t), ahead: newOffsetSet(t.Keys), left: map[kafka.ProducerID]bool{}}
+func NewRound(t Params) *Round {
+	return &Round{terms: t, latest: newSupersededTracker(&t), ahead: newOffsetSet(t.Keys), keptTxns: map[kafka.ProducerID]bool{}}
 }
 
 // NoteResult says what Round.Note did with a record.
-type Noting uint8
+type NoteResult uint8
 
 // The results of Round.Note.
 const (
-	NoNews Noting = iota // the record cannot supersede others, or an earlier pass noted it
-	Noted                // the record supersedes the older records with its key
-	NoRoom               // the key table is full, so a later pass or round must handle the key
+	Ignored NoteResult = iota // the record cannot supersede others, or an earlier pass noted it
+	Noted                     // the record supersedes the older records with its key
+	NoRoom                    // the key table is full, so a later pass or round must handle the key
 )
 
 // Note registers the dirty record x, whose batch has the header h, as the newest known record for its key.
-func (r *Round) Note(h *record.Header, x *record.Record) Noting {
+func (r *Round) Note(h *record.Header, x *record.Record) NoteResult {
 	switch {
-	case !r.counts(h, x) || r.ahead.has(x.Offset):
-		return NoNews
+	case !r.isKeyedData(h, x) || r.ahead.has(x.Offset):
+		return Ignored
 	case !r.latest.note(x.Key, x.Offset):
 		r.full = true
 		return NoRoom
@@ -104,26 +104,26 @@ func (r *Round) Note(h *record.Header, x *record.Record) Noting {
 
 // isKeyedData reports whether a record takes part in deduplication: it has a key, is not a control record, and was
 // not aborted.
-func (r *Round) counts(h *record.Header, x *record.Record) bool {
+func (r *Round) isKeyedData(h *record.Header, x *record.Record) bool {
 	return x.Key != nil && !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
 }
 
 // MaxDirtyOffsets returns the number of dirty offsets that a round with several passes may cover.
-func (r *Round) Reach() kafka.Offset { return kafka.Offset(r.terms.Keys) * reachPerKey }
+func (r *Round) MaxDirtyOffsets() kafka.Offset { return kafka.Offset(r.terms.Keys) * reachPerKey }
 
 // Mark takes a record that an earlier round kept, and reports whether a record of the current pass supersedes it.
 // If so, the record is marked for removal.
 func (r *Round) Mark(h *record.Header, x *record.Record) bool {
-	return r.counts(h, x) && r.latest.mark(x.Key, x.Offset)
+	return r.isKeyedData(h, x) && r.latest.mark(x.Key, x.Offset)
 }
 
 // HasMarkedAll reports whether every superseded offset fitted into the set of marked offsets. If not, the current
 // pass must be the last, because only its key table shows that the unmarked records are superseded.
-func (r *Round) HasMarkedAll() bool { return !r.latest.marked.lacking }
+func (r *Round) HasMarkedAll() bool { return !r.latest.marked.overflowed }
 
 // ForgetKeys empties the key table for the next pass.
 func (r *Round) ForgetKeys() {
-	r.latest.table.forget()
+	r.latest.table.reset()
 	r.full = false
 }
 
@@ -158,8 +158,8 @@ func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed boo
 	case h.IsFiller():
 		return nil, false, nil
 	case isMarker(h):
-		stays := r.left[h.ProducerID] || r.terms.keepsHeader(h) || h.BaseOffset >= r.terms.ReapBelow
-		delete(r.left, h.ProducerID)
+		stays := r.keptTxns[h.ProducerID] || r.terms.keepsHeader(h) || h.BaseOffset >= r.terms.ReapBelow
+		delete(r.keptTxns, h.ProducerID)
 		if !stays {
 			return nil, true, nil
 		}
@@ -181,7 +181,7 @@ func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed boo
 		return nil, true, nil
 	}
 	if h.Attributes.Transactional() {
-		r.left[h.ProducerID] = true
+		r.keptTxns[h.ProducerID] = true
 	}
 	if r.thin.Count() == h.Count {
 		return batch, false, nil

@@ -85,7 +85,7 @@ func (l list) transactions() (t compaction.Transactions) {
 // TestRound_Fates names the reason for each case.
 func TestRound_Fates(t *testing.T) {
 	log := list{plain(0, "c=1", "a=1", "b=1", "=1", "a", "d", "c=2"), inTransaction(7, "b=2"), marker(8, false)}
-	r := compaction.NewRound(compaction.Terms{Keys: 3, ReapBelow: 5, Transactions: log.transactions()})
+	r := compaction.NewRound(compaction.Params{Keys: 3, ReapBelow: 5, Transactions: log.transactions()})
 	var got []string
 	log.each(func(h *record.Header, x *record.Record) {
 		if x.Offset > 0 && r.Note(h, x) == compaction.NoRoom {
@@ -103,7 +103,7 @@ func TestRound_Fates(t *testing.T) {
 func TestRound_KeysUpToTheLimit(t *testing.T) {
 	h := &record.Header{}
 	for _, most := range []int{1, 2, 9, 255, 256, 513, 5000} {
-		r := compaction.NewRound(compaction.Terms{Keys: most})
+		r := compaction.NewRound(compaction.Params{Keys: most})
 		for i := range most + 3 {
 			x := record.Record{Offset: kafka.Offset(i + 1), Key: fmt.Append(nil, i)}
 			if (r.Note(h, &x) == compaction.Noted) != (i < most) {
@@ -152,9 +152,9 @@ func TestReceipt(t *testing.T) {
 				written = append(written, b)
 			}
 		}
-		r := compaction.NewReceipt(compaction.Terms{Keys: 9, ReapBelow: 7, Transactions: log.transactions(),
-			Repeatable: map[kafka.ProducerID]kafka.Offset{3: 9}}, 7, 14)
-		log.each(func(h *record.Header, x *record.Record) { r.Expect(h, x); r.NoteSuperseding(h, x) })
+		r := compaction.NewVerifier(compaction.Params{Keys: 9, ReapBelow: 7, Transactions: log.transactions(),
+			Retryable: map[kafka.ProducerID]kafka.Offset{3: 9}}, 7, 14)
+		log.each(func(h *record.Header, x *record.Record) { r.NoteTombstone(h, x); r.NoteSuperseding(h, x) })
 		in := log
 		err := r.Compare(&in, &written)
 		switch _, refused := errors.AsType[*compaction.MismatchError](err); {
@@ -168,7 +168,7 @@ func TestReceipt(t *testing.T) {
 
 // TestLimit names what holds cleaning up.
 func TestLimit(t *testing.T) {
-	m := compaction.Marks{HighWatermark: 9, LastStable: 7, Active: 8, Young: 9}
+	m := compaction.Bounds{HighWatermark: 9, LastStable: 7, Active: 8, Young: 9}
 	if at, why := m.Limit(); at != 7 || why != "a transaction that is open" {
 		t.Errorf("%d: %s", at, why)
 	}
@@ -179,7 +179,7 @@ func TestLedger_WaitsAreBounded(t *testing.T) {
 	var l compaction.Ledger
 	since := func(at kafka.Offset) kafka.Timestamp { return kafka.Timestamp(1 + at*at) }
 	for at := range kafka.Offset(100) {
-		l = l.After(compaction.Summary{At: since(at)}, at+1, 0, compaction.Wait{From: at, End: at + 1})
+		l = l.AfterRound(compaction.Summary{At: since(at)}, at+1, 0, compaction.TombstoneRange{From: at, End: at + 1})
 	}
 	next := kafka.Offset(0)
 	for _, w := range l.Waiting {
@@ -188,7 +188,7 @@ func TestLedger_WaitsAreBounded(t *testing.T) {
 		}
 		next = w.End
 	}
-	if len(l.Waiting) != compaction.WaitsMax || next != 100 {
+	if len(l.Waiting) != compaction.TombstoneRangesMax || next != 100 {
 		t.Errorf("%d waits up to %d", len(l.Waiting), next)
 	}
 }

@@ -10,7 +10,7 @@ package compaction
 func Uncounted(v View, s Settings) (bytes int64) {
 	p := Decide(v, s)
 	unsettled := p.Dirty
-	if waiting := waitsWithin(v.Ledger.Waiting, v.Start, v.Ledger.Cleaned); len(waiting) > 0 {
+	if waiting := clipRanges(v.Ledger.Waiting, v.Start, v.Ledger.Cleaned); len(waiting) > 0 {
 		unsettled = waiting[0].From
 	}
 	for _, x := range v.Segments {

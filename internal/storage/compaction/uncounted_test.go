@@ -8,7 +8,7 @@ import (
 )
 
 func TestUncounted_IsWhatCompactionHasYetToShrink(t *testing.T) {
-	tombstones := []compaction.Wait{{From: 12, End: 20, Since: 100}}
+	tombstones := []compaction.TombstoneRange{{From: 12, End: 20, Since: 100}}
 	for name, c := range map[string]struct {
 		ledger  compaction.Ledger
 		copyEnd kafka.Offset

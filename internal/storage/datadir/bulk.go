@@ -65,7 +65,7 @@ func (d *Dir) takeBulk() *group {
 	if g.empty() {
 		return nil
 	}
-	d.mu.router.laneHad(len(g.slots))
+	d.mu.router.noteLaneWidth(len(g.slots))
 	d.mu.bulk, d.mu.syncing = &group{}, true
 	if len(g.slots) <= d.o.syncAllAbove && d.mu.router.roundTime() <= slowRound && !d.o.Stepped && g.putOff(d.mu.bulk) {
 		d.wakeBulk()

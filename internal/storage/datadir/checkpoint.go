@@ -172,7 +172,7 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 	}
 	var regained []string
 	if all {
-		regained = d.regainable()
+		regained = d.restorablePoints()
 	}
 	states := d.states(upTo, all)
 	ok := batch(states).checkpoint(d)

@@ -161,7 +161,7 @@ type Dir struct {
 	changed changedLogs
 	rolled  *rolledLogs
 	eraser  eraser
-	sweeper sweeper
+	sweeper slowDeleter
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
 	forLogs  log.Options
@@ -258,7 +258,7 @@ func Open(o Options) (*Dir, error) {
 	d.rolled = newRolledLogs(o.Env.FS)
 	d.Tails = Tails{d: d}
 	d.eraser.d, d.eraser.requested = d, signal()
-	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
+	d.sweeper = slowDeleter{d: d, queue: make(chan doomed, slowDeletesMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)

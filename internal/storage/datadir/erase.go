@@ -41,14 +41,14 @@ func (e *eraser) erase() {
 	// A log that is not open yet, or a full disk, may prevent the release of some journal rounds. The released
 	// rounds are erased anyway.
 	released := d.checkpoint(upTo, false) && d.journal.Usage().Oldest > upTo
-	if err := e.overwrite(e.giveWay); err != nil || !released {
+	if err := e.overwrite(e.yield); err != nil || !released {
 		e.request()
 	}
 }
 
 // yield runs between two erase steps, so that appends wait neither for journal space nor for the disk. It runs a
 // checkpoint if one was requested, and otherwise pauses.
-func (e *eraser) giveWay() error {
+func (e *eraser) yield() error {
 	select {
 	case <-e.d.wanted:
 		if !e.d.upkeep(false) {

@@ -38,18 +38,18 @@ type Run struct {
 }
 
 // runFile is the content of the last-run file.
-type runNote struct {
+type runFile struct {
 	Run
 	starts uint64
 	inode  uint64 // the inode of the lock file, which is never replaced; a change reveals a copied directory
 }
 
-func (n runNote) encode() []byte {
+func (n runFile) encode() []byte {
 	b := fmt.Appendf(nil, runFormat, n.Time, n.Stamp, n.starts, n.inode, n.Complete)
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }
 
-func decodeRun(b []byte) (n runNote, ok bool) {
+func decodeRun(b []byte) (n runFile, ok bool) {
 	_, err := fmt.Sscanf(string(b), runFormat, &n.Time, &n.Stamp, &n.starts, &n.inode, &n.Complete)
 	return n, err == nil && bytes.Equal(b, n.encode())
 }
@@ -84,7 +84,7 @@ func (r Runs) Last() (Run, error) {
 	if !ok {
 		return Run{Damaged: exists}, nil
 	}
-	this, err := r.noteOf(Run{})
+	this, err := r.fileOf(Run{})
 	if err != nil {
 		return Run{}, err
 	}
@@ -99,17 +99,17 @@ func (r Runs) Note(run Run) error {
 	if err := r.d.Err(); err != nil {
 		return err
 	}
-	n, err := r.noteOf(run)
+	n, err := r.fileOf(run)
 	if err != nil {
 		return err
 	}
 	return vfs.WriteFile(r.d.o.Env.FS, path.Join(r.d.o.Dir, LastRunName), n.encode())
 }
 
-func (r Runs) noteOf(run Run) (runNote, error) {
+func (r Runs) fileOf(run Run) (runFile, error) {
 	info, err := r.d.o.Env.FS.Stat(path.Join(r.d.o.Dir, lockName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return runNote{}, fmt.Errorf("look at the lock of %s: %w", r.d.o.Dir, err)
+		return runFile{}, fmt.Errorf("look at the lock of %s: %w", r.d.o.Dir, err)
 	}
-	return runNote{Run: run, starts: r.d.Identity().Starts, inode: info.Inode}, nil
+	return runFile{Run: run, starts: r.d.Identity().Starts, inode: info.Inode}, nil
 }

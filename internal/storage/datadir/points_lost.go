@@ -95,7 +95,7 @@ func (d *Dir) storeLostPoints() error {
 
 // restorablePoints returns the logs that a checkpoint of all logs can take off the list of lost recovery points.
 // These are the listed logs that are open or deleted.
-func (d *Dir) regainable() (names []string) {
+func (d *Dir) restorablePoints() (names []string) {
 	d.mu.Lock()
 	none := len(d.mu.lostPoints) == 0
 	d.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // enoughInSync is the number of other in-sync replicas at which the old copy of a log may be discarded. One replica
 // is not enough: its disk may have an undetected fault, and the old copy would then hold the only good version of a
 // record.
-const copiesEnough = 2
+const enoughInSync = 2
 
 // Renew prepares a replica to copy its partition from scratch, after the replica missed tombstones that compaction
 // has since removed. Renew first copies the records to a directory that stays until DropDamaged, which can take a
@@ -35,13 +35,13 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func()
 		case err == nil:
 			d.o.Log.Warn(missed+"the old copy is kept until it is in sync", "topic", l.Topic(), "partition", l.Key().Partition,
 				"end", end, "file", file)
-		case full && inSync >= copiesEnough:
+		case full && inSync >= enoughInSync:
 			d.o.Log.Warn(missed+"there is no room to keep the old copy, and the replicas in sync have its records", "topic", l.Topic(),
 				"partition", l.Key().Partition, "end", end, "in_sync", inSync)
 		case full:
 			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside, and "+
 				"stays while fewer than %d other replicas are in sync; free %d bytes, or bring another replica back: %w",
-				l.Dir(), copiesEnough, l.Size(), err)
+				l.Dir(), enoughInSync, l.Size(), err)
 		default:
 			return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside: %w",
 				l.Dir(), err)

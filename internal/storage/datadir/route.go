@@ -87,7 +87,7 @@ func (r *router) flushed(bytes int64, took time.Duration) {
 
 // noteLaneWidth records how many logs are in the group that is about to be fsynced directly. The estimate decays
 // gradually, so that one small group does not reset it.
-func (r *router) laneHad(logs int) { r.width = max(logs, r.width*3/4) }
+func (r *router) noteLaneWidth(logs int) { r.width = max(logs, r.width*3/4) }
 
 // roundTime returns the current estimate of how long a small flush round takes.
 func (r *router) roundTime() time.Duration { return slices.Min(r.rounds[:]) }
@@ -107,7 +107,7 @@ func (r *router) takesAll(round int64) bool {
 
 // maxPerLog returns how many bytes of one log may be copied into a journal round that has `round` bytes, given the
 // log's batch size.
-func (r *router) mostPerLog(round int64, batch int) int64 {
+func (r *router) maxPerLog(round int64, batch int) int64 {
 	switch {
 	case round > littlePerRound:
 		return 0

@@ -27,9 +27,9 @@ type ScrubStage int
 
 // The states of a scrub pass.
 const (
-	ScrubRests  ScrubStage = 0
-	ScrubReads  ScrubStage = 1
-	ScrubMissed ScrubStage = 2 // the pass is running, and has had to skip some data
+	ScrubIdle    ScrubStage = 0
+	ScrubRunning ScrubStage = 1
+	ScrubMissed  ScrubStage = 2 // the pass is running, and has had to skip some data
 )
 
 // ScrubSpot is a location for the scrub: a partition, a segment and a block within the segment.
@@ -40,7 +40,7 @@ type ScrubSpot struct {
 
 // ScrubProgress records how far the scrub (the background checksum scan) has come. The zero value means that no
 // scrub is known to have run.
-type ScrubMark struct {
+type ScrubProgress struct {
 	Stage ScrubStage
 	// Began is the start time of the latest pass. Proven is the start time of the latest pass that completed
 	// without skipping anything. Either is 0 if there was no such pass.
@@ -57,7 +57,7 @@ const (
 	scrubSpot = "%q %d %d %d\n"
 )
 
-func (m ScrubMark) encode() []byte {
+func (m ScrubProgress) encode() []byte {
 	b := fmt.Appendf(nil, scrubHead, m.Stage, m.Began, m.Proven)
 	for _, s := range append([]ScrubSpot{m.At}, m.Corrupt...) {
 		b = fmt.Appendf(b, scrubSpot, s.Topic, s.Partition, s.Segment, s.Block)
@@ -66,7 +66,7 @@ func (m ScrubMark) encode() []byte {
 }
 
 // decodeScrubProgress parses the scrub file. It returns the zero value if the file is damaged.
-func decodeScrubMark(b []byte) (m ScrubMark) {
+func decodeScrubProgress(b []byte) (m ScrubProgress) {
 	_, _ = fmt.Sscanf(string(b), scrubHead, &m.Stage, &m.Began, &m.Proven) // the comparison below detects any parse error
 	var spots []ScrubSpot
 	for line := range strings.Lines(string(b)) {
@@ -76,27 +76,29 @@ func decodeScrubMark(b []byte) (m ScrubMark) {
 			spots = append(spots, s)
 		}
 	}
-	if len(spots) == 0 || m.Stage < ScrubRests || m.Stage > ScrubMissed {
-		return ScrubMark{}
+	if len(spots) == 0 || m.Stage < ScrubIdle || m.Stage > ScrubMissed {
+		return ScrubProgress{}
 	}
 	if m.At, m.Corrupt = spots[0], spots[1:]; !bytes.Equal(b, m.encode()) {
-		return ScrubMark{}
+		return ScrubProgress{}
 	}
 	return m
 }
 
 // Equal reports whether two progress records have the same content.
-func (m ScrubMark) Equal(other ScrubMark) bool { return bytes.Equal(m.encode(), other.encode()) }
+func (m ScrubProgress) Equal(other ScrubProgress) bool {
+	return bytes.Equal(m.encode(), other.encode())
+}
 
 // Scrub returns the progress that NoteScrub stored last. If the file is missing or damaged, no segment counts as
 // checked.
-func (r Runs) Scrub() (ScrubMark, error) {
+func (r Runs) Scrub() (ScrubProgress, error) {
 	b, _, err := r.read(ScrubName, scrubMarkMax)
-	return decodeScrubMark(b), err
+	return decodeScrubProgress(b), err
 }
 
 // NoteScrub durably replaces the file that holds the scrub's progress.
-func (r Runs) NoteScrub(m ScrubMark) error {
+func (r Runs) NoteScrub(m ScrubProgress) error {
 	if err := r.d.Err(); err != nil {
 		return err
 	}

@@ -64,10 +64,10 @@ func TestRouter_Limits(t *testing.T) {
 		}
 		for range 100 {
 			now = now.Add(10 * time.Millisecond)
-			r.laneHad(c.width)
+			r.noteLaneWidth(c.width)
 			r.appended(c.rate/100, now)
 		}
-		if got := r.mostPerLog(c.round, 16_000); got != c.want {
+		if got := r.maxPerLog(c.round, 16_000); got != c.want {
 			t.Errorf("%s: a log may take %d bytes, want %d", name, got, c.want)
 		}
 	}

@@ -185,7 +185,7 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 	state.covered = max(state.covered, span.End)
 	g := d.mu.fill
 	d.mu.router.appended(span.Length, d.o.Env.Clock.Now())
-	most := d.mu.router.mostPerLog(g.round.Bytes()+span.Length, span.Largest)
+	most := d.mu.router.maxPerLog(g.round.Bytes()+span.Length, span.Largest)
 	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && !gap && span.Length <= most && !d.o.noPayload {
 		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
 			s.target, s.end = target, span.End

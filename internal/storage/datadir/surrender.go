@@ -30,7 +30,7 @@ func (d *Dir) Surrender(l *log.Log, to kafka.Offset) (cut func() error, err erro
 	if to >= end {
 		return func() error { return d.Cut(l, to) }, nil
 	}
-	if to < l.CompactionState().Used { // what goes has superseded other records: the rest would lack those keys altogether
+	if to < l.CompactionState().SupersedeEnd { // what goes has superseded other records: the rest would lack those keys altogether
 		to = min(to, l.Start())
 	}
 	if from := max(to, l.Start()); from < end {
@@ -60,11 +60,11 @@ func (d *Dir) giveUp(l *log.Log, to kafka.Offset) error {
 	if err := cut(l, to); err != nil {
 		return err
 	}
-	if l.Start() < l.End() && l.End() < l.CompactionState().Used { // compaction has come so far since the caller looked
+	if l.Start() < l.End() && l.End() < l.CompactionState().SupersedeEnd { // compaction has come so far since the caller looked
 		return d.giveUp(l, l.Start())
 	}
 	d.lower(l, l.End()) // a round that was under way may have noted the old one
-	return l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Ending(l.End()) })
+	return l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.EndingAt(l.End()) })
 }
 
 // lower takes the remembered high watermark of an open log back.

@@ -44,7 +44,7 @@ func (s swept) trash() int { return len(must(filepath.Glob(s.o.Dir + "/*" + tras
 
 func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
 	s, backup := newSwept(t), t.TempDir()
-	alone, linked, outside := s.plant("alone", sweepMin+1), s.plant("linked", sweepMin), s.plant("outside", sweepMin)
+	alone, linked, outside := s.plant("alone", slowDeleteMin+1), s.plant("linked", slowDeleteMin), s.plant("outside", slowDeleteMin)
 	s.must(errors.Join(os.Link(linked.Name(), backup+"/linked"),
 		os.Rename(outside.Name(), backup+"/outside"), os.Symlink(backup+"/outside", outside.Name())))
 	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))
@@ -53,7 +53,7 @@ func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
 			t.Fatal("the directory stays")
 		}
 	}
-	for f, want := range map[*os.File]int64{alone: 0, linked: sweepMin, outside: sweepMin} {
+	for f, want := range map[*os.File]int64{alone: 0, linked: slowDeleteMin, outside: slowDeleteMin} {
 		if size := must(f.Stat()).Size(); size != want {
 			t.Errorf("%s has %d bytes, want %d", f.Name(), size, want)
 		}
@@ -87,7 +87,7 @@ func TestSweep_AFullDiskGetsItsRoomAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		disk := f.ground.Disk
-		f.must(vfs.WriteFile(disk, f.logs[2].Dir()+"/large", make([]byte, sweepMin)))
+		f.must(vfs.WriteFile(disk, f.logs[2].Dir()+"/large", make([]byte, slowDeleteMin)))
 		disk.SetCapacity(1)
 		f.o.Env.Clock.Sleep(2 * time.Second)
 		disk.SetLatency(f.o.Env.Clock, func(op vfs.Op, name string, _ int) time.Duration {

@@ -84,7 +84,7 @@ func TestRuns_OnlyTheNextStartOnTheSameFilesIsComplete(t *testing.T) {
 	run(Run{}, func(d *Dir) error { return d.Runs().Note(complete) })
 	run(complete, nothing)
 	run(Run{Time: 7}, func(d *Dir) error {
-		elsewhere := runNote{Run: complete, starts: d.Identity().Starts, inode: 99}
+		elsewhere := runFile{Run: complete, starts: d.Identity().Starts, inode: 99}
 		return vfs.WriteFile(ground.FS, path.Join("/data", LastRunName), elsewhere.encode())
 	})
 	run(Run{Time: 7, Copied: true}, nothing)
@@ -92,7 +92,7 @@ func TestRuns_OnlyTheNextStartOnTheSameFilesIsComplete(t *testing.T) {
 
 func FuzzTailsAndRuns(f *testing.F) {
 	f.Add(Tail{From: 1, To: 2, label: "a.tail.b-0"}.name())
-	f.Add(string(runNote{starts: 3}.encode()))
+	f.Add(string(runFile{starts: 3}.encode()))
 	f.Add(string(Peers{2: {7}}.encode()))
 	f.Fuzz(func(t *testing.T, text string) {
 		if tail, ok := parseTail(text); ok {

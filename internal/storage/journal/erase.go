@@ -22,12 +22,12 @@ func (s span) overlaps(o span) bool { return s.pos < o.end && o.pos < s.end }
 
 // releasedBlocks has one element per block of the journal file. An element is true if the block may still hold data
 // of a released round.
-type remains []bool
+type releasedBlocks []bool
 
-func (r *remains) mark(s span, there bool) {
+func (r *releasedBlocks) mark(s span, there bool) {
 	first, end := int(s.pos/vfs.BlockSize), int(s.end/vfs.BlockSize)
 	if end > len(*r) {
-		*r = append(*r, make(remains, end-len(*r))...)
+		*r = append(*r, make(releasedBlocks, end-len(*r))...)
 	}
 	for i := first; i < end; i++ {
 		(*r)[i] = there
@@ -36,7 +36,7 @@ func (r *remains) mark(s span, there bool) {
 
 // next returns the first run of blocks that need erasing at or after the position `from`, limited to eraseStep
 // bytes. The span is empty if there is no such block.
-func (r remains) next(from int64) span {
+func (r releasedBlocks) next(from int64) span {
 	first := int(from / vfs.BlockSize)
 	for first < len(r) && !r[first] {
 		first++

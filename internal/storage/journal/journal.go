@@ -54,7 +54,7 @@ type Journal struct {
 	growPause int
 	// remains is what Erase has to do, but for where the rounds from unseen on have been written since.
 	// Both belong to whoever calls Release.
-	remains remains
+	remains releasedBlocks
 	unseen  uint64
 
 	mu struct {

@@ -15,8 +15,8 @@ type Dates = logfile.Dates
 // These constants limit how far a record timestamp may differ from the segment's append times and still be used for
 // retention.
 const (
-	believedBefore = 24 * 3600 * 1000 // milliseconds before the first append
-	believedAfter  = 3600 * 1000      // milliseconds after the last append, or after now
+	plausibleBefore = 24 * 3600 * 1000 // milliseconds before the first append
+	plausibleAfter  = 3600 * 1000      // milliseconds after the last append, or after now
 )
 
 // ageFromLocked returns the time from which a segment's age is measured for retention.ms. As in Kafka, this is the
@@ -28,7 +28,7 @@ func (s *segmentState) ageFromLocked(now kafka.Timestamp) kafka.Timestamp {
 	if s.firstAppend == kafka.NoTimestamp {
 		return s.maxTimestamp
 	}
-	if s.maxTimestamp < s.firstAppend-believedBefore || s.maxTimestamp > max(s.lastAppend, now)+believedAfter {
+	if s.maxTimestamp < s.firstAppend-plausibleBefore || s.maxTimestamp > max(s.lastAppend, now)+plausibleAfter {
 		return s.lastAppend
 	}
 	return s.maxTimestamp
@@ -61,7 +61,7 @@ func (s *Segment) endsBeforeLocked(c *Config, written, now kafka.Timestamp, from
 	if from.IsKnown() {
 		return s.end == from.Base
 	}
-	return s.oldLocked(c, now) || written < now-believedBefore && s.shortensLocked(c, now)
+	return s.oldLocked(c, now) || written < now-plausibleBefore && s.shortensLocked(c, now)
 }
 
 // Back-filled records may lose a sixteenth of retention.ms, or a minute if that is more, because they share a
@@ -110,7 +110,7 @@ const justWritten = 10_000
 // After a crash before the next checkpoint, recovery uses its own time as the append time. That would extend the
 // retention of records whose timestamp, `written`, is too implausible to be used.
 func (a Ages) MustStore(d Dates, written, now kafka.Timestamp) bool {
-	believed := now-believedBefore/2 < written && written < now+believedAfter
+	believed := now-plausibleBefore/2 < written && written < now+plausibleAfter
 	if !d.IsKnown() || believed || now-d.Last < justWritten {
 		return false
 	}

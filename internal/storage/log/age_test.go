@@ -7,7 +7,7 @@ import (
 )
 
 func TestAge_CountsFrom(t *testing.T) {
-	const day, now = kafka.Timestamp(believedBefore), kafka.Timestamp(100 * believedBefore)
+	const day, now = kafka.Timestamp(plausibleBefore), kafka.Timestamp(100 * plausibleBefore)
 	leader := Dates{Base: 10, End: 20, First: 90 * day, Last: 96 * day}
 	for name, x := range map[string]struct {
 		base              kafka.Offset

@@ -12,11 +12,11 @@ import (
 type tally struct {
 	first, end      kafka.Offset
 	unused, aborted int64
-	isVague         bool // true if the range covers part of a compacted batch, so that `unused` may be too low
+	isInexact       bool // true if the range covers part of a compacted batch, so that `unused` may be too low
 	isFiller        bool // true if the range is a single filler batch
 }
 
-func (s tally) hollow(committed bool) int64 {
+func (s tally) skipped(committed bool) int64 {
 	if committed {
 		return s.unused + s.aborted
 	}
@@ -31,7 +31,7 @@ func tallyOf(h *record.Header, isAborted bool, from, to kafka.Offset) tally {
 	case h.Attributes.Control(), h.IsEmpty():
 		s.unused, s.isFiller = size, h.IsFiller()
 	default:
-		s.unused, s.isVague = max(0, size-int64(h.Count)), size < whole && int64(h.Count) < whole
+		s.unused, s.isInexact = max(0, size-int64(h.Count)), size < whole && int64(h.Count) < whole
 		if isAborted {
 			s.aborted = size - s.unused
 		}
@@ -42,18 +42,18 @@ func tallyOf(h *record.Header, isAborted bool, from, to kafka.Offset) tally {
 // within returns a lower bound for the number of the tally's skipped offsets that lie in [from, to), and whether
 // the bound is exact.
 func (s tally) within(from, to kafka.Offset, committed bool) (least int64, isExact bool) {
-	size, inside, n := int64(s.end-s.first), int64(max(0, min(to, s.end)-max(from, s.first))), s.hollow(committed)
+	size, inside, n := int64(s.end-s.first), int64(max(0, min(to, s.end)-max(from, s.first))), s.skipped(committed)
 	least = max(0, n-(size-inside))
-	return least, inside == 0 || least == min(n, inside) && !s.isVague
+	return least, inside == 0 || least == min(n, inside) && !s.isInexact
 }
 
 func (s tally) joined(next tally) tally {
-	return tally{s.first, next.end, s.unused + next.unused, s.aborted + next.aborted, s.isVague || next.isVague, false}
+	return tally{s.first, next.end, s.unused + next.unused, s.aborted + next.aborted, s.isInexact || next.isInexact, false}
 }
 
 // tallyList records in bounded memory which offsets in [first, end) consumers skip. When the list is full, older
 // tallies are merged, so the positions of older offsets become less precise.
-type census struct {
+type tallyList struct {
 	first, end kafka.Offset
 	cuts       int // the log's count of truncations before the batches were read
 	list       []tally
@@ -67,7 +67,7 @@ const (
 )
 
 // add appends a tally, which must lie after all tallies in the list.
-func (c *census) add(s tally) {
+func (c *tallyList) add(s tally) {
 	if n := len(c.list); n > 0 {
 		both := c.list[n-1].joined(s)
 		if size := int64(both.end - both.first); both.unused == size || both.aborted == size {
@@ -82,7 +82,7 @@ func (c *census) add(s tally) {
 }
 
 // coarsen merges the older tallies into about half as many, which cover offset ranges of similar length.
-func (c *census) coarsen() {
+func (c *tallyList) coarsen() {
 	old, kept := c.list[:len(c.list)-talliesKept], c.list[len(c.list)-talliesKept:]
 	grain, list := (old[len(old)-1].end-old[0].first)/kafka.Offset(len(old)/4)+1, old[:1]
 	for _, s := range old[1:] {
@@ -96,6 +96,6 @@ func (c *census) coarsen() {
 }
 
 // forget drops the tallies that end at or below the given offset.
-func (c *census) forget(below kafka.Offset) {
+func (c *tallyList) forget(below kafka.Offset) {
 	c.list = slices.DeleteFunc(c.list, func(s tally) bool { return s.end <= below })
 }

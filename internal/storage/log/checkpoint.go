@@ -254,7 +254,7 @@ func (l *Log) forgetCut() error {
 func (l *Log) storeBounds(b logfile.Bounds) error {
 	if b.Start < l.disk.bounds.Start { // names below the old start may be used again, and Sweep must spare them
 		l.mu.Lock()
-		l.mu.dying = slices.DeleteFunc(l.mu.dying, dyingFile.isUnrenamed)
+		l.mu.dying = slices.DeleteFunc(l.mu.dying, pendingDelete.isUnrenamed)
 		l.mu.Unlock()
 	}
 	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameBounds), b.Encode(l.key)); err != nil {

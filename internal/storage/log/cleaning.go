@@ -38,7 +38,7 @@ func (l *Log) uncountedLocked(c *Config, now kafka.Timestamp) int64 {
 
 // Retryable returns, for each known producer, the last offset of the oldest batch that the producer may still
 // retry.
-func (l *Log) Repeatable() map[kafka.ProducerID]kafka.Offset {
+func (l *Log) Retryable() map[kafka.ProducerID]kafka.Offset {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.table.Repeatable()

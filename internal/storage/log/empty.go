@@ -20,8 +20,8 @@ import (
 // The result ends with a record, and before any two consecutive empty batches, because one client mistakes the
 // second for a record.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
-	for compacted := l.CompactionState().Used; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
-		err := rng.behindEmpty(from, rng.Base < compacted || l.settings().HasFillers)
+	for compacted := l.CompactionState().SupersedeEnd; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
+		err := rng.skipEmpty(from, rng.Base < compacted || l.settings().HasFillers)
 		if !rng.Hollow || err != nil { // after an error, the code that sends the range detects the corruption
 			break
 		}
@@ -40,7 +40,7 @@ func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne
 // skipEmpty advances r to its first batch that has a record at or above the offset `from`. If `trim` is true,
 // trailing empty batches are dropped too. If r has no such record, r is reduced to its last batch and marked
 // Hollow.
-func (r *Range) behindEmpty(from kafka.Offset, trim bool) error {
+func (r *Range) skipEmpty(from kafka.Offset, trim bool) error {
 	end, last, found := r.Position+r.Length, *r, false
 	w := logfile.NewWalk(r.Source, r.Source.name, r.Position, end)
 	defer w.Close()

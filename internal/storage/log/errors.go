@@ -43,7 +43,7 @@ type (
 	// Losses are such offsets, ascending.
 	Losses = logfile.Losses
 	// GivenUp are offsets whose records an operator has decided to go on without.
-	GivenUp = logfile.GivenUp
+	GivenUp = logfile.AcceptedLoss
 )
 
 // harmless reports whether an operation that failed with err can be tried again:

@@ -39,7 +39,7 @@ func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
 }
 
 // pendingDelete is a file of a removed segment. The file is deleted when the time `due` is reached.
-type dyingFile struct {
+type pendingDelete struct {
 	name    string
 	due     kafka.Timestamp
 	allowed permit.Permit
@@ -47,7 +47,7 @@ type dyingFile struct {
 
 // isUnrenamed reports whether the file still has its original name, which a new segment with the same base offset
 // would also use.
-func (d dyingFile) isUnrenamed() bool { return !strings.HasSuffix(d.name, logfile.SuffixDeleted) }
+func (d pendingDelete) isUnrenamed() bool { return !strings.HasSuffix(d.name, logfile.SuffixDeleted) }
 
 // markDeleted renames the files of removed segments, in order, and schedules their deletion. After an error the
 // remaining files keep their names but are still scheduled, because a full disk needs the space. The caller must
@@ -73,7 +73,7 @@ func (l *Log) markDeleted(allowed permit.Permit, gone []*Segment, due kafka.Time
 				}
 			}
 			l.mu.Lock()
-			l.mu.dying = append(l.mu.dying, dyingFile{name, due, allowed})
+			l.mu.dying = append(l.mu.dying, pendingDelete{name, due, allowed})
 			l.mu.Unlock()
 		}
 		l.removeParked(s)
@@ -97,7 +97,7 @@ func (l *Log) Sweep(now kafka.Timestamp) (int, error) {
 	l.takeTurn()
 	defer l.endTurn()
 	l.mu.Lock()
-	var due, later []dyingFile
+	var due, later []pendingDelete
 	for _, d := range l.mu.dying {
 		if d.due <= now {
 			due = append(due, d)

@@ -12,8 +12,8 @@ import (
 // partitions reaching segment.ms together, or one consumer reading their old data, could use up the descriptors
 // needed for connections and for the checkpoint that closes the files. A nil *Files sets no limit.
 type Files struct {
-	most int64 // the maximum number of open files for each fileUse
-	open [fileUses]atomic.Int64
+	limit int64 // the maximum number of open files for each fileUse
+	open  [fileUses]atomic.Int64
 	// rolled is called when a log has a rolled segment to seal. The argument `urgent` is true if half the limit is
 	// in use.
 	rolled func(l *Log, urgent bool)
@@ -36,12 +36,12 @@ const (
 // NewFiles returns a limiter that allows `most` open files for each purpose. The callback `rolled` must not block
 // or call the log.
 func NewFiles(most int, rolled func(l *Log, urgent bool)) *Files {
-	return &Files{most: int64(most), rolled: rolled}
+	return &Files{limit: int64(most), rolled: rolled}
 }
 
 // mayRoll reports whether an optional segment roll may happen now. While rolls are postponed, the active segment
 // grows beyond segment.bytes or segment.ms.
-func (f *Files) mayRoll() bool { return f == nil || f.open[unsynced].Load() < f.most }
+func (f *Files) mayRoll() bool { return f == nil || f.open[unsynced].Load() < f.limit }
 
 // MayRoll reports whether the limit on open files allows an optional Roll now.
 func (l *Log) MayRoll() bool { return l.files.mayRoll() }
@@ -58,7 +58,7 @@ func (f *Files) AwaitRoom(ctx context.Context, c clock.Clock, until time.Time) {
 
 // hasTooManyReadOnly reports whether too many read-only segment files are open, so that idle files should be
 // closed.
-func (f *Files) hasTooManyReadOnly() bool { return f != nil && f.open[readOnly].Load() > f.most }
+func (f *Files) hasTooManyReadOnly() bool { return f != nil && f.open[readOnly].Load() > f.limit }
 
 // noteRolled counts the open file of a segment that has just rolled, and requests a checkpoint for the log.
 func (f *Files) noteRolled(l *Log, s *Segment) {
@@ -68,7 +68,7 @@ func (f *Files) noteRolled(l *Log, s *Segment) {
 	s.handle.Lock()
 	s.countLocked(unsynced)
 	s.handle.Unlock()
-	f.rolled(l, 2*f.open[unsynced].Load() >= f.most)
+	f.rolled(l, 2*f.open[unsynced].Load() >= f.limit)
 }
 
 // countLocked records the new purpose of the segment's open file in the shared counters. The caller must hold

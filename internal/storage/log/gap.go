@@ -28,7 +28,7 @@ func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
 		size, to = w.Size/parts, w.From+kafka.Offset(int64(w.To-w.From)/parts)
 	}
 	epoch := max(l.EpochAt(to-1, 0), 0)
-	b, err := fill(record.Gap{Base: w.From, End: to, Epoch: epoch, Reason: reason, Size: int(size)}, markers)
+	b, err := encodeGap(record.Gap{Base: w.From, End: to, Epoch: epoch, Reason: reason, Size: int(size)}, markers)
 	if err != nil {
 		return nil, fmt.Errorf("give up [%d, %d) in %d bytes: %w", w.From, w.To, w.Size, err)
 	}
@@ -51,7 +51,7 @@ func (l *Log) GapsForRemake(wounds []Wound, reason string, chosen Outcome) ([][]
 		if int(w.To-w.From) > len(markers) {
 			g.Size += record.GapMin + len(reason) + 2 // two lengths may take another byte
 		}
-		if gaps[i], err = fill(g, markers); err != nil {
+		if gaps[i], err = encodeGap(g, markers); err != nil {
 			return nil, fmt.Errorf("give up [%d, %d): %w", w.From, w.To, err)
 		}
 	}

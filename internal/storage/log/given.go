@@ -27,7 +27,7 @@ func (l *Log) GivenUp() []GivenUp {
 	l.mu.Unlock()
 	list := make([]GivenUp, len(all))
 	for i, d := range all {
-		list[i] = d.GivenUp()
+		list[i] = d.Parse()
 	}
 	return list
 }
@@ -55,7 +55,7 @@ func (l *Log) storeGiven(all logfile.Waivers) error {
 	if slices.Equal(all, l.disk.givenStored) {
 		return nil
 	}
-	if err := logfile.StoreGiven(l.fsys, l.dir, l.key, all); err != nil {
+	if err := logfile.StoreWaivers(l.fsys, l.dir, l.key, all); err != nil {
 		return err
 	}
 	l.disk.givenStored = all

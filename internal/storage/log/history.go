@@ -23,12 +23,12 @@ const (
 	// kernel and of the sender, so the reader's own reads do not affect the result.
 	probeAhead = 4 << 20
 	// coldReadersMax is the number of readers of old data that are tracked per log.
-	sweepsMax = 8
+	coldReadersMax = 8
 )
 
 // coldReader tracks the progress of one reader through old data in a segment. Readers are anonymous, so a read that
 // starts where an earlier read ended is attributed to the same reader.
-type sweep struct {
+type coldReader struct {
 	next      kafka.Offset // the offset at which the reader's last read ended
 	base, end kafka.Offset // the offset range of the segment
 	size      int64        // the size of the segment in bytes
@@ -49,25 +49,25 @@ type writesSeen struct {
 }
 
 // byteRange is the range of bytes [from, to) in the segment with the base offset `base`.
-type stretch struct {
+type byteRange struct {
 	base     kafka.Offset
 	from, to int64
 }
 
 // coldReaders lists the readers of a log's old data. The reader that read most recently comes last.
-type sweeps []sweep
+type coldReaders []coldReader
 
 // resume removes and returns the reader that continues at `offset`, or a new reader if none does. The offset lies
 // at `position` in the segment `base`. The result `drop` is the data that the reader loaded from disk and that no
 // other reader needs.
-func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, drop stretch) {
-	w = sweep{base: base, at: position}
+func (all *coldReaders) resume(offset, base kafka.Offset, position int64) (w coldReader, drop byteRange) {
+	w = coldReader{base: base, at: position}
 	for i, old := range *all {
 		if old.next != offset {
 			continue
 		}
 		*all = append((*all)[:i], (*all)[i+1:]...)
-		drop = stretch{old.base, old.coldFrom, old.coldTo}
+		drop = byteRange{old.base, old.coldFrom, old.coldTo}
 		w.writes = old.writes
 		passed := old.coldTo
 		if old.base == base {
@@ -77,8 +77,8 @@ func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, d
 		} else {
 			w.coldTo = old.coldNext
 		}
-		if drop.from < drop.to && all.bequeath(drop, passed) {
-			drop = stretch{}
+		if drop.from < drop.to && all.handOver(drop, passed) {
+			drop = byteRange{}
 		}
 		break
 	}
@@ -87,11 +87,11 @@ func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, d
 
 // handOver assigns the cached range s to the readers that are at most nearBytes before the position `passed`, and
 // reports whether there are any. Those readers drop the range later.
-func (all sweeps) bequeath(s stretch, passed int64) (needed bool) {
+func (all coldReaders) handOver(s byteRange, passed int64) (needed bool) {
 	for i := range all {
 		switch w := &all[i]; {
 		case w.base == s.base && w.at < s.to && passed-w.at <= nearBytes:
-			w.cold(max(s.from, w.at), s.to)
+			w.markCold(max(s.from, w.at), s.to)
 			needed = true
 		case w.end == s.base && w.size-w.at+passed <= nearBytes:
 			w.coldNext, needed = max(w.coldNext, s.to), true
@@ -101,7 +101,7 @@ func (all sweeps) bequeath(s stretch, passed int64) (needed bool) {
 }
 
 // markCold records that the bytes [from, to) were loaded from disk.
-func (w *sweep) cold(from, to int64) {
+func (w *coldReader) markCold(from, to int64) {
 	if w.coldFrom >= w.coldTo {
 		w.coldFrom = from - from%dropUnit
 	}
@@ -109,8 +109,8 @@ func (w *sweep) cold(from, to int64) {
 }
 
 // add appends a reader to the list. If the list is full, the least recently active reader is dropped.
-func (all *sweeps) add(w sweep) {
-	if len(*all) == sweepsMax {
+func (all *coldReaders) add(w coldReader) {
+	if len(*all) == coldReadersMax {
 		*all = append((*all)[:0], (*all)[1:]...)
 	}
 	*all = append(*all, w)
@@ -144,7 +144,7 @@ func (r *reading) enter(position, maxBytes int64) {
 	if end := min(position+maxBytes, r.history); end > w.probed {
 		w.probed = min(end+probeAhead, r.history)
 		if !r.s.cached(w.probed - 1) {
-			w.cold(position, w.probed)
+			w.markCold(position, w.probed)
 		}
 	}
 	w.end, w.size = r.end, r.size
@@ -174,7 +174,7 @@ func (r *reading) sharesDisk(now time.Time) bool {
 // prefetch loads an uncached range into the page cache piece by piece, requesting the next piece while waiting for
 // the current one. The last request covers the start of the reader's next range. Call prefetch before checksum
 // verification, which would request the whole range at once.
-func (s *Segment) bringIn(position, length int64) {
+func (s *Segment) prefetch(position, length int64) {
 	var last [1]byte
 	s.readAhead(position, aheadBytes)
 	for end := position + length; position < end; position += aheadBytes {

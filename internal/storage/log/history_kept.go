@@ -25,13 +25,13 @@ const (
 type KeptHistory struct {
 	fsys vfs.FS
 
-	mu        sync.Mutex
-	stretches []keptStretch // oldest first
+	mu     sync.Mutex
+	ranges []keptRange // oldest first
 }
 
-type keptStretch struct {
+type keptRange struct {
 	l *Log
-	stretch
+	byteRange
 }
 
 // NewKeptHistory returns an empty KeptHistory that gets the amount of free memory from fsys.
@@ -54,8 +54,8 @@ func (k *KeptHistory) room() int64 {
 // leave takes a byte range that a reader has finished with, and keeps the range cached if memory is free. Otherwise
 // the new range is dropped rather than an older one, because readers of more data than fits would each evict what
 // the next reader needs first. The receiver may be nil.
-func (k *KeptHistory) leave(l *Log, s stretch) {
-	gone := keptStretch{l, s}
+func (k *KeptHistory) leave(l *Log, s byteRange) {
+	gone := keptRange{l, s}
 	if k != nil && k.room() > 0 {
 		gone = k.add(gone)
 	}
@@ -64,19 +64,19 @@ func (k *KeptHistory) leave(l *Log, s stretch) {
 
 // add tracks a cached byte range. It returns the oldest range if that had to be evicted from the list, or else the
 // zero value.
-func (k *KeptHistory) add(s keptStretch) (forgotten keptStretch) {
+func (k *KeptHistory) add(s keptRange) (forgotten keptRange) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for i := range slices.Backward(k.stretches) {
-		if old := &k.stretches[i]; old.l == s.l && old.base == s.base && old.from <= s.to && s.from <= old.to {
+	for i := range slices.Backward(k.ranges) {
+		if old := &k.ranges[i]; old.l == s.l && old.base == s.base && old.from <= s.to && s.from <= old.to {
 			old.from, old.to = min(old.from, s.from), max(old.to, s.to)
-			return keptStretch{}
+			return keptRange{}
 		}
 	}
-	if len(k.stretches) == keptMax {
-		forgotten, k.stretches = k.stretches[0], slices.Delete(k.stretches, 0, 1)
+	if len(k.ranges) == keptMax {
+		forgotten, k.ranges = k.ranges[0], slices.Delete(k.ranges, 0, 1)
 	}
-	k.stretches = append(k.stretches, s)
+	k.ranges = append(k.ranges, s)
 	return forgotten
 }
 
@@ -84,7 +84,7 @@ func (k *KeptHistory) add(s keptStretch) (forgotten keptStretch) {
 func (k *KeptHistory) IsEmpty() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return len(k.stretches) == 0
+	return len(k.ranges) == 0
 }
 
 // GiveBack drops the oldest kept data from the page cache until enough memory is free again.
@@ -99,25 +99,25 @@ func (k *KeptHistory) GiveBack() {
 }
 
 // take removes about `bytes` bytes from the start of the oldest range, and returns the removed part.
-func (k *KeptHistory) take(bytes int64) (taken keptStretch) {
+func (k *KeptHistory) take(bytes int64) (taken keptRange) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.stretches) == 0 {
-		return keptStretch{}
+	if len(k.ranges) == 0 {
+		return keptRange{}
 	}
-	oldest := &k.stretches[0]
+	oldest := &k.ranges[0]
 	taken = *oldest
 	if bytes < taken.to-taken.from-dropUnit {
 		taken.to = taken.from + (bytes/dropUnit+1)*dropUnit
 		oldest.from = taken.to
 	} else {
-		k.stretches = slices.Delete(k.stretches, 0, 1)
+		k.ranges = slices.Delete(k.ranges, 0, 1)
 	}
 	return taken
 }
 
 // drop evicts the byte range from the page cache, if its segment still exists.
-func (s keptStretch) drop() {
+func (s keptRange) drop() {
 	if s.from >= s.to {
 		return
 	}

@@ -59,7 +59,7 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 	first, end := l.mu.segments[0].base, l.mu.end
 	l.mu.Unlock()
 	table, _ := l.loadTable(end, first)
-	r := &rebuild{Table: table, l: l, now: l.now()}
+	r := &tableRebuild{Table: table, l: l, now: l.now()}
 	for done := false; !done; { // repeat until caught up, because appends continue meanwhile
 		if err := l.usable(); err != nil {
 			return false, err

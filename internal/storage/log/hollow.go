@@ -12,19 +12,19 @@ import (
 // batches, compacted-away records and, for read_committed consumers, aborted records. Each count is a lower bound,
 // because offsets that cannot be read within the Budget are assumed to hold records. Segments that cannot contain
 // such offsets are never read.
-type Hollows struct {
-	l       *Log
-	reading sync.Mutex // guards `ahead`, and is held during disk I/O
-	ahead   census     // caches the counts for a long consumer lag, so that the next count need not read again
-	noting  sync.Mutex // serialises BeforeRemoval, and is held during disk I/O
+type SkippedOffsets struct {
+	l         *Log
+	aheadMu   sync.Mutex // guards `ahead`, and is held during disk I/O
+	ahead     tallyList  // caches the counts for a long consumer lag, so that the next count need not read again
+	removalMu sync.Mutex // serialises BeforeRemoval, and is held during disk I/O
 
 	// Log.mu guards the following fields.
-	gone  census       // the skipped offsets among the records that this process has deleted
-	solid kafka.Offset // this process has seen that every offset below denseEnd held a record
+	deleted  tallyList    // the skipped offsets among the records that this process has deleted
+	denseEnd kafka.Offset // this process has seen that every offset below denseEnd held a record
 }
 
 // SkippedOffsets returns the log's counter of the offsets for which consumers receive no record.
-func (l *Log) Hollows() *Hollows { return &l.hollows }
+func (l *Log) SkippedOffsets() *SkippedOffsets { return &l.hollows }
 
 // Budget limits how many more batch headers a count may read, and for how long.
 type Budget struct {
@@ -52,22 +52,22 @@ type Reader struct {
 
 // CountFrom counts the offsets between `from` and the high watermark for which the consumer receives no record.
 // Aborted records above the LSO are not counted. The call blocks on disk I/O.
-func (h *Hollows) Ahead(from kafka.Offset, r Reader, b *Budget) (n int64, isExact bool) {
+func (h *SkippedOffsets) CountFrom(from kafka.Offset, r Reader, b *Budget) (n int64, isExact bool) {
 	decided, isExact := h.decided(from, r, b)
 	from = max(from, r.Stable)
 	open, isRead := h.count(from, r.High, false, b)
 	return decided + open, isExact && isRead && (!r.Committed || from >= r.High)
 }
 
-func (h *Hollows) decided(from kafka.Offset, r Reader, b *Budget) (n int64, isExact bool) {
-	if from = h.l.nextHollow(from, r.Stable); r.Stable-from <= shortRange {
+func (h *SkippedOffsets) decided(from kafka.Offset, r Reader, b *Budget) (n int64, isExact bool) {
+	if from = h.l.nextSkippable(from, r.Stable); r.Stable-from <= shortRange {
 		return h.count(from, r.Stable, r.Committed, b)
 	}
-	h.reading.Lock()
-	defer h.reading.Unlock()
+	h.aheadMu.Lock()
+	defer h.aheadMu.Unlock()
 	c, cuts := &h.ahead, h.l.truncationCount()
 	if c.cuts != cuts || from < c.first || from > c.end {
-		*c = census{first: from, end: from, cuts: cuts}
+		*c = tallyList{first: from, end: from, cuts: cuts}
 	}
 	c.forget(h.l.Start())
 	c.end = h.walk(c.end, r.Stable, true, b, c.add)
@@ -83,19 +83,19 @@ func (h *Hollows) decided(from kafka.Offset, r Reader, b *Budget) (n int64, isEx
 	return n, isExact
 }
 
-func (h *Hollows) count(from, to kafka.Offset, committed bool, b *Budget) (n int64, isExact bool) {
+func (h *SkippedOffsets) count(from, to kafka.Offset, committed bool, b *Budget) (n int64, isExact bool) {
 	var sum tally
 	reached := h.walk(from, to, committed, b, func(s tally) { sum = sum.joined(s) })
-	return sum.hollow(committed), reached >= to && !sum.isVague
+	return sum.skipped(committed), reached >= to && !sum.isInexact
 }
 
 // NextRecord returns the first offset at or after `from` that may hold a record for the consumer. The call blocks
 // on disk I/O.
-func (h *Hollows) Pass(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
+func (h *SkippedOffsets) NextRecord(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
 	for step := kafka.Offset(1); from < r.Stable; step *= 2 {
 		to, passed := min(from+step, r.Stable), from
 		h.walk(from, to, r.Committed, b, func(s tally) {
-			if s.first == passed && s.hollow(r.Committed) == int64(s.end-s.first) {
+			if s.first == passed && s.skipped(r.Committed) == int64(s.end-s.first) {
 				passed = s.end
 			}
 		})
@@ -109,19 +109,19 @@ func (h *Hollows) Pass(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
 // BeforeRemoval records which offsets without a record will be deleted when the log start offset is raised to
 // `start`. It reads the highest offsets first, because they decide whether a nearly caught-up consumer has missed
 // any record. The call blocks on disk I/O.
-func (h *Hollows) BeforeRemoval(start kafka.Offset) {
+func (h *SkippedOffsets) BeforeRemoval(start kafka.Offset) {
 	cuts, first := h.l.truncationCount(), h.l.Start()
-	from := h.l.nextHollow(first, start)
+	from := h.l.nextSkippable(first, start)
 	if from >= start {
 		h.note(cuts, func() {
-			if h.solid >= first {
-				h.solid = max(h.solid, start)
+			if h.denseEnd >= first {
+				h.denseEnd = max(h.denseEnd, start)
 			}
 		})
 		return
 	}
-	h.noting.Lock()
-	defer h.noting.Unlock()
+	h.removalMu.Lock()
+	defer h.removalMu.Unlock()
 	c, budget := h.removed(), Budget{Headers: removalHeaders}
 	from = max(from, c.end)
 	var found []tally
@@ -139,12 +139,12 @@ func (h *Hollows) BeforeRemoval(start kafka.Offset) {
 	for _, s := range found {
 		c.add(s)
 	}
-	h.note(cuts, func() { h.gone = c })
+	h.note(cuts, func() { h.deleted = c })
 }
 
 // note calls `keep` under Log.mu to save a result, unless the log was truncated or rewritten since the count `cuts`
 // was taken.
-func (h *Hollows) note(cuts int, keep func()) {
+func (h *SkippedOffsets) note(cuts int, keep func()) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
 	if h.l.mu.cuts == cuts {
@@ -154,31 +154,31 @@ func (h *Hollows) note(cuts int, keep func()) {
 
 // truncateLocked discards the saved counts if they reach past the offset `end`, because other records may reuse the
 // truncated offsets.
-func (h *Hollows) truncateLocked(end kafka.Offset) {
-	if h.solid = min(h.solid, end); end < h.gone.end {
-		h.gone = census{}
+func (h *SkippedOffsets) truncateLocked(end kafka.Offset) {
+	if h.denseEnd = min(h.denseEnd, end); end < h.deleted.end {
+		h.deleted = tallyList{}
 	}
 }
 
 // removed returns the skipped offsets among the deleted records. The caller must not modify the returned list.
-func (h *Hollows) removed() census {
+func (h *SkippedOffsets) removed() tallyList {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
-	return h.gone
+	return h.deleted
 }
 
 // HadNoTransactions reports whether the log is known never to have held a transaction. The result can be true only
 // if this process has seen every offset that the log ever had. The call does no disk I/O.
-func (h *Hollows) HadNoTransactions() bool {
+func (h *SkippedOffsets) HadNoTransactions() bool {
 	h.l.mu.Lock()
-	start, end, solid := h.l.mu.start, h.l.mu.end, h.solid
+	start, end, solid := h.l.mu.start, h.l.mu.end, h.denseEnd
 	h.l.mu.Unlock()
-	return solid >= start && h.l.nextHollow(start, end) >= end
+	return solid >= start && h.l.nextSkippable(start, end) >= end
 }
 
 // CountDeleted counts the deleted offsets in [from, to) that held no record for a consumer, as recorded by
 // BeforeRemoval. The call does no disk I/O.
-func (h *Hollows) Gone(from, to kafka.Offset, committed bool) (n int64) {
+func (h *SkippedOffsets) CountDeleted(from, to kafka.Offset, committed bool) (n int64) {
 	if from >= to {
 		return 0
 	}
@@ -191,8 +191,8 @@ func (h *Hollows) Gone(from, to kafka.Offset, committed bool) (n int64) {
 
 // walk calls `tell` for each batch in [from, to) that has unused offsets and, if `aborted` is true, for each
 // aborted batch. It returns the offset that it reached within the budget.
-func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
-	for from = h.l.nextHollow(from, to); from < to && !b.isSpent(); from = h.l.nextHollow(from, to) {
+func (h *SkippedOffsets) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
+	for from = h.l.nextSkippable(from, to); from < to && !b.isSpent(); from = h.l.nextSkippable(from, to) {
 		rng, ok := h.l.readPiece(from, to)
 		if !ok {
 			break
@@ -200,7 +200,7 @@ func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func
 		b.Headers -= readHeaders
 		err := h.l.eachBatch(rng, aborted, func(head *record.Header, isAborted bool) bool {
 			s := tallyOf(head, isAborted, from, to)
-			if s.hollow(true) > 0 || s.isVague {
+			if s.skipped(true) > 0 || s.isInexact {
 				tell(s)
 			}
 			from = max(from, s.end)
@@ -216,11 +216,11 @@ func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func
 
 // nextSkippable returns the first offset in [from, to) whose segment may contain offsets without a record. If there
 // is no such offset, it returns the greater of `from` and `to`.
-func (l *Log) nextHollow(from, to kafka.Offset) kafka.Offset {
+func (l *Log) nextSkippable(from, to kafka.Offset) kafka.Offset {
 	if from >= to {
 		return from
 	}
-	hasFillers, compacted := l.settings().HasFillers, l.CompactionState().Used
+	hasFillers, compacted := l.settings().HasFillers, l.CompactionState().SupersedeEnd
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.mu.segments {

@@ -57,14 +57,14 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 		for range 40 {
 			r, from := w.reader(w.dice.IntN(2) == 0), kafka.Offset(w.dice.IntN(int(w.l.End())))
 			want, little, plenty := w.hollow(from, r.High, r), log.Budget{Headers: w.dice.IntN(200)}, log.Budget{Headers: math.MaxInt}
-			if got, isExact := w.l.Hollows().Ahead(from, r, &little); got > want || isExact && got != want {
+			if got, isExact := w.l.SkippedOffsets().CountFrom(from, r, &little); got > want || isExact && got != want {
 				t.Fatalf("%+v from %d: %d with a small budget, of %d", r, from, got, want)
 			}
 			isUndecided := r.Committed && r.Stable < r.High
-			if got, isExact := w.l.Hollows().Ahead(from, r, &plenty); got != want || isExact == isUndecided {
+			if got, isExact := w.l.SkippedOffsets().CountFrom(from, r, &plenty); got != want || isExact == isUndecided {
 				t.Fatalf("%+v from %d: %d, want %d", r, from, got, want)
 			}
-			first := w.l.Hollows().Pass(from, r, &plenty)
+			first := w.l.SkippedOffsets().NextRecord(from, r, &plenty)
 			if w.hollow(from, first, r) != int64(first-from) || first < r.Stable && w.hollow(first, first+1, r) > 0 {
 				t.Fatalf("%+v from %d: the first record is said to be at %d", r, from, first)
 			}
@@ -78,17 +78,17 @@ func TestHollows_ALongBacklogIsReadOnceAndAPlainOneNever(t *testing.T) {
 		must(t, w.write(0))
 	}
 	budget := log.Budget{Headers: 600}
-	if n, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget.Headers != 600 {
+	if n, _ := w.l.SkippedOffsets().CountFrom(0, w.reader(true), &budget); n != 0 || budget.Headers != 600 {
 		t.Fatalf("without transactions: %d, and %d of the budget is left", n, budget.Headers)
 	}
 	w.mix(t, 2000)
 	r, got := w.reader(true), int64(0)
-	if n, _ := w.l.Hollows().Ahead(0, r, &log.Budget{Headers: math.MaxInt, IsLate: func() bool { return true }}); n != 0 {
+	if n, _ := w.l.SkippedOffsets().CountFrom(0, r, &log.Budget{Headers: math.MaxInt, IsLate: func() bool { return true }}); n != 0 {
 		t.Fatalf("%d were counted too late", n)
 	}
 	for range 15 {
 		budget.Headers = 600
-		got, _ = w.l.Hollows().Ahead(0, r, &budget)
+		got, _ = w.l.SkippedOffsets().CountFrom(0, r, &budget)
 	}
 	if want := w.hollow(0, r.High, r); got != want || budget.Headers != 600 {
 		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget.Headers)
@@ -100,12 +100,12 @@ func TestHollows_OfWhatIsGone(t *testing.T) {
 	w.mix(t, 3000)
 	end := w.l.End()
 	for _, start := range []kafka.Offset{7, 1500, end - 1} {
-		w.l.Hollows().BeforeRemoval(start)
-		w.l.Hollows().BeforeRemoval(start) // the removal has failed, and is repeated
+		w.l.SkippedOffsets().BeforeRemoval(start)
+		w.l.SkippedOffsets().BeforeRemoval(start) // the removal has failed, and is repeated
 		must(t, w.l.SetStart(start))
 		for from := range start {
 			r := w.reader(from%2 == 0)
-			got, want := w.l.Hollows().Gone(from, start, r.Committed), w.hollow(from, start, r)
+			got, want := w.l.SkippedOffsets().CountDeleted(from, start, r.Committed), w.hollow(from, start, r)
 			if mustBeExact := from < 2 && start < 10 || from == 0 || from > start-30; got > want || mustBeExact && got != want {
 				t.Fatalf("%+v in [%d, %d): %d, want %d", r, from, start, got, want)
 			}
@@ -118,10 +118,10 @@ func TestHollows_OfWhatIsGoneOutliveACutBehindThem(t *testing.T) {
 	w.mix(t, 1000)
 	end := w.l.End()
 	must(t, w.write(0))
-	w.l.Hollows().BeforeRemoval(100)
+	w.l.SkippedOffsets().BeforeRemoval(100)
 	want := w.hollow(0, 100, w.reader(true))
 	must(t, w.l.TruncateSuffix(end))
-	if got := w.l.Hollows().Gone(0, 100, true); got != want {
+	if got := w.l.SkippedOffsets().CountDeleted(0, 100, true); got != want {
 		t.Errorf("%d, want %d", got, want)
 	}
 }
@@ -130,8 +130,8 @@ func TestHollows_AreForgottenAtACut(t *testing.T) {
 	w := newTxnWorld(3, 0)
 	w.mix(t, 1000)
 	budget := log.Budget{Headers: math.MaxInt}
-	w.l.Hollows().BeforeRemoval(100)
-	if n, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget); n == 0 || w.l.Hollows().Gone(0, 100, true) == 0 {
+	w.l.SkippedOffsets().BeforeRemoval(100)
+	if n, _ := w.l.SkippedOffsets().CountFrom(0, w.reader(true), &budget); n == 0 || w.l.SkippedOffsets().CountDeleted(0, 100, true) == 0 {
 		t.Fatal("nothing is counted")
 	}
 	must(t, w.l.TruncateSuffix(0))
@@ -139,8 +139,8 @@ func TestHollows_AreForgottenAtACut(t *testing.T) {
 		must(t, w.write(1))
 	}
 	must(t, w.mark(1, true))
-	ahead, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget)
-	if gone := w.l.Hollows().Gone(0, 100, true); ahead != 1 || gone != 0 {
+	ahead, _ := w.l.SkippedOffsets().CountFrom(0, w.reader(true), &budget)
+	if gone := w.l.SkippedOffsets().CountDeleted(0, 100, true); ahead != 1 || gone != 0 {
 		t.Errorf("%d ahead, %d gone", ahead, gone)
 	}
 }

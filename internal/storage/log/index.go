@@ -16,8 +16,8 @@ import (
 // checkpoints, so a reader copies the value under Log.mu and searches it without the lock.
 type indexes struct {
 	edition edition
-	offsets column[logfile.IndexEntry]
-	times   column[logfile.TimeEntry]
+	offsets indexColumn[logfile.IndexEntry]
+	times   indexColumn[logfile.TimeEntry]
 	// The entries in the index files cover the first storedSize bytes of the segment, which end at the offset
 	// storedEnd.
 	storedSize int64
@@ -27,17 +27,17 @@ type indexes struct {
 
 // indexColumn tracks the entries of an append-only index file. Only the entries that are not yet in the file are
 // held in memory, in `tail`.
-type column[E comparable] struct {
+type indexColumn[E comparable] struct {
 	stored int    // the number of entries in the file
 	crc    uint32 // the checksum of the stored entries
 	last   E      // the last stored entry; zero if the segment was already sealed at startup
 	tail   []E
 }
 
-func (c *column[E]) len() int { return c.stored + len(c.tail) }
+func (c *indexColumn[E]) len() int { return c.stored + len(c.tail) }
 
 // newest returns the last index entry, or zero if there is none. It is valid only for a segment that is not sealed.
-func (c *column[E]) newest() E {
+func (c *indexColumn[E]) newest() E {
 	if n := len(c.tail); n > 0 {
 		return c.tail[n-1]
 	}
@@ -45,7 +45,7 @@ func (c *column[E]) newest() E {
 }
 
 // noteStored drops the first n entries of the tail from memory, after they were written to the file as the bytes p.
-func (c *column[E]) noteStored(n int, p []byte) {
+func (c *indexColumn[E]) noteStored(n int, p []byte) {
 	if n == 0 {
 		return
 	}
@@ -86,7 +86,7 @@ func lastOf[E any](all []E, wanted func(E) bool) (e E, ok bool) {
 
 // floor returns the last entry of one index of the segment s for which `wanted` is true. It reads from disk only if
 // the result lies before the last stored entry.
-func (f *indexFile[E]) floor(s *Segment, x *indexes, c *column[E], wanted func(E) bool) (e E, ok bool, err error) {
+func (f *indexFile[E]) floor(s *Segment, x *indexes, c *indexColumn[E], wanted func(E) bool) (e E, ok bool, err error) {
 	if e, ok := lastOf(c.tail, wanted); ok || c.stored == 0 {
 		return e, ok, nil
 	}

@@ -68,7 +68,7 @@ type pageMark[E any] struct {
 
 // pageWith returns the index page that holds the last stored entry for which `wanted` is true, or nil if no entry
 // qualifies.
-func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted func(E) bool) ([]E, error) {
+func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *indexColumn[E], wanted func(E) bool) ([]E, error) {
 	o, err := f.outlineOf(s, x, c)
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted fun
 
 // outlineOf returns an outline that covers at least the stored entries of c. If the file has grown since the cached
 // outline was built, only the new part is read.
-func (f *indexFile[E]) outlineOf(s *Segment, x *indexes, c *column[E]) (*outline[E], error) {
+func (f *indexFile[E]) outlineOf(s *Segment, x *indexes, c *indexColumn[E]) (*outline[E], error) {
 	cache := s.log.cache
 	old, _ := cache.get(cacheKey{of: x.edition, kind: f.outline}).(*outline[E])
 	if old != nil && old.entries >= c.stored {
@@ -127,7 +127,7 @@ func (f *indexFile[E]) keep(cache *Cache, of edition, o *outline[E]) {
 }
 
 // resume verifies the stored entries of c and loads the last entry, so that appends to the segment can continue.
-func (f *indexFile[E]) resume(s *Segment, x *indexes, c *column[E]) error {
+func (f *indexFile[E]) resume(s *Segment, x *indexes, c *indexColumn[E]) error {
 	o := &outline[E]{prefix: prefix{c.stored, c.crc}}
 	err := f.scan(s, prefix{}, o.prefix, x.storedSize, func(page []E, before uint32) {
 		o.add(page, before)
@@ -141,7 +141,7 @@ func (f *indexFile[E]) resume(s *Segment, x *indexes, c *column[E]) error {
 }
 
 // whole returns all entries of c, from the file and from memory.
-func (f *indexFile[E]) whole(s *Segment, x *indexes, c *column[E]) ([]E, error) {
+func (f *indexFile[E]) whole(s *Segment, x *indexes, c *indexColumn[E]) ([]E, error) {
 	var all []E
 	add := func(page []E, _ uint32) { all = append(all, page...) }
 	if err := f.scan(s, prefix{}, prefix{c.stored, c.crc}, x.storedSize, add); err != nil {

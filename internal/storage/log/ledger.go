@@ -15,7 +15,7 @@ import (
 // holder of the log's turn lock replaces the value as a whole, together with the segments that it describes.
 type cleaning struct {
 	compaction.Ledger
-	reapings int32 // how often tombstones or markers were removed; see compaction.PeerState
+	reapCount int32 // how often tombstones or markers were removed; see compaction.PeerState
 	// era is incremented when committed records are truncated or replaced by another replica's records. A change
 	// invalidates any compaction round in progress.
 	era int
@@ -31,7 +31,7 @@ func (l *Log) recoverLedger(r *Report) error {
 	x, err := logfile.ReadLedger(l.fsys, l.dir, l.key)
 	if _, lost := errors.AsType[*CorruptionError](err); lost {
 		r.Rebuilt = append(r.Rebuilt, logfile.NameLedger)
-		return l.storeLedger(compaction.Lost(l.mu.end))
+		return l.storeLedger(compaction.WorstCaseLedger(l.mu.end))
 	}
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (l *Log) Ledger() compaction.Ledger { return l.cleaned().Ledger }
 // Read.
 func (l *Log) CompactionState() compaction.PeerState {
 	if c := l.cleaning.Load(); c != nil {
-		return compaction.PeerState{Used: c.Used, Reaped: c.Reaped, Reapings: c.reapings}
+		return compaction.PeerState{SupersedeEnd: c.SupersedeEnd, Reaped: c.Reaped, ReapCount: c.reapCount}
 	}
 	return compaction.PeerState{}
 }
@@ -100,7 +100,7 @@ func (l *Log) storeLedger(x compaction.Ledger) error {
 
 // markDirty marks the offsets from `from` on as not compacted, and invalidates any running compaction round. Call
 // it before those records are truncated or replaced. The caller must hold the log's turn lock.
-func (l *Log) dirty(from kafka.Offset) error {
+func (l *Log) markDirty(from kafka.Offset) error {
 	if l.cleaning.Load() == nil { // no compaction round has ever begun on this log
 		return nil
 	}

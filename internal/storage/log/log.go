@@ -166,7 +166,7 @@ type Log struct {
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
 
 	transactions Transactions
-	hollows      Hollows
+	hollows      SkippedOffsets
 
 	// turn is held by whoever changes what is on disk besides appending:
 	// Checkpoint, SetStart, Retain, Sweep, TruncateSuffix, TruncatePrefix, Close.
@@ -209,7 +209,7 @@ type Log struct {
 		cursors     readCursors
 		cuts        int // how often the log was cut or segments were replaced: what a reader found before is void
 		replaced    int // how often segments were replaced
-		dying       []dyingFile
+		dying       []pendingDelete
 		failed      error
 		lastID      uint32 // of a segment that was made to take the place of others
 		closed      bool

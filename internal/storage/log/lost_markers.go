@@ -60,19 +60,19 @@ type loss struct {
 }
 
 type lostMarker struct {
-	unended
+	openTxn
 	commit bool
 }
 
 // openTxn is a transaction whose marker the search has not yet found.
-type unended struct {
+type openTxn struct {
 	producer kafka.ProducerID
 	epoch    kafka.ProducerEpoch
 	upTo     kafka.Offset // the transaction has no marker below this offset
 }
 
 // String describes the transaction for error messages.
-func (u unended) String() string {
+func (u openTxn) String() string {
 	return fmt.Sprintf("producer %d, open at offset %d", u.producer, u.upTo)
 }
 
@@ -86,7 +86,7 @@ func (x *loss) mayHold(least int64) bool {
 
 // encodeGap returns the batches that replace the lost range g: a correspondingly smaller gap batch, followed by the
 // markers. These markers have no timestamp and no coordinator epoch.
-func fill(g record.Gap, markers []lostMarker) (b []byte, err error) {
+func encodeGap(g record.Gap, markers []lostMarker) (b []byte, err error) {
 	g.End, g.Size = g.End.Add(-int64(len(markers))), g.Size-len(markers)*markerSize
 	if g.End == g.Base && g.Size != 0 && len(markers) > 0 {
 		return nil, record.ErrGapSize
@@ -135,22 +135,22 @@ type markerSearch struct {
 	mayGrow bool
 	// mayStayOpen reports whether a producer's last transaction can be left open, for its coordinator or `holdfast
 	// txn resolve` to end.
-	mayStayOpen func(unended) bool
+	mayStayOpen func(openTxn) bool
 
-	open   map[kafka.ProducerID]unended
-	next   kafka.Offset // all batches below this offset have been seen
-	wanted []wanted
-	odd    []*CorruptionError // corruption that the search found outside the known corrupt ranges
-	batch  []byte
+	open          map[kafka.ProducerID]openTxn
+	next          kafka.Offset // all batches below this offset have been seen
+	candidates    []markerCandidate
+	newCorruption []*CorruptionError // corruption that the search found outside the known corrupt ranges
+	batch         []byte
 }
 
 // begin initialises the search with the open transactions of a producer table that ends before the first loss.
 // Transactions below the log start offset are ignored.
 func (m *markerSearch) begin(table *producer.Table, start kafka.Offset) {
-	m.open, m.next = map[kafka.ProducerID]unended{}, table.End()
+	m.open, m.next = map[kafka.ProducerID]openTxn{}, table.End()
 	for _, p := range table.Producers() {
 		if p.TxnFirst != kafka.NoOffset && p.LastOffset >= start {
-			m.open[p.ID] = unended{p.ID, p.Epoch, table.End()}
+			m.open[p.ID] = openTxn{p.ID, p.Epoch, table.End()}
 		}
 	}
 }
@@ -162,24 +162,24 @@ func (m *markerSearch) run(parts []segmentPart) error {
 		if err := m.read(s); err != nil {
 			return err
 		}
-		if m.isBehindLosses() { // past the last loss, no later batch can change an outcome that an index knows
-			m.endAll(func(u unended) bool { return m.lookUpMarker(u.producer, u.upTo).outcome != 0 })
+		if m.isPastLosses() { // past the last loss, no later batch can change an outcome that an index knows
+			m.endAll(func(u openTxn) bool { return m.lookUpMarker(u.producer, u.upTo).outcome != 0 })
 		}
 		if m.isDone() {
 			break
 		}
 	}
-	m.endAll(func(unended) bool { return true })
+	m.endAll(func(openTxn) bool { return true })
 	return m.place()
 }
 
-func (m *markerSearch) isBehindLosses() bool { return m.next >= m.losses[len(m.losses)-1].To }
+func (m *markerSearch) isPastLosses() bool { return m.next >= m.losses[len(m.losses)-1].To }
 
-func (m *markerSearch) isDone() bool { return m.isBehindLosses() && len(m.open) == 0 }
+func (m *markerSearch) isDone() bool { return m.isPastLosses() && len(m.open) == 0 }
 
 // endAll stops tracking the open transactions that `which` selects, and treats each as its producer's last
 // transaction.
-func (m *markerSearch) endAll(which func(unended) bool) {
+func (m *markerSearch) endAll(which func(openTxn) bool) {
 	for _, id := range slices.Sorted(maps.Keys(m.open)) {
 		if u := m.open[id]; which(u) {
 			delete(m.open, id)
@@ -209,8 +209,8 @@ func (m *markerSearch) read(s segmentPart) error {
 		}
 		_, rot := errors.AsType[*CorruptionError](err)
 		isMisplaced := err == nil && (h.BaseOffset > max(m.next, sound.next) || at == behind && h.BaseOffset != m.next)
-		if (rot || isMisplaced) && len(m.odd) < woundsMax {
-			m.odd = append(m.odd, &CorruptionError{File: s.name, Position: at, Walked: at - max(sound.at, behind)})
+		if (rot || isMisplaced) && len(m.newCorruption) < woundsMax {
+			m.newCorruption = append(m.newCorruption, &CorruptionError{File: s.name, Position: at, Walked: at - max(sound.at, behind)})
 		}
 		if rot {
 			w.Position = at
@@ -250,7 +250,7 @@ func (m *markerSearch) note(h *record.Header) {
 		m.addCandidate(u, h, outcome)
 	}
 	if !isMarker && h.BaseOffset < m.losses[len(m.losses)-1].From {
-		m.open[h.ProducerID] = unended{h.ProducerID, h.ProducerEpoch, h.End()}
+		m.open[h.ProducerID] = openTxn{h.ProducerID, h.ProducerEpoch, h.End()}
 	}
 }
 
@@ -302,7 +302,7 @@ func (m *markerSearch) lookUpMarker(id kafka.ProducerID, before kafka.Offset) ma
 // addCandidate records the transaction u as a candidate if its marker may be among the lost records. The parameter
 // `next` is the producer's next batch, or nil if there is none. If that batch is a marker, `outcome` is its
 // outcome.
-func (m *markerSearch) addCandidate(u unended, next *record.Header, outcome Outcome) {
+func (m *markerSearch) addCandidate(u openTxn, next *record.Header, outcome Outcome) {
 	before := kafka.Offset(math.MaxInt64)
 	if next != nil {
 		before = next.BaseOffset
@@ -320,19 +320,19 @@ func (m *markerSearch) addCandidate(u unended, next *record.Header, outcome Outc
 		return
 	}
 	f.to = min(f.to, before)
-	m.wanted = append(m.wanted, wanted{u, f, next == nil})
+	m.candidates = append(m.candidates, markerCandidate{u, f, next == nil})
 }
 
 // markerCandidate is a transaction whose marker is lost if the marker's possible offsets overlap a lost range.
-type wanted struct {
-	unended
+type markerCandidate struct {
+	openTxn
 	markerInfo
 	isLast bool // true if no later batch of the producer was found
 }
 
 // room returns the first lost range that could have held the marker and has space for it, leaving `least` bytes for
 // the other offsets. It returns nil if there is none.
-func (m *markerSearch) room(w wanted, least int64) *loss {
+func (m *markerSearch) room(w markerCandidate, least int64) *loss {
 	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.To > w.from && x.From < w.to && x.mayHold(least) })
 	if i < 0 {
 		return nil
@@ -344,13 +344,13 @@ func (m *markerSearch) room(w wanted, least int64) *loss {
 // unknown outcome get the remaining space.
 func (m *markerSearch) place() error {
 	// place markers with fewer possible ranges first
-	slices.SortStableFunc(m.wanted, func(a, b wanted) int { return cmp.Compare(a.to, b.to) })
-	if err := m.placeAll(func(w wanted) bool { return w.outcome != 0 }); err != nil {
+	slices.SortStableFunc(m.candidates, func(a, b markerCandidate) int { return cmp.Compare(a.to, b.to) })
+	if err := m.placeAll(func(w markerCandidate) bool { return w.outcome != 0 }); err != nil {
 		return err
 	}
 	var undecided []string
-	unknown := func(w wanted) bool { return w.outcome == 0 && !(w.isLast && m.mayStayOpen(w.unended)) }
-	for _, w := range m.wanted {
+	unknown := func(w markerCandidate) bool { return w.outcome == 0 && !(w.isLast && m.mayStayOpen(w.openTxn)) }
+	for _, w := range m.candidates {
 		if m.room(w, record.HeaderSize) != nil && unknown(w) {
 			undecided = append(undecided, w.String())
 		}
@@ -364,13 +364,13 @@ func (m *markerSearch) place() error {
 // mayBeLost reports whether a transaction's marker may be among the lost records. If an index gives the marker's
 // exact offset, free space is not required, because without the marker the producer's next marker would decide the
 // transaction.
-func (m *markerSearch) mayBeLost(w wanted) bool {
-	return m.room(w, record.HeaderSize) != nil || m.namedBy(w.markerInfo) != nil
+func (m *markerSearch) mayBeLost(w markerCandidate) bool {
+	return m.room(w, record.HeaderSize) != nil || m.lossAtMarker(w.markerInfo) != nil
 }
 
 // lossAtMarker returns the lost range that contains the marker's exact offset, or nil if that offset is unknown or
 // not lost.
-func (m *markerSearch) namedBy(f markerInfo) *loss {
+func (m *markerSearch) lossAtMarker(f markerInfo) *loss {
 	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.From <= f.from && f.to <= x.To })
 	if i < 0 || f.outcome == 0 || f.to != f.from+1 {
 		return nil
@@ -378,18 +378,18 @@ func (m *markerSearch) namedBy(f markerInfo) *loss {
 	return &m.losses[i]
 }
 
-func (m *markerSearch) placeAll(which func(wanted) bool) error {
-	lost := slices.DeleteFunc(slices.Clone(m.wanted), func(w wanted) bool { return !m.mayBeLost(w) || !which(w) })
+func (m *markerSearch) placeAll(which func(markerCandidate) bool) error {
+	lost := slices.DeleteFunc(slices.Clone(m.candidates), func(w markerCandidate) bool { return !m.mayBeLost(w) || !which(w) })
 	for _, w := range lost {
 		x := m.room(w, record.GapMin)
 		if m.mayGrow {
-			x = cmp.Or(m.room(w, record.HeaderSize), m.namedBy(w.markerInfo))
+			x = cmp.Or(m.room(w, record.HeaderSize), m.lossAtMarker(w.markerInfo))
 		}
 		if x == nil {
 			return fmt.Errorf("the lost records have no room for the marker of %s; delete the records up to the end of the damage: %w",
 				w, record.ErrGapSize)
 		}
-		x.markers = append(x.markers, lostMarker{w.unended, cmp.Or(w.outcome, m.chosen) == Commit})
+		x.markers = append(x.markers, lostMarker{w.openTxn, cmp.Or(w.outcome, m.chosen) == Commit})
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, e
 	}
 	table, _ := l.loadTable(wounds[0].From, segments[0].base)
 	l.endTurn()
-	m.mayStayOpen = t.takesForOpen
+	m.mayStayOpen = t.isOpen
 	m.begin(table, start)
 	for _, w := range wounds {
 		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
@@ -55,7 +55,7 @@ func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, e
 	var searched []lookup
 	l.mu.Lock()
 	for _, s := range segments {
-		m.indexes = append(m.indexes, txnIndexSource{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.testimony(s) })})
+		m.indexes = append(m.indexes, txnIndexSource{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.intactIndex(s) })})
 		if s.transactions != nil && s.end > table.End() {
 			searched = append(searched, lookup{s: s, known: s.segmentState})
 		}
@@ -69,7 +69,7 @@ func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, e
 		parts = append(parts, segmentPart{k.s, k.s.name, from, k.known.size, k.s.base, partsOf(k.s.known())})
 	}
 	err := m.run(parts)
-	return m.losses, cmp.Or(l.checkNoneNew(known, m.odd), err)
+	return m.losses, cmp.Or(l.checkNoneNew(known, m.newCorruption), err)
 }
 
 // ErrMoreCorruption means that the search for lost markers found new corruption, which may hide a transaction. The
@@ -90,7 +90,7 @@ func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
 }
 
 // isOpen reports whether the producer table shows the transaction as open, or will do so once the table is rebuilt.
-func (t *Transactions) takesForOpen(u unended) bool {
+func (t *Transactions) isOpen(u openTxn) bool {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	return t.hole != nil || slices.ContainsFunc(t.l.mu.table.OpenTxns(), func(o producer.Open) bool { return o.Producer == u.producer })
@@ -98,7 +98,7 @@ func (t *Transactions) takesForOpen(u unended) bool {
 
 // intactIndex returns the transaction index of the segment s as it was before the segment was damaged, or nil if
 // that index is unavailable.
-func (t *Transactions) testimony(s *Segment) *logfile.TransactionList {
+func (t *Transactions) intactIndex(s *Segment) *logfile.TransactionList {
 	index := t.read(s)
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
@@ -113,7 +113,7 @@ func (t *Transactions) testimony(s *Segment) *logfile.TransactionList {
 
 // invalidateLocked discards the transaction index of a segment in which a gap was written. The old content is saved
 // in `former`, because it still knows the markers of other corrupt ranges that may prevent a rebuild.
-func (x *segmentTransactions) giveUpLocked() {
+func (x *segmentTransactions) invalidateLocked() {
 	if list := x.list(); list != nil {
 		x.former, x.index = list, nil
 	}
@@ -127,7 +127,7 @@ func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offs
 	if stale = kafka.NoOffset; len(x.losses) == 0 || len(v.pieces) == 0 || x.l.transactions.Plants(swallowMarkers) {
 		return nil, stale, nil
 	}
-	m := &markerSearch{chosen: chosen, indexes: x.indexSources(), mayStayOpen: func(unended) bool {
+	m := &markerSearch{chosen: chosen, indexes: x.indexSources(), mayStayOpen: func(openTxn) bool {
 		stale = x.losses[0].From
 		return true
 	}}
@@ -158,7 +158,7 @@ func (x *salvage) indexSources() (all []txnIndexSource) {
 		switch name = path.Join(x.l.dir, name); suffix {
 		case logfile.SuffixTransactions:
 			if _, of, err := logfile.ReadTransactions(x.l.fsys, name); err == nil && of.Key == x.l.key {
-				all = append(all, txnIndexSource{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.testimony(name) })})
+				all = append(all, txnIndexSource{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.readTxnIndex(name) })})
 			}
 		case logfile.SuffixSidecar:
 			if side, err := logfile.ReadSidecarHead(x.l.fsys, name); err == nil && side.Key == x.l.key && !side.Transactional {
@@ -170,7 +170,7 @@ func (x *salvage) indexSources() (all []txnIndexSource) {
 	return all
 }
 
-func (x *salvage) testimony(name string) *logfile.TransactionList {
+func (x *salvage) readTxnIndex(name string) *logfile.TransactionList {
 	list, _, err := logfile.ReadTransactions(x.l.fsys, name)
 	if err != nil {
 		return nil

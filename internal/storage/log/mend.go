@@ -197,13 +197,13 @@ func (x *examination) passed(position int64, next kafka.Offset) {
 // the wound, or it is logfile.ErrContent: a part that fits could lack a tombstone, or bring back the value that one has deleted.
 // They may lack what later records have superseded there, so the ledger inherits that first.
 func (l *Log) Admit(w *Wound, batches []byte, donor compaction.PeerState) error {
-	if max(donor.Used, donor.Reaped, l.CompactionState().Reaped) > w.From && int64(len(batches)) != w.Size {
+	if max(donor.SupersedeEnd, donor.Reaped, l.CompactionState().Reaped) > w.From && int64(len(batches)) != w.Size {
 		return fmt.Errorf("another replica has %d bytes in the place of %d: %w", len(batches), w.Size, logfile.ErrContent)
 	}
-	if donor.Reaped > w.From && holdsGap(batches) { // see compaction.Ledger.GivingUp
+	if donor.Reaped > w.From && holdsGap(batches) { // see compaction.Ledger.BeforeLoss
 		return fmt.Errorf("a compacted replica has given the records up: %w", logfile.ErrContent)
 	}
-	if donor.Used <= w.From {
+	if donor.SupersedeEnd <= w.From {
 		return nil
 	}
 	l.takeTurn()
@@ -211,7 +211,7 @@ func (l *Log) Admit(w *Wound, batches []byte, donor compaction.PeerState) error 
 	if err := l.usable(); err != nil {
 		return err
 	}
-	return l.storeLedger(l.Ledger().Inherit(min(donor.Used, l.End()), 0))
+	return l.storeLedger(l.Ledger().Inherit(min(donor.SupersedeEnd, l.End()), 0))
 }
 
 // Heal puts batches of another replica in the place of a wound, as far as they reach, and
@@ -240,7 +240,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		return fmt.Errorf("mend segment %s: %w", s.name, ErrOpen)
 	}
 	if gap {
-		if _, err := l.grant(permit.GivenUp, w.From, next); err != nil {
+		if _, err := l.grant(permit.RecordedLost, w.From, next); err != nil {
 			return err
 		}
 	}
@@ -274,7 +274,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	s.healedLocked(w, position+int64(len(fits)), next)
 	if gap {
 		l.mu.given = l.mu.given.Gaps(healed)
-		s.transactions.giveUpLocked()
+		s.transactions.invalidateLocked()
 	}
 	s.index.edition = l.cache.newEdition() // a cached index may be made of headers that were wrong
 	l.changedLocked()

@@ -266,13 +266,13 @@ func TestAdmit_ACompactedCopyFillsTheWoundAndIsInherited(t *testing.T) {
 	defer l.Close()
 	w, err := l.Wound(scrubAll(t, l)[0])
 	must(t, err)
-	right, donor := copyOf(t, all, w.From, int(w.Size)), compaction.PeerState{Used: w.To + 5}
-	must(t, l.Admit(w, right[:1], compaction.PeerState{Used: w.From}))
-	if err := l.Admit(w, right[:1], donor); !errors.Is(err, logfile.ErrContent) || l.CompactionState().Used != 0 {
-		t.Errorf("a part: %v, and Used is %d", err, l.CompactionState().Used)
+	right, donor := copyOf(t, all, w.From, int(w.Size)), compaction.PeerState{SupersedeEnd: w.To + 5}
+	must(t, l.Admit(w, right[:1], compaction.PeerState{SupersedeEnd: w.From}))
+	if err := l.Admit(w, right[:1], donor); !errors.Is(err, logfile.ErrContent) || l.CompactionState().SupersedeEnd != 0 {
+		t.Errorf("a part: %v, and Used is %d", err, l.CompactionState().SupersedeEnd)
 	}
-	if err := l.Admit(w, right, donor); err != nil || l.CompactionState().Used != donor.Used {
-		t.Errorf("the whole: %v, and Used is %d", err, l.CompactionState().Used)
+	if err := l.Admit(w, right, donor); err != nil || l.CompactionState().SupersedeEnd != donor.SupersedeEnd {
+		t.Errorf("the whole: %v, and Used is %d", err, l.CompactionState().SupersedeEnd)
 	}
 }
 

@@ -21,7 +21,7 @@ const (
 
 // handOver moves the checksums of full blocks to the list that the next checkpoint writes, once parkedAtOnce have
 // accumulated. The log's writer calls it while holding Log.mu.
-func (b *blockSums) handOver(to *column[uint32]) {
+func (b *blockSums) handOver(to *indexColumn[uint32]) {
 	if len(b.full) >= parkedAtOnce {
 		to.tail = append(to.tail, b.full...)
 		b.parked, b.full = b.parked+len(b.full), nil
@@ -77,7 +77,7 @@ func (l *Log) forgetSums(s *Segment, size int64) {
 	l.removeParked(s)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.parked = column[uint32]{}
+	s.parked = indexColumn[uint32]{}
 }
 
 // removeParked deletes the temporary checksum file of the segment s, if there is one.

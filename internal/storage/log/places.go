@@ -61,7 +61,7 @@ func (r *recentBatches) find(offset, base kafka.Offset) (int64, bool) {
 // catches up continues there.
 type readCursors struct {
 	places
-	sweeps sweeps
+	sweeps coldReaders
 }
 
 func (r *readCursors) clear() { *r = readCursors{} }

@@ -35,7 +35,7 @@ func (l *Log) reloadTable(end kafka.Offset) error {
 // replay applies the batches from table.End() on, and installs the result as the log's producer table. No append
 // may run during the call.
 func (l *Log) replay(table *producer.Table) error {
-	r := &rebuild{Table: table, l: l, now: l.now()}
+	r := &tableRebuild{Table: table, l: l, now: l.now()}
 	if err := r.catchUp(); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (l *Log) replay(table *producer.Table) error {
 
 // tableRebuild rebuilds a producer table from batch headers. In segments with transactions it reads and verifies
 // whole batches.
-type rebuild struct {
+type tableRebuild struct {
 	*producer.Table
 	l       *Log
 	now     kafka.Timestamp
@@ -63,7 +63,7 @@ type rebuild struct {
 }
 
 // catchUp applies the log's batches from the end offset of the producer table to the log end offset.
-func (t *rebuild) catchUp() error {
+func (t *tableRebuild) catchUp() error {
 	l := t.l
 	l.mu.Lock()
 	segments := l.mu.segments
@@ -86,12 +86,12 @@ func (t *rebuild) catchUp() error {
 		if inside {
 			first = s.base.Add(int64(e.Last) + 1)
 		}
-		rot, err := t.segment(logfile.NewWalk(s, s.name, int64(e.Position), size), s.base, first, end)
+		rot, err := t.replaySegment(logfile.NewWalk(s, s.name, int64(e.Position), size), s.base, first, end)
 		if err != nil {
 			return err
 		}
 		if rot != nil {
-			t.missed(end, rot)
+			t.noteMissed(end, rot)
 			l.mu.Lock()
 			s.unsaid = rot
 			l.mu.Unlock()
@@ -102,7 +102,7 @@ func (t *rebuild) catchUp() error {
 
 // noteMissed records that corruption hides the batches between the end offset of the producer table and the offset
 // `to`.
-func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
+func (t *tableRebuild) noteMissed(to kafka.Offset, rot *CorruptionError) {
 	switch {
 	case to <= t.End() || t.hole != nil:
 	case !t.transactional:
@@ -123,7 +123,7 @@ func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 // an indexed batch within the segment, `first` is the end offset of that batch. Corrupt bytes are skipped, which
 // loses the producer state for those batches but keeps the partition online. A retry of a skipped batch before the
 // repair is appended again, because the original is unreadable.
-func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
+func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
 	defer w.Close()
 	for {
 		h, err := w.Next()
@@ -137,7 +137,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 		if next != kafka.NoOffset {
 			base = next // the offsets of consecutive batches are contiguous
 		}
-		if err == nil && (!t.believes(w, &h) || base.Add(int64(h.LastOffsetDelta)+1) > end) {
+		if err == nil && (!t.isPlausible(w, &h) || base.Add(int64(h.LastOffsetDelta)+1) > end) {
 			w.Position -= int64(h.Size())
 			err = w.Corrupt(base, fmt.Errorf("a batch of %d records at [%d, %d) in a segment that ends at %d",
 				h.Count, h.BaseOffset, h.End(), end))
@@ -159,7 +159,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 			h.BaseOffset = base
 		}
 		if rot != nil {
-			t.missed(h.BaseOffset, rot)
+			t.noteMissed(h.BaseOffset, rot)
 		}
 		next = h.End()
 		// one empty batch has replaced several batches, some of which the table already covers
@@ -183,7 +183,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 // isPlausible reports whether the batch header that the walk has just read can be trusted. A batch with as many
 // records as offsets is accepted without reading it, and a compacted batch must pass its checksum. The checksum is
 // also verified wherever one flipped bit could open a transaction or leave one open.
-func (t *rebuild) believes(w *logfile.Walk, h *record.Header) bool {
+func (t *tableRebuild) isPlausible(w *logfile.Walk, h *record.Header) bool {
 	if !t.transactional && !h.Attributes.Transactional() && (h.Count == h.LastOffsetDelta+1 || h.IsGap()) {
 		return true
 	}

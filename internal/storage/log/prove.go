@@ -69,7 +69,7 @@ func (l *Log) prove(s *Segment, p proof) (sound int64, err error) {
 	l.mu.Lock()
 	epochs := l.mu.epochs
 	l.mu.Unlock()
-	file := &announcing{s: s}
+	file := &scanReader{s: s}
 	w := logfile.NewWalk(file, s.name, p.begin, p.size)
 	defer w.Close()
 	next, sound := p.next, p.begin

@@ -50,7 +50,7 @@ type reading struct {
 	history  int64
 	swept    bool // somebody reads the history of the log
 	sweeping bool // this read does
-	sweep    sweep
+	sweep    coldReader
 }
 
 // Read returns the whole batches of one segment in [the batch that holds from,
@@ -125,7 +125,7 @@ func (r *reading) check(rng *Range) error {
 	}
 	began := r.l.clock.Now()
 	if r.sharesDisk(began) {
-		r.s.bringIn(rng.Position, rng.Length)
+		r.s.prefetch(rng.Position, rng.Length)
 	}
 	err := r.l.checkRead(r.s, r.walked, to) // it may wait for the next batch
 	rng.Cold, rng.Waited = true, r.l.clock.Since(began)

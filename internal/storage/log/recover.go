@@ -347,7 +347,7 @@ func (l *Log) assemble(v *survey, r *Report) error {
 	}
 	l.mu.start, l.mu.end = v.bounds.Start, v.end
 	l.disk.point = v.end
-	l.disk.givenStored = logfile.ReadGiven(v.files, l.dir, l.key)
+	l.disk.givenStored = logfile.ReadWaivers(v.files, l.dir, l.key)
 	l.mu.given = l.disk.givenStored
 	for _, d := range v.given {
 		l.mu.given = l.mu.given.Add(d)

@@ -49,14 +49,14 @@ func (l *Log) Remake(w *Wound, donor compaction.PeerState) (*Rewrite, error) {
 
 // Remaining returns the offsets that still have to be copied from the other replica. Offsets below the log start
 // offset are excluded, because no replica has them.
-func (r *Rewrite) Left() Lost { return Lost{From: max(r.next, r.start), To: r.to} }
+func (r *Rewrite) Remaining() Lost { return Lost{From: max(r.next, r.start), To: r.to} }
 
 // AddCopy adds the whole batches from another replica that fall into the rewritten range, skipping filler batches.
 // The batches must continue at the start of Remaining. A replica has empty batches for compacted offsets, so
 // omitted offsets may be records and cause ErrOrder. If the other replica has removed tombstones since the copy
 // began, the error is ErrChanged.
 func (r *Rewrite) AddCopy(batches []byte, told compaction.PeerState) error {
-	if told.Reapings != r.donor.Reapings || told.Reaped != r.donor.Reaped {
+	if told.ReapCount != r.donor.ReapCount || told.Reaped != r.donor.Reaped {
 		return fmt.Errorf("remake log %s: the other replica has removed tombstones: %w", r.l.dir, ErrChanged)
 	}
 	r.donor = told
@@ -65,7 +65,7 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.PeerState) error {
 		if err != nil || h.Size() > len(batches) {
 			return err // an incomplete batch is not an error, and arrives in full with the next call
 		}
-		if left := r.Left(); h.BaseOffset > left.From {
+		if left := r.Remaining(); h.BaseOffset > left.From {
 			return fmt.Errorf("remake [%d, %d) of log %s: the other replica has sent the batch at %d: %w",
 				left.From, left.To, r.l.dir, h.BaseOffset, logfile.ErrOrder)
 		}

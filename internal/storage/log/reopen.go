@@ -24,7 +24,7 @@ func (l *Log) truncateFile(allowed permit.Permit, s *Segment, size int64) error 
 		return err
 	}
 	rest := make([]byte, size%logfile.BlockSize)
-	err := l.proveEnd(s, size-int64(len(rest)))
+	err := l.verifyEnd(s, size-int64(len(rest)))
 	if err == nil {
 		err = s.readFull(rest, size-int64(len(rest)))
 	}
@@ -42,7 +42,7 @@ func (l *Log) truncateFile(allowed permit.Permit, s *Segment, size int64) error 
 
 // verifyEnd verifies the checksums of all batches from a file position to the end of the segment, including the
 // batch that spans the position.
-func (l *Log) proveEnd(s *Segment, position int64) error {
+func (l *Log) verifyEnd(s *Segment, position int64) error {
 	l.mu.Lock()
 	size, skip, index := s.size, s.skip, s.index
 	l.mu.Unlock()
@@ -126,7 +126,7 @@ func (s *Segment) reopenForWriting() error {
 
 // rollAtTruncation closes the segment s at the truncation point, and starts a new active segment at the offset
 // `end`. If `position` is 0, the new segment replaces s.
-func (l *Log) goOnBehind(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
+func (l *Log) rollAtTruncation(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	if position == 0 {
 		// Rename the old files first, because the new segment may have the same file name.
 		if err := l.markDeleted(allowed, []*Segment{s}, l.now()); err != nil {

@@ -109,14 +109,14 @@ func (s *Segment) ReadConfirmed(p []byte, off int64) error {
 	if err := s.Confirm(off, int64(len(p))); err != nil {
 		return err
 	}
-	return readFull(announced{s}, s.name, p, off)
+	return readFull(checkedReader{s}, s.name, p, off)
 }
 
 // checkedReader reads bytes of a segment for which the caller has just called beforeRead.
-type announced struct{ s *Segment }
+type checkedReader struct{ s *Segment }
 
 // ReadAt implements io.ReaderAt.
-func (a announced) ReadAt(p []byte, off int64) (int, error) {
+func (a checkedReader) ReadAt(p []byte, off int64) (int, error) {
 	f, err := a.s.open()
 	if err != nil {
 		return 0, err
@@ -126,18 +126,18 @@ func (a announced) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // scanReader reads a segment sequentially in small steps, and calls beforeRead once for many steps.
-type announcing struct {
+type scanReader struct {
 	s    *Segment
 	upTo int64
 }
 
-const announceBytes = 1 << 20
+const scanAheadBytes = 1 << 20
 
 // ReadAt implements io.ReaderAt.
-func (a *announcing) ReadAt(p []byte, off int64) (int, error) {
+func (a *scanReader) ReadAt(p []byte, off int64) (int, error) {
 	if end := off + int64(len(p)); end > a.upTo {
-		a.upTo = end + announceBytes
+		a.upTo = end + scanAheadBytes
 		a.s.beforeRead(off, a.upTo)
 	}
-	return announced{a.s}.ReadAt(p, off)
+	return checkedReader{a.s}.ReadAt(p, off)
 }

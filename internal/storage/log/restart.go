@@ -94,7 +94,7 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 // every segment.
 func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
 	to := b.Start
-	if err := l.dirty(0); err != nil {
+	if err := l.markDirty(0); err != nil {
 		return err
 	}
 	if err := l.storeBounds(b); err != nil {

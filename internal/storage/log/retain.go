@@ -109,7 +109,7 @@ func (l *Log) SweepIsDue(now kafka.Timestamp) bool {
 	for i := range l.mu.dying { // the clock may have been a month ahead when the segment went
 		l.mu.dying[i].due = min(l.mu.dying[i].due, latest)
 	}
-	return slices.ContainsFunc(l.mu.dying, func(d dyingFile) bool { return d.due <= now })
+	return slices.ContainsFunc(l.mu.dying, func(d pendingDelete) bool { return d.due <= now })
 }
 
 // DropBelowStart is Retain that goes by no setting: it takes only the segments below the log start.

@@ -270,16 +270,16 @@ func (r *Rewrite) Replace() error {
 	return r.replace(permit.Repaired, r.donor.Reaped > 0, func() error {
 		// If tombstones were removed since the rewrite began, the new segments may contain the values that those
 		// tombstones deleted.
-		if now := r.l.CompactionState(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
+		if now := r.l.CompactionState(); now.Reaped != r.own.Reaped || now.ReapCount != r.own.ReapCount {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
 		}
 		if err := r.setCorruptAside(); err != nil {
 			return err
 		}
-		if err := r.l.dirty(r.old[0].base); err != nil {
+		if err := r.l.markDirty(r.old[0].base); err != nil {
 			return err
 		}
-		return r.l.storeLedger(r.l.Ledger().Inherit(min(r.donor.Used, r.l.End()), min(r.donor.Reaped, r.to)))
+		return r.l.storeLedger(r.l.Ledger().Inherit(min(r.donor.SupersedeEnd, r.l.End()), min(r.donor.Reaped, r.to)))
 	})
 }
 
@@ -338,7 +338,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	l.forgetPlacesLocked()
 	l.mu.replaced++
 	if c := l.cleaned(); reaps { // update the count under the same lock as the swap; see CompactionState
-		c.reapings++
+		c.reapCount++
 		l.cleaning.Store(&c)
 	}
 	l.mu.Unlock()

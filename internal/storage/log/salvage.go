@@ -50,7 +50,7 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 	return x.run(o, replay)
 }
 
-// reapLosses stores compaction.Ledger.GivingUp before any gap is written.
+// reapLosses stores compaction.Ledger.BeforeLoss before any gap is written.
 func (x *salvage) reapLosses() error {
 	if len(x.losses) == 0 || !x.v.identity.Compacted {
 		return nil
@@ -62,7 +62,7 @@ func (x *salvage) reapLosses() error {
 	if err != nil {
 		return err
 	}
-	ledger = ledger.GivingUp(x.losses[len(x.losses)-1].To)
+	ledger = ledger.BeforeLoss(x.losses[len(x.losses)-1].To)
 	return vfs.WriteFile(x.l.fsys, path.Join(x.l.dir, logfile.NameLedger), logfile.EncodeLedger(ledger, x.l.key))
 }
 
@@ -107,11 +107,11 @@ func (x *salvage) run(o Options, replay Replay) (Losses, error) {
 		return x.losses, err
 	}
 	if len(x.losses) > 0 {
-		given := logfile.ReadGiven(o.FS, o.Dir, o.Key)
+		given := logfile.ReadWaivers(o.FS, o.Dir, o.Key)
 		for _, lost := range x.losses {
 			given = given.Add(logfile.Waiver{Lost: lost, Text: x.reason})
 		}
-		if err := logfile.StoreGiven(o.FS, o.Dir, o.Key, given); err != nil {
+		if err := logfile.StoreWaivers(o.FS, o.Dir, o.Key, given); err != nil {
 			return x.losses, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 		}
 	}
@@ -167,7 +167,7 @@ func (x *salvage) bridge(to kafka.Offset) error {
 	if !x.do {
 		return nil
 	}
-	if _, err := x.l.grant(permit.GivenUp, from, to); err != nil {
+	if _, err := x.l.grant(permit.RecordedLost, from, to); err != nil {
 		return err
 	}
 	if !x.kept { // the oldest are missing
@@ -188,7 +188,7 @@ func (x *salvage) bridgePart(from, to kafka.Offset) error {
 	if int64(to-from) > int64(len(markers)) {
 		g.Size += gapAlone
 	}
-	b, err := fill(g, markers)
+	b, err := encodeGap(g, markers)
 	if err != nil {
 		return err
 	}
@@ -293,14 +293,14 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 		if err := x.keep(p, s.Position, r.at); err != nil {
 			return false, err
 		}
-		allowed, err := x.l.grant(permit.GivenUp, s.Next, r.from)
+		allowed, err := x.l.grant(permit.RecordedLost, s.Next, r.from)
 		if err != nil {
 			return false, err
 		}
 		if !goesOn {
 			return false, x.write(p.seg.name, func(f vfs.File) error { return allowed.Truncate(f, s.Position) })
 		}
-		gap, err := fill(record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
+		gap, err := encodeGap(record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
 			Size: int(r.at - s.Position)}, x.markersAt(s.Next))
 		if errors.Is(err, record.ErrGapSize) {
 			return false, x.split(allowed, p, s, r, limit)

@@ -10,7 +10,7 @@ import (
 
 // sealTask is the state of sealing one closed segment, which ends with writing its sidecar file of checksums. The
 // owner of a sealTask holds the log's turn lock.
-type sealing struct {
+type sealTask struct {
 	l          *Log
 	s          *Segment
 	corruption *CorruptionError // corruption found while computing the checksums, or nil
@@ -19,7 +19,7 @@ type sealing struct {
 // seal fsyncs a closed segment for the last time, and writes its sidecar file with the segment's size, times and
 // checksums.
 func (l *Log) seal(s *Segment, all logfile.Epochs) error {
-	x := sealing{l: l, s: s}
+	x := sealTask{l: l, s: s}
 	sidecar, err := x.write(all, true)
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 
 // write completes the segment file and its indexes, and returns the encoded sidecar that describes them. If
 // `durable` is false, the caller must sync the files.
-func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
+func (x *sealTask) write(all logfile.Epochs, durable bool) ([]byte, error) {
 	l, s := x.l, x.s
 	l.mu.Lock()
 	known, transactions := s.segmentState, s.transactions.list()
@@ -71,7 +71,7 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 }
 
 // end marks the segment as sealed. Call it once the sidecar file is durable.
-func (x *sealing) end() {
+func (x *sealTask) end() {
 	s := x.s
 	x.l.forgetSums(s, s.position.size)
 	x.l.mu.Lock()
@@ -99,7 +99,7 @@ const sealedAtOnce = 1024
 // seals any segment that SealAll skips. Only errors of syncAll are returned.
 func SealAll(logs []*Log, syncAll func() error) error {
 	for len(logs) > 0 {
-		var group sealings
+		var group sealGroup
 		for ; len(logs) > 0 && len(group.drafts) < sealedAtOnce; logs = logs[1:] {
 			group.add(logs[0])
 		}
@@ -112,12 +112,12 @@ func SealAll(logs []*Log, syncAll func() error) error {
 
 // sealGroup is a group of segments whose sidecar files are written under temporary names. The group holds the turn
 // locks of their logs.
-type sealings struct {
+type sealGroup struct {
 	logs   []*Log
-	drafts []sealing
+	drafts []sealTask
 }
 
-func (g *sealings) add(l *Log) {
+func (g *sealGroup) add(l *Log) {
 	l.turn.Take()
 	p := l.disk.prepared
 	if p == nil || len(p.closed) == 0 || l.usable() != nil || !p.maySeal(l) {
@@ -126,13 +126,13 @@ func (g *sealings) add(l *Log) {
 	}
 	g.logs = append(g.logs, l)
 	for _, s := range p.closed {
-		x := sealing{l: l, s: s}
+		x := sealTask{l: l, s: s}
 		sidecar, err := x.write(p.epochs, false)
 		if err == nil {
 			err = writePlain(l.fsys, s.file(logfile.SuffixSidecar)+draftSuffix, sidecar)
 		}
 		if err != nil {
-			x.leave(err)
+			x.abandon(err)
 			return
 		}
 		g.drafts = append(g.drafts, x)
@@ -147,7 +147,7 @@ func (p *snapshot) maySeal(l *Log) bool {
 
 // finish syncs the file system, renames the sidecar files to their final names, and syncs again. It then releases
 // the logs' turn locks.
-func (g *sealings) finish(syncAll func() error) error {
+func (g *sealGroup) finish(syncAll func() error) error {
 	defer func() {
 		for _, l := range g.logs {
 			l.endTurn()
@@ -159,7 +159,7 @@ func (g *sealings) finish(syncAll func() error) error {
 	if err := syncAll(); err != nil {
 		return err
 	}
-	var named []sealing
+	var named []sealTask
 	var stuck *Log // after a failure, skip the log's later segments, because sealed segments must precede unsealed ones
 	for _, x := range g.drafts {
 		if x.l == stuck {
@@ -167,7 +167,7 @@ func (g *sealings) finish(syncAll func() error) error {
 		}
 		if err := nameDraft(x.l.fsys, x.s.file(logfile.SuffixSidecar)); err != nil {
 			stuck = x.l
-			x.leave(err)
+			x.abandon(err)
 			continue
 		}
 		named = append(named, x)
@@ -183,7 +183,7 @@ func (g *sealings) finish(syncAll func() error) error {
 
 // abandon leaves a segment that failed to seal to the log's own checkpoint, which retries. A fatal error takes the
 // log offline instead, and that checkpoint reports the error.
-func (x *sealing) leave(err error) {
+func (x *sealTask) abandon(err error) {
 	if !harmless(err) {
 		x.l.fail(fmt.Errorf("seal segment %s: %w", x.s.name, err))
 	}

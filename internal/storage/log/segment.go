@@ -78,7 +78,7 @@ type segmentState struct {
 
 	index indexes
 	// parked are the checksums of blocks that the writer has handed over; see parked.go.
-	parked column[uint32]
+	parked indexColumn[uint32]
 
 	transactions *segmentTransactions // nil: it has no transactional batch
 
@@ -224,7 +224,7 @@ func (s *Segment) OS() *os.File {
 // ReadAt reads stored bytes, and does not verify them. The caller holds the segment.
 func (s *Segment) ReadAt(p []byte, off int64) (int, error) {
 	s.beforeRead(off, off+int64(len(p)))
-	return announced{s}.ReadAt(p, off)
+	return checkedReader{s}.ReadAt(p, off)
 }
 
 // open returns the file, opening it for reading when it is not open. The caller

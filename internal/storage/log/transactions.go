@@ -118,7 +118,7 @@ func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 	if rng.Source == nil || !rng.transactional {
 		return nil, nil
 	}
-	segments := t.from(rng.Source)
+	segments := t.segmentsFrom(rng.Source)
 	if segments == nil {
 		return nil, fmt.Errorf("list the aborted transactions of segment %s: %w", rng.Source.name, ErrChanged)
 	}
@@ -148,7 +148,7 @@ func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 // segmentsFrom returns s and all later segments, or nil if s has left the log. A reader of a replaced segment must
 // not consult the current segments, because compaction removes a marker once no segment has the transaction's
 // records.
-func (t *Transactions) from(s *Segment) []*Segment {
+func (t *Transactions) segmentsFrom(s *Segment) []*Segment {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	segments := t.l.mu.segments

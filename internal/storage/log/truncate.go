@@ -84,7 +84,7 @@ func (l *Log) truncateSuffix(cause permit.Cause, segments []*Segment, to kafka.O
 	if err != nil {
 		return err
 	}
-	if err := l.dirty(end); err != nil {
+	if err := l.markDirty(end); err != nil {
 		return l.broken(err)
 	}
 	// From here on a crash ends in the cut: see bounds.
@@ -111,7 +111,7 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 		return err
 	}
 	if ends {
-		if err := l.goOnBehind(allowed, s, position, end); err != nil {
+		if err := l.rollAtTruncation(allowed, s, position, end); err != nil {
 			return err
 		}
 	}

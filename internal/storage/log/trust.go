@@ -24,7 +24,7 @@ const (
 
 // trustedRange is a byte range [from, to) of a segment that this process has written or verified. The time `since`
 // is measured from the opening of the log.
-type trusted struct {
+type trustedRange struct {
 	from, to int64
 	since    time.Duration
 }
@@ -33,10 +33,10 @@ type trusted struct {
 // zero value trusts nothing. The type is safe for concurrent use, and takes no other lock while holding its mutex.
 type trust struct {
 	mu      sync.Mutex
-	list    []trusted // sorted and not overlapping
-	fresh   trusted   // the most recently appended bytes
-	seen    trusted   // the bytes that the kernel most recently reported as cached
-	revoked int       // the number of calls of revoke so far
+	list    []trustedRange // sorted and not overlapping
+	fresh   trustedRange   // the most recently appended bytes
+	seen    trustedRange   // the bytes that the kernel most recently reported as cached
+	revoked int            // the number of calls of revoke so far
 }
 
 // noteWritten marks the newly appended bytes [from, to) as trusted.
@@ -59,18 +59,18 @@ func (t *trust) noteSeen(from, to int64, now time.Duration) {
 }
 
 // renew extends x by [from, to) if x is still fresh and touches that range. Otherwise x is replaced by [from, to).
-func (x *trusted) renew(from, to int64, now time.Duration) {
+func (x *trustedRange) renew(from, to int64, now time.Duration) {
 	if now-x.since >= freshFor || from > x.to || to < x.from {
-		*x = trusted{from, to, now}
+		*x = trustedRange{from, to, now}
 	}
 	x.from, x.to = min(x.from, from), max(x.to, to)
 }
 
-func (x *trusted) isFresh(from, to int64, now time.Duration) bool {
+func (x *trustedRange) isFresh(from, to int64, now time.Duration) bool {
 	return x.from <= from && to <= x.to && now-x.since < freshFor
 }
 
-func (x *trusted) growsBy(from int64, now time.Duration) bool {
+func (x *trustedRange) growsBy(from int64, now time.Duration) bool {
 	return x.to == from && now-x.since < joinWithin
 }
 
@@ -93,7 +93,7 @@ func (t *trust) noteVerified(from, to int64, now time.Duration, revocations int)
 }
 
 func (t *trust) addLocked(from, to int64, now time.Duration) {
-	t.list = slices.DeleteFunc(t.list, func(x trusted) bool { return now-x.since >= trustFor })
+	t.list = slices.DeleteFunc(t.list, func(x trustedRange) bool { return now-x.since >= trustFor })
 	t.removeLocked(from, to)
 	at := 0
 	for at < len(t.list) && t.list[at].from < from {
@@ -103,7 +103,7 @@ func (t *trust) addLocked(from, to int64, now time.Duration) {
 		t.list[at-1].to = to
 		return
 	}
-	t.list = slices.Insert(t.list, at, trusted{from, to, now})
+	t.list = slices.Insert(t.list, at, trustedRange{from, to, now})
 	t.boundLocked()
 }
 
@@ -137,14 +137,14 @@ func (t *trust) removeLocked(from, to int64) {
 		case x.to <= to:
 			x.to = from
 		default:
-			behind := trusted{to, x.to, x.since}
+			behind := trustedRange{to, x.to, x.since}
 			x.to = from
 			t.list = slices.Insert(t.list, i+1, behind)
 			t.boundLocked()
 			return
 		}
 	}
-	t.list = slices.DeleteFunc(t.list, func(x trusted) bool { return x.from == x.to })
+	t.list = slices.DeleteFunc(t.list, func(x trustedRange) bool { return x.from == x.to })
 }
 
 // unverified returns the shortest range [first, after) that contains all untrusted bytes of [from, to). If all
@@ -167,12 +167,12 @@ func (t *trust) unverified(from, to int64, now time.Duration) (first, after int6
 }
 
 // within returns the trusted parts of the byte range [from, to).
-func (t *trust) within(from, to int64, now time.Duration) (list []trusted) {
+func (t *trust) within(from, to int64, now time.Duration) (list []trustedRange) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, x := range t.list {
 		if x.from < to && x.to > from && now-x.since < trustFor {
-			list = append(list, trusted{max(x.from, from), min(x.to, to), x.since})
+			list = append(list, trustedRange{max(x.from, from), min(x.to, to), x.since})
 		}
 	}
 	return list

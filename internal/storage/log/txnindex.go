@@ -71,7 +71,7 @@ func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex))
 		return nil
 	}
 	s.used.Store(true)
-	index := t.heldLocked(s)
+	index := t.inMemoryLocked(s)
 	if index == nil {
 		s.Retain()
 		t.l.mu.Unlock()
@@ -126,7 +126,7 @@ func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.Tra
 }
 
 // inMemoryLocked returns the transaction index of s if the segment or the Cache holds it, and otherwise nil.
-func (t *Transactions) heldLocked(s *Segment) *logfile.TransactionIndex {
+func (t *Transactions) inMemoryLocked(s *Segment) *logfile.TransactionIndex {
 	if index := s.transactions.loaded(); index != nil || s.transactions == nil || !s.sealed {
 		return index
 	}
@@ -155,7 +155,7 @@ func (t *Transactions) read(s *Segment) *logfile.TransactionIndex {
 // batches. On success it calls `keep` while holding Log.mu. Otherwise it returns nil.
 func (t *Transactions) fetch(s *Segment, keep func(*Segment, *logfile.TransactionIndex)) *logfile.TransactionIndex {
 	t.l.mu.Lock()
-	k, held := s.segmentState, t.heldLocked(s)
+	k, held := s.segmentState, t.inMemoryLocked(s)
 	if held != nil {
 		keep(s, held)
 	}

@@ -48,7 +48,7 @@ func (x *examination) untilIndexed(at int64, from kafka.Offset) (size int64, to 
 
 // uncheckedHeader returns the batch header at a file position without validating it. It returns the zero header if
 // the bytes cannot be read.
-func (x *examination) unchecked(at int64) record.Header {
+func (x *examination) uncheckedHeader(at int64) record.Header {
 	var head [record.HeaderSize]byte
 	if at+record.HeaderSize > x.size || x.s.readFull(head[:], at) != nil {
 		return record.Header{}
@@ -64,7 +64,7 @@ func (x *examination) byLengths(from, limit border) []border {
 	ways := [...][]border{{from}, {from}}
 	var isDoubted [len(ways)]bool
 	for at := from.at; at < limit.at; {
-		h := x.unchecked(at)
+		h := x.uncheckedHeader(at)
 		if at += int64(h.Size()); h.Size() < record.HeaderSize || at > limit.at {
 			break
 		}
@@ -82,7 +82,7 @@ func (x *examination) byLengths(from, limit border) []border {
 		}
 		for i, way := range ways {
 			step := len(way) - 1
-			if ways[0][step] != ways[1][step] && way[step].next != x.unchecked(at).BaseOffset {
+			if ways[0][step] != ways[1][step] && way[step].next != x.uncheckedHeader(at).BaseOffset {
 				isDoubted[i] = true
 			}
 		}
@@ -102,7 +102,7 @@ func offsetCounts(h record.Header) [2]kafka.Offset {
 func (x *examination) search(from, limit border) (_ border, islands []island) {
 	w := logfile.NewWalk(x.s, x.s.name, from.at, limit.at)
 	defer w.Close()
-	wrong := x.unchecked(from.at)
+	wrong := x.uncheckedHeader(from.at)
 	for {
 		if found, err := w.Resume(); err != nil || !found {
 			return limit, islands
@@ -111,7 +111,7 @@ func (x *examination) search(from, limit border) (_ border, islands []island) {
 		behind := border{at: w.Position + int64(h.Size()), next: h.End()}
 		isNamed := wrong.BaseOffset == from.next && wrong.End() == h.BaseOffset
 		isInside := behind.next < limit.next && behind.at < limit.at
-		if isRight && from.next < h.BaseOffset && (isNamed && isInside || x.goesOn(behind, limit)) {
+		if isRight && from.next < h.BaseOffset && (isNamed && isInside || x.confirms(behind, limit)) {
 			return border{at: w.Position, next: h.BaseOffset}, islands
 		}
 		if isRight {
@@ -124,9 +124,9 @@ func (x *examination) search(from, limit border) (_ border, islands []island) {
 
 // confirms reports whether the bytes at the position from.at confirm that the log continues there with the offset
 // from.next.
-func (x *examination) goesOn(from, limit border) bool {
+func (x *examination) confirms(from, limit border) bool {
 	if from.at >= limit.at || from.next >= limit.next {
 		return from == limit
 	}
-	return x.unchecked(from.at).BaseOffset == from.next || x.byLengths(from, limit) != nil
+	return x.uncheckedHeader(from.at).BaseOffset == from.next || x.byLengths(from, limit) != nil
 }

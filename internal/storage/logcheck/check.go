@@ -29,8 +29,8 @@ type check struct {
 	epochs logfile.Epochs
 	newest kafka.LeaderEpoch
 
-	receipt  receiptCheck
-	unsealed bool // true if the previous segment has no sidecar file
+	compacted compactionCheck
+	unsealed  bool // true if the previous segment has no sidecar file
 }
 
 // errUnlisted ends the check when the manifest is lost. Without the manifest, it is unknown which segment files
@@ -43,7 +43,7 @@ var errUnlisted = errors.New("the list of replaced segments is lost")
 // to `report`. The returned error is a read error, ErrUnfinished or ErrNewerFormat.
 func Check(fsys vfs.FS, dir string, report func(Finding)) error {
 	c := &check{fsys: fsys, dir: dir, report: report, newest: kafka.NoLeaderEpoch}
-	if err := c.small(); errors.Is(err, errUnlisted) {
+	if err := c.checkMetadata(); errors.Is(err, errUnlisted) {
 		return nil
 	} else if err != nil {
 		return err
@@ -57,8 +57,8 @@ func Check(fsys vfs.FS, dir string, report func(Finding)) error {
 		c.add(KindGap, Fault, "", 0, fmt.Errorf("no segment: %w", logfile.ErrMissing))
 	}
 	c.checkEpochs()
-	c.checkReceipt()
-	c.tables()
+	c.checkCompaction()
+	c.checkProducerTables()
 	if c.noted && c.note.Point > c.next && (!c.bounds.Cutting || c.bounds.Cut > c.next) {
 		c.add(KindGap, Fault, logfile.NameState, 0, fmt.Errorf("offsets up to %d were synced, the log ends at %d: %w", c.note.Point, c.next,
 			logfile.ErrMissing))
@@ -76,7 +76,7 @@ func (c *check) add(kind FindingKind, severity Severity, name string, position i
 
 // checkMetadata reads and checks the files that describe the log as a whole, such as its identity, bounds and
 // manifest.
-func (c *check) small() error {
+func (c *check) checkMetadata() error {
 	var err error
 	if c.id, err = logfile.ReadIdentity(c.fsys, c.dir); err != nil {
 		if _, bad := errors.AsType[*logfile.CorruptionError](err); !bad {
@@ -114,7 +114,7 @@ func (c *check) small() error {
 		return err
 	}
 	c.checkListed()
-	if err := c.readReceipt(); err != nil {
+	if err := c.readCompaction(); err != nil {
 		return err
 	}
 	for _, name := range c.inv.Leftovers {
@@ -177,7 +177,7 @@ func (c *check) checkEpochs() {
 
 // checkProducerTables checks that each stored producer table can be decoded and does not extend past the log end
 // offset.
-func (c *check) tables() {
+func (c *check) checkProducerTables() {
 	look := func(ends []kafka.Offset, suffix string, decode func([]byte, kafka.Offset) (*producer.Table, error)) {
 		for _, end := range ends {
 			name := logfile.FileName(end, suffix)

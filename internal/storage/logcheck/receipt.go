@@ -11,14 +11,14 @@ import (
 
 // compactionCheck recounts the batches that the last compaction round kept, for comparison with the counts that the
 // round stored.
-type receiptCheck struct {
+type compactionCheck struct {
 	stated compaction.Summary
 	found  compaction.Tally
 	gap    bool // true if the range has a gap for lost records, which may be newer than the round
 }
 
 // readCompaction loads the summary of the last compaction round, if the log has a compaction ledger.
-func (c *check) readReceipt() error {
+func (c *check) readCompaction() error {
 	if !c.id.Compacted {
 		return nil
 	}
@@ -27,11 +27,11 @@ func (c *check) readReceipt() error {
 		c.add(KindReceipt, Warning, logfile.NameLedger, 0, err)
 		return nil
 	}
-	c.receipt.stated = x.Last
+	c.compacted.stated = x.Last
 	return err
 }
 
-func (r *receiptCheck) note(h *record.Header) {
+func (r *compactionCheck) note(h *record.Header) {
 	if h.End() > r.stated.From && h.End() <= r.stated.To {
 		r.found.AddBatch(h)
 		r.gap = r.gap || h.IsGap()
@@ -40,8 +40,8 @@ func (r *receiptCheck) note(h *record.Header) {
 
 // checkCompaction compares the segments with the stored summary of the last compaction round. The check is skipped
 // if the segments were legitimately changed since that round.
-func (c *check) checkReceipt() {
-	r := &c.receipt
+func (c *check) checkCompaction() {
+	r := &c.compacted
 	if s := r.stated; s.Current && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
 		c.add(KindReceipt, Fault, logfile.NameLedger, 0, fmt.Errorf("compaction left %d records with the sum %016x in [%d, %d), "+
 			"and there are %d with the sum %016x: %w", s.Records, s.Sum, s.From, s.To, r.found.Records, r.found.Sum, logfile.ErrContent))

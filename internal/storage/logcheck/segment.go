@@ -42,7 +42,7 @@ func (c *check) segment(i int) error {
 		return fmt.Errorf("check log: %w", err)
 	}
 	s := segmentCheck{check: c, SegmentName: name, size: size, last: last, file: f,
-		known: found{end: base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}}
+		known: batchSummary{end: base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}}
 	if err := s.load(); err != nil {
 		return err
 	}
@@ -59,20 +59,20 @@ type segmentCheck struct {
 	side   *logfile.Sidecar
 	index  []logfile.IndexEntry
 	times  []logfile.TimeEntry
-	known  found
+	known  batchSummary
 	epochs logfile.Epochs
 
 	transactions transactionsCheck
 }
 
 // batchSummary holds the end offset and the largest timestamp of the batches read so far in a segment.
-type found struct {
+type batchSummary struct {
 	end          kafka.Offset
 	maxTimestamp kafka.Timestamp
 	maxLast      kafka.Offset // the last offset of the batch with maxTimestamp
 }
 
-func (f *found) note(h *record.Header) {
+func (f *batchSummary) note(h *record.Header) {
 	if !h.IsEmpty() && h.MaxTimestamp > f.maxTimestamp {
 		f.maxTimestamp, f.maxLast = h.MaxTimestamp, h.End()-1
 	}
@@ -94,14 +94,14 @@ func (s *segmentCheck) load() error {
 		}
 		s.side = nil
 	}
-	b, err := s.beside(logfile.SuffixIndex, KindIndex)
+	b, err := s.readIndexFile(logfile.SuffixIndex, KindIndex)
 	if err != nil {
 		return err
 	}
 	if s.index, err = logfile.DecodeIndex(b, s.size); err != nil {
 		s.add(KindIndex, s.severity(), s.SegmentName.File(logfile.SuffixIndex), 0, err)
 	}
-	if b, err = s.beside(logfile.SuffixTimeIndex, KindTimeIndex); err != nil {
+	if b, err = s.readIndexFile(logfile.SuffixTimeIndex, KindTimeIndex); err != nil {
 		return err
 	}
 	if s.times, err = logfile.DecodeTimeIndex(b); err != nil {
@@ -119,7 +119,7 @@ func (s *segmentCheck) severity() Severity {
 	return Fault
 }
 
-func (s *segmentCheck) beside(suffix string, kind FindingKind) ([]byte, error) {
+func (s *segmentCheck) readIndexFile(suffix string, kind FindingKind) ([]byte, error) {
 	b, err := vfs.ReadFile(s.fsys, s.Path(s.dir, suffix), logfile.SegmentBytesMax)
 	if errors.Is(err, fs.ErrNotExist) {
 		if s.size > 0 {
@@ -152,7 +152,7 @@ func (s *segmentCheck) run() error {
 		s.known.note(&h)
 		s.epochs, _ = s.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
 		s.compare(h, at)
-		s.receipt.note(&h)
+		s.compacted.note(&h)
 		s.transactions.note(&h, batch, sc.Position)
 	}
 	s.transactions.finish(s, sc.Position == s.size)

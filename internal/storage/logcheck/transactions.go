@@ -13,7 +13,7 @@ import (
 type transactionsCheck struct {
 	stored  logfile.TransactionList
 	covered logfile.Covered
-	unread  error // the error from reading the index file, or nil
+	readErr error // the error from reading the index file, or nil
 
 	made     logfile.TransactionIndex
 	any      bool // true if the segment has a transactional batch
@@ -22,9 +22,9 @@ type transactionsCheck struct {
 }
 
 func (t *transactionsCheck) load(s *segmentCheck) error {
-	t.stored, t.covered, t.unread = logfile.ReadTransactions(s.fsys, s.Path(s.dir, logfile.SuffixTransactions))
-	if _, bad := errors.AsType[*logfile.CorruptionError](t.unread); t.unread != nil && !bad && !errors.Is(t.unread, fs.ErrNotExist) {
-		return fmt.Errorf("check log: %w", t.unread)
+	t.stored, t.covered, t.readErr = logfile.ReadTransactions(s.fsys, s.Path(s.dir, logfile.SuffixTransactions))
+	if _, bad := errors.AsType[*logfile.CorruptionError](t.readErr); t.readErr != nil && !bad && !errors.Is(t.readErr, fs.ErrNotExist) {
+		return fmt.Errorf("check log: %w", t.readErr)
 	}
 	return nil
 }
@@ -34,7 +34,7 @@ func (t *transactionsCheck) load(s *segmentCheck) error {
 func (t *transactionsCheck) note(h *record.Header, batch []byte, end int64) {
 	t.any = t.any || h.Attributes.Transactional()
 	t.made.Note(h, batch)
-	if t.unread == nil && end == t.covered.Size && h.End() == t.covered.End {
+	if t.readErr == nil && end == t.covered.Size && h.End() == t.covered.End {
 		t.compared, t.differs = true, !t.stored.Equal(t.made.List())
 	}
 }
@@ -45,15 +45,15 @@ func (t *transactionsCheck) finish(s *segmentCheck, whole bool) {
 	add := func(severity Severity, cause error) {
 		s.add(KindTransactions, severity, s.SegmentName.File(logfile.SuffixTransactions), 0, cause)
 	}
-	missing := errors.Is(t.unread, fs.ErrNotExist)
+	missing := errors.Is(t.readErr, fs.ErrNotExist)
 	switch {
 	case t.any && s.side != nil && !s.side.Transactional:
 		add(Fault, fmt.Errorf("the segment has transactions, and its sidecar says that it has none: %w", logfile.ErrContent))
 	case missing && t.any:
 		add(Warning, fmt.Errorf("%w; the broker rebuilds it", logfile.ErrMissing))
 	case missing:
-	case t.unread != nil:
-		add(s.severity(), t.unread)
+	case t.readErr != nil:
+		add(s.severity(), t.readErr)
 	case t.differs:
 		add(Fault, fmt.Errorf("lists other transactions than the batches have; delete it, and the broker rebuilds it: %w",
 			logfile.ErrContent))

@@ -15,7 +15,7 @@ import (
 
 // AcceptedLoss is a range of offsets whose loss an operator has accepted, with the time and the reason of that
 // decision.
-type GivenUp struct {
+type AcceptedLoss struct {
 	Lost
 	At     kafka.Timestamp // NoTimestamp if the time is unknown
 	Reason string
@@ -29,8 +29,8 @@ type Waiver struct {
 }
 
 // Parse splits the waiver's text into the time and the reason.
-func (d Waiver) GivenUp() GivenUp {
-	g := GivenUp{Lost: d.Lost, At: kafka.NoTimestamp, Reason: d.Text}
+func (d Waiver) Parse() AcceptedLoss {
+	g := AcceptedLoss{Lost: d.Lost, At: kafka.NoTimestamp, Reason: d.Text}
 	const sample = "2000-01-01T00:00:00Z"
 	n := min(len(d.Text), len(sample))
 	at, err := time.Parse(time.RFC3339, d.Text[:n]+sample[n:])
@@ -91,7 +91,7 @@ func (all Waivers) Gaps(b []byte) Waivers {
 		}
 		if h.IsGap() {
 			d := Waiver{Lost{h.BaseOffset, h.End()}, record.GapReason(b[:h.Size()])}
-			if g := d.GivenUp(); g.Reason == "" && g.At == kafka.NoTimestamp {
+			if g := d.Parse(); g.Reason == "" && g.At == kafka.NoTimestamp {
 				d.Text = "" // a truncated timestamp carries no information
 			}
 			all = all.Add(d)
@@ -101,16 +101,16 @@ func (all Waivers) Gaps(b []byte) Waivers {
 	return all
 }
 
-const givenMagic = "HFgu"
+const waiversMagic = "HFgu"
 
 // waiverTextMax is the maximum number of bytes of a waiver's text that are stored.
-const givenTextMax = 400
+const waiverTextMax = 400
 
 func (all Waivers) encode(key journal.Key) []byte {
-	return seal(givenMagic, func(dst []byte) []byte {
+	return seal(waiversMagic, func(dst []byte) []byte {
 		dst = appendKey(dst, key)
 		for _, d := range all {
-			text := d.Text[:min(len(d.Text), givenTextMax)]
+			text := d.Text[:min(len(d.Text), waiverTextMax)]
 			dst = binary.BigEndian.AppendUint64(dst, uint64(d.From))
 			dst = binary.BigEndian.AppendUint64(dst, uint64(d.To))
 			dst = binary.BigEndian.AppendUint32(dst, uint32(len(text)))
@@ -122,12 +122,12 @@ func (all Waivers) encode(key journal.Key) []byte {
 
 // ReadWaivers reads the file of accepted losses in the log directory `dir`. The file is only informational, so a
 // missing or corrupt file yields nil.
-func ReadGiven(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
+func ReadWaivers(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
 	raw, err := vfs.ReadFile(fsys, path.Join(dir, NameGiven), SmallFileMax)
 	if err != nil {
 		return nil
 	}
-	body, err := unseal(givenMagic, raw)
+	body, err := unseal(waiversMagic, raw)
 	f := fields{body}
 	if err != nil || len(body) < keySize || f.key() != key {
 		return nil
@@ -145,6 +145,6 @@ func ReadGiven(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
 }
 
 // StoreWaivers durably replaces the file of accepted losses in the log directory `dir`.
-func StoreGiven(fsys vfs.FS, dir string, key journal.Key, all Waivers) error {
+func StoreWaivers(fsys vfs.FS, dir string, key journal.Key, all Waivers) error {
 	return vfs.WriteFile(fsys, path.Join(dir, NameGiven), all.encode(key))
 }

@@ -42,14 +42,14 @@ func TestWaivers_Add(t *testing.T) {
 func TestWaiver_GivenUp(t *testing.T) {
 	at := time.Date(2026, 2, 3, 4, 5, 6, 0, time.UTC)
 	text := at.Format(time.RFC3339) + " two disks"
-	for text, want := range map[string]GivenUp{
+	for text, want := range map[string]AcceptedLoss{
 		text:               {At: kafka.Timestamp(at.UnixMilli()), Reason: "two disks"},
 		text[:len(text)-3]: {At: kafka.Timestamp(at.UnixMilli()), Reason: "two di"},
 		text[:12]:          {At: kafka.NoTimestamp},
 		"":                 {At: kafka.NoTimestamp},
 		"three disks":      {At: kafka.NoTimestamp, Reason: "three disks"},
 	} {
-		if got := (Waiver{Text: text}).GivenUp(); got != want {
+		if got := (Waiver{Text: text}).Parse(); got != want {
 			t.Errorf("%q: %+v, want %+v", text, got, want)
 		}
 	}

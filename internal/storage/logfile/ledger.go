@@ -26,7 +26,7 @@ const (
 // ledgerFields returns pointers to the numeric fields of a compaction ledger, in the order of the file format.
 func ledgerFields(x *compaction.Ledger) []*int64 {
 	s := &x.Last
-	list := []*int64{(*int64)(&x.Cleaned), (*int64)(&x.Used), (*int64)(&x.Reaped), (*int64)(&s.At), &s.Millis,
+	list := []*int64{(*int64)(&x.Cleaned), (*int64)(&x.SupersedeEnd), (*int64)(&x.Reaped), (*int64)(&s.At), &s.Millis,
 		(*int64)(&s.From), (*int64)(&s.To), &s.Before, &s.After, &s.Records, &s.Keys, &s.Tombstones, &s.Removed, &s.Reaped}
 	for i := range x.Waiting {
 		w := &x.Waiting[i]
@@ -58,21 +58,21 @@ func decodeLedger(b []byte) (x compaction.Ledger, key journal.Key, err error) {
 		return x, key, err
 	}
 	waits := (len(body) - ledgerFixed) / waitSize
-	if waits < 0 || waits > compaction.WaitsMax || len(body) != ledgerFixed+waits*waitSize {
+	if waits < 0 || waits > compaction.TombstoneRangesMax || len(body) != ledgerFixed+waits*waitSize {
 		return x, key, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
 	}
 	f := fields{body}
 	key, flags := f.key(), f.i64()
 	x.Last.Current, x.Last.Sum = flags == 1, uint64(f.i64())
 	if waits > 0 {
-		x.Waiting = make([]compaction.Wait, waits)
+		x.Waiting = make([]compaction.TombstoneRange, waits)
 	}
 	for _, v := range ledgerFields(&x) {
 		*v = f.i64()
 	}
-	if flags>>1 != 0 || min(x.Cleaned, x.Used, x.Reaped) < 0 {
+	if flags>>1 != 0 || min(x.Cleaned, x.SupersedeEnd, x.Reaped) < 0 {
 		return compaction.Ledger{}, key, Corrupt("", sealHeaderSize, ErrContent, "cleaned %d, used %d, reaped %d, flags %d",
-			x.Cleaned, x.Used, x.Reaped, flags)
+			x.Cleaned, x.SupersedeEnd, x.Reaped, flags)
 	}
 	return x, key, nil
 }

@@ -37,9 +37,9 @@ func (l TransactionList) Equal(other TransactionList) bool {
 // TransactionIndex is a TransactionList that can be extended and searched. The zero value is the index of an empty
 // segment.
 type TransactionIndex struct {
-	list    TransactionList
-	leading map[kafka.ProducerID]bool         // true if the producer's first marker in the segment is a commit
-	open    map[kafka.ProducerID]kafka.Offset // the first offset of each transaction in list.Open
+	list         TransactionList
+	firstCommits map[kafka.ProducerID]bool         // true if the producer's first marker in the segment is a commit
+	open         map[kafka.ProducerID]kafka.Offset // the first offset of each transaction in list.Open
 	// the largest distance in offsets from an aborted transaction's first batch to its marker
 	longest kafka.Offset
 }
@@ -82,7 +82,7 @@ func (x *TransactionIndex) Note(h *record.Header, batch []byte) {
 		x.list.Open = slices.Delete(x.list.Open, i, i+1)
 		delete(x.open, t.Producer)
 	}
-	if _, seen := x.leading[t.Producer]; !seen || t.hidesRecords() {
+	if _, seen := x.firstCommits[t.Producer]; !seen || t.hidesRecords() {
 		x.addEnded(t)
 	}
 }
@@ -94,13 +94,13 @@ func (x *TransactionIndex) addEnded(t Transaction) {
 	if t.hidesRecords() {
 		x.longest = max(x.longest, t.Marker-t.First)
 	}
-	if _, seen := x.leading[t.Producer]; seen {
+	if _, seen := x.firstCommits[t.Producer]; seen {
 		return
 	}
-	if x.leading == nil {
-		x.leading = map[kafka.ProducerID]bool{}
+	if x.firstCommits == nil {
+		x.firstCommits = map[kafka.ProducerID]bool{}
 	}
-	x.leading[t.Producer] = t.Commit
+	x.firstCommits[t.Producer] = t.Commit
 }
 
 func (x *TransactionIndex) addOpen(id kafka.ProducerID, first kafka.Offset) {
@@ -127,7 +127,7 @@ func (x *TransactionIndex) Size() int {
 // Memory returns the approximate heap size of the index in bytes.
 func (x *TransactionIndex) Memory() int {
 	const entryBytes, keyBytes = 32, 40
-	return (cap(x.list.Ended)+cap(x.list.Open))*entryBytes + (len(x.leading)+len(x.open))*keyBytes
+	return (cap(x.list.Ended)+cap(x.list.Open))*entryBytes + (len(x.firstCommits)+len(x.open))*keyBytes
 }
 
 // Within returns the transactions that overlap the offsets [from, to) and are not known to be committed. These are
@@ -154,7 +154,7 @@ func (x *TransactionIndex) Within(from, to kafka.Offset) (found []Transaction) {
 // FirstMarker reports whether the producer's first marker in the segment is a commit. The result `ok` is false if
 // the segment has no marker of that producer.
 func (x *TransactionIndex) FirstMarker(id kafka.ProducerID) (commit, ok bool) {
-	commit, ok = x.leading[id]
+	commit, ok = x.firstCommits[id]
 	return commit, ok
 }
 

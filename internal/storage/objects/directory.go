@@ -40,7 +40,7 @@ func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 	if err := d.makeParents(name); err != nil {
 		return d.failure("make the directory of", name, err)
 	}
-	if err := vfs.WritePrivateFile(inPieces{d.FS, ctx}, path.Join(d.Root, name), content); err != nil {
+	if err := vfs.WritePrivateFile(progressFS{d.FS, ctx}, path.Join(d.Root, name), content); err != nil {
 		// free the space for a full store; if this fails, the file is deleted together with its version
 		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp")
 		return d.failure("write", name, err)
@@ -137,7 +137,7 @@ func (d Directory) Get(ctx context.Context, name string, from int64, most int) (
 	if err != nil {
 		return nil, d.failure("open", name, err)
 	}
-	content, err := readPart(fileInPieces{f, ctx}, from, most)
+	content, err := readPart(progressFile{f, ctx}, from, most)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, d.failure("read", name, err)
 	}

@@ -15,28 +15,28 @@ const (
 )
 
 // progressFS is a file system whose files report I/O progress to the Guard through `ctx`, and stop when `ctx` ends.
-type inPieces struct {
+type progressFS struct {
 	vfs.FS
 	ctx context.Context
 }
 
-func (p inPieces) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+func (p progressFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 	f, err := p.FS.OpenFile(name, flag)
 	if err != nil {
 		return nil, err
 	}
 	ReportProgress(p.ctx)
-	return fileInPieces{f, p.ctx}, nil
+	return progressFile{f, p.ctx}, nil
 }
 
-type fileInPieces struct {
+type progressFile struct {
 	vfs.File
 	ctx context.Context
 }
 
 // WriteAt writes in pieces, and waits for each piece except the last to reach the disk. Otherwise the page cache
 // would accept everything at once, and the fsync would take long without showing progress.
-func (f fileInPieces) WriteAt(content []byte, at int64) (done int, _ error) {
+func (f progressFile) WriteAt(content []byte, at int64) (done int, _ error) {
 	for ; len(content)-done > writePiece; done += writePiece {
 		if _, err := f.File.WriteAt(content[done:done+writePiece], at+int64(done)); err != nil {
 			return done, err
@@ -52,7 +52,7 @@ func (f fileInPieces) WriteAt(content []byte, at int64) (done int, _ error) {
 	return done + n, err
 }
 
-func (f fileInPieces) ReadAt(content []byte, at int64) (done int, _ error) {
+func (f progressFile) ReadAt(content []byte, at int64) (done int, _ error) {
 	for ; len(content)-done > readPiece; done += readPiece {
 		if n, err := f.File.ReadAt(content[done:done+readPiece], at+int64(done)); err != nil {
 			return done + n, err
@@ -65,7 +65,7 @@ func (f fileInPieces) ReadAt(content []byte, at int64) (done int, _ error) {
 	return done + n, err
 }
 
-func (f fileInPieces) reportProgress() error {
+func (f progressFile) reportProgress() error {
 	ReportProgress(f.ctx)
 	return f.ctx.Err()
 }

@@ -74,7 +74,7 @@ func (p *callSlot) abandon() {
 }
 
 // release records that the call has returned from the store, and frees the slot if the call still holds it.
-func (p *callSlot) leave() {
+func (p *callSlot) release() {
 	all := p.of
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -15,13 +15,13 @@ const (
 	// bufferedMax is the number of upload bytes that a connection's buffers can hold. rateMin is the lowest assumed
 	// upload rate in bytes per second: 1 Mbit/s shared by eight uploads.
 	bufferedMax = 4 << 20
-	rateLeast   = 1_000_000 / 8 / 8
+	rateMin     = 1_000_000 / 8 / 8
 )
 
 // DrainTime returns how long the store may need to receive the buffered part of an upload of the given size. No
 // progress is visible during that time.
-func Draining(bytes int64) time.Duration {
-	return time.Duration(min(bytes, bufferedMax)/rateLeast) * time.Second
+func DrainTime(bytes int64) time.Duration {
+	return time.Duration(min(bytes, bufferedMax)/rateMin) * time.Second
 }
 
 // progress records the time of the last progress, either of one call or of a whole store.
@@ -67,6 +67,6 @@ func ReportProgress(ctx context.Context) {
 
 // WithIdleTimeout returns a context whose store calls fail once the whole store has made no progress for `timeout`.
 // Unlike a deadline, this does not abort a call that is slow, or that is waiting for other slow calls.
-func Impatient(ctx context.Context, timeout time.Duration) context.Context {
+func WithIdleTimeout(ctx context.Context, timeout time.Duration) context.Context {
 	return context.WithValue(ctx, idleTimeoutKey{}, timeout)
 }

@@ -68,7 +68,7 @@ func TestGuard_ACheckWaitsBesideBusyUploads(t *testing.T) {
 			puts.Go(func() { objectstest.Fails(t, guard.Put(t.Context(), chunk, nil), "") })
 		}
 		synctest.Wait()
-		_, err := guard.Get(objects.Impatient(t.Context(), 15*time.Second), chunk, 0, 1)
+		_, err := guard.Get(objects.WithIdleTimeout(t.Context(), 15*time.Second), chunk, 0, 1)
 		must(t, err)
 	})
 }
@@ -77,7 +77,7 @@ func TestGuard_SilenceStillEndsACall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &patchy{back: make(chan struct{})}
 		defer close(store.back)
-		guard, impatient := objects.NewGuard(store, clock.Real{}), objects.Impatient(t.Context(), 15*time.Second)
+		guard, impatient := objects.NewGuard(store, clock.Real{}), objects.WithIdleTimeout(t.Context(), 15*time.Second)
 		endsAfter := func(name string, want time.Duration) {
 			began := time.Now()
 			_, err := guard.Get(impatient, name, 0, 1)

@@ -72,7 +72,7 @@ func (g *Guard) DeleteAll(ctx context.Context, allowed permit.Objects, names []s
 
 func guarded[T any](ctx context.Context, g *Guard, c call, do func(context.Context) (T, error)) (none T, _ error) {
 	began := g.clock.Now()
-	place, hasPlace := g.enter(ctx, c, began)
+	place, hasPlace := g.acquireSlot(ctx, c, began)
 	if !hasPlace {
 		return none, hangs(c, g.clock.Since(began))
 	}
@@ -84,13 +84,13 @@ func guarded[T any](ctx context.Context, g *Guard, c call, do func(context.Conte
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		defer place.leave()
+		defer place.release()
 		if value, err = do(ctx); err == nil {
 			own.note()
 		}
 	}()
 	left := func() time.Duration {
-		return min(SilenceLimit+Draining(int64(c.bytes))-own.silence(), g.idleTimeLeft(ctx, began, SilenceLimit+Draining(bufferedMax)))
+		return min(SilenceLimit+DrainTime(int64(c.bytes))-own.silence(), g.idleTimeLeft(ctx, began, SilenceLimit+DrainTime(bufferedMax)))
 	}
 	if !g.await(ctx, done, left) {
 		place.abandon()
@@ -105,7 +105,7 @@ func hangs(c call, silence time.Duration) error {
 
 // acquireSlot waits for a free call slot for as long as the store's other calls make progress. It returns false on
 // a timeout, or if the context ends.
-func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*callSlot, bool) {
+func (g *Guard) acquireSlot(ctx context.Context, c call, began time.Time) (*callSlot, bool) {
 	if ended := g.slots.stuck(c); ended != nil {
 		if !g.await(ctx, ended, func() time.Duration { return stuckWait - g.clock.Since(began) }) {
 			return nil, false

@@ -20,7 +20,7 @@ const (
 	Truncated      Cause = "truncated to the leader's log"
 	FromScratch    Cause = "copied from scratch"
 	Repaired       Cause = "repaired from another replica"
-	GivenUp        Cause = "corrupt or missing, and given up"
+	RecordedLost   Cause = "corrupt or missing, and given up"
 	Uncompared     Cause = "replaced replica set aside"
 	TopicDeleted   Cause = "topic deleted"
 	ReplicaRemoved Cause = "replica removed"

@@ -15,7 +15,7 @@ const (
 	// Late is the probe delay at which the disk counts as hung, unless other writes are completing.
 	Late = stall.Limit
 	// probeInterval is the time from the start of one probe write to the start of the next.
-	every = time.Second
+	probeInterval = time.Second
 	// rateTicks is the number of sampling ticks over which the disk's throughput is averaged.
 	rateTicks = 12
 )
@@ -47,8 +47,8 @@ type Probe struct {
 	o      Options
 	device func() vfs.Traffic
 	// Only the sampling goroutine uses the next two fields.
-	watch stall.Watch
-	past  []moment // the counters of the last rateTicks ticks, oldest first
+	watch stall.Detector
+	past  []tickCounters // the counters of the last rateTicks ticks, oldest first
 
 	mu struct {
 		sync.Mutex
@@ -61,7 +61,7 @@ type Probe struct {
 }
 
 // tickCounters holds the I/O counters of the data directory and of its device at one sampling tick.
-type moment struct {
+type tickCounters struct {
 	own    datadir.Activity
 	device vfs.Traffic
 }
@@ -105,7 +105,7 @@ func (p *Probe) measure(f *file) time.Duration {
 
 // sample computes the Reading for the current tick, and returns both the previous and the new Reading.
 func (p *Probe) sample() (was, is Reading) {
-	now := moment{p.o.Dir.Activity(), p.device()}
+	now := tickCounters{p.o.Dir.Activity(), p.device()}
 	p.past = append(p.past[max(0, len(p.past)-rateTicks):], now)
 	first, wanted := p.past[0], p.o.Wanted()
 	p.mu.Lock()

@@ -32,7 +32,7 @@ func (p *Probe) runWrites(ctx context.Context) {
 	f := file{fs: p.o.Env.FS, name: path.Join(p.o.Dir.Path(), FileName), block: vfs.AlignedBlock(vfs.BlockSize)}
 	defer f.close()
 	var took time.Duration
-	for clock.Wait(ctx, p.o.Env.Clock, max(0, every-took), nil) && ctx.Err() == nil {
+	for clock.Wait(ctx, p.o.Env.Clock, max(0, probeInterval-took), nil) && ctx.Err() == nil {
 		took = 0
 		if p.o.Wanted() {
 			took = p.measure(&f)

@@ -53,9 +53,9 @@
 // # Transactions
 //
 // The table has the open transactions in the order of their first offsets, and those whose
-// markers may not be committed yet. What only a leader knows is in a Term: which transaction the
+// markers may not be committed yet. What only a leader knows is in a LeaderTxns: which transaction the
 // coordinator named for the open batches, which markers were written in this leader epoch, and
-// what is in doubt. The Term decides which transactional batches and which markers are written.
+// what is in doubt. The LeaderTxns decides which transactional batches and which markers are written.
 //
 // Invariants
 //

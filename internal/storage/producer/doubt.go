@@ -13,16 +13,16 @@ const (
 // MarkInDoubt records that the outcome of the producer's open transaction, which begins at the offset `first`, is
 // unknown. The transaction then accepts no more batches, and only its own marker or Resolve ends it. An earlier
 // reason is kept. An empty reason clears the state, unless the log has lost records.
-func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
+func (m *LeaderTxns) MarkInDoubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
 	if s := m.stateOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
 		s.doubt = why
-		m.keep(t, id, s.known)
+		m.keep(t, id, s.txnState)
 	}
 }
 
 // Resolve returns the marker that ends an in-doubt transaction. The caller writes the marker without calling
 // Decide. The result `ok` is false if the producer has no in-doubt transaction that begins at the offset `first`.
-func (m *Term) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit bool) (k Marker, ok bool) {
+func (m *LeaderTxns) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit bool) (k Marker, ok bool) {
 	s := m.stateOf(t, id)
 	if !s.open || s.first != first || s.doubt == "" {
 		return Marker{}, false
@@ -42,7 +42,7 @@ type Description struct {
 }
 
 // Describe lists the partition's open transactions, oldest first.
-func (m *Term) Describe(t *Table) []Description {
+func (m *LeaderTxns) Describe(t *Table) []Description {
 	var list []Description
 	for _, o := range t.OpenTxns() {
 		s := m.stateOf(t, o.Producer)

@@ -28,7 +28,7 @@ type Decision struct {
 // effect is that it may mark a transaction as in doubt. A marker is written even if no transaction is open: an
 // earlier leader may hold an unreplicated batch, and only a committed record of this epoch makes that broker
 // truncate the batch.
-func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
+func (m *LeaderTxns) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 	s := m.stateOf(t, k.Producer)
 	write, skip := Decision{Write: true, Await: end + 1}, Decision{Await: end}
 	switch {
@@ -54,7 +54,7 @@ func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 
 // decideOpen handles a marker while the producer has an open transaction. Any marker would end that transaction,
 // because consumers and compaction ignore producer epochs.
-func (m *Term) decideOpen(t *Table, s producerState, k Marker, write, skip Decision) Decision {
+func (m *LeaderTxns) decideOpen(t *Table, s producerState, k Marker, write, skip Decision) Decision {
 	// A truncation may have removed this transaction's marker and later transactions of the same producer epoch. A
 	// matching epoch alone then does not prove that the marker belongs to the open transaction.
 	proven := s.doubt == "" || s.verified.isSet() || k.Version >= 2
@@ -64,13 +64,13 @@ func (m *Term) decideOpen(t *Table, s producerState, k Marker, write, skip Decis
 	case order == 0 && proven, m.Plants(mutantEndsDoubt):
 		return write
 	}
-	m.Doubt(t, k.Producer, s.first, DoubtOvertaken)
+	m.MarkInDoubt(t, k.Producer, s.first, DoubtOvertaken)
 	return Decision{Code: kafka.ErrConcurrentTransactions}
 }
 
 // Marked records that the marker k was appended, and that the log end offset after the marker is `end`.
-func (m *Term) Marked(t *Table, k Marker, end kafka.Offset) {
+func (m *LeaderTxns) Marked(t *Table, k Marker, end kafka.Offset) {
 	if k.isSet() {
-		m.keep(t, k.Producer, known{first: kafka.NoOffset, ended: k.Txn, coordinatorEpoch: k.CoordinatorEpoch, markerEnd: end})
+		m.keep(t, k.Producer, txnState{first: kafka.NoOffset, ended: k.Txn, coordinatorEpoch: k.CoordinatorEpoch, markerEnd: end})
 	}
 }

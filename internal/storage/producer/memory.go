@@ -21,7 +21,7 @@ const (
 func (t *Table) Bytes() int64 { return t.bytes }
 
 // updateWeight recomputes the memory use of a producer entry after a change, and adjusts the table's total.
-func (t *Table) weigh(e *entry) {
+func (t *Table) updateWeight(e *entry) {
 	bytes := entryBytes
 	if e.older != nil {
 		bytes += olderBytes
@@ -75,9 +75,9 @@ func (t *Table) shrink() {
 }
 
 // Sweep drops the leader's transaction state for producers that have been evicted from the table.
-func (m *Term) Sweep(t *Table) {
+func (m *LeaderTxns) Sweep(t *Table) {
 	before := len(m.known)
-	maps.DeleteFunc(m.known, func(id kafka.ProducerID, _ known) bool { return !t.Knows(id) })
+	maps.DeleteFunc(m.known, func(id kafka.ProducerID, _ txnState) bool { return !t.Knows(id) })
 	if len(m.known) < before {
 		m.known = maps.Collect(maps.All(m.known)) // copying the map releases the memory of deleted entries
 		m.sweeps++

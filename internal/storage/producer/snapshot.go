@@ -148,12 +148,12 @@ func (t *Table) insert(e *entry) bool {
 	if e.isTransactional() {
 		t.noteTransaction()
 	}
-	if e.txnFirst != kafka.NoOffset && !t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: e.appendedAt}) {
+	if e.txnFirst != kafka.NoOffset && !t.txns.begin(openTxn{producer: e.id, first: e.txnFirst, since: e.appendedAt}) {
 		return false
 	}
 	t.put(e)
 	t.link(e)
-	t.weigh(e)
+	t.updateWeight(e)
 	return true
 }
 

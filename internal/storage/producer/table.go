@@ -170,9 +170,9 @@ func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 	e := t.remember(h, now)
 	if h.Attributes.Transactional() && e.txnFirst == kafka.NoOffset {
 		e.txnFirst = h.BaseOffset
-		t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: now})
+		t.txns.begin(openTxn{producer: e.id, first: e.txnFirst, since: now})
 	}
-	t.weigh(e)
+	t.updateWeight(e)
 }
 
 // ApplyDecided is Apply for a batch of a transaction that is known to have ended, though no marker may follow. It opens
@@ -181,7 +181,7 @@ func (t *Table) ApplyDecided(h record.Header, now kafka.Timestamp) {
 	if t.advance(h) {
 		e := t.remember(h, now)
 		e.coordinatorEpoch = max(e.coordinatorEpoch, 0) // as after a marker
-		t.weigh(e)
+		t.updateWeight(e)
 	}
 }
 
@@ -213,7 +213,7 @@ func (t *Table) ApplyEndTxn(h record.Header, marker record.EndTxn, now kafka.Tim
 	}
 	e.txnFirst = kafka.NoOffset
 	e.coordinatorEpoch = max(e.coordinatorEpoch, marker.CoordinatorEpoch, 0)
-	t.weigh(e)
+	t.updateWeight(e)
 }
 
 // advance moves End over the batch and reports whether there is more to do.

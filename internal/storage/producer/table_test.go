@@ -141,7 +141,7 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 	marker := record.Header{BaseOffset: table.End(), Attributes: 0x30, ProducerID: 1, ProducerEpoch: 1, BaseSequence: -1}
 	decide := func(epoch kafka.ProducerEpoch, coordinator int32) producer.Decision {
 		k := producer.Marker{Txn: producer.Txn{Producer: 1, Version: 1}, MarkerEpoch: epoch, CoordinatorEpoch: coordinator}
-		return producer.NewTerm(0, 0).Decide(table, k, table.End())
+		return producer.NewLeaderTxns(0, 0).Decide(table, k, table.End())
 	}
 	if d := decide(1, 4); !d.Write {
 		t.Fatalf("the transaction's marker: %+v", d)

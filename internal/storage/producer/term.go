@@ -29,7 +29,7 @@ func (x Txn) compare(y Txn) int {
 
 // VerificationGuard captures the leader's state when a verification with the coordinator began. The verification is
 // valid only while that state is unchanged.
-type Guard struct {
+type VerificationGuard struct {
 	LeaderEpoch kafka.LeaderEpoch
 	sweeps      int64
 }
@@ -37,19 +37,19 @@ type Guard struct {
 // Verification is the evidence that a batch may be appended as part of a transaction.
 type Verification struct {
 	TransactionalID string // a transactional id that the client is authorised to use
-	Guard           Guard
+	Guard           VerificationGuard
 	Txn             Txn // the coordinator's response, or zero if the coordinator was not asked
 }
 
 // LeaderTxns is the transaction state that a partition leader keeps in memory during one leader epoch: which
 // transactions it has verified, which markers it has written, and which transactions are in doubt. It decides which
 // transactional batches and markers are appended. It is not safe for concurrent use.
-type Term struct {
+type LeaderTxns struct {
 	planted
 	epoch kafka.LeaderEpoch
 	// recoveryEnd is the log end offset after the partition's last forced recovery, or 0 if there was none.
 	recoveryEnd kafka.Offset
-	known       map[kafka.ProducerID]known
+	known       map[kafka.ProducerID]txnState
 	// sweeps counts how often evicted producers were dropped from the map `known`.
 	sweeps int64
 }
@@ -80,7 +80,7 @@ const (
 )
 
 // txnState is the leader's in-memory transaction state for one producer id.
-type known struct {
+type txnState struct {
 	// The next four fields describe the transaction that begins at the offset `first`. They are valid only while
 	// that transaction is open.
 	first           kafka.Offset
@@ -96,12 +96,12 @@ type known struct {
 
 // NewLeaderTxns returns the transaction state for a new leader epoch. Any open transaction that began below the
 // offset recoveryEnd is in doubt.
-func NewTerm(epoch kafka.LeaderEpoch, recoveryEnd kafka.Offset) *Term {
-	return &Term{epoch: epoch, recoveryEnd: recoveryEnd, known: map[kafka.ProducerID]known{}}
+func NewLeaderTxns(epoch kafka.LeaderEpoch, recoveryEnd kafka.Offset) *LeaderTxns {
+	return &LeaderTxns{epoch: epoch, recoveryEnd: recoveryEnd, known: map[kafka.ProducerID]txnState{}}
 }
 
 // Clone returns an independent copy of the leader's transaction state.
-func (m *Term) Clone() *Term {
+func (m *LeaderTxns) Clone() *LeaderTxns {
 	c := *m
 	c.known = maps.Clone(m.known)
 	return &c
@@ -110,13 +110,13 @@ func (m *Term) Clone() *Term {
 // producerState combines one producer's entry in the producer table with the leader's transaction state for that
 // producer.
 type producerState struct {
-	known
+	txnState
 	e    *entry // nil if the table has no transactional state for the producer
 	open bool
 }
 
-func (m *Term) stateOf(t *Table, id kafka.ProducerID) producerState {
-	s := producerState{known: m.known[id], e: t.get(id)}
+func (m *LeaderTxns) stateOf(t *Table, id kafka.ProducerID) producerState {
+	s := producerState{txnState: m.known[id], e: t.get(id)}
 	if s.e != nil && !s.e.isTransactional() && !m.Plants(mutantPlainStateCounts) {
 		s.e = nil // ignore non-transactional batches, whose writer did not have to present the transactional id
 	}
@@ -138,7 +138,7 @@ func (m *Term) stateOf(t *Table, id kafka.ProducerID) producerState {
 
 // keep stores the transaction state of a producer. It occasionally drops the state of producers that were evicted
 // from the table.
-func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
+func (m *LeaderTxns) keep(t *Table, id kafka.ProducerID, k txnState) {
 	const slack = 64
 	if len(m.known) > 2*t.Len()+slack {
 		m.Sweep(t)
@@ -148,8 +148,8 @@ func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 
 // Begin returns the Verification for a transactional batch. The result `verify` is true if the caller must first
 // ask the coordinator and fill in Txn, which is the case for a transaction's first batch in this leader epoch.
-func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Verification, verify bool) {
-	c = Verification{TransactionalID: transactionalID, Guard: Guard{m.epoch, m.sweeps}}
+func (m *LeaderTxns) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Verification, verify bool) {
+	c = Verification{TransactionalID: transactionalID, Guard: VerificationGuard{m.epoch, m.sweeps}}
 	s := m.stateOf(t, id)
 	if s.verified.isSet() && s.verified.Epoch == epoch && (s.transactionalID == transactionalID || m.Plants(mutantAnyTransactionalID)) {
 		c.Txn = s.verified
@@ -164,7 +164,7 @@ func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoc
 //	INVALID_PRODUCER_EPOCH   a newer instance of the producer has written
 //	INVALID_TXN_STATE        the transaction has ended in this partition since it was verified
 //	CONCURRENT_TRANSACTIONS  retry later: the verification must be repeated, or a transaction is in doubt
-func (m *Term) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
+func (m *LeaderTxns) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	s := m.stateOf(t, id)
 	switch {
 	case s.e != nil && epoch < s.e.epoch:
@@ -173,7 +173,7 @@ func (m *Term) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.
 		return kafka.ErrNone
 	case !c.Txn.isSet() || c.Txn.Producer != id || c.Txn.Epoch != epoch:
 		return kafka.ErrConcurrentTransactions
-	case c.Guard != Guard{m.epoch, m.sweeps} && !m.Plants(mutantVerificationOutlivesLeader):
+	case c.Guard != VerificationGuard{m.epoch, m.sweeps} && !m.Plants(mutantVerificationOutlivesLeader):
 		// the transaction's marker may have arrived without this leader having a record of it
 		return kafka.ErrConcurrentTransactions
 	case s.ended.isSet() && s.ended.compare(c.Txn) >= 0 && !m.Plants(mutantVerificationOutlivesMarker):
@@ -185,7 +185,7 @@ func (m *Term) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.
 	case order > 0:
 		return kafka.ErrInvalidTxnState
 	case order < 0 && !m.Plants(mutantHigherEpochJoins):
-		m.Doubt(t, id, s.first, DoubtOvertaken)
+		m.MarkInDoubt(t, id, s.first, DoubtOvertaken)
 		return kafka.ErrConcurrentTransactions
 	case s.doubt != "" && !m.Plants(mutantJoinsDoubt):
 		return kafka.ErrConcurrentTransactions
@@ -196,7 +196,7 @@ func (m *Term) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.
 // order compares the producer's open transaction with x, like cmp.Compare. If an earlier leader verified the open
 // transaction, its number is unknown and only the producer epochs are compared. That is safe because a coordinator
 // starts no transaction until the previous transaction's markers are committed.
-func (m *Term) order(s producerState, x Txn) int {
+func (m *LeaderTxns) order(s producerState, x Txn) int {
 	if s.verified.isSet() && !m.Plants(mutantIgnoresNumber) {
 		return s.verified.compare(x)
 	}
@@ -206,7 +206,7 @@ func (m *Term) order(s producerState, x Txn) int {
 // Check validates the sequence number of a transactional batch that Admit has accepted, like Table.Check. A retry
 // counts as a duplicate only within the open transaction, because a batch of an earlier transaction may have been
 // aborted.
-func (m *Term) Check(t *Table, c Verification, h record.Header, older kafka.ProducerID) (Verdict, error) {
+func (m *LeaderTxns) Check(t *Table, c Verification, h record.Header, older kafka.ProducerID) (Verdict, error) {
 	s := m.stateOf(t, h.ProducerID)
 	if !s.open && c.Txn.Version >= 2 && h.BaseSequence != 0 && !m.Plants(mutantAnyFirstSequence) {
 		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
@@ -223,10 +223,10 @@ func (m *Term) Check(t *Table, c Verification, h record.Header, older kafka.Prod
 
 // Joined records that a batch with the Verification c was appended, so that later batches of the transaction need
 // no verification.
-func (m *Term) Joined(t *Table, c Verification) {
+func (m *LeaderTxns) Joined(t *Table, c Verification) {
 	s := m.stateOf(t, c.Txn.Producer)
 	if s.open && (s.verified != c.Txn || s.transactionalID != c.TransactionalID) {
 		s.verified, s.transactionalID = c.Txn, strings.Clone(c.TransactionalID)
-		m.keep(t, c.Txn.Producer, s.known)
+		m.keep(t, c.Txn.Producer, s.txnState)
 	}
 }

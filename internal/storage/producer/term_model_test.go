@@ -3,7 +3,7 @@ package producer
 // Bounds of the model: one partition with two replicas, one producer id with two transactions, and its coordinator.
 // Every batch and every marker that was ever sent may arrive at any later moment, again and again. A budget says how often
 // the leader and the coordinator change, and whether the log is cut. The coordinator's metadata may be one leader epoch
-// ahead. Within these every interleaving is visited, with the real Table and Term in the loop.
+// ahead. Within these every interleaving is visited, with the real Table and LeaderTxns in the loop.
 //
 // What must hold, in the log of whoever leads:
 //
@@ -29,7 +29,7 @@ import (
 // Plants hides that of plant.None: the tests of this package have its planted faults.
 func (p planted) Plants(m mutant) bool { return p.broken == m }
 
-// Mutants of those who use a Term, which the model plays itself.
+// Mutants of those who use a LeaderTxns, which the model plays itself.
 const (
 	mutantAnswersEarly   mutant = 100 + iota // the leader answers before the marker is committed
 	mutantTakesOldAnswer                     // the coordinator takes the answer of a leader epoch before the one that it asked last
@@ -90,7 +90,7 @@ type termWorld struct {
 	leader, leaderEpoch     uint8
 	high, cutBelow          uint8
 	cut                     bool
-	known                   known
+	known                   txnState
 	verification            verification
 	txn, coordinator, asked uint8 // the present transaction; the leader epoch that its marker was sent for last
 	decided                 bool
@@ -118,12 +118,12 @@ func (s stored) header(at uint8) record.Header {
 type termStep struct {
 	termWorld
 	table *Table
-	term  *Term
+	term  *LeaderTxns
 	fault string
 }
 
 func (w termWorld) step(broken mutant) *termStep {
-	s := &termStep{termWorld: w, table: New(), term: NewTerm(kafka.LeaderEpoch(w.leaderEpoch), kafka.Offset(w.cutBelow))}
+	s := &termStep{termWorld: w, table: New(), term: NewLeaderTxns(kafka.LeaderEpoch(w.leaderEpoch), kafka.Offset(w.cutBelow))}
 	s.table.ForgetUnknown()
 	s.term.broken, s.term.known[termProducer] = broken, w.known
 	log := &s.logs[s.leader]
@@ -166,7 +166,7 @@ func (s *termStep) produce(sent, b uint8) {
 func (s *termStep) verified() {
 	v := s.verification
 	s.verification = verification{}
-	s.append(Verification{TransactionalID: "id", Guard: Guard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)}, Txn: s.name(v.into)}, v.sent, v.b)
+	s.append(Verification{TransactionalID: "id", Guard: VerificationGuard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)}, Txn: s.name(v.into)}, v.sent, v.b)
 }
 
 func (s *termStep) append(c Verification, sent, b uint8) {
@@ -242,7 +242,7 @@ func (w *termWorld) complete() {
 }
 
 func (w *termWorld) elect(leader uint8) {
-	w.leader, w.leaderEpoch, w.known = leader, w.leaderEpoch+1, known{}
+	w.leader, w.leaderEpoch, w.known = leader, w.leaderEpoch+1, txnState{}
 }
 
 // check returns what does not hold in the leader's log.

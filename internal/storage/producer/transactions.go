@@ -9,34 +9,34 @@ import (
 
 // transactions is the transaction state that a producer table keeps once its log has had a transaction.
 type transactions struct {
-	open []opened // the open transactions, ordered by first offset
+	open []openTxn // the open transactions, ordered by first offset
 	// ended lists the transactions whose markers may still be above the high watermark, with both offsets
 	// ascending. A transaction that began later and ended earlier than another cannot hold back the LSO, and is
 	// omitted.
-	ended []ended
+	ended []endedTxn
 	// gapEnd is the end offset of the last gap of lost records. The marker of a transaction that was open before
 	// that offset may have been in the gap.
 	gapEnd kafka.Offset
 }
 
-type opened struct {
+type openTxn struct {
 	producer kafka.ProducerID
 	first    kafka.Offset
 	since    kafka.Timestamp
 }
 
-type ended struct{ first, marker kafka.Offset }
+type endedTxn struct{ first, marker kafka.Offset }
 
 // endedMax limits the list of ended transactions when Settle is not called, as during a replay. Beyond the limit
 // the two oldest entries are merged, which can only hold back the LSO for longer.
 const endedMax = 1024
 
 func (x *transactions) search(first kafka.Offset) (int, bool) {
-	return slices.BinarySearchFunc(x.open, first, func(o opened, first kafka.Offset) int { return cmp.Compare(o.first, first) })
+	return slices.BinarySearchFunc(x.open, first, func(o openTxn, first kafka.Offset) int { return cmp.Compare(o.first, first) })
 }
 
 // begin adds an open transaction. It returns false if another transaction already begins at that offset.
-func (x *transactions) begin(o opened) bool {
+func (x *transactions) begin(o openTxn) bool {
 	i, taken := x.search(o.first)
 	if !taken {
 		x.open = slices.Insert(x.open, i, o)
@@ -55,12 +55,12 @@ func (x *transactions) end(first, marker kafka.Offset) {
 		x.ended[1].first = x.ended[0].first
 		x.ended = x.ended[1:]
 	}
-	x.ended = append(x.ended, ended{first, marker})
+	x.ended = append(x.ended, endedTxn{first, marker})
 }
 
 // settled returns the number of ended transactions whose markers are below the high watermark `high`.
 func (x *transactions) settled(high kafka.Offset) int {
-	n, _ := slices.BinarySearchFunc(x.ended, high, func(e ended, high kafka.Offset) int { return cmp.Compare(e.marker, high) })
+	n, _ := slices.BinarySearchFunc(x.ended, high, func(e endedTxn, high kafka.Offset) int { return cmp.Compare(e.marker, high) })
 	return n
 }
 

@@ -112,7 +112,7 @@ func TestTerm_ATransactionThatIsOpenAcrossAGapIsInDoubt(t *testing.T) {
 	add(table, record.Header{Attributes: 0x20, ProducerID: -1, LastOffsetDelta: 4, Count: 1}, 0)
 	add(table, inTxn(data(2, 0, 0, 1)), 0)
 	table = load(string(table.Clone().EncodeWindow()))
-	term := producer.NewTerm(0, 0)
+	term := producer.NewLeaderTxns(0, 0)
 	if open := term.Describe(table); len(open) != 2 || open[0].Doubt != producer.DoubtGap || open[1].Doubt != "" {
 		t.Errorf("open: %+v", open)
 	}

@@ -135,12 +135,12 @@ func (t *Table) decodeEnded(b []byte, p int) error {
 	if size < 0 || size > endedMax*windowEndedSize || int64(binary.BigEndian.Uint32(b[p+8:]))*windowEndedSize != int64(size) {
 		return corrupt(p, ErrTruncated, "%d bytes after the last producer", len(b)-p)
 	}
-	txns, last := t.noteTransaction(), ended{kafka.NoOffset, kafka.NoOffset}
+	txns, last := t.noteTransaction(), endedTxn{kafka.NoOffset, kafka.NoOffset}
 	if txns.gapEnd = kafka.Offset(binary.BigEndian.Uint64(b[p:])); txns.gapEnd < 0 || txns.gapEnd > t.end {
 		return corrupt(p, ErrContent, "a gap that ends at %d", txns.gapEnd)
 	}
 	for p += 12; p < len(b); p += windowEndedSize {
-		e := ended{kafka.Offset(binary.BigEndian.Uint64(b[p:])), kafka.Offset(binary.BigEndian.Uint64(b[p+8:]))}
+		e := endedTxn{kafka.Offset(binary.BigEndian.Uint64(b[p:])), kafka.Offset(binary.BigEndian.Uint64(b[p+8:]))}
 		if e.first <= last.first || e.marker <= max(last.marker, e.first) || e.marker >= t.end {
 			return corrupt(p, ErrContent, "a transaction from %d to %d", e.first, e.marker)
 		}

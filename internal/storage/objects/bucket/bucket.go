@@ -25,7 +25,7 @@ const pagesMax = objects.ListMax / 100
 type store struct {
 	settings config.Store
 	env      env.Env
-	keys     keys
+	keys     keySource
 	client   *s3.Client
 }
 
@@ -36,7 +36,7 @@ func Open(settings config.Store, e env.Env) (objects.Store, error) {
 		return nil, err
 	}
 	options := s3.Options{
-		HTTPClient:                 wire{transport},
+		HTTPClient:                 httpClient{transport},
 		UsePathStyle:               settings.PathStyle,
 		Retryer:                    aws.NopRetryer{},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
@@ -46,7 +46,7 @@ func Open(settings config.Store, e env.Env) (objects.Store, error) {
 	if settings.Endpoint != "" {
 		options.BaseEndpoint = &settings.Endpoint
 	}
-	return &store{settings: settings, env: e, keys: keysOf(settings, e), client: s3.New(options)}, nil
+	return &store{settings: settings, env: e, keys: keySourceOf(settings, e), client: s3.New(options)}, nil
 }
 
 func (s *store) key(name string) string { return path.Join(s.settings.Prefix, name) }
@@ -58,7 +58,7 @@ func (s *store) prefix(dir string) string { return strings.TrimPrefix(s.key(dir)
 // verifies.
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
 	sum := md5.Sum(content)
-	return s.try(ctx, "put", name, func(as login) error {
+	return s.try(ctx, "put", name, func(as signingKeys) error {
 		in := &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)), Body: bytes.NewReader(content),
 			ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}
 		s.askToEncrypt(in)
@@ -129,7 +129,7 @@ func (s *store) List(ctx context.Context, dir string) ([]objects.Entry, error) {
 }
 
 func (s *store) page(ctx context.Context, dir string, token *string) (page *s3.ListObjectsV2Output, err error) {
-	err = s.try(ctx, "list", dir, func(as login) (err error) {
+	err = s.try(ctx, "list", dir, func(as signingKeys) (err error) {
 		page, err = s.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.settings.Bucket, Prefix: new(s.prefix(dir)),
 			Delimiter: new("/"), ContinuationToken: token}, as.apply)
 		if err != nil {
@@ -137,9 +137,9 @@ func (s *store) page(ctx context.Context, dir string, token *string) (page *s3.L
 		}
 		switch next := aws.ToString(page.NextContinuationToken); {
 		case page.IsTruncated == nil:
-			return nonsense("it is not a listing")
+			return badResponse("it is not a listing")
 		case *page.IsTruncated && (next == "" || next == aws.ToString(token)):
-			return nonsense("it names no next page, although there is one")
+			return badResponse("it names no next page, although there is one")
 		}
 		return nil
 	})

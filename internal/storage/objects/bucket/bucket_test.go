@@ -132,8 +132,8 @@ func TestPausesGrowAndDiffer(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		s, pauses := w.open().(*store), map[time.Duration]bool{}
 		for range 20 {
-			pauses[s.pause(1)] = true
-			if first, last := s.pause(1), s.pause(attemptsMax); first > pauseFirst || last < pauseMax/2 || last > pauseMax {
+			pauses[s.backoff(1)] = true
+			if first, last := s.backoff(1), s.backoff(attemptsMax); first > pauseFirst || last < pauseMax/2 || last > pauseMax {
 				t.Fatalf("the first pause is %v, and the last %v", first, last)
 			}
 		}
@@ -344,7 +344,7 @@ func FuzzRefusal(f *testing.F) {
 	f.Add(404, []byte("<html>"))
 	f.Add(400, []byte("<Error><Code>InvalidRegion</Code><Region>r</Region></Error>"))
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
-		r := readRefusal(&http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))})
+		r := readErrorResponse(&http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))})
 		if v := diagnose(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" || strings.ContainsAny(printable(v.text), "\n\x1b") {
 			t.Errorf("got %+v", v)
 		}

@@ -28,7 +28,7 @@ func (s *store) Delete(ctx context.Context, allowed permit.Objects, name string)
 }
 
 func (s *store) deleteOne(ctx context.Context, name string) error {
-	err := s.try(ctx, "delete", name, func(as login) error {
+	err := s.try(ctx, "delete", name, func(as signingKeys) error {
 		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
 		return err
 	})
@@ -61,7 +61,7 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 			open = append(open, name)
 		}
 	}
-	n, err := s.deleteSideBySide(ctx, open)
+	n, err := s.deleteConcurrently(ctx, open)
 	return gone + n, cmp.Or(err, refused)
 }
 
@@ -76,7 +76,7 @@ func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[str
 	for _, name := range names {
 		batch.Objects = append(batch.Objects, types.ObjectIdentifier{Key: new(s.key(name))})
 	}
-	err := s.try(ctx, "delete", names[0], func(as login) error {
+	err := s.try(ctx, "delete", names[0], func(as signingKeys) error {
 		out, err := s.client.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: &s.settings.Bucket, Delete: batch}, as.apply, withMD5)
 		if err != nil {
 			return unlessDeclined(err)
@@ -95,8 +95,8 @@ func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[str
 // unlessDeclined returns nil if the error may only mean that a server, proxy or policy rejects batch deletions. Any
 // other error is returned unchanged.
 func unlessDeclined(err error) error {
-	r, is := errors.AsType[*refusal](err)
-	if is && r.meaning().retry == never && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
+	r, is := errors.AsType[*errorResponse](err)
+	if is && r.diagnose().retry == never && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
 		return nil
 	}
 	return err

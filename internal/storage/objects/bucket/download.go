@@ -30,7 +30,7 @@ type download struct {
 
 func (s *store) get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	d := download{from: from, most: int64(most), idleTimeout: getSilenceFirst}
-	err := s.try(ctx, "get", name, func(as login) error {
+	err := s.try(ctx, "get", name, func(as signingKeys) error {
 		had := len(d.content)
 		err := s.request(ctx, as, name, &d)
 		if err != nil && len(d.content) > had {
@@ -44,14 +44,14 @@ func (s *store) get(ctx context.Context, name string, from int64, most int) ([]b
 	return d.content, nil
 }
 
-func (s *store) request(ctx context.Context, as login, name string, d *download) error {
+func (s *store) request(ctx context.Context, as signingKeys, name string, d *download) error {
 	watched, cancel := context.WithCancel(ctx)
 	defer cancel()
 	silence, had := s.env.Clock.AfterFunc(d.idleTimeout, cancel), len(d.content)
 	defer silence.Stop()
 	out, err := s.client.GetObject(watched, &s3.GetObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
 		Range: new(fmt.Sprintf("bytes=%d-%d", d.from+int64(had), d.from+d.most-1))}, as.apply)
-	if r, is := errors.AsType[*refusal](err); is && r.status == http.StatusRequestedRangeNotSatisfiable {
+	if r, is := errors.AsType[*errorResponse](err); is && r.status == http.StatusRequestedRangeNotSatisfiable {
 		return nil
 	}
 	if err == nil {
@@ -61,7 +61,7 @@ func (s *store) request(ctx context.Context, as login, name string, d *download)
 	if err == nil || watched.Err() == nil {
 		return err
 	}
-	v := verdict{objects.Hangs, long, fmt.Sprintf("the store has been silent for %v; check it and the network", silenceLimit)}
+	v := diagnosis{objects.Hangs, long, fmt.Sprintf("the store has been silent for %v; check it and the network", silenceLimit)}
 	if d.idleTimeout == getSilenceLast && len(d.content) == had {
 		v.retry = never
 	}
@@ -78,25 +78,25 @@ func (d *download) read(out *s3.GetObjectOutput, moved func()) error {
 	case out.ContentRange != nil:
 		if _, err := fmt.Sscanf(*out.ContentRange, "bytes %d-%d/%d", &first, &last, &size); err != nil ||
 			first < 0 || first > from || size > from && last < min(end, size)-1 {
-			return nonsense(fmt.Sprintf("it has %q for %d bytes from %d", *out.ContentRange, end-from, from))
+			return badResponse(fmt.Sprintf("it has %q for %d bytes from %d", *out.ContentRange, end-from, from))
 		}
 	case out.ContentLength != nil && *out.ContentLength >= 0:
 		size = *out.ContentLength
 	default:
-		return nonsense("it does not say how long the object is")
+		return badResponse("it does not say how long the object is")
 	}
 	if size <= from {
 		return nil
 	}
 	body := progressBody{out.Body, moved}
 	if _, err := io.CopyN(io.Discard, body, from-first); err != nil {
-		return broken{err}
+		return connError{err}
 	}
 	had, wanted := len(d.content), int(min(end, size)-from)
 	d.content = slices.Grow(d.content, wanted)
 	n, err := io.ReadFull(body, d.content[had:had+wanted])
 	if d.content = d.content[:had+n]; err != nil {
-		return broken{err}
+		return connError{err}
 	}
 	return nil
 }

@@ -26,18 +26,18 @@ func (s *store) confirmEncrypted(out *s3.PutObjectOutput) error {
 	if s.settings.Encryption == "" || string(out.ServerSideEncryption) == s.settings.Encryption {
 		return nil
 	}
-	return verdict{objects.NoSettings, never, fmt.Sprintf("archive.s3.encryption asks for %s, and the store confirms %s; "+
+	return diagnosis{objects.NoSettings, never, fmt.Sprintf("archive.s3.encryption asks for %s, and the store confirms %s; "+
 		"remove the setting, and let the store encrypt in its own way", s.settings.Encryption, cmp.Or(out.ServerSideEncryption, "none"))}
 }
 
 // explainPut adds a hint about the encryption settings to a Put error that they may have caused. A bucket policy
 // that requires encryption reports only that access is denied.
 func (s *store) explainPut(err error) error {
-	r, is := errors.AsType[*refusal](err)
+	r, is := errors.AsType[*errorResponse](err)
 	if !is {
 		return err
 	}
-	v, asked := r.meaning(), s.settings.Encryption
+	v, asked := r.diagnose(), s.settings.Encryption
 	switch {
 	case v == accessDenied && asked == "":
 		v.text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
@@ -45,7 +45,7 @@ func (s *store) explainPut(err error) error {
 		v.text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
 			"and a KMS key needs kms:GenerateDataKey"
 	case v == declined && asked != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
-		v = verdict{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + asked + "; it may need https, or a KMS"}
+		v = diagnosis{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + asked + "; it may need https, or a KMS"}
 	default:
 		return err
 	}

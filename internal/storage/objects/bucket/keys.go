@@ -14,42 +14,42 @@ import (
 )
 
 // signingKeys holds the credentials and the region with which one request is signed.
-type login struct{ awskeys.Keys }
+type signingKeys struct{ awskeys.Keys }
 
-func (l login) apply(o *s3.Options) {
+func (l signingKeys) apply(o *s3.Options) {
 	o.Credentials = credentials.StaticCredentialsProvider{Value: l.Credentials}
 	o.Region = cmp.Or(l.Region, awskeys.DefaultRegion)
 }
 
 // keySource supplies the S3 credentials. It is queried before each request.
-type keys struct {
+type keySource struct {
 	source awskeys.Source
 	region string
 }
 
-func keysOf(s config.Store, e env.Env) keys {
+func keySourceOf(s config.Store, e env.Env) keySource {
 	switch {
 	case s.FromEnvironment:
-		return keys{&awskeys.Environment{Env: e, Setting: "archive.credentials=environment", Region: s.Region}, s.Region}
+		return keySource{&awskeys.Environment{Env: e, Setting: "archive.credentials=environment", Region: s.Region}, s.Region}
 	case s.CredentialsFile != "":
-		return keys{&awskeys.File{Env: e, Setting: "archive.s3.credentials.file", Name: s.CredentialsFile}, s.Region}
+		return keySource{&awskeys.File{Env: e, Setting: "archive.s3.credentials.file", Name: s.CredentialsFile}, s.Region}
 	}
-	return keys{awskeys.Fixed(s.AccessKey, s.SecretKey, ""), s.Region}
+	return keySource{awskeys.Fixed(s.AccessKey, s.SecretKey, ""), s.Region}
 }
 
 // current returns the credentials for the next request. Any error is a diagnosis.
-func (k keys) login(ctx context.Context) (login, error) {
+func (k keySource) current(ctx context.Context) (signingKeys, error) {
 	found, err := k.source.Keys(ctx)
 	switch {
 	case err == nil:
 		found.Region = cmp.Or(k.region, found.Region)
-		return login{found}, nil
+		return signingKeys{found}, nil
 	case err.Cause == awskeys.Unreadable:
-		return login{}, verdict{objects.NoSettings, never, err.Text}
+		return signingKeys{}, diagnosis{objects.NoSettings, never, err.Text}
 	case err.Cause == awskeys.Unreachable:
-		return login{}, verdict{objects.Unreachable, briefly, err.Text}
+		return signingKeys{}, diagnosis{objects.Unreachable, briefly, err.Text}
 	case err.Cause == awskeys.Refused:
-		return login{}, verdict{objects.Denied, briefly, err.Text}
+		return signingKeys{}, diagnosis{objects.Denied, briefly, err.Text}
 	}
-	return login{}, verdict{objects.NoSettings, briefly, err.Text}
+	return signingKeys{}, diagnosis{objects.NoSettings, briefly, err.Text}
 }

@@ -29,10 +29,10 @@ func (i interrupted) Unwrap() error { return i.error }
 
 // try repeats a request until it succeeds or the failure is final. Every request is safe to repeat, because objects
 // never change.
-func (s *store) try(ctx context.Context, verb, name string, request func(login) error) error {
+func (s *store) try(ctx context.Context, verb, name string, request func(signingKeys) error) error {
 	var firstFailed time.Time
 	for attempt := 1; ; attempt++ {
-		as, err := s.keys.login(ctx)
+		as, err := s.keys.current(ctx)
 		if err == nil {
 			err = request(as)
 		}
@@ -46,9 +46,9 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 		if attempt == 1 {
 			firstFailed = s.env.Clock.Now()
 		}
-		v, pause := diagnose(err), s.pause(attempt)
+		v, pause := diagnose(err), s.backoff(attempt)
 		if ctx.Err() != nil {
-			v = verdict{objects.Hangs, never, "the store has not answered in time"}
+			v = diagnosis{objects.Hangs, never, "the store has not answered in time"}
 		}
 		if attempt == attemptsMax || s.env.Clock.Since(firstFailed)+pause > v.retry || !clock.Wait(ctx, s.env.Clock, pause, nil) {
 			return objects.Errorf(v.cause, "%s %s: %s", verb, s.url(name), printable(as.Hide(v.text)))
@@ -58,7 +58,7 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 
 // backoff returns the delay after a failed attempt. The delay doubles with each attempt, and half of it is random,
 // so that brokers do not retry at the same moment.
-func (s *store) pause(attempt int) time.Duration {
+func (s *store) backoff(attempt int) time.Duration {
 	half := min(pauseFirst<<(attempt-1), pauseMax) / 2
 	return half + time.Duration(s.env.Rand.Uint64()%uint64(half))
 }

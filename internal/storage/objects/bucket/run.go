@@ -16,7 +16,7 @@ const deletionsAtOnce = 16
 
 // deleteConcurrently deletes each object with its own request. It starts no further requests once the store as a
 // whole fails.
-func (s *store) deleteSideBySide(ctx context.Context, names []string) (gone int, refused error) {
+func (s *store) deleteConcurrently(ctx context.Context, names []string) (gone int, refused error) {
 	var mu sync.Mutex
 	failures := 0
 	group, running := errgroup.WithContext(ctx)

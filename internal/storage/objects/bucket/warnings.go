@@ -38,8 +38,8 @@ func (s *store) Warnings(ctx context.Context) []string {
 // rules returns the bucket's lifecycle configuration, or nil if it has none. The result is the raw XML, because the
 // SDK drops elements that it does not know.
 func (s *store) rules(ctx context.Context) (document []byte, err error) {
-	err = s.try(ctx, "ask", "", func(as login) error {
-		var kept keeping
+	err = s.try(ctx, "ask", "", func(as signingKeys) error {
+		var kept recordingClient
 		_, err := s.client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &s.settings.Bucket},
 			as.apply, func(o *s3.Options) { kept.HTTPClient, o.HTTPClient = o.HTTPClient, &kept })
 		if document = kept.document; document != nil {
@@ -51,12 +51,12 @@ func (s *store) rules(ctx context.Context) (document []byte, err error) {
 }
 
 // recordingClient is an HTTP client that saves the body of a successful response.
-type keeping struct {
+type recordingClient struct {
 	s3.HTTPClient
 	document []byte
 }
 
-func (k *keeping) Do(q *http.Request) (*http.Response, error) {
+func (k *recordingClient) Do(q *http.Request) (*http.Response, error) {
 	p, err := k.HTTPClient.Do(q)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (k *keeping) Do(q *http.Request) (*http.Response, error) {
 }
 
 func (s *store) isVersioned(ctx context.Context) (is bool, err error) {
-	err = s.try(ctx, "ask", "", func(as login) error {
+	err = s.try(ctx, "ask", "", func(as signingKeys) error {
 		out, err := s.client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &s.settings.Bucket}, as.apply)
 		is = err == nil && out.Status == types.BucketVersioningStatusEnabled
 		return unlessAbsent(err)
@@ -78,7 +78,7 @@ func (s *store) isVersioned(ctx context.Context) (is bool, err error) {
 // unlessAbsent returns nil if the error means that the bucket lacks the setting or the server lacks the feature.
 // Any other error is returned unchanged.
 func unlessAbsent(err error) error {
-	r, is := errors.AsType[*refusal](err)
+	r, is := errors.AsType[*errorResponse](err)
 	if is && (r.status == http.StatusNotFound && r.Code != "NoSuchBucket" || r.status == http.StatusNotImplemented) {
 		return nil
 	}

@@ -24,16 +24,16 @@ import (
 )
 
 const (
-	dialLimit    = 3 * time.Second
-	silenceLimit = 30 * time.Second
-	fileMax      = 1 << 20 // the size limit for a file of keys or CA certificates
-	refusalMax   = 64 << 10
-	documentMax  = 8 << 20 // the size limit for a response; a page of 1,000 of the longest names is under 2 MiB
+	dialLimit        = 3 * time.Second
+	silenceLimit     = 30 * time.Second
+	fileMax          = 1 << 20 // the size limit for a file of keys or CA certificates
+	errorResponseMax = 64 << 10
+	documentMax      = 8 << 20 // the size limit for a response; a page of 1,000 of the longest names is under 2 MiB
 )
 
 func newTransport(caFile string, e env.Env) (*http.Transport, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer(e), DisableCompression: true,
-		MaxIdleConnsPerHost: objects.CallsMax, MaxResponseHeaderBytes: refusalMax, TLSHandshakeTimeout: 2 * dialLimit,
+		MaxIdleConnsPerHost: objects.CallsMax, MaxResponseHeaderBytes: errorResponseMax, TLSHandshakeTimeout: 2 * dialLimit,
 		ExpectContinueTimeout: time.Second, IdleConnTimeout: silenceLimit,
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if caFile == "" {
@@ -51,40 +51,40 @@ func newTransport(caFile string, e env.Env) (*http.Transport, error) {
 }
 
 // dialError wraps the failure to establish a connection to the store.
-type undialled struct{ error }
+type dialError struct{ error }
 
-func (u undialled) Unwrap() error { return u.error }
+func (u dialError) Unwrap() error { return u.error }
 
 func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
 	return func(_ context.Context, _, address string) (net.Conn, error) {
 		c, err := e.Net.Dial(address, dialLimit)
 		if err != nil {
-			return nil, undialled{err}
+			return nil, dialError{err}
 		}
-		return watched{c, e.Clock, new(atomic.Int64)}, nil
+		return idleTimeoutConn{c, e.Clock, new(atomic.Int64)}, nil
 	}
 }
 
 // idleTimeoutConn is a connection that fails when no bytes pass in either direction for too long. A slow upload has
 // no overall time limit.
-type watched struct {
+type idleTimeoutConn struct {
 	net.Conn
 	clock   clock.Clock
 	sending *atomic.Int64 // the size of the current request, whose progress socket buffers may hide
 }
 
-func (w watched) extend() error {
-	return w.SetDeadline(w.clock.Now().Add(silenceLimit + objects.Draining(w.sending.Load())))
+func (w idleTimeoutConn) extend() error {
+	return w.SetDeadline(w.clock.Now().Add(silenceLimit + objects.DrainTime(w.sending.Load())))
 }
 
-func (w watched) Read(p []byte) (int, error) {
+func (w idleTimeoutConn) Read(p []byte) (int, error) {
 	if err := w.extend(); err != nil {
 		return 0, err
 	}
 	return w.Conn.Read(p)
 }
 
-func (w watched) Write(p []byte) (int, error) {
+func (w idleTimeoutConn) Write(p []byte) (int, error) {
 	if err := w.extend(); err != nil {
 		return 0, err
 	}
@@ -104,7 +104,7 @@ func withSize(q *http.Request) *http.Request {
 		for secured, is := c.(*tls.Conn); is; secured, is = c.(*tls.Conn) {
 			c = secured.NetConn()
 		}
-		if w, is := c.(watched); is {
+		if w, is := c.(idleTimeoutConn); is {
 			w.sending.Store(q.ContentLength)
 		}
 	}}))
@@ -126,9 +126,9 @@ func (m progressBody) Read(p []byte) (int, error) {
 
 // httpClient is the HTTP client given to the AWS SDK. It follows no redirects, and parses error responses itself,
 // because the SDK drops the region that they name.
-type wire struct{ transport http.RoundTripper }
+type httpClient struct{ transport http.RoundTripper }
 
-func (w wire) Do(q *http.Request) (*http.Response, error) {
+func (w httpClient) Do(q *http.Request) (*http.Response, error) {
 	q.Header.Set("Accept-Encoding", "identity")
 	moved := func() { objects.ReportProgress(q.Context()) }
 	if q.ContentLength > 0 {
@@ -136,7 +136,7 @@ func (w wire) Do(q *http.Request) (*http.Response, error) {
 	}
 	p, err := w.transport.RoundTrip(withSize(q))
 	if err != nil {
-		return nil, broken{err}
+		return nil, connError{err}
 	}
 	if p.StatusCode/100 == 2 {
 		p.Body = progressBody{p.Body, moved}
@@ -146,24 +146,24 @@ func (w wire) Do(q *http.Request) (*http.Response, error) {
 	}
 	defer p.Body.Close()
 	if p.StatusCode/100 != 2 {
-		return nil, readRefusal(p)
+		return nil, readErrorResponse(p)
 	}
 	document, err := io.ReadAll(io.LimitReader(p.Body, documentMax))
 	switch {
 	case err != nil:
-		return nil, broken{err}
+		return nil, connError{err}
 	case len(document) == documentMax:
-		return nil, nonsense("it is too long")
+		return nil, badResponse("it is too long")
 	}
 	whole := *p
 	whole.Body = io.NopCloser(bytes.NewReader(document))
 	return &whole, nil
 }
 
-func readRefusal(p *http.Response) *refusal {
-	r := &refusal{}
-	if xml.NewDecoder(io.LimitReader(p.Body, refusalMax)).Decode(r) != nil {
-		r = &refusal{} // the body is not S3's XML, such as a proxy's error page, so only the status is used
+func readErrorResponse(p *http.Response) *errorResponse {
+	r := &errorResponse{}
+	if xml.NewDecoder(io.LimitReader(p.Body, errorResponseMax)).Decode(r) != nil {
+		r = &errorResponse{} // the body is not S3's XML, such as a proxy's error page, so only the status is used
 	}
 	r.status, r.Region = p.StatusCode, cmp.Or(p.Header.Get("X-Amz-Bucket-Region"), r.Region)
 	return r

@@ -34,12 +34,12 @@ type Sample struct {
 }
 
 // agedQueue is a WriteQueue together with the age of its current write.
-type aging struct {
+type agedQueue struct {
 	WriteQueue
 	age time.Duration
 }
 
-func (a *aging) tick(now WriteQueue) {
+func (a *agedQueue) tick(now WriteQueue) {
 	a.age += Tick
 	if !now.Busy || now != a.WriteQueue {
 		a.age = 0
@@ -48,8 +48,8 @@ func (a *aging) tick(now WriteQueue) {
 }
 
 // Detector decides from successive samples whether one disk is hung. The zero value reports a healthy disk.
-type Watch struct {
-	probe, round, bulk aging
+type Detector struct {
+	probe, round, bulk agedQueue
 	progress           int64
 	quiet              time.Duration // the time since any write last completed
 	hangs              time.Duration // how long the disk has been hung, or 0
@@ -59,7 +59,7 @@ type Watch struct {
 }
 
 // Observe processes the sample of one tick. The field s.Probe.Count must be the number of completed probe writes.
-func (w *Watch) Observe(s Sample) {
+func (w *Detector) Observe(s Sample) {
 	w.probe.tick(s.Probe)
 	w.round.tick(s.Round)
 	w.bulk.tick(s.Bulk)
@@ -80,7 +80,7 @@ func (w *Watch) Observe(s Sample) {
 
 // Age returns how long the current probe write has been running. If the disk is not being probed, the age of the
 // current flush round counts too.
-func (w *Watch) Age(probed bool) time.Duration {
+func (w *Detector) Age(probed bool) time.Duration {
 	if probed {
 		return w.probe.age
 	}
@@ -88,4 +88,4 @@ func (w *Watch) Age(probed bool) time.Duration {
 }
 
 // Hangs returns how long the disk has been hung, or 0 if it is not hung.
-func (w *Watch) Hangs() time.Duration { return w.hangs }
+func (w *Detector) Hangs() time.Duration { return w.hangs }

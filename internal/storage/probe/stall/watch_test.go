@@ -39,7 +39,7 @@ func TestWatch(t *testing.T) {
 		"one file hangs":      {{59 * s, bulkWaits, false}, {2 * s, bulkWaits, true}, {s, bulkEnds, false}, {time.Hour, bulkEnds, false}},
 		"no room for a probe": {{4 * s, roundWaits, false}, {2 * s, roundWaits, true}, {stall.Tick, roundEnds, false}},
 	} {
-		w, sample := stall.Watch{}, stall.Sample{Probed: true}
+		w, sample := stall.Detector{}, stall.Sample{Probed: true}
 		for i, p := range phases {
 			for range p.lasts / stall.Tick {
 				p.each(&sample)
