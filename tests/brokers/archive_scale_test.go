@@ -40,7 +40,7 @@ func (v vault) costOf(work func()) (c cost) {
 	})
 	defer v.store.SetLatency(nil, nil)
 	before := allocatedBytes()
-	c.cpu = sizetest.Work(v.t, work)
+	c.cpu = sizetest.CPUTime(v.t, work)
 	c.calls, c.bytes, c.allocated = calls.Load(), bytes.Load(), allocatedBytes()-before
 	return c
 }

@@ -44,21 +44,21 @@ var (
 // Each producer writes soundRecords first, and then doomedRecords.
 const soundRecords, doomedRecords = 3, 7
 
-// drop is one producer with one mishap.
-type drop struct {
+// dropCase is one producer with one mishap.
+type dropCase struct {
 	*careless
 	mode   string
 	mishap mishap
 }
 
-func (d drop) topic() string {
+func (d dropCase) topic() string {
 	return d.mishap.name + "-" + d.name + "-" + strings.ReplaceAll(d.mode, "=", "")
 }
 
-func (d drop) handSound() error  { return d.hand(d.topic(), soundRecords, smallRecord) }
-func (d drop) handDoomed() error { return d.hand(d.topic(), doomedRecords, d.mishap.size) }
-func (d drop) await() error      { return d.flush(d.topic()) }
-func (d drop) end() error        { return d.close(d.topic()) }
+func (d dropCase) handSound() error  { return d.hand(d.topic(), soundRecords, smallRecord) }
+func (d dropCase) handDoomed() error { return d.hand(d.topic(), doomedRecords, d.mishap.size) }
+func (d dropCase) await() error      { return d.flush(d.topic()) }
+func (d dropCase) end() error        { return d.close(d.topic()) }
 
 // TestSignsOfCarelessClients compares the signs with what is really missing. A full run writes docs/reference/signs-clients.md.
 func TestSignsOfCarelessClients(t *testing.T) {
@@ -67,20 +67,20 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{config.DropTimeoutKey + "=20000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"}})
 	cl := rig.NewClient(t, c.Addr())
-	play := func(of []mishap, steps ...func(drop) error) {
+	play := func(of []mishap, steps ...func(dropCase) error) {
 		t.Helper()
 		sideBySide(t, programs, func(p *careless) error { return p.play(of, steps) })
 	}
-	play(mishaps, func(d drop) error { return d.createTopic(t, cl) })
-	play(mishaps, func(d drop) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, drop.handSound, drop.await)
+	play(mishaps, func(d dropCase) error { return d.createTopic(t, cl) })
+	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handSound, dropCase.await)
 	denyWrites(t, c, cl, noRight.name)
-	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, drop.handDoomed, drop.await, drop.end)
+	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, dropCase.handDoomed, dropCase.await, dropCase.end)
 
 	must(t, c.Node(3).Stop(time.Minute))
-	play([]mishap{outageThenEnd, outageThenMore}, drop.handDoomed, drop.await)
-	play([]mishap{outageThenEnd}, drop.end)
+	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handDoomed, dropCase.await)
+	play([]mishap{outageThenEnd}, dropCase.end)
 	must(t, c.Start())
-	play([]mishap{outageThenMore}, func(d drop) error { return c.WaitISR(time.Minute, d.topic()) }, drop.handSound, drop.await, drop.end)
+	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound, dropCase.await, dropCase.end)
 
 	page := signsPage + judgeDrops(t, c, programs)
 	t.Log(page)
@@ -92,11 +92,11 @@ func TestSignsOfCarelessClients(t *testing.T) {
 }
 
 // play takes each step with all producers before the next, so that they wait at the same time.
-func (p *careless) play(of []mishap, steps []func(drop) error) error {
+func (p *careless) play(of []mishap, steps []func(dropCase) error) error {
 	for _, step := range steps {
 		for _, m := range of {
 			for _, mode := range carelessModes {
-				if err := step(drop{p, mode, m}); err != nil {
+				if err := step(dropCase{p, mode, m}); err != nil {
 					return err
 				}
 			}
@@ -106,7 +106,7 @@ func (p *careless) play(of []mishap, steps []func(drop) error) error {
 }
 
 // createTopic makes one that broker 1 leads. That of an outage takes no writes without broker 3.
-func (d drop) createTopic(t *testing.T, cl *kgo.Client) error {
+func (d dropCase) createTopic(t *testing.T, cl *kgo.Client) error {
 	replicas := []int32{1, 2}
 	if d.mishap.isOutage {
 		replicas[1] = 3
@@ -156,7 +156,7 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 		for _, p := range programs {
 			fmt.Fprintf(&page, "| %s %s |", p.name, p.version)
 			for _, m := range mishaps {
-				d := drop{p, mode, m}
+				d := dropCase{p, mode, m}
 				fmt.Fprintf(&page, " %s |", d.judge(t, seen[d.topic()], p.missing(t, c.Addr(), d.topic())))
 			}
 			page.WriteString("\n")
@@ -166,7 +166,7 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 }
 
 // judge returns a cell of the table.
-func (d drop) judge(t *testing.T, seen sighting, missing int64) string {
+func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 	var words []string
 	for _, kind := range signs.Kinds() {
 		n := seen.signs[kind]
@@ -192,7 +192,7 @@ func (d drop) judge(t *testing.T, seen sighting, missing int64) string {
 }
 
 // dueSign is what brokers must see by themselves; empty: they cannot know.
-func (d drop) dueSign() signs.Kind {
+func (d dropCase) dueSign() signs.Kind {
 	isIdempotent := d.mode == withIdempotence || d.name == "Java" || d.name == "franz-go" || d.name == "kafka-python"
 	switch {
 	case d.mishap == tooLargeForClient && d.name != "KafkaJS": // which has no limit

@@ -62,7 +62,7 @@ func fuzzInTurn(ctx context.Context, runs []*outcome, b budget, run func(context
 		t := &turn{runs: []*outcome{o}}
 		t.take(ctx, b.turn(), run)
 		turns = append(turns, t)
-		if t.ending != outOfBudget {
+		if t.status != outOfBudget {
 			last = o.suite.name
 		}
 	}

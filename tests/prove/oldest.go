@@ -25,7 +25,7 @@ func (o options) proveOldest(ctx context.Context, p *proof, rows page, env []str
 	fuzzed, err := fuzz(ctx, o.budget, run)
 	takeTurns(ctx, others, o.lanes, o.budget.turn(), run)
 	for _, t := range slices.Concat(worlds, fuzzed, others) {
-		if t.ending == notBegun {
+		if t.status == notBegun {
 			continue
 		}
 		for _, r := range t.runs {
@@ -33,7 +33,7 @@ func (o options) proveOldest(ctx context.Context, p *proof, rows page, env []str
 		}
 		if t.promise.text != "" {
 			rows.renew(t, *p)
-			fmt.Fprintf(w, "== %s: %s\n", endings[t.ending], t.promise.text)
+			fmt.Fprintf(w, "== %s: %s\n", statusTexts[t.status], t.promise.text)
 		}
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -42,7 +42,7 @@ func (o options) proveOldest(ctx context.Context, p *proof, rows page, env []str
 	return err
 }
 
-var endings = map[ending]string{
+var statusTexts = map[turnStatus]string{
 	finished:    "tried",
 	outOfBudget: "cut off by the end of the run",
 	tooLong:     "too long for a turn; the next one has small counts, and make prove has no limit",

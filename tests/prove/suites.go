@@ -51,7 +51,7 @@ const manyMembers = "^TestManyMembersConverge$"
 const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 
 // hourLongTest matches the test of package compact that runs for an hour.
-const anHour = "^TestBytesOnDiskStayBounded$"
+const hourLongTest = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker matches the tests of package compat that need only one broker.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*)$"
@@ -62,7 +62,7 @@ const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestT
 
 // guideShareTests matches the tests of package compat that run the user guide's share consumers. These tests start
 // their own brokers.
-const guideQueues = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$"
+const guideShareTests = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$"
 
 // dropEvidenceTests matches the tests of package compat about detecting records that producers drop.
 const dropEvidenceTests = "^TestSigns"
@@ -81,7 +81,7 @@ var suites = []suite{
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
-		args: []string{"-run", anHour}},
+		args: []string{"-run", hourLongTest}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
 	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestKillNothingIsLost TestKillAllNothingIsLost TestUndeleteNothingIsLost TestGrowAndShrink"},
@@ -90,7 +90,7 @@ var suites = []suite{
 	{name: "powercut", pkg: "./tests/faults/powercut", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 2,
 		ci: "TestPowerCutOfThreeNothingIsLost TestPowerCutOfThreeCatchesPlantedFaults"},
 	{name: "compact", pkg: "./tests/faults/compact", tags: "rig", full: 40 * time.Minute, parallel: 4,
-		args: []string{"-skip", anHour}},
+		args: []string{"-skip", hourLongTest}},
 	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 90 * time.Minute, ci: "TestCopierCopiesOnce"},
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
@@ -98,14 +98,14 @@ var suites = []suite{
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", manyBrokers + "|" + exactlyOnce + "|" + guideQueues + "|" + dropEvidenceTests},
+		args: []string{"-skip", manyBrokers + "|" + exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests},
 		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", oneBroker + "|" + exactlyOnce + "|" + guideQueues + "|" + dropEvidenceTests},
+		args: []string{"-skip", oneBroker + "|" + exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests},
 		env:  []string{"HOLDFAST_COMPAT_BROKERS=3"}},
 	{name: "programs", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 2, args: []string{"-run", exactlyOnce},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
-	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideQueues}},
+	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideShareTests}},
 	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},

@@ -35,10 +35,10 @@ const turnDivisor = 5
 var leadingSuites = []string{"mirror", "cluster-tls", "disks"}
 
 // turnStatus says whether a turn has started, has finished or was cut off.
-type ending int
+type turnStatus int
 
 const (
-	notBegun ending = iota
+	notBegun turnStatus = iota
 	finished
 	outOfBudget // outOfBudget means that the whole run ended during the turn. The promise remains the oldest.
 	tooLong     // tooLong means that the tests exceeded the time limit of a turn.
@@ -48,7 +48,7 @@ const (
 type turn struct {
 	promise promise
 	runs    []*outcome
-	ending  ending
+	status  turnStatus
 }
 
 // lastTried returns the commit that determines the age of a row. It returns "" if the row has no passing result and
@@ -121,7 +121,7 @@ func (t *turn) isAlone() bool {
 
 // conflictsWith reports whether two turns must not run concurrently: either turn needs the machine alone, or both
 // use the same suite, whose ports would clash.
-func (t *turn) disturbs(other *turn) bool {
+func (t *turn) conflictsWith(other *turn) bool {
 	return t.isAlone() || other.isAlone() || slices.ContainsFunc(t.runs, func(o *outcome) bool { return other.promise.needs(o.suite.name) })
 }
 
@@ -129,7 +129,7 @@ func (t *turn) disturbs(other *turn) bool {
 // turn overtakes a turn that is waiting to run alone.
 func nextTurn(waiting, running []*turn) int {
 	for i, t := range waiting {
-		if !slices.ContainsFunc(running, t.disturbs) {
+		if !slices.ContainsFunc(running, t.conflictsWith) {
 			return i
 		}
 		if t.isAlone() {
@@ -173,13 +173,13 @@ func (t *turn) take(ctx context.Context, limit time.Duration, run func(context.C
 			continue
 		}
 		o.forgetUnfinished()
-		t.runs, t.ending = t.runs[:i+1], outOfBudget
+		t.runs, t.status = t.runs[:i+1], outOfBudget
 		if errors.Is(context.Cause(ctx), errTooLong) {
-			t.ending = tooLong
+			t.status = tooLong
 		}
 		return
 	}
-	t.ending = finished
+	t.status = finished
 }
 
 // forgetUnfinished marks a suite's run as cut off, and discards the tests that had not finished.
@@ -204,7 +204,7 @@ func (t *turn) hasFailed() bool {
 func (p page) renew(t *turn, got proof) {
 	r := cmp.Or(p[t.promise.text], row{result: notRun, run: "-"})
 	switch {
-	case t.ending == finished:
+	case t.status == finished:
 		got.runs = nil
 		for _, o := range t.runs {
 			got.runs = append(got.runs, *o)
@@ -212,7 +212,7 @@ func (p page) renew(t *turn, got proof) {
 		p.update([]promise{t.promise}, got)
 	case t.hasFailed():
 		p[t.promise.text] = row{result: failure + ": before its turn was cut off", run: got.stamp()}
-	case t.ending == tooLong:
+	case t.status == tooLong:
 		r.run, _, _ = strings.Cut(r.run, cutOffAt)
 		r.run += cutOffAt + strings.TrimSuffix(got.commit, withChanges) + "*"
 		p[t.promise.text] = r

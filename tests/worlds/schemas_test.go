@@ -34,14 +34,14 @@ func (s *site) registries() (all []schemacopy.Registry) {
 
 // typed is a topic in which each record has a new schema.
 type typed struct {
-	*meanings.Book
+	*meanings.Ledger
 	w    *world
 	site *site
 }
 
 func (s *site) newTyped(topic string) typed {
 	s.createTopic(topic, 1)
-	return typed{Book: &meanings.Book{Topic: topic}, w: s.w, site: s}
+	return typed{Ledger: &meanings.Ledger{Topic: topic}, w: s.w, site: s}
 }
 
 // unlessFinding fails the world for an answer that is wrong, and returns any other error.
@@ -98,7 +98,7 @@ func (t typed) checkIDs(at *site, c claim) {
 			if e.Answered.Before(c.since) {
 				return t.unlessFinding(c.what, t.Decode(ctx, brokers[i%len(brokers)], e.Key(), e.Value()))
 			}
-			wasLost, err := t.Revive(ctx, brokers[i%len(brokers)], e)
+			wasLost, err := t.RestoreIfLost(ctx, brokers[i%len(brokers)], e)
 			if wasLost {
 				t.w.tried("a missing id comes back")
 			}

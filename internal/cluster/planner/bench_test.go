@@ -76,7 +76,7 @@ func BenchmarkMake(b *testing.B) {
 		for _, partitions := range []int{20_000, 200_000} {
 			b.Run(fmt.Sprint(x.name, "/", partitions), func(b *testing.B) {
 				in, moves := large(b, partitions, x.racks, x.wish), 0
-				work := sizetest.Work(b, func() {
+				work := sizetest.CPUTime(b, func() {
 					for b.Loop() {
 						plan := planner.Make(in)
 						plan.Next()
@@ -96,7 +96,7 @@ func TestMake_ALargeCluster(t *testing.T) {
 	for _, x := range largeCases {
 		in := large(t, partitions, x.racks, x.wish)
 		var plan *planner.Plan
-		if work := sizetest.Work(t, func() { plan = planner.Make(in) }); sizetest.Full() && !testing.Short() && work > time.Second {
+		if work := sizetest.CPUTime(t, func() { plan = planner.Make(in) }); sizetest.Full() && !testing.Short() && work > time.Second {
 			t.Errorf("%s takes %s", x.name, work)
 		}
 		all := plan.Status().Brokers

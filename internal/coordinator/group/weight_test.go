@@ -303,7 +303,7 @@ func TestList_TakesLongFilters(t *testing.T) {
 		q.StatesFilter = append(q.StatesFilter, "Dead?")
 	}
 	listed := 0
-	if took := sizetest.Work(t, func() { listed = len(r.m.List(&q).Value) }); listed != 0 || took > 5*time.Second {
+	if took := sizetest.CPUTime(t, func() { listed = len(r.m.List(&q).Value) }); listed != 0 || took > 5*time.Second {
 		t.Errorf("%d groups after %v", listed, took)
 	}
 }

@@ -197,7 +197,7 @@ func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
 		return [3]int64{s.calls.Load(), s.size.Load(), int64(stats.TotalAlloc)}
 	}
 	before := now()
-	cpu := sizetest.Work(t, func() { work(s, t) })
+	cpu := sizetest.CPUTime(t, func() { work(s, t) })
 	c := now()
 	for i := range c {
 		c[i] -= before[i]

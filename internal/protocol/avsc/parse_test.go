@@ -185,7 +185,7 @@ func TestParse_LargeInputTakesLittleWork(t *testing.T) {
 		{`{"type":"int","p":1e999999999}`, "<nil>"},
 	} {
 		var err error
-		work := sizetest.Work(t, func() { _, err = avsc.Parse(source(c.text)) })
+		work := sizetest.CPUTime(t, func() { _, err = avsc.Parse(source(c.text)) })
 		t.Logf("%.30q: %v", c.text, work)
 		if !strings.Contains(fmt.Sprint(err), c.want) || work > 10*time.Second {
 			t.Errorf("%.60s: %v after %v, want %s", c.text, err, work, c.want)

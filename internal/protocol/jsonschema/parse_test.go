@@ -149,7 +149,7 @@ func TestLargeSchemasAreBounded(t *testing.T) {
 		var err error
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		work := sizetest.Work(t, func() {
+		work := sizetest.CPUTime(t, func() {
 			var reader schema.Parsed
 			if reader, err = Parse(schema.Source{Text: strings.ReplaceAll(c.text, "TYPE", `{"type":"number"}`)}); err != nil {
 				return

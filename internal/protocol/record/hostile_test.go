@@ -177,7 +177,7 @@ func TestFrames_ManyEmptyOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 		payload = append(payload, bytes.Repeat(empty, 1<<20/len(empty))...)
-		took := sizetest.Work(t, func() { _, err = record.ValidateProduce(wrap(codec, payload, 3), open) })
+		took := sizetest.CPUTime(t, func() { _, err = record.ValidateProduce(wrap(codec, payload, 3), open) })
 		t.Logf("%v: %d empty frames: %v, %v", codec, 1<<20/len(empty), took, err)
 		if took > 2*time.Second {
 			t.Errorf("%v: %v", codec, took)

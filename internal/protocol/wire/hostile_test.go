@@ -17,7 +17,7 @@ import (
 // once, wherever a tag section may stand. (A decoder that loops over the count
 // without looking at its input spends two minutes on seven bytes.)
 func TestTagBomb(t *testing.T) {
-	if took := sizetest.Work(t, func() { decodeTagBombs(t) }); took > 20*time.Second {
+	if took := sizetest.CPUTime(t, func() { decodeTagBombs(t) }); took > 20*time.Second {
 		t.Fatalf("took %v", took)
 	}
 }

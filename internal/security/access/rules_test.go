@@ -114,7 +114,7 @@ func TestDecide_HoweverManyOthers(t *testing.T) {
 // TestRules_ManyStayQuick: 100,000 rules can be made one by one, and a decision among
 // them looks at few.
 func TestRules_ManyStayQuick(t *testing.T) {
-	if took := sizetest.Work(t, func() { decideAmongMany(t) }); took > 30*time.Second {
+	if took := sizetest.CPUTime(t, func() { decideAmongMany(t) }); took > 30*time.Second {
 		t.Errorf("took %v", took)
 	}
 }

@@ -612,7 +612,7 @@ func TestWound_TakesNoLongerThanReading(t *testing.T) {
 	must(t, err)
 	rot := scrubAll(t, l)[0]
 	var w *log.Wound
-	if took := sizetest.Work(t, func() { w, err = l.Wound(rot) }); err != nil || w == nil || took > 5*time.Second { // 20 ms
+	if took := sizetest.CPUTime(t, func() { w, err = l.Wound(rot) }); err != nil || w == nil || took > 5*time.Second { // 20 ms
 		t.Errorf("%+v, %v after %v", w, err, took)
 	}
 	must(t, l.Close())

@@ -83,12 +83,12 @@ func TestMoveOverSASLWithACLs(t *testing.T) {
 	m.here.KillAll()
 	m.here.Set(settings(password)...)
 	m.here.Start()
-	m.here.AwaitSaid("its users: the link's user lacks the right", "mirror", "check", old)
+	m.here.AwaitOutput("its users: the link's user lacks the right", "mirror", "check", old)
 	m.run(1)
 
 	// With rights on the cluster, the check also learns who is missing here.
 	grant(kadm.NewACLs().Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs).ResourcePatternType(kadm.ACLPatternLiteral))
-	m.here.AwaitSaid("User:"+user, "mirror", "check", old)
+	m.here.AwaitOutput("User:"+user, "mirror", "check", old)
 
 	shown += m.here.Do("mirror", "status")
 	for _, p := range m.here.Places {
@@ -324,6 +324,6 @@ func (m *move) writeOnBothSides() {
 		l[0].To != l[0].From+1 {
 		t.Errorf("got %+v, want only offset %d of %s-1", l, forgotten.Offset, transactional)
 	}
-	m.here.AwaitSaid(transactional+"-1", "mirror", "status", old)
-	m.here.AwaitSaid(transactional, "cluster", "health")
+	m.here.AwaitOutput(transactional+"-1", "mirror", "status", old)
+	m.here.AwaitOutput(transactional, "cluster", "health")
 }

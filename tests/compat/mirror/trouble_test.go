@@ -70,8 +70,8 @@ func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 		return p.State == mirrorcall.Diverged && p.End == 150
 	}
 	here.AwaitPartitions(old, "two partitions have diverged", stopped)
-	here.AwaitSaid("diverged", "mirror", "status", old)
-	here.AwaitSaid("diverged", "cluster", "health")
+	here.AwaitOutput("diverged", "mirror", "status", old)
+	here.AwaitOutput("diverged", "cluster", "health")
 	here.Refuses("the only copy", "mirror", "promote", "--link", old, "--yes")
 	here.KillAll()
 	here.Start()

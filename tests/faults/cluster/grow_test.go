@@ -47,7 +47,7 @@ type growth struct {
 	ledger *rig.Ledger
 	load   *rig.Load
 	// chronicle ends the watch on the metadata logs.
-	chronicle func() *cluster.Chronicle
+	chronicle func() *cluster.MetadataHistory
 }
 
 const growthWait = 3 * time.Minute
@@ -81,17 +81,17 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	return g
 }
 
-func watchMetadata(t *testing.T, nodes []*cluster.Node) (end func() *cluster.Chronicle) {
+func watchMetadata(t *testing.T, nodes []*cluster.Node) (end func() *cluster.MetadataHistory) {
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan *cluster.Chronicle, 1)
+	done := make(chan *cluster.MetadataHistory, 1)
 	go func() {
-		h := &cluster.Chronicle{}
+		h := &cluster.MetadataHistory{}
 		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 			h.OpenNewFiles(nodes)
 		}
 		done <- h
 	}()
-	return func() *cluster.Chronicle {
+	return func() *cluster.MetadataHistory {
 		cancel()
 		return <-done
 	}

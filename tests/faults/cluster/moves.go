@@ -18,7 +18,7 @@ import (
 // CheckReassignments replays the whole metadata log, and returns the number of completed reassignments. It returns
 // an error if a partition's ISR ever shrinks, unless a broker went down in the same log entry, or a reassignment
 // completed and replaced each removed replica with an in-sync replica.
-func (h *Chronicle) CheckReassignments() (moves int, err error) {
+func (h *MetadataHistory) CheckReassignments() (moves int, err error) {
 	entries, err := h.entries()
 	if err != nil {
 		return 0, err
@@ -78,10 +78,10 @@ func checkISRChange(p *meta.PartitionRecord, c *meta.PartitionChange, down map[k
 
 // MetadataHistory keeps every broker's metadata log files open, so that they stay readable after a snapshot deletes
 // them. It is not safe for concurrent use.
-type Chronicle struct{ files map[string]*os.File }
+type MetadataHistory struct{ files map[string]*os.File }
 
 // OpenNewFiles opens the nodes' metadata log files that are not open yet.
-func (h *Chronicle) OpenNewFiles(nodes []*Node) {
+func (h *MetadataHistory) OpenNewFiles(nodes []*Node) {
 	if h.files == nil {
 		h.files = map[string]*os.File{}
 	}
@@ -106,7 +106,7 @@ type entry struct {
 }
 
 // entries closes the files, and returns the records of each metadata log entry in offset order.
-func (h *Chronicle) entries() (list [][]meta.Record, err error) {
+func (h *MetadataHistory) entries() (list [][]meta.Record, err error) {
 	all := map[kafka.Offset]entry{}
 	for name, f := range h.files {
 		b, err := io.ReadAll(f)

@@ -137,7 +137,7 @@ func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (t
 	s := newStage(t, o, disks, topics)
 	s.write(seed, habits()...)
 	defer s.load.Stop()
-	s.load.StayNear(1000)
+	s.load.LimitAhead(1000)
 	s.load.KeepReading(500 * time.Millisecond)
 	for i := 0; i < rounds && s.found.Anomalies() == 0; i++ {
 		if err := s.round(c.accidents[i%len(c.accidents)], i == rounds-1 || (i+1)%roundsPerAudit == 0); err != nil {

@@ -16,9 +16,9 @@ const (
 	KeyResurrected history.Kind = "deleted-key-is-back"
 	// RemovedAboveLimit means that compaction removed a record that Limits protects, or a value that is superseded
 	// only by such a record.
-	Touched history.Kind = "touched-above-the-limit"
+	RemovedAboveLimit history.Kind = "touched-above-the-limit"
 	// TombstoneRemovedEarly means that a tombstone was removed before delete.retention.ms had passed.
-	EarlyReap history.Kind = "tombstone-gone-early"
+	TombstoneRemovedEarly history.Kind = "tombstone-gone-early"
 )
 
 // Limits describes the records that compaction was not allowed to remove.
@@ -81,9 +81,9 @@ func (l *Ledger) Judge(log []record.Record, limits Limits) (v Verdict) {
 		case w.next == 0 && has && l.writes[shown].size > 0:
 			v.note(KeyResurrected, "key %d was deleted at offset %d, and has the value of offset %d", w.key, w.offset, l.writes[shown].offset)
 		case kept(w), w.size > 0 && kept(l.writes[w.next]):
-			v.note(Touched, "offset %d of key %d is gone, with the limit at %d", w.offset, w.key, limits.Offset)
+			v.note(RemovedAboveLimit, "offset %d of key %d is gone, with the limit at %d", w.offset, w.key, limits.Offset)
 		case w.next == 0 && w.at > limits.Tombstones.UnixMilli():
-			v.note(EarlyReap, "the tombstone of key %d, at offset %d, is gone", w.key, w.offset)
+			v.note(TombstoneRemovedEarly, "the tombstone of key %d, at offset %d, is gone", w.key, w.offset)
 		case w.next == 0:
 			v.Removed, v.Reaped = v.Removed+1, v.Reaped+1
 		default:
@@ -101,7 +101,7 @@ func (l *Ledger) JudgeRead(read []record.Record, end int64) (v Verdict) {
 	defer l.mu.Unlock()
 	there, _ := l.identify(read, &v)
 	for number, w := range l.writes {
-		if !there[number] && w.next == 0 && w.size > 0 && w.offset != unanswered && w.offset < end {
+		if !there[number] && w.next == 0 && w.size > 0 && w.offset != unacknowledged && w.offset < end {
 			v.note(history.LostWrite, "the last value of key %d, at offset %d, was not among what it read", w.key, w.offset)
 		}
 	}
@@ -123,7 +123,7 @@ func (l *Ledger) identify(log []record.Record, v *Verdict) (there []bool, last m
 		}
 		w := l.writes[number]
 		switch {
-		case there[number], w.offset != unanswered && w.offset != int64(r.Offset):
+		case there[number], w.offset != unacknowledged && w.offset != int64(r.Offset):
 			v.note(history.Duplicate, "what was acknowledged for offset %d is at %d", w.offset, r.Offset)
 		case !w.is(r, int32(number)):
 			v.note(history.Corrupt, "offset %d has key %q, time %d and %d bytes; sent was %+v",

@@ -26,7 +26,7 @@ type write struct {
 	size   int32 // size is the length of the value, or 0 for a tombstone.
 }
 
-const unanswered = -1
+const unacknowledged = -1
 
 // Send adds a write to the ledger, and returns the record to produce and the write's number. A size of 0 makes a
 // tombstone.
@@ -41,7 +41,7 @@ func (l *Ledger) Send(key, size int32, at time.Time) (*kgo.Record, int32) {
 		l.latest = map[int32]int32{}
 	}
 	l.latest[key] = number
-	l.writes = append(l.writes, write{offset: unanswered, at: at.UnixMilli(), key: key, size: size})
+	l.writes = append(l.writes, write{offset: unacknowledged, at: at.UnixMilli(), key: key, size: size})
 	return &kgo.Record{
 		Key: keyOf(key), Value: valueOf(number, size), Timestamp: at,
 		Headers: []kgo.RecordHeader{{Key: "n", Value: strconv.AppendInt(nil, int64(number), 10)}},

@@ -21,7 +21,7 @@ import (
 )
 
 // WriterProfile describes the write pattern of one producer.
-type Habit struct {
+type WriterProfile struct {
 	Codec kgo.CompressionCodec
 	Keys  int           // Keys is the number of keys in use at a time in each partition.
 	Size  int32         // Size is the largest value size. The smallest value is half as large.
@@ -35,7 +35,7 @@ type Habit struct {
 // On average, one write in writesPerKey is the last write to its key. Of the other writes, one in deleteOneIn is a
 // tombstone.
 const (
-	writesOfAKey = 8
+	writesPerKey = 8
 	deleteOneIn  = 10
 )
 
@@ -59,7 +59,7 @@ type Load struct {
 
 // StartLoad starts one producer for each profile, which writes to all partitions of the topics. The producers stop
 // when the test ends.
-func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habits ...Habit) *Load {
+func StartLoad(tb testing.TB, addr string, seed uint64, topics []rig.Topic, habits ...WriterProfile) *Load {
 	l := &Load{Ledgers: map[kafka.TopicPartition]*Ledger{}, addr: addr, allowed: endless, ahead: endless}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	for _, t := range topics {
@@ -84,7 +84,7 @@ func (l *Load) Stop() {
 	l.group.Wait()
 }
 
-func (l *Load) write(cl *kgo.Client, h Habit, rng *rand.Rand) {
+func (l *Load) write(cl *kgo.Client, h WriterProfile, rng *rand.Rand) {
 	inUse := make([][]int32, len(l.partitions))
 	for p := range inUse {
 		for range h.Keys {
@@ -99,7 +99,7 @@ func (l *Load) write(cl *kgo.Client, h Habit, rng *rand.Rand) {
 		for range h.Burst {
 			slot := &inUse[p][rng.IntN(h.Keys)]
 			key, size, deletes := *slot, h.Size-rng.Int32N(h.Size/2), rng.IntN(deleteOneIn) == 0
-			if rng.IntN(writesOfAKey) == 0 {
+			if rng.IntN(writesPerKey) == 0 {
 				*slot, deletes = l.keys.Add(1), rng.IntN(100) >= h.Keep
 			}
 			if deletes {
@@ -114,7 +114,7 @@ const endless = 1 << 60
 
 // LimitAhead makes the producers wait once they have sent `records` more records than Go has requested. Without
 // this limit, a slow machine would build longer logs and become slower still.
-func (l *Load) StayNear(records int64) {
+func (l *Load) LimitAhead(records int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ahead, l.allowed = records, l.sent.Load()+records
@@ -140,7 +140,7 @@ func (l *Load) send(cl *kgo.Client, tp kafka.TopicPartition, key, size int32) {
 			l.Ledgers[tp].Acknowledge(number, r.Offset)
 			l.acks.Add(1)
 		case l.ctx.Err() == nil:
-			l.complain(Refused, "a write to %s is answered with offset %d and error %v", tp, r.Offset, err)
+			l.reportAnomaly(Refused, "a write to %s is answered with offset %d and error %v", tp, r.Offset, err)
 		}
 	})
 }
@@ -148,7 +148,7 @@ func (l *Load) send(cl *kgo.Client, tp kafka.TopicPartition, key, size int32) {
 // Refused is the anomaly in which a client receives a non-retriable error.
 const Refused history.Kind = "refused"
 
-func (l *Load) complain(kind history.Kind, format string, args ...any) {
+func (l *Load) reportAnomaly(kind history.Kind, format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.verdict.note(kind, format, args...)
@@ -176,7 +176,7 @@ func (l *Load) Go(more int64, limit time.Duration) error {
 }
 
 // Pause stops the producers from sending, and waits up to `limit` until every write is acknowledged.
-func (l *Load) Rest(limit time.Duration) error {
+func (l *Load) Pause(limit time.Duration) error {
 	l.mu.Lock()
 	l.allowed = 0
 	l.mu.Unlock()
@@ -228,7 +228,7 @@ func (l *Load) Read(tp kafka.TopicPartition, limit time.Duration) error {
 		}
 		if err := fetches.Err(); err != nil {
 			if isWrongAnswer(err) {
-				l.complain(Refused, "a read of %s at offset %d: %v", tp, next, err)
+				l.reportAnomaly(Refused, "a read of %s at offset %d: %v", tp, next, err)
 			}
 			return err
 		}

@@ -38,7 +38,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			disks := []*rig.Disk{rig.NewDisk(t, 192)}
 			s := newStage(t, cluster.Options{Brokers: 1, Set: []string{"log.cleaner.enable=false"}}, disks, topics)
 			// It writes more than the reserve of this disk in a second.
-			s.write(seed, compact.Habit{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
+			s.write(seed, compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
 			n := s.Nodes[0]
 			must(t, s.Await(patience, func(context.Context) error {
 				if len(n.Said("disk is nearly full")) == 0 {
@@ -79,8 +79,8 @@ func TestBytesOnDiskStayBounded(t *testing.T) {
 		Configs: map[string]string{"cleanup.policy": "compact", "segment.bytes": fmt.Sprint(segmentBytes), "delete.retention.ms": "500"},
 	}})
 	s.write(seed,
-		compact.Habit{Codec: kgo.NoCompression(), Keys: 300, Size: 1200, Burst: 1, Pace: 10 * time.Millisecond},
-		compact.Habit{Codec: kgo.NoCompression(), Keys: 700, Size: 1200, Burst: 10, Pace: 25 * time.Millisecond})
+		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 300, Size: 1200, Burst: 1, Pace: 10 * time.Millisecond},
+		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 700, Size: 1200, Burst: 10, Pace: 25 * time.Millisecond})
 	must(t, s.load.Go(5000, patience)) // until nearly every key has a value
 	var worst, last usage
 	looks := 0

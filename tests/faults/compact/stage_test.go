@@ -49,8 +49,8 @@ func eager() []rig.Topic {
 }
 
 // habits write some 1,200 records a second, alone and in batches, with every codec.
-func habits() []compact.Habit {
-	return []compact.Habit{
+func habits() []compact.WriterProfile {
+	return []compact.WriterProfile{
 		{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 1, Pace: 10 * time.Millisecond, Keep: 50},
 		{Codec: kgo.NoCompression(), Keys: 100, Size: 600, Burst: 12, Pace: 30 * time.Millisecond, Keep: 20},
 		{Codec: kgo.GzipCompression(), Keys: 30, Size: 200, Burst: 20, Pace: 150 * time.Millisecond, Keep: 30},
@@ -85,7 +85,7 @@ func newStage(t *testing.T, o cluster.Options, disks []*rig.Disk, topics []rig.T
 	return s
 }
 
-func (s *stage) write(seed uint64, habits ...compact.Habit) {
+func (s *stage) write(seed uint64, habits ...compact.WriterProfile) {
 	s.rng = rand.New(rand.NewPCG(seed, 1<<32))
 	s.load = compact.StartLoad(s.t, s.Addr(), seed, s.topics, habits...)
 }
@@ -106,7 +106,7 @@ func (s *stage) heal() error {
 // audit lets the load rest, reads as a client, stops the brokers and judges the files of every
 // replica. What it finds takes the place of what it found before: the ledger is the same.
 func (s *stage) audit() error {
-	if err := s.load.Rest(patience); err != nil {
+	if err := s.load.Pause(patience); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 	}
 	if err := s.heal(); err != nil {

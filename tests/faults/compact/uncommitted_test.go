@@ -28,7 +28,7 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	// The leader must go on leading for as long as it hears from nobody.
 	s := newStage(t, cluster.Options{Set: []string{withoutPause, "broker.session.timeout.ms=6000"}}, nil, []rig.Topic{topic})
 	s.write(seed, habits()...)
-	must(t, s.load.Go(2000, patience), s.load.Rest(patience))
+	must(t, s.load.Go(2000, patience), s.load.Pause(patience))
 	old, err := s.WaitPartition(patience, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
 	must(t, err)
 	leader, followers := s.Node(old.Leader), s.Others(old.Leader)

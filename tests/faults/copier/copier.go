@@ -64,7 +64,7 @@ func (c *Copier) source() kafka.TopicPartition {
 // that was restarted.
 func (c *Copier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if err := c.life(ctx); err != nil && ctx.Err() == nil {
+		if err := c.runClient(ctx); err != nil && ctx.Err() == nil {
 			c.Report(err)
 			wait(ctx, restartPause)
 		}
@@ -76,7 +76,7 @@ func (c *Copier) Run(ctx context.Context) {
 
 // runClient starts one transactional client, and copies with it until an error occurs or the client is to be
 // replaced.
-func (c *Copier) life(ctx context.Context) error {
+func (c *Copier) runClient(ctx context.Context) error {
 	t, err := c.start(ctx)
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func (c *Copier) start(ctx context.Context) (*Transactor, error) {
 		c.zombie.Close()
 		c.zombie = nil
 	}
-	position, err := t.Position(ctx, c.source())
+	position, err := t.CommittedOffset(ctx, c.source())
 	if err != nil {
 		t.Close()
 		return nil, err
@@ -174,12 +174,12 @@ func (c *Copier) transact(ctx context.Context, t *Transactor, records []*kgo.Rec
 	case c.Rand.IntN(abortOneIn) == 0:
 		return Aborted, t.EndTransaction(ctx, kgo.TryAbort)
 	}
-	c.Ledger.Note(number, Unknown)
+	c.Ledger.SetOutcome(number, Unknown)
 	c.pending = true
 	if err := t.EndTransaction(ctx, kgo.TryCommit); err != nil {
 		return Unknown, err
 	}
-	c.Ledger.Note(number, Committed)
+	c.Ledger.SetOutcome(number, Committed)
 	c.Copied.Store(next)
 	c.pending = false
 	return Committed, nil

@@ -64,7 +64,7 @@ func (l *Ledger) Begin(first Source, count int) int {
 }
 
 // SetOutcome records the outcome of the transaction with the given number.
-func (l *Ledger) Note(number int, fate Outcome) {
+func (l *Ledger) SetOutcome(number int, fate Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.transactions[number].outcome = fate

@@ -12,7 +12,7 @@ import (
 func TestJudge(t *testing.T) {
 	var ledger copier.Ledger
 	for _, fate := range []copier.Outcome{copier.Aborted, copier.Committed, copier.Unknown} {
-		ledger.Note(ledger.Begin(copier.Source{}, 2), fate)
+		ledger.SetOutcome(ledger.Begin(copier.Source{}, 2), fate)
 	}
 	of := func(transaction int) (copies []copier.Copy) {
 		for i := range int64(4) {

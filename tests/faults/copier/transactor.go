@@ -60,7 +60,7 @@ func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, 
 	if t.version == Version1 {
 		add := kmsg.NewPtrAddOffsetsToTxnRequest()
 		add.TransactionalID, add.Group, add.ProducerID, add.ProducerEpoch = t.id, t.id, producer, epoch
-		err = again(ctx, func() (int16, error) {
+		err = retry(ctx, func() (int16, error) {
 			got, err := add.RequestWith(ctx, t)
 			if err != nil {
 				return 0, err
@@ -76,7 +76,7 @@ func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, 
 	commit := kmsg.NewPtrTxnOffsetCommitRequest()
 	commit.TransactionalID, commit.Group, commit.ProducerID, commit.ProducerEpoch = t.id, t.id, producer, epoch
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{position}}}
-	return again(ctx, func() (int16, error) {
+	return retry(ctx, func() (int16, error) {
 		got, err := commit.RequestWith(ctx, t)
 		if err != nil {
 			return 0, err
@@ -87,11 +87,11 @@ func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, 
 
 // CommittedOffset returns the group's committed offset for a partition, or 0 if there is none. It waits until no
 // transaction has a pending commit for that partition.
-func (t *Transactor) Position(ctx context.Context, tp kafka.TopicPartition) (offset int64, err error) {
+func (t *Transactor) CommittedOffset(ctx context.Context, tp kafka.TopicPartition) (offset int64, err error) {
 	fetch := kmsg.NewPtrOffsetFetchRequest()
 	fetch.Group, fetch.RequireStable = t.id, true
 	fetch.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: tp.Topic, Partitions: []int32{int32(tp.Partition)}}}
-	err = again(ctx, func() (int16, error) {
+	err = retry(ctx, func() (int16, error) {
 		got, err := fetch.RequestWith(ctx, t)
 		switch {
 		case err != nil:
@@ -111,7 +111,7 @@ func (t *Transactor) Position(ctx context.Context, tp kafka.TopicPartition) (off
 const retryPause = 20 * time.Millisecond
 
 // retry repeats a request while the response has a retriable error code or CONCURRENT_TRANSACTIONS.
-func again(ctx context.Context, request func() (code int16, err error)) error {
+func retry(ctx context.Context, request func() (code int16, err error)) error {
 	for {
 		code, err := request()
 		if err != nil {

@@ -19,40 +19,40 @@ func (p *Proxy) delay(from, to int) time.Duration {
 }
 
 // delayedChunksMax is the number of delayed writes that can be in flight on a delayLine before the sender blocks.
-const parcelsMax = 1024
+const delayedChunksMax = 1024
 
-type parcel struct {
+type delayedChunk struct {
 	bytes []byte
 	due   time.Time
 }
 
 // delayLine is one direction of a proxied connection. It writes directly until the first time that a delay applies.
-type line struct {
-	to      io.Writer
-	parcels chan parcel
-	ended   chan struct{}
+type delayLine struct {
+	to     io.Writer
+	chunks chan delayedChunk
+	ended  chan struct{}
 }
 
-func (l *line) send(b []byte, delay time.Duration) error {
-	if l.parcels == nil && delay == 0 {
+func (l *delayLine) send(b []byte, delay time.Duration) error {
+	if l.chunks == nil && delay == 0 {
 		_, err := l.to.Write(b)
 		return err
 	}
-	if l.parcels == nil {
-		l.parcels, l.ended = make(chan parcel, parcelsMax), make(chan struct{})
+	if l.chunks == nil {
+		l.chunks, l.ended = make(chan delayedChunk, delayedChunksMax), make(chan struct{})
 		go l.deliver()
 	}
 	select {
-	case l.parcels <- parcel{slices.Clone(b), time.Now().Add(delay)}:
+	case l.chunks <- delayedChunk{slices.Clone(b), time.Now().Add(delay)}:
 		return nil
 	case <-l.ended:
 		return io.ErrClosedPipe
 	}
 }
 
-func (l *line) deliver() {
+func (l *delayLine) deliver() {
 	defer close(l.ended)
-	for p := range l.parcels {
+	for p := range l.chunks {
 		time.Sleep(time.Until(p.due))
 		if _, err := l.to.Write(p.bytes); err != nil {
 			return
@@ -61,9 +61,9 @@ func (l *line) deliver() {
 }
 
 // drain waits until all delayed data has been written.
-func (l *line) drain() {
-	if l.parcels != nil {
-		close(l.parcels)
+func (l *delayLine) drain() {
+	if l.chunks != nil {
+		close(l.chunks)
 		<-l.ended
 	}
 }

@@ -221,7 +221,7 @@ func (d *door) carry(l net.Listener, near net.Conn) {
 
 // copy carries one direction until an end of it closes.
 func (d *door) copy(to io.Writer, from io.Reader, sender, receiver int, ended <-chan struct{}) {
-	piece, out := make([]byte, 64<<10), line{to: to}
+	piece, out := make([]byte, 64<<10), delayLine{to: to}
 	defer out.drain()
 	for {
 		n, err := from.Read(piece)

@@ -306,7 +306,7 @@ func (s *stage) userGoesOn(l *load, restored sites.Logs, began time.Time) {
 		}
 	}
 	for p, offset := range first {
-		if least := l.Position(p, began); least == 0 || offset < least || offset > l.End(p)/2 || offset > int64(len(restored[p])) {
+		if least := l.CommittedOffset(p, began); least == 0 || offset < least || offset > l.End(p)/2 || offset > int64(len(restored[p])) {
 			s.t.Errorf("the group goes on at %d of %v, and had committed %d when the point began", offset, p, least)
 		}
 	}

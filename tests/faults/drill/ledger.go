@@ -21,7 +21,7 @@ const (
 
 // sentRecord tracks a record that was given to a producer. The record's number is in a header, because a tombstone
 // has no value.
-type sent struct {
+type sentRecord struct {
 	content   string
 	offset    int64     // offset is -1 until the record is acknowledged.
 	aborted   bool      // aborted is true if the producer does not intend to commit the record.
@@ -30,7 +30,7 @@ type sent struct {
 }
 
 // timedOffset is a partition offset together with the time of the event that set it.
-type mark struct {
+type timedOffset struct {
 	offset int64
 	at     time.Time
 }
@@ -39,15 +39,15 @@ type mark struct {
 // concurrent use.
 type Ledger struct {
 	mu      sync.Mutex
-	sent    []*sent
-	trims   map[sites.Partition][]mark // trims holds the DeleteRecords offsets, with the time of each request.
-	commits map[sites.Partition][]mark // commits holds the group's committed offsets, with the time of each acknowledgement.
-	ends    map[sites.Partition]int64  // ends holds the offset after the last committed record of each partition.
+	sent    []*sentRecord
+	trims   map[sites.Partition][]timedOffset // trims holds the DeleteRecords offsets, with the time of each request.
+	commits map[sites.Partition][]timedOffset // commits holds the group's committed offsets, with the time of each acknowledgement.
+	ends    map[sites.Partition]int64         // ends holds the offset after the last committed record of each partition.
 }
 
 // NewLedger returns an empty Ledger.
 func NewLedger() *Ledger {
-	return &Ledger{trims: map[sites.Partition][]mark{}, commits: map[sites.Partition][]mark{}, ends: map[sites.Partition]int64{}}
+	return &Ledger{trims: map[sites.Partition][]timedOffset{}, commits: map[sites.Partition][]timedOffset{}, ends: map[sites.Partition]int64{}}
 }
 
 func partitionOf(r *kgo.Record) sites.Partition {
@@ -60,7 +60,7 @@ func contentOf(r *kgo.Record) string {
 }
 
 // find returns the ledger's entry for a record, or nil if the record was not registered with Send.
-func (l *Ledger) find(r *kgo.Record) *sent {
+func (l *Ledger) find(r *kgo.Record) *sentRecord {
 	if len(r.Headers) != 1 {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (l *Ledger) Send(records []*kgo.Record, toBeAborted bool) {
 	defer l.mu.Unlock()
 	for _, r := range records {
 		r.Headers = []kgo.RecordHeader{{Key: "number", Value: fmt.Append(nil, len(l.sent))}}
-		l.sent = append(l.sent, &sent{content: contentOf(r), offset: -1, aborted: toBeAborted, record: r})
+		l.sent = append(l.sent, &sentRecord{content: contentOf(r), offset: -1, aborted: toBeAborted, record: r})
 	}
 }
 
@@ -104,24 +104,24 @@ func (l *Ledger) End(p sites.Partition) int64 {
 func (l *Ledger) Trim(p sites.Partition, start int64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.trims[p] = append(l.trims[p], mark{start, at})
+	l.trims[p] = append(l.trims[p], timedOffset{start, at})
 }
 
 // CommitOffset records an offset commit of the group. Call it when the commit is acknowledged.
-func (l *Ledger) Advance(p sites.Partition, offset int64, at time.Time) {
+func (l *Ledger) CommitOffset(p sites.Partition, offset int64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.commits[p] = append(l.commits[p], mark{offset, at})
+	l.commits[p] = append(l.commits[p], timedOffset{offset, at})
 }
 
 // CommittedOffset returns the group's highest offset whose commit was acknowledged before the time `by`.
-func (l *Ledger) Position(p sites.Partition, by time.Time) int64 {
+func (l *Ledger) CommittedOffset(p sites.Partition, by time.Time) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return highest(l.commits[p], by)
 }
 
-func highest(marks []mark, by time.Time) (offset int64) {
+func highest(marks []timedOffset, by time.Time) (offset int64) {
 	for _, m := range marks {
 		if m.at.Before(by) {
 			offset = max(offset, m.offset)
@@ -147,7 +147,7 @@ func (l *Ledger) Judge(restored sites.Logs, began, finished time.Time) (v Verdic
 		sites.Partition
 		key string
 	}
-	has, newest := map[*sent]bool{}, map[key]int64{}
+	has, newest := map[*sentRecord]bool{}, map[key]int64{}
 	for p, records := range restored {
 		for _, r := range records {
 			s := l.find(r)
@@ -175,7 +175,7 @@ func (l *Ledger) Judge(restored sites.Logs, began, finished time.Time) (v Verdic
 	return v
 }
 
-func faultOf(r *kgo.Record, s *sent, seen bool) string {
+func faultOf(r *kgo.Record, s *sentRecord, seen bool) string {
 	switch {
 	case s == nil || s.content != contentOf(r):
 		return "nobody has sent it"

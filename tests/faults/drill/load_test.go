@@ -172,7 +172,7 @@ func (l *load) advance(cl *kgo.Client) error {
 		return err
 	}
 	offsets.Each(func(o kadm.Offset) {
-		l.Advance(sites.Partition{Topic: o.Topic, Partition: o.Partition}, o.At, time.Now())
+		l.CommitOffset(sites.Partition{Topic: o.Topic, Partition: o.Partition}, o.At, time.Now())
 	})
 	l.advances.Add(1)
 	return nil

@@ -21,7 +21,7 @@ const stepLimit = 20 * time.Second
 
 // replicaContents is what a consumer could read from one replica: the log start offset, and the indexes of the
 // records.
-type holding struct {
+type replicaContents struct {
 	start   int64
 	indexes map[int]bool
 }
@@ -32,7 +32,7 @@ func (r *Run) audit() error {
 	for _, w := range r.load.writers {
 		last, offset := w.newest()
 		var p cluster.Partition
-		held := map[*cluster.Node]holding{}
+		held := map[*cluster.Node]replicaContents{}
 		err := r.cluster.Await(r.Patience, func(ctx context.Context) (err error) {
 			clear(held)
 			if p, err = r.cluster.Partition(ctx, w.TopicPartition); err != nil {
@@ -61,7 +61,7 @@ func (r *Run) audit() error {
 
 // checkReplica compares a replica's contents with the acknowledged records up to the index `last`. A leader must
 // also not have records below an acknowledged DeleteRecords offset.
-func (r *Run) checkReplica(w *writer, last int, h holding, leads bool) error {
+func (r *Run) checkReplica(w *writer, last int, h replicaContents, leads bool) error {
 	w.Lock()
 	defer w.Unlock()
 	if leads && h.start < w.trimmed {
@@ -73,7 +73,7 @@ func (r *Run) checkReplica(w *writer, last int, h holding, leads bool) error {
 		case h.indexes[index]:
 			r.outcome.Kept++
 		default:
-			return fmt.Errorf("%w: offset %d; the replica starts at %d, and the settings allow %+v: %+v", ErrGone, offset, h.start,
+			return fmt.Errorf("%w: offset %d; the replica starts at %d, and the settings allow %+v: %+v", ErrDataLost, offset, h.start,
 				r.settings.Allows(w.Topic), r.settings)
 		}
 	}
@@ -81,12 +81,12 @@ func (r *Run) checkReplica(w *writer, last int, h holding, leads bool) error {
 }
 
 // read fetches the offsets [from, end) from the replica on broker n. The result may include later records.
-func read(n *cluster.Node, w *writer, from, end int64) (holding, error) {
+func read(n *cluster.Node, w *writer, from, end int64) (replicaContents, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stuck := time.AfterFunc(stepLimit, cancel)
 	defer stuck.Stop()
-	h := holding{indexes: map[int]bool{}}
+	h := replicaContents{indexes: map[int]bool{}}
 	replicas, err := n.Holds(ctx, w.Topic)
 	if err != nil {
 		return h, fmt.Errorf("broker %d: %w", n.ID, err)

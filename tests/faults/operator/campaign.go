@@ -23,11 +23,11 @@ import (
 
 // The failures that a campaign can detect.
 var (
-	ErrGone        = errors.New("an acknowledged record or offset is gone")
-	ErrTrimUndone  = errors.New("a trimmed record is back")
-	ErrEnded       = errors.New("a broker has ended by itself")
-	ErrNotServing  = errors.New("the cluster was called healthy and does not serve")
-	ErrNeverHealth = errors.New("the cluster does not become healthy")
+	ErrDataLost     = errors.New("an acknowledged record or offset is gone")
+	ErrTrimUndone   = errors.New("a trimmed record is back")
+	ErrBrokerExited = errors.New("a broker has ended by itself")
+	ErrNotServing   = errors.New("the cluster was called healthy and does not serve")
+	ErrNeverHealthy = errors.New("the cluster does not become healthy")
 )
 
 // Campaign configures a seeded sequence of operator actions against a cluster.
@@ -84,12 +84,12 @@ const (
 	brokers = 4 // With four brokers, one can be removed, and partitions with three replicas can be reassigned.
 	// settleTime is the wait between an action and the check of its result. It is long enough for several passes of
 	// retention and compaction.
-	dwell = time.Second
+	settleTime = time.Second
 )
 
 // baseConfig is the default configuration file of every broker. It sets unlimited retention, and short check
 // intervals so that changed settings take effect quickly.
-var everyFile = model.Values{"log.retention.ms": "-1", "log.retention.check.interval.ms": "200", "log.cleaner.backoff.ms": "200",
+var baseConfig = model.Values{"log.retention.ms": "-1", "log.retention.check.interval.ms": "200", "log.cleaner.backoff.ms": "200",
 	"log.segment.bytes": "4096", "offsets.topic.num.partitions": "4", "group.initial.rebalance.delay.ms": "0"}
 
 var topics = []rig.Topic{
@@ -128,7 +128,7 @@ func (r *Run) begin() error {
 	r.settings = model.Settings{Topics: map[string]model.Values{}, Cluster: model.Values{}, Brokers: map[kafka.BrokerID]model.Values{},
 		Files: map[kafka.BrokerID]model.Values{}}
 	for i, n := range r.cluster.Nodes {
-		file := maps.Clone(everyFile)
+		file := maps.Clone(baseConfig)
 		if r.Retentions != nil {
 			file["log.retention.ms"] = r.Retentions[i]
 		}
@@ -160,13 +160,13 @@ func (r *Run) begin() error {
 func (r *Run) round(a Action) error {
 	r.outcome.Rounds++
 	r.outcome.Actions[a.Name]++
-	r.say("round %d: %s", r.outcome.Rounds, a.Name)
+	r.logf("round %d: %s", r.outcome.Rounds, a.Name)
 	err := a.Do(r)
 	if err == nil {
 		err = r.check()
 	}
 	if err == nil {
-		err = r.endShredding()
+		err = r.resetTinySegments()
 	}
 	if err != nil {
 		return fmt.Errorf("round %d, %s: %w", r.outcome.Rounds, a.Name, err)
@@ -186,7 +186,7 @@ func (r *Run) check() error {
 	if err := r.balanceLeaders(); err != nil {
 		return err
 	}
-	time.Sleep(dwell)
+	time.Sleep(settleTime)
 	if err := r.audit(); err != nil || r.rng.IntN(2) == 0 {
 		return err
 	}
@@ -206,7 +206,7 @@ func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 		out, err := r.Tool("cluster", "health", "--wait", "5s")
 		for _, n := range r.members() {
 			if !n.Alive() {
-				return false, fmt.Errorf("%w: broker %d\n%s", ErrEnded, n.ID, n.Process().Tail(2000))
+				return false, fmt.Errorf("%w: broker %d\n%s", ErrBrokerExited, n.ID, n.Process().Tail(2000))
 			}
 		}
 		if err == nil {
@@ -216,7 +216,7 @@ func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 			return true, nil
 		}
 		if time.Now().After(deadline) {
-			return false, fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealth, healthLimit, out, r.cluster.Tails(1500))
+			return false, fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealthy, healthLimit, out, r.cluster.Tails(1500))
 		}
 	}
 }
@@ -264,6 +264,6 @@ func (r *Run) someBroker() *cluster.Node { return oneOf(r.rng, r.members()) }
 
 func oneOf[T any](rng *rand.Rand, list []T) T { return list[rng.IntN(len(list))] }
 
-func (r *Run) say(format string, args ...any) {
+func (r *Run) logf(format string, args ...any) {
 	r.tb.Logf(time.Now().Format("15:04:05.000 ")+format, args...)
 }

@@ -78,7 +78,7 @@ func (r *Run) trim(w *writer) {
 		answers, err := admin.DeleteRecords(ctx, to)
 		return errors.Join(err, answers.Error())
 	})
-	r.say("trim of %s to %d: %.100v", w.TopicPartition, offset, err)
+	r.logf("trim of %s to %d: %.100v", w.TopicPartition, offset, err)
 	if err == nil {
 		w.Lock()
 		w.trimmed = offset
@@ -94,7 +94,7 @@ func trimSome(r *Run) error {
 // trimAlone sends DeleteRecords to a partition with two replicas while the follower is down. It then kills the
 // leader and restarts the follower, which must not expose the deleted records if it becomes leader.
 func trimAlone(r *Run) error {
-	w := r.load.of("pairs")
+	w := r.load.writerOf("pairs")
 	leader, follower, err := r.roles(w)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (r *Run) reassign(tp kafka.TopicPartition, to []int32) error {
 	request.Assign(tp.Topic, int32(tp.Partition), to)
 	return r.retryAdmin(healthLimit, func(ctx context.Context, admin *kadm.Client) error {
 		answers, err := admin.AlterPartitionAssignments(ctx, request)
-		r.say("%s moves to %v: %v", tp, to, errors.Join(err, answers.Error()))
+		r.logf("%s moves to %v: %v", tp, to, errors.Join(err, answers.Error()))
 		return err
 	})
 }
@@ -195,7 +195,7 @@ func removeBroker(r *Run) error {
 	if err != nil {
 		return err
 	}
-	r.say("broker %d is removed", n.ID)
+	r.logf("broker %d is removed", n.ID)
 	// Remove the broker's dynamic settings, or a new broker with the same id would inherit them.
 	for _, key := range slices.Sorted(maps.Keys(r.settings.Brokers[n.ID])) {
 		if err := r.set(r.broker(n), key, nil); err != nil {
@@ -252,7 +252,7 @@ func startCopies(r *Run) error {
 	if err := r.awaitHealth(); err != nil {
 		return err
 	}
-	r.say("%d copies start below %s", len(drill), dir)
+	r.logf("%d copies start below %s", len(drill), dir)
 	for _, p := range drill {
 		defer func() { _ = os.RemoveAll(p.DataDir) }() // If this fails, the test's cleanup removes the directory.
 		defer rig.StartBroker(r.tb, rig.Holdfast{}, p).Kill()
@@ -277,7 +277,7 @@ func snapshot(n *cluster.Node, to string) error {
 func startWithoutVolume(r *Run) error {
 	n := r.someBroker()
 	own := n.Place.DataDir
-	r.say("broker %d starts without its volume", n.ID)
+	r.logf("broker %d starts without its volume", n.ID)
 	err := r.restart(n, func() error {
 		n.Place.DataDir = own + "-unmounted"
 		return nil
@@ -295,7 +295,7 @@ func startWithoutVolume(r *Run) error {
 // holder of any record when min.insync.replicas is 1.
 func loseDisk(r *Run) error {
 	n := r.someBroker()
-	r.say("broker %d loses its disk", n.ID)
+	r.logf("broker %d loses its disk", n.ID)
 	return r.restart(n, n.Wipe)
 }
 
@@ -304,7 +304,7 @@ func loseDisk(r *Run) error {
 func wrongClock(r *Run) error {
 	n := r.someBroker()
 	skew := oneOf(r.rng, []string{"720h", "-720h"})
-	r.say("the clock of broker %d is off by %s", n.ID, skew)
+	r.logf("the clock of broker %d is off by %s", n.ID, skew)
 	// Set one week, the built-in default retention. The clock error of a month exceeds it.
 	if err := r.set(r.topic(topics[0].Name), "retention.ms", new("604800000")); err != nil {
 		return err
@@ -317,7 +317,7 @@ func wrongClock(r *Run) error {
 	if err := errors.Join(err, r.balanceLeaders()); err != nil {
 		return err
 	}
-	time.Sleep(2 * dwell)
+	time.Sleep(2 * settleTime)
 	return r.restart(n, func() error {
 		n.Place = before
 		return nil
@@ -344,7 +344,7 @@ func (r *Run) upgradeAll() error {
 // downgradeWithPageCache sets durability=page-cache on the follower of a topic that needs both of its replicas. It
 // checks that the cluster serves, and then downgrades that follower to the previous release.
 func downgradeWithPageCache(r *Run) error {
-	_, follower, err := r.roles(r.load.of("pairs"))
+	_, follower, err := r.roles(r.load.writerOf("pairs"))
 	if err != nil {
 		return err
 	}
@@ -366,7 +366,7 @@ func (r *Run) downgrade(n *cluster.Node) error {
 	if err := r.restartWithout(n, isLag); err != nil {
 		return err
 	}
-	r.say("broker %d goes back", n.ID)
+	r.logf("broker %d goes back", n.ID)
 	if err := n.Stop(stopLimit); err != nil {
 		return err
 	}
@@ -374,7 +374,7 @@ func (r *Run) downgrade(n *cluster.Node) error {
 	if err := n.Launch(); err != nil {
 		return err
 	}
-	if err := r.awaitHealthObeying(n); err != nil {
+	if err := r.awaitHealthWithAdvice(n); err != nil {
 		return err
 	}
 	if err := r.probe(kafka.NoBroker); err != nil {
@@ -383,7 +383,7 @@ func (r *Run) downgrade(n *cluster.Node) error {
 	if err := r.balanceLeaders(); err != nil {
 		return err
 	}
-	time.Sleep(dwell)
+	time.Sleep(settleTime)
 	if err := r.audit(); err != nil {
 		return err
 	}
@@ -392,7 +392,7 @@ func (r *Run) downgrade(n *cluster.Node) error {
 
 // awaitHealthWithAdvice is like awaitHealth, but sets durability=fsync on the downgraded broker n if `cluster
 // health` advises that.
-func (r *Run) awaitHealthObeying(n *cluster.Node) error {
+func (r *Run) awaitHealthWithAdvice(n *cluster.Node) error {
 	advice := fmt.Sprintf("cluster config set durability=fsync --broker %d", n.ID)
 	said, err := r.awaitHealthOr(advice)
 	if err != nil || !said {
@@ -407,7 +407,7 @@ func (r *Run) awaitHealthObeying(n *cluster.Node) error {
 func finalise(r *Run) error {
 	return r.change((*model.Settings).Finalise, func() error {
 		out, err := r.Tool("cluster", "upgrade", "--yes")
-		r.say("%s", out)
+		r.logf("%s", out)
 		return err
 	})
 }

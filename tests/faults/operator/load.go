@@ -36,7 +36,7 @@ type writer struct {
 	sync.Mutex
 	book    model.WriteLog
 	offsets []int64 // offsets maps each record's index to its acknowledged offset, or to noOffset.
-	refusal error   // lastErr is the produce error of the latest record, or nil.
+	lastErr error   // lastErr is the produce error of the latest record, or nil.
 	trimmed int64   // trimmed is the offset of the latest acknowledged DeleteRecords request.
 }
 
@@ -73,7 +73,7 @@ func (w *writer) run(ctx context.Context, client *kgo.Client) {
 		err := client.ProduceSync(ctx, record).FirstErr()
 
 		w.Lock()
-		w.refusal = err
+		w.lastErr = err
 		if err == nil {
 			w.offsets[index] = record.Offset
 		}
@@ -124,7 +124,7 @@ func (l *load) acknowledged() (count int64) {
 }
 
 // writerOf returns the writer of a topic's first partition.
-func (l *load) of(topic string) *writer {
+func (l *load) writerOf(topic string) *writer {
 	for _, w := range l.writers {
 		if w.Topic == topic {
 			return w

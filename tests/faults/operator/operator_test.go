@@ -83,9 +83,9 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 		action operator.Action
 		want   error
 	}{
-		{operator.ShortFile, operator.ErrGone},
+		{operator.ShortFile, operator.ErrDataLost},
 		{operator.TrimAlone, operator.ErrTrimUndone},
-		{operator.RestoreDrill, operator.ErrEnded},
+		{operator.RestoreDrill, operator.ErrBrokerExited},
 		{operator.RemoveAVoter, operator.ErrNotServing},
 	} {
 		t.Run(c.action.Name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func (r *Run) probeWithout(n *cluster.Node) error {
 	if err := r.awaitHealth(); err != nil {
 		return err
 	}
-	r.say("broker %d is killed for a probe", n.ID)
+	r.logf("broker %d is killed for a probe", n.ID)
 	n.Kill()
 	if err := r.probe(n.ID); err != nil {
 		return fmt.Errorf("without broker %d: %w", n.ID, err)
@@ -58,28 +58,28 @@ func (r *Run) probe(down kafka.BrokerID) error {
 	}
 	var read int64
 	err := r.retryAdmin(r.Patience, func(ctx context.Context, admin *kadm.Client) (err error) {
-		read, err = r.commits(ctx, admin, down)
+		read, err = r.probeCommit(ctx, admin, down)
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("%w: the group: %w", ErrNotServing, err)
 	}
 	if read != noOffset {
-		return fmt.Errorf("%w: the group's offset is %d, after a commit of %d", ErrGone, read, r.commit.offset)
+		return fmt.Errorf("%w: the group's offset is %d, after a commit of %d", ErrDataLost, read, r.commit.offset)
 	}
 	return nil
 }
 
 func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.BrokerID) error {
 	p, err := r.cluster.Partition(ctx, w.TopicPartition)
-	if err != nil || needs(p, down) {
+	if err != nil || requiresBroker(p, down) {
 		return err
 	}
 	index, offset := w.newest()
 	if index < from {
 		w.Lock()
 		defer w.Unlock()
-		return fmt.Errorf("no write is acknowledged (%s); the last refusal: %v", p, w.refusal)
+		return fmt.Errorf("no write is acknowledged (%s); the last refusal: %v", p, w.lastErr)
 	}
 	if p.Leader == kafka.NoBroker {
 		return fmt.Errorf("nobody leads: %s", p)
@@ -90,17 +90,17 @@ func (r *Run) serves(ctx context.Context, w *writer, from int, down kafka.Broker
 
 // requiresBroker reports whether the broker hosts a replica of the partition, and min.insync.replicas requires all
 // replicas.
-func needs(p cluster.Partition, id kafka.BrokerID) bool {
+func requiresBroker(p cluster.Partition, id kafka.BrokerID) bool {
 	needsAll := func(h cluster.Replica) bool { return h.MinISR >= len(p.Replicas) }
 	return slices.Contains(p.Replicas, id) && slices.ContainsFunc(p.Held, needsAll)
 }
 
 // probeCommit fetches the group's committed offset, and then commits the next offset. If the fetched offset is
 // below the last acknowledged commit, it returns the fetched offset. Otherwise it returns noOffset.
-func (r *Run) commits(ctx context.Context, admin *kadm.Client, down kafka.BrokerID) (wrong int64, err error) {
+func (r *Run) probeCommit(ctx context.Context, admin *kadm.Client, down kafka.BrokerID) (wrong int64, err error) {
 	if down != kafka.NoBroker {
 		list, err := r.cluster.Partitions(ctx, offsetsTopic)
-		if err != nil || slices.ContainsFunc(list, func(p cluster.Partition) bool { return needs(p, down) }) {
+		if err != nil || slices.ContainsFunc(list, func(p cluster.Partition) bool { return requiresBroker(p, down) }) {
 			return noOffset, err
 		}
 	}

@@ -31,15 +31,15 @@ var menus = model.Menus(
 
 // blockingSuffixes are the name suffixes of settings that can make writes, reads or commits fail. The test applies
 // such a setting briefly, and removes it before checking that the cluster serves.
-var forbidding = []string{"max.message.bytes", "message.max.bytes", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}
+var blockingSuffixes = []string{"max.message.bytes", "message.max.bytes", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}
 
-func forbids(key string) bool {
-	return slices.ContainsFunc(forbidding, func(end string) bool { return strings.HasSuffix(key, end) })
+func mayBlockClients(key string) bool {
+	return slices.ContainsFunc(blockingSuffixes, func(end string) bool { return strings.HasSuffix(key, end) })
 }
 
 // makesTinySegments reports whether a setting causes a new segment every few records. With segment.ms=1, each
 // minute adds 80,000 files. Such a setting is therefore kept only until the cluster has been checked once.
-func shreds(key, value string) bool {
+func makesTinySegments(key, value string) bool {
 	n, err := strconv.Atoi(value)
 	rolling := []string{"segment.ms", "log.roll.ms", "segment.index.bytes", "log.index.size.max.bytes"}
 	return err == nil && n <= 100 && slices.Contains(rolling, key)
@@ -47,7 +47,7 @@ func shreds(key, value string) bool {
 
 // resetTinySegments removes every setting that causes tiny segments, from the dynamic configuration and from the
 // brokers' files.
-func (r *Run) endShredding() error {
+func (r *Run) resetTinySegments() error {
 	places := []configResource{r.wholeCluster()}
 	for _, t := range topics {
 		places = append(places, r.topic(t.Name))
@@ -58,7 +58,7 @@ func (r *Run) endShredding() error {
 	for _, p := range places {
 		values := p.values(&r.settings)
 		for _, key := range slices.Sorted(maps.Keys(values)) {
-			if !shreds(key, values[key]) {
+			if !makesTinySegments(key, values[key]) {
 				continue
 			}
 			if err := r.set(p, key, nil); err != nil {
@@ -67,7 +67,7 @@ func (r *Run) endShredding() error {
 		}
 	}
 	for _, n := range r.members() {
-		if err := r.restartWithout(n, shreds); err != nil {
+		if err := r.restartWithout(n, makesTinySegments); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,7 @@ func (r *Run) change(edit func(*model.Settings), do func() error) error {
 	err := do()
 	r.load.pass(r.settings)
 	if errors.Is(err, errRefused) {
-		r.say("%v", err)
+		r.logf("%v", err)
 		return nil
 	}
 	r.settings = next
@@ -135,9 +135,9 @@ func (r *Run) set(p configResource, key string, value *string) error {
 	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key}
 	edit := func(s *model.Settings) { delete(p.values(s), key) }
 	if value == nil {
-		r.say("%s: %s is removed", p.name, key)
+		r.logf("%s: %s is removed", p.name, key)
 	} else {
-		r.say("%s: %s=%s", p.name, key, *value)
+		r.logf("%s: %s=%s", p.name, key, *value)
 		change.Op, change.Value = kadm.SetConfig, value
 		edit = func(s *model.Settings) { p.values(s)[key] = *value }
 	}
@@ -171,8 +171,8 @@ func (r *Run) alter(p configResource) error {
 		if err := r.set(p, s.Key, &s.Value); err != nil {
 			return err
 		}
-		if forbids(s.Key) {
-			time.Sleep(dwell)
+		if mayBlockClients(s.Key) {
+			time.Sleep(settleTime)
 			if err := r.set(p, s.Key, nil); err != nil {
 				return err
 			}
@@ -196,7 +196,7 @@ func lines(values model.Values) (list []string) {
 // restartWith restarts a broker with a different configuration file. The model allows for the old file until the
 // cluster is healthy again.
 func (r *Run) restartWith(n *cluster.Node, file model.Values) error {
-	r.say("broker %d restarts with %v", n.ID, lines(file))
+	r.logf("broker %d restarts with %v", n.ID, lines(file))
 	return r.change(func(s *model.Settings) { s.Files[n.ID] = file }, func() error {
 		return r.restart(n, func() error {
 			n.Place.Set = lines(file)
@@ -220,12 +220,12 @@ func (r *Run) restartWithout(n *cluster.Node, unwanted func(key, value string) b
 // of the time, it also removes log.retention.ms.
 func (r *Run) drawFile() model.Values {
 	for {
-		file := maps.Clone(everyFile)
+		file := maps.Clone(baseConfig)
 		if r.rng.IntN(2) == 0 {
 			delete(file, "log.retention.ms")
 		}
 		for range 2 {
-			if s := menus[model.File].Draw(r.rng); !forbids(s.Key) && s.Value != "" {
+			if s := menus[model.File].Draw(r.rng); !mayBlockClients(s.Key) && s.Value != "" {
 				file[s.Key] = s.Value
 			}
 		}
@@ -254,7 +254,7 @@ func allFiles(r *Run) error {
 // shortFile restarts one broker with a retention of 500 ms in its configuration file, as if the file came from a
 // test system.
 func shortFile(r *Run) error {
-	file := maps.Clone(everyFile)
+	file := maps.Clone(baseConfig)
 	file["log.retention.ms"] = "500"
 	return r.restartWith(r.someBroker(), file)
 }
@@ -267,7 +267,7 @@ func raiseWhileHung(r *Run) error {
 	if err := r.set(r.topic(name), "retention.ms", new(fmt.Sprint(old.Milliseconds()))); err != nil {
 		return err
 	}
-	leader, _, err := r.roles(r.load.of(name))
+	leader, _, err := r.roles(r.load.writerOf(name))
 	if err != nil {
 		return err
 	}

@@ -56,8 +56,8 @@ type Verdict struct {
 
 // recordOutcome tracks the acknowledgements of one record.
 type recordOutcome struct {
-	accepted              *Exchange // accepted is the first exchange that confirmed the record's acceptance.
-	isClaimed, isRejected bool
+	accepted                  *Exchange // accepted is the first exchange that confirmed the record's acceptance.
+	mayBeAccepted, isRejected bool
 }
 
 // Judge checks the history against the share group guarantees that the package comment lists.
@@ -79,7 +79,7 @@ func (h *History) Judge() (v Verdict) {
 			v.Confirmed++
 		case isLettered:
 			v.Lettered++
-		case f.isClaimed:
+		case f.mayBeAccepted:
 			v.Unconfirmed++
 		default:
 			v.Unaccounted = append(v.Unaccounted, fmt.Sprintf("%+v is not accepted, and has no dead letter", at))
@@ -123,7 +123,7 @@ func (v *Verdict) acknowledged(x *Exchange, fates map[RecordID]recordOutcome) {
 		} else if x.Confirmed {
 			f.accepted = x
 		}
-		f.isClaimed = f.isClaimed || !x.Refused
+		f.mayBeAccepted = f.mayBeAccepted || !x.Refused
 		fates[at] = f
 	}
 	for _, offset := range x.Rejects {

@@ -47,14 +47,14 @@ type stage struct {
 	site
 	t     *testing.T
 	dice  *rand.Rand
-	book  *meanings.Book
+	book  *meanings.Ledger
 	disks []*rig.Disk
 	store string // the setting
 }
 
 func TestAnIDKeepsItsMeaning(t *testing.T) {
 	began, seed, rounds := time.Now(), rig.Seed(t), rig.Rounds(t, 4, 20)
-	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 0)), book: &meanings.Book{Topic: topic}, store: "archive.url=" + rig.TempDir(t)}
+	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 0)), book: &meanings.Ledger{Topic: topic}, store: "archive.url=" + rig.TempDir(t)}
 	s.site = s.newSite(s.store, "archive.interval.ms=2000", "replica.lag.time.max.ms=4000")
 	for i := range s.Places {
 		s.disks = append(s.disks, rig.NewDisk(t, imageMiB))
@@ -190,7 +190,7 @@ func (s *stage) checkIDs(since time.Time) (revived int) {
 			if e.Answered.Before(since) {
 				return s.book.Decode(ctx, at, e.Key(), e.Value())
 			}
-			wasLost, err := s.book.Revive(ctx, at, e)
+			wasLost, err := s.book.RestoreIfLost(ctx, at, e)
 			if wasLost {
 				revived++
 			}
@@ -204,7 +204,7 @@ func (s *stage) countDenied() (denied int) {
 	for _, e := range s.book.Entries() {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
 			err := s.book.Decode(ctx, at, e.Key(), e.Value())
-			if errors.Is(err, meanings.ErrDenied) {
+			if errors.Is(err, meanings.ErrSchemaMissing) {
 				denied++
 				return nil
 			}
@@ -262,7 +262,7 @@ func (s *stage) recoverFromStaleDisk() string {
 	s.StartOne(2) // first: two empty brokers would found a cluster of their own
 	s.Start()
 	s.awaitInSync()
-	s.AwaitSaid("cluster-recovered", "loss", "list")
+	s.AwaitOutput("cluster-recovered", "loss", "list")
 	lost := s.countDenied()
 	for range lost {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
@@ -298,7 +298,7 @@ func (s *stage) restoreElsewhere() string {
 // besideOthers has the schemas of another topic registered while something happens.
 func (s *stage) besideOthers(name string, happen func()) {
 	others := *s
-	others.book = &meanings.Book{Topic: name}
+	others.book = &meanings.Ledger{Topic: name}
 	s.Do("topic", "create", name)
 	others.underLoad(happen)
 	others.checkIDs(time.Now())

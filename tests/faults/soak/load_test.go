@@ -56,7 +56,7 @@ type load struct {
 	transactions copier.Ledger
 	copiers      []*copier.Copier
 	members      map[string]*member
-	book         meanings.Book
+	book         meanings.Ledger
 	fed          atomic.Int64  // records in each partition of the input
 	expiring     []*kgo.Record // acknowledged; the feeder owns them until it has stopped
 
@@ -85,7 +85,7 @@ func (s *stage) repeat(pause time.Duration, step func(context.Context)) (stop fu
 }
 
 func (s *stage) startLoad(seed uint64) *load {
-	l := &load{stage: s, ledger: rig.NewLedger(), book: meanings.Book{Topic: "typed"},
+	l := &load{stage: s, ledger: rig.NewLedger(), book: meanings.Ledger{Topic: "typed"},
 		client: rig.NewClient(s.t, s.addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))}
 	context.AfterFunc(s.t.Context(), l.client.Close) // nothing else ends a write that is under way
 	l.plain = rig.StartLoad(s.t, s.addr, l.ledger, seed,
@@ -93,7 +93,7 @@ func (s *stage) startLoad(seed uint64) *load {
 	l.plain.StopAskingForEnds()
 	s.t.Cleanup(l.plain.Stop)
 	l.keyed = compact.StartLoad(s.t, s.addr, seed, []rig.Topic{compacted},
-		compact.Habit{Codec: kgo.Lz4Compression(), Keys: 20, Size: 200, Burst: 5, Pace: 500 * time.Millisecond, Keep: 10})
+		compact.WriterProfile{Codec: kgo.Lz4Compression(), Keys: 20, Size: 200, Burst: 5, Pace: 500 * time.Millisecond, Keep: 10})
 	l.keyed.KeepReading(10 * time.Second)
 	for i := range int32(copiers) {
 		c := &copier.Copier{Addr: s.addr, Partition: i, Version: copier.Version1 + copier.Version(i), Ledger: &l.transactions,

@@ -70,7 +70,7 @@ func (l *load) judgePlain(r *rig.Result) {
 }
 
 func (l *load) judgeCompacted(r *rig.Result) {
-	l.must(l.keyed.Rest(patience))
+	l.must(l.keyed.Pause(patience))
 	for tp := range l.keyed.Ledgers {
 		l.must(l.keyed.Read(tp, patience))
 	}

@@ -63,7 +63,7 @@ func run(name string, size int, populate bool) error {
 		poll(&ready, q.wait(time.Now()))
 		switch {
 		case ready[1].Revents != 0:
-			err = obey(orders, &q)
+			err = applySpeed(orders, &q)
 		case ready[0].Revents != 0:
 			err = f.receive(&q)
 		}
@@ -81,7 +81,7 @@ func poll(fds *[2]unix.PollFd, limit time.Duration) {
 
 // applySpeed reads one line of speed settings, applies it, and prints the traffic totals. The sender waits for this
 // reply, so a second line is never buffered.
-func obey(orders *bufio.Reader, q *queue) error {
+func applySpeed(orders *bufio.Reader, q *queue) error {
 	line, err := orders.ReadString('\n')
 	if err != nil {
 		return err

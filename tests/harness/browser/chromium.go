@@ -37,7 +37,7 @@ func findChromium() (string, error) {
 }
 
 // chromiumContext returns the chromedp context of the shared browser. The first call starts Chromium.
-func started(tb testing.TB) context.Context {
+func chromiumContext(tb testing.TB) context.Context {
 	tb.Helper()
 	path, err := findChromium()
 	if err != nil {

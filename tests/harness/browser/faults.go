@@ -31,7 +31,7 @@ var assets = []network.ResourceType{network.ResourceTypeScript, network.Resource
 	network.ResourceTypeFont}
 
 // onEvent handles a DevTools event of the page. Replies from Chromium are blocked until it returns.
-func (f *faults) hear(event any) {
+func (f *faults) onEvent(event any) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch e := event.(type) {

@@ -43,7 +43,7 @@ type Page struct {
 func Open(tb testing.TB, address string) *Page {
 	tb.Helper()
 	p := &Page{tb: tb, faults: &faults{}}
-	ctx, closeTab := chromedp.NewContext(started(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.faults.hear))
+	ctx, closeTab := chromedp.NewContext(chromiumContext(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.faults.onEvent))
 	p.ctx = ctx
 	p.faults.dismiss = func() {
 		go func() {
@@ -259,7 +259,7 @@ func (p *Page) Press(keys string) {
 }
 
 // Screenshot saves an image of the window as a PNG file.
-func (p *Page) Shot(file string) {
+func (p *Page) Screenshot(file string) {
 	p.tb.Helper()
 	if err := os.WriteFile(file, must(p, "take a picture", chromedp.CaptureScreenshot()), 0o644); err != nil {
 		p.tb.Fatal(err)

@@ -18,7 +18,7 @@ import (
 // shoot writes one of the README's pictures, once nothing moves any more.
 func shoot(p *browser.Page, name string) {
 	p.AwaitTrue(`document.getAnimations().every(a => a.playState != "running" || a.effect.getTiming().iterations == Infinity)`)
-	p.Shot(filepath.Join(rig.Root(), "docs", "internals", "pictures", name))
+	p.Screenshot(filepath.Join(rig.Root(), "docs", "internals", "pictures", name))
 }
 
 // TestScreenshot_Console shows a partition whose leader was killed while records were written.

@@ -31,7 +31,7 @@ func Seeds(host vnet.Net, addresses []string) []kgo.Opt {
 			conn, err = host.Dial(addresses[i], time.Second)
 		}
 		if errors.Is(err, syscall.ECONNREFUSED) {
-			err = &net.OpError{Op: "dial", Net: "tcp", Err: refusedForNow(to)}
+			err = &net.OpError{Op: "dial", Net: "tcp", Err: temporaryRefusal(to)}
 		}
 		return conn, err
 	}
@@ -40,7 +40,7 @@ func Seeds(host vnet.Net, addresses []string) []kgo.Opt {
 
 // temporaryRefusal is a "connection refused" error that franz-go retries. After a plain ECONNREFUSED, franz-go
 // fails some requests without a retry.
-type refusedForNow string
+type temporaryRefusal string
 
-func (r refusedForNow) Error() string { return string(r) + ": connection refused" }
-func (refusedForNow) Temporary() bool { return true }
+func (r temporaryRefusal) Error() string { return string(r) + ": connection refused" }
+func (temporaryRefusal) Temporary() bool { return true }

@@ -29,15 +29,17 @@ import (
 
 // The errors that show a violated guarantee. Unlike other errors, they must not be retried.
 var (
-	ErrDenied  = errors.New("the registry denies a schema")
-	ErrMeaning = errors.New("an id has changed its meaning")
+	ErrSchemaMissing = errors.New("the registry denies a schema")
+	ErrIDChanged     = errors.New("an id has changed its meaning")
 )
 
 // IsFinding reports whether err wraps ErrSchemaMissing or ErrIDChanged, and so shows a violated guarantee.
-func IsFinding(err error) bool { return errors.Is(err, ErrDenied) || errors.Is(err, ErrMeaning) }
+func IsFinding(err error) bool {
+	return errors.Is(err, ErrSchemaMissing) || errors.Is(err, ErrIDChanged)
+}
 
 // Ledger records the schemas that were registered for one topic, and their ids. It is safe for concurrent use.
-type Book struct {
+type Ledger struct {
 	Topic string // Topic must consist of letters only, because it is used in subject names and Avro type names.
 
 	drawn, asked, deleted atomic.Int64
@@ -81,10 +83,10 @@ type version struct {
 func (v version) path() string { return fmt.Sprintf("/subjects/%s/versions/%d", v.Subject, v.Number) }
 
 // versionsPerSubject is the number of entries that are registered under one subject.
-const versionsEach = 8
+const versionsPerSubject = 8
 
 // Register registers a new, unique schema, and records the id that the registry returns.
-func (b *Book) Register(ctx context.Context, at schemacopy.Registry) (Entry, error) {
+func (b *Ledger) Register(ctx context.Context, at schemacopy.Registry) (Entry, error) {
 	e := Entry{Number: b.drawn.Add(1)}
 	root, err := b.registerWithPart(ctx, at, e)
 	if err != nil {
@@ -99,15 +101,15 @@ func (b *Book) Register(ctx context.Context, at schemacopy.Registry) (Entry, err
 
 // RegisterAgain registers an entry's schema again, and returns ErrIDChanged if the id differs. Even a registry that
 // has lost the schema must return the same id.
-func (b *Book) RegisterAgain(ctx context.Context, at schemacopy.Registry, e Entry) error {
+func (b *Ledger) RegisterAgain(ctx context.Context, at schemacopy.Registry, e Entry) error {
 	root, err := b.registerWithPart(ctx, at, e)
 	if err == nil && root.ID != e.ID {
-		return fmt.Errorf("%w: schema %d had id %d, and now gets %d", ErrMeaning, e.Number, e.ID, root.ID)
+		return fmt.Errorf("%w: schema %d had id %d, and now gets %d", ErrIDChanged, e.Number, e.ID, root.ID)
 	}
 	return err
 }
 
-func (b *Book) registerWithPart(ctx context.Context, at schemacopy.Registry, e Entry) (root version, _ error) {
+func (b *Ledger) registerWithPart(ctx context.Context, at schemacopy.Registry, e Entry) (root version, _ error) {
 	const record = `{"type":"record","name":%q,"fields":[%s]}`
 	fields := fmt.Sprintf(`{"name":"f%d","type":"long","default":0}`, e.Number)
 	if e.hasPart() {
@@ -117,19 +119,19 @@ func (b *Book) registerWithPart(ctx context.Context, at schemacopy.Registry, e E
 			return root, err
 		}
 		if err := at.Do(ctx, http.MethodPost, "/subjects/"+name, version{Text: part.Text}, &part); err != nil {
-			return root, orDenied(err, "the look-up of "+name)
+			return root, wrapNotFound(err, "the look-up of "+name)
 		}
 		root.References = []schema.Reference{{Name: name, Subject: name, Version: part.Number}}
 		fields += fmt.Sprintf(`,{"name":"p%d","type":["null",%q],"default":null}`, e.Number, name)
 	}
-	root.Subject, root.Text = fmt.Sprint(b.Topic, "-", e.Number/versionsEach), fmt.Sprintf(record, b.Topic, fields)
+	root.Subject, root.Text = fmt.Sprint(b.Topic, "-", e.Number/versionsPerSubject), fmt.Sprintf(record, b.Topic, fields)
 	err := b.register(ctx, at, &root)
 	return root, err
 }
 
 // register registers v and sets v.ID. It returns ErrIDChanged if the registry has already returned that id for a
 // different schema.
-func (b *Book) register(ctx context.Context, at schemacopy.Registry, v *version) error {
+func (b *Ledger) register(ctx context.Context, at schemacopy.Registry, v *version) error {
 	var got version
 	err := at.Do(ctx, http.MethodPost, "/subjects/"+v.Subject+"/versions", version{Text: v.Text, References: v.References}, &got)
 	if err != nil {
@@ -138,7 +140,7 @@ func (b *Book) register(ctx context.Context, at schemacopy.Registry, v *version)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if old, is := b.texts[got.ID]; is && old != v.Text {
-		return fmt.Errorf("%w: %d was answered for %s and for %s", ErrMeaning, got.ID, old, v.Text)
+		return fmt.Errorf("%w: %d was answered for %s and for %s", ErrIDChanged, got.ID, old, v.Text)
 	}
 	if b.texts == nil {
 		b.texts = map[schema.ID]string{}
@@ -149,10 +151,10 @@ func (b *Book) register(ctx context.Context, at schemacopy.Registry, v *version)
 
 // Delete deletes an entry's subject version, and then the version of the schema that the entry references. Each
 // deletion is soft or permanent at random. The entry's record must remain decodable.
-func (b *Book) Delete(ctx context.Context, at schemacopy.Registry, e Entry, dice *rand.Rand) error {
+func (b *Ledger) Delete(ctx context.Context, at schemacopy.Registry, e Entry, dice *rand.Rand) error {
 	var going []version
 	if err := at.Do(ctx, http.MethodGet, fmt.Sprintf("/schemas/ids/%d/versions", e.ID), nil, &going); err != nil {
-		return orDenied(err, fmt.Sprint("id ", e.ID))
+		return wrapNotFound(err, fmt.Sprint("id ", e.ID))
 	}
 	if e.hasPart() {
 		going = append(going, version{Subject: fmt.Sprint(b.Topic, "Part", e.Number), Number: 1})
@@ -169,10 +171,10 @@ func (b *Book) Delete(ctx context.Context, at schemacopy.Registry, e Entry, dice
 }
 
 // Deleted returns the number of subject versions that Delete has deleted.
-func (b *Book) Deleted() int64 { return b.deleted.Load() }
+func (b *Ledger) Deleted() int64 { return b.deleted.Load() }
 
 // Entries returns the registered schemas in the order in which the registry responded.
-func (b *Book) Entries() []Entry {
+func (b *Ledger) Entries() []Entry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.answered)
@@ -180,11 +182,11 @@ func (b *Book) Entries() []Entry {
 
 // Decode decodes a record as a consumer does, and checks the result against the record's key. Each request gets a
 // unique URL, because a broker's cache would otherwise hide a lost schema for a minute.
-func (b *Book) Decode(ctx context.Context, at schemacopy.Registry, key, value []byte) error {
+func (b *Ledger) Decode(ctx context.Context, at schemacopy.Registry, key, value []byte) error {
 	var failure error
 	client := registry.NewWithCall("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		var body json.RawMessage
-		failure = orDenied(at.Do(ctx, call.Method, fmt.Sprint(call.Target, "&call=", b.asked.Add(1)), nil, &body), call.Target)
+		failure = wrapNotFound(at.Do(ctx, call.Method, fmt.Sprint(call.Target, "&call=", b.asked.Add(1)), nil, &body), call.Target)
 		return schema.Answer{Status: http.StatusOK, Body: body}, failure
 	})
 	reader := decode.New(decode.Options{Clock: clock.Real{}, Registry: client}).Page(decode.Limits{})
@@ -194,14 +196,14 @@ func (b *Book) Decode(ctx context.Context, at schemacopy.Registry, key, value []
 	}
 	number, err := strconv.ParseInt(string(key), 10, 64)
 	if fields := 1 + int(number%2); err != nil || bytes.Count(got.JSON, fmt.Appendf(nil, `"f%d":%[1]d`, number)) != fields {
-		return fmt.Errorf("%w: record %s with id %s is read as %s %s", ErrMeaning, key, got.ID, got.JSON, got.Reason())
+		return fmt.Errorf("%w: record %s with id %s is read as %s %s", ErrIDChanged, key, got.ID, got.JSON, got.Reason())
 	}
 	return nil
 }
 
-func orDenied(err error, what string) error {
+func wrapNotFound(err error, what string) error {
 	if e, is := errors.AsType[*schema.Error](err); is && e.Code.Status() == http.StatusNotFound {
-		return fmt.Errorf("%w: %s: %v", ErrDenied, what, err)
+		return fmt.Errorf("%w: %s: %v", ErrSchemaMissing, what, err)
 	}
 	return err
 }
@@ -209,7 +211,7 @@ func orDenied(err error, what string) error {
 // Step acts like a producer with a new schema: it registers the schema, and passes the entry to `write`. It then
 // sometimes deletes the version, and decodes the new record and an older record. Each request goes to a random
 // broker.
-func (b *Book) Step(ctx context.Context, brokers []schemacopy.Registry, dice *rand.Rand, write func(Entry)) error {
+func (b *Ledger) Step(ctx context.Context, brokers []schemacopy.Registry, dice *rand.Rand, write func(Entry)) error {
 	anywhere := func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		return brokers[dice.IntN(len(brokers))](ctx, call)
 	}
@@ -230,8 +232,8 @@ func (b *Book) Step(ctx context.Context, brokers []schemacopy.Registry, dice *ra
 
 // RestoreIfLost checks whether the registry has lost an entry's schema, and if so registers the schema again. It
 // reports whether the schema was lost and has been registered again under its old id.
-func (b *Book) Revive(ctx context.Context, at schemacopy.Registry, e Entry) (wasLost bool, _ error) {
-	if err := b.Decode(ctx, at, e.Key(), e.Value()); !errors.Is(err, ErrDenied) {
+func (b *Ledger) RestoreIfLost(ctx context.Context, at schemacopy.Registry, e Entry) (wasLost bool, _ error) {
+	if err := b.Decode(ctx, at, e.Key(), e.Value()); !errors.Is(err, ErrSchemaMissing) {
 		return false, err
 	}
 	if err := b.RegisterAgain(ctx, at, e); err != nil {

@@ -65,15 +65,15 @@ func Permit(t *testing.T) permit.Objects {
 // Conform runs the conformance tests against an empty store. The listing test creates `many` objects, and a tenth
 // as many directories.
 func Conform(t *testing.T, s objects.Store, many int) {
-	lists(t, s, "")
+	wantListing(t, s, "")
 	_, err := s.Get(t.Context(), Archive+"/a", 0, 1)
 	Fails(t, err, objects.NoStore)
 	_, err = s.List(t.Context(), Archive+"/points")
 	Fails(t, err, objects.NoStore)
 
 	Begin(t, s)
-	lists(t, s, "", objects.Entry{Name: Archive, IsDir: true})
-	lists(t, s, Archive+"/points")
+	wantListing(t, s, "", objects.Entry{Name: Archive, IsDir: true})
+	wantListing(t, s, Archive+"/points")
 	_, err = s.Get(t.Context(), Archive+"/a", 0, 1)
 	Fails(t, err, objects.Missing)
 
@@ -91,7 +91,7 @@ func withoutMarker(t *testing.T, s objects.Store) {
 	}
 	_, err := s.Get(t.Context(), Archive+"/a", 0, 1)
 	Fails(t, err, objects.Missing)
-	lists(t, s, Archive+"/nothing")
+	wantListing(t, s, Archive+"/nothing")
 	Begin(t, s)
 }
 
@@ -104,7 +104,7 @@ func ranges(t *testing.T, s objects.Store) {
 		Put(t, s, name, content) // Repeat the call, as a client would after a lost response.
 		Has(t, s, name, content)
 		stored = append(stored, objects.Entry{Name: fmt.Sprint(size), Size: int64(size)})
-		lists(t, s, Archive+"/ranges", stored...)
+		wantListing(t, s, Archive+"/ranges", stored...)
 		for _, from := range []int{0, size / 2, max(size-1, 0), size, size + 7} {
 			for _, most := range []int{1, 300, 1 << 30} {
 				want := content[min(from, size):min(from+most, size)]
@@ -136,11 +136,11 @@ func deletions(t *testing.T, s objects.Store) {
 	_, err := s.Get(t.Context(), gone, 0, 1)
 	Fails(t, err, objects.Missing)
 	Has(t, s, kept, []byte("kept"))
-	lists(t, s, dir, objects.Entry{Name: "1-ab", Size: 4})
+	wantListing(t, s, dir, objects.Entry{Name: "1-ab", Size: 4})
 	if err := s.Delete(t.Context(), Permit(t), kept); err != nil {
 		t.Fatal(err)
 	}
-	lists(t, s, dir)
+	wantListing(t, s, dir)
 }
 
 // listing tests List on a large directory, and returns the names of the objects that it has stored.
@@ -169,7 +169,7 @@ func listing(t *testing.T, s objects.Store, many int) (names []string) {
 		}
 	}
 	puts.Wait()
-	lists(t, s, dir, want...)
+	wantListing(t, s, dir, want...)
 	return names
 }
 
@@ -190,14 +190,14 @@ func batches(t *testing.T, s objects.Store, names []string) {
 		}
 	}
 	Has(t, s, kept, []byte(path.Base(kept)))
-	lists(t, s, dir+"/0")
+	wantListing(t, s, dir+"/0")
 	left, err := s.List(t.Context(), dir)
 	if left = slices.DeleteFunc(left, func(e objects.Entry) bool { return e.IsDir }); len(left) != 1 || err != nil {
 		t.Errorf("%.500s are left, with error %v", fmt.Sprint(left), err)
 	}
 }
 
-func lists(t *testing.T, s objects.Store, dir string, want ...objects.Entry) {
+func wantListing(t *testing.T, s objects.Store, dir string, want ...objects.Entry) {
 	t.Helper()
 	got, err := s.List(t.Context(), dir)
 	byName := func(a, b objects.Entry) int { return cmp.Compare(a.Name, b.Name) }

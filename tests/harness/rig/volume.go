@@ -33,7 +33,7 @@ type Traffic struct{ Requests, Bytes int64 }
 type Volume struct {
 	dir    string
 	server *exec.Cmd
-	orders io.WriteCloser
+	stdin  io.WriteCloser
 	stdout *bufio.Reader
 	speed  Speed
 }
@@ -83,7 +83,7 @@ func (v *Volume) start(image string) (err error) {
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Mkdir(v.Path(), 0o755)); err != nil {
 		return err
 	}
-	if v.orders, err = v.server.StdinPipe(); err != nil {
+	if v.stdin, err = v.server.StdinPipe(); err != nil {
 		return err
 	}
 	out, err := v.server.StdoutPipe()
@@ -131,7 +131,7 @@ func (v *Volume) Set(s Speed) error {
 
 // Traffic returns the disk's total traffic since the volume was created.
 func (v *Volume) Traffic() (t Traffic, err error) {
-	if _, err = fmt.Fprintln(v.orders, int64(v.speed.Latency), v.speed.IOPS, v.speed.Bandwidth, v.speed.Hangs); err == nil {
+	if _, err = fmt.Fprintln(v.stdin, int64(v.speed.Latency), v.speed.IOPS, v.speed.Bandwidth, v.speed.Hangs); err == nil {
 		_, err = fmt.Fscanln(v.stdout, &t.Requests, &t.Bytes)
 	}
 	if err != nil {
@@ -156,5 +156,5 @@ func (v *Volume) Restore() error {
 
 // Remove unmounts and deletes the volume. No process may have a file open on it.
 func (v *Volume) Remove() error {
-	return errors.Join(v.Set(Speed{}), removeDisk(v.dir), v.orders.Close(), v.server.Wait())
+	return errors.Join(v.Set(Speed{}), removeDisk(v.dir), v.stdin.Close(), v.server.Wait())
 }

@@ -92,7 +92,7 @@ func (h Holdfast) Refuses(says string, args ...string) string {
 }
 
 // AwaitOutput repeats a holdfast command until its output contains `says`, regardless of the exit status.
-func (h Holdfast) AwaitSaid(says string, args ...string) {
+func (h Holdfast) AwaitOutput(says string, args ...string) {
 	h.tb.Helper()
 	Await(h.tb, "holdfast "+strings.Join(args, " ")+" says "+says, func() error {
 		out, err := h.Try(args...)

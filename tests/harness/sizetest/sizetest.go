@@ -24,7 +24,7 @@ func Pick[T any](small, full T) T {
 
 // CPUTime returns the user CPU time that the process spends while f runs. Unlike wall-clock time, it does not grow
 // on a busy machine. Use it to distinguish linear from quadratic work, with a limit that is far from both.
-func Work(t testing.TB, f func()) time.Duration {
+func CPUTime(t testing.TB, f func()) time.Duration {
 	t.Helper()
 	used := func() time.Duration {
 		var u syscall.Rusage

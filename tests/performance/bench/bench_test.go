@@ -157,8 +157,8 @@ func measured(t *testing.T, brokers int, x float64, names ...string) *report {
 
 func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.md")
-	start1, end1 := marks(1)
-	start3, end3 := marks(3)
+	start1, end1 := sectionMarkers(1)
+	start3, end3 := sectionMarkers(3)
 	other := "before\n" + start1 + "\n| one (`prod1k`) |\n" + end1 + "\n"
 	if err := os.WriteFile(path, []byte(other+start3+end3+"\nafter\n"), 0o644); err != nil {
 		t.Fatal(err)

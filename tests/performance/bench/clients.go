@@ -22,16 +22,16 @@ import (
 
 // client is a third-party load generator, such as kafka-producer-perf-test, that runs with its default settings.
 type client struct {
-	name, title string
-	program     string
-	args        string  // args is the command line, with the placeholders ADDR, TOPIC, COUNT and LINES.
-	times       float64 // recordsFactor multiplies the flag -records for this client, so that all runs take about equally long.
-	reads       bool    // reads is true for a consumer. kbench then produces the records first.
-	figures     []figure
+	name, title   string
+	program       string
+	args          string  // args is the command line, with the placeholders ADDR, TOPIC, COUNT and LINES.
+	recordsFactor float64 // recordsFactor multiplies the flag -records for this client, so that all runs take about equally long.
+	reads         bool    // reads is true for a consumer. kbench then produces the records first.
+	figures       []figure
 
 	// resultPattern matches the result in the program's output, and its named groups are the measured values. If it
 	// is nil, the rate is computed from the process's run time.
-	printed *regexp.Regexp
+	resultPattern *regexp.Regexp
 }
 
 const (
@@ -47,22 +47,22 @@ const (
 var (
 	rateAndCost = []figure{{"records/s", "msgs/s", "", nil}, {"CPU seconds per GB", "brokerCPUs/GB", "", nil}}
 
-	javaProducer = &client{name: "javaprod", title: "kafka-producer-perf-test", program: "java", times: 1, figures: rateAndCost,
+	javaProducer = &client{name: "javaprod", title: "kafka-producer-perf-test", program: "java", recordsFactor: 1, figures: rateAndCost,
 		args: javaTool + "ProducerPerformance --bootstrap-server ADDR --topic TOPIC --num-records COUNT " +
 			"--record-size 1024 --throughput -1",
 		// Match the percentiles to find the final summary, because the tool's progress lines have none.
-		printed: regexp.MustCompile(`(?m)^(?P<count>\d+) records sent, (?P<rate>[\d.]+) records/sec.* ms 99\.9th`)}
-	javaConsumer = &client{name: "javacons", title: "kafka-consumer-perf-test", program: "java", times: 4, reads: true,
+		resultPattern: regexp.MustCompile(`(?m)^(?P<count>\d+) records sent, (?P<rate>[\d.]+) records/sec.* ms 99\.9th`)}
+	javaConsumer = &client{name: "javacons", title: "kafka-consumer-perf-test", program: "java", recordsFactor: 4, reads: true,
 		figures: rateAndCost,
 		args:    javaTool + "ConsumerPerformance --bootstrap-server ADDR --topic TOPIC --group TOPIC --num-records COUNT --timeout 60000",
 		// Use the last column, fetch.nMsg.sec, which excludes the time of the group's initial rebalance.
-		printed: regexp.MustCompile(`(?m)^(?:[^,\n]+, ){4}(?P<count>\d+), (?:[^,\n]+, ){4}(?P<rate>[\d.]+)$`)}
-	javaLatency = &client{name: "javalat", title: "kafka-e2e-latency", program: "java", times: 0.005,
+		resultPattern: regexp.MustCompile(`(?m)^(?:[^,\n]+, ){4}(?P<count>\d+), (?:[^,\n]+, ){4}(?P<rate>[\d.]+)$`)}
+	javaLatency = &client{name: "javalat", title: "kafka-e2e-latency", program: "java", recordsFactor: 0.005,
 		figures: []figure{{"mean", "mean", "ms", nil}, {"p99", "p99", "ms", nil}},
 		args: javaTool + "EndToEndLatency --bootstrap-server ADDR --topic TOPIC --num-records COUNT " +
 			"--record-size 1024 --producer-acks all",
-		printed: regexp.MustCompile(`Avg latency: (?P<mean>[\d.]+) ms\nPercentiles: 50th = (?P<p50>\d+), 99th = (?P<p99>\d+)`)}
-	kcatProducer = &client{name: "kcat", title: "kcat -P", program: "kcat", times: 3, figures: rateAndCost,
+		resultPattern: regexp.MustCompile(`Avg latency: (?P<mean>[\d.]+) ms\nPercentiles: 50th = (?P<p50>\d+), 99th = (?P<p99>\d+)`)}
+	kcatProducer = &client{name: "kcat", title: "kcat -P", program: "kcat", recordsFactor: 3, figures: rateAndCost,
 		args: "-P -b ADDR -t TOPIC -l LINES"}
 )
 
@@ -83,7 +83,7 @@ func partitionWords(n int) string {
 }
 
 // count returns the number of records in one run of the client.
-func (c *client) count(o options) int { return max(1, int(c.times*float64(o.records))) }
+func (c *client) count(o options) int { return max(1, int(c.recordsFactor*float64(o.records))) }
 
 // missing returns the reason why the client cannot run on this machine, or nil.
 func (c *client) missing() error {
@@ -172,12 +172,12 @@ func writeLines(path string, count int) error {
 // `count` records.
 func (c *client) result(out string, count int, used usage) (measurement, error) {
 	values := map[string]float64{"count": float64(count), "rate": float64(count) / used.seconds}
-	if c.printed != nil {
-		found := c.printed.FindStringSubmatch(out)
+	if c.resultPattern != nil {
+		found := c.resultPattern.FindStringSubmatch(out)
 		if found == nil {
 			return measurement{}, fmt.Errorf("%s printed no result:\n%s", c.title, out[max(0, len(out)-2000):])
 		}
-		for i, name := range c.printed.SubexpNames()[1:] {
+		for i, name := range c.resultPattern.SubexpNames()[1:] {
 			v, err := strconv.ParseFloat(found[i+1], 64)
 			if err != nil {
 				return measurement{}, fmt.Errorf("%s printed %q: %w", c.title, found[0], err)

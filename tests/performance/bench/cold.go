@@ -55,7 +55,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 	}
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	passes := make(chan reader, 1)
+	passes := make(chan readTotals, 1)
 	go func() { passes <- f.readAgain(reading, s, history, r.partitions) }()
 	line, err = f.load(ctx, s, topic+"-beside", r.partitions, args)
 	stop()
@@ -80,7 +80,7 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 }
 
 // readTotals sums the results of repeated passes of a consumer over a topic.
-type reader struct {
+type readTotals struct {
 	mb, seconds float64
 	cached      float64 // cached is the MB that the passes left in the page cache. It is negative if unknown.
 	err         error
@@ -88,11 +88,11 @@ type reader struct {
 
 // readAgain reads the whole topic repeatedly until ctx ends. It evicts the topic from the page cache after each
 // pass.
-func (f *field) readAgain(ctx context.Context, s *system, topic string, partitions int) (r reader) {
+func (f *field) readAgain(ctx context.Context, s *system, topic string, partitions int) (r readTotals) {
 	for ctx.Err() == nil && r.err == nil {
 		line, err := f.kbenchOn(ctx, s, topic, partitions, []string{"cons", "-total", strconv.Itoa(historyRecords)})
 		if err != nil && ctx.Err() == nil {
-			return reader{err: err}
+			return readTotals{err: err}
 		}
 		if pass := parse(line).values; pass["MB"] > 0 {
 			r.mb, r.seconds = r.mb+pass["MB"], r.seconds+pass["MB"]/pass["MB/s"]

@@ -62,12 +62,12 @@ func (r row) compaction(ctx context.Context, f *field, s *system, topic string) 
 		}
 	}
 	pause(ctx, f.o.rest/2) // Wait until both logs have been written to disk.
-	size, before, began := closedBytes(s.dir, cost), s.busy(), time.Now()
+	size, before, began := closedBytes(s.dir, cost), s.cpuSeconds(), time.Now()
 	if err := s.compact(ctx, adm, cost); err != nil {
 		return m, err
 	}
 	took, mb := time.Since(began), float64(size)/1e6
-	m.values = map[string]float64{"MB/cpu": mb / (s.busy() - before), "MB/s": mb / took.Seconds()}
+	m.values = map[string]float64{"MB/cpu": mb / (s.cpuSeconds() - before), "MB/s": mb / took.Seconds()}
 	args := slices.Concat(r.args, []string{"-dur", max(took, time.Second).String()})
 	alone, err := f.load(ctx, s, topic+"-alone", r.partitions, args)
 	if err != nil {
@@ -135,9 +135,9 @@ func closedBytes(dir, topic string) (bytes int64) {
 }
 
 // cpuSeconds returns the total CPU time that the system's brokers have used.
-func (s *system) busy() float64 {
+func (s *system) cpuSeconds() float64 {
 	// The error is ignored, because a dead broker makes the next request fail anyway.
-	seconds, _, _ := surplus([2]*system{{cluster: &cluster{}}, s})
+	seconds, _, _ := usageDifference([2]*system{{cluster: &cluster{}}, s})
 	return seconds
 }
 
@@ -168,7 +168,7 @@ func (r row) compactedAtRest(ctx context.Context, f *field, s *system) (m measur
 		return m, err
 	}
 	pause(ctx, f.o.rest)
-	before, began := own.busy(), time.Now()
+	before, began := own.cpuSeconds(), time.Now()
 	pause(ctx, f.o.rest/2)
-	return measurement{values: map[string]float64{"percent": 100 * (own.busy() - before) / time.Since(began).Seconds()}}, ctx.Err()
+	return measurement{values: map[string]float64{"percent": 100 * (own.cpuSeconds() - before) / time.Since(began).Seconds()}}, ctx.Err()
 }

@@ -86,9 +86,9 @@ func consoleCost(ctx context.Context, f *field, s *system) (m measurement, err e
 	}
 	pause(ctx, f.o.rest) // Wait for the first checkpoint of the new logs, whose CPU cost would distort the baseline.
 	watched := func() float64 {
-		before, began := own.busy(), time.Now()
+		before, began := own.cpuSeconds(), time.Now()
 		pause(ctx, f.o.rest/2)
-		return (own.busy() - before) / time.Since(began).Seconds()
+		return (own.cpuSeconds() - before) / time.Since(began).Seconds()
 	}
 	atRest, users := watched(), &visitors{addr: own.admin}
 	m.values = map[string]float64{}

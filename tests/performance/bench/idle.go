@@ -117,17 +117,17 @@ func (f *field) makeIdle(ctx context.Context, s *system, name string, partitions
 // than the first.
 func (f *field) atRest(ctx context.Context, pair [2]*system, values map[string]float64) error {
 	pause(ctx, f.o.rest) // Wait for the first checkpoint of the new logs, whose CPU cost would distort the result.
-	before, _, err1 := surplus(pair)
+	before, _, err1 := usageDifference(pair)
 	began := time.Now()
 	pause(ctx, f.o.rest/3)
-	after, memory, err2 := surplus(pair)
+	after, memory, err2 := usageDifference(pair)
 	values["cores"] = (after - before) / time.Since(began).Seconds()
 	values["KB"] = memory / 1000 / float64(f.o.idle*f.brokers)
 	return errors.Join(err1, err2, ctx.Err())
 }
 
 // usageDifference returns the CPU seconds and resident memory of the second cluster, minus those of the first.
-func surplus(pair [2]*system) (seconds, memory float64, err error) {
+func usageDifference(pair [2]*system) (seconds, memory float64, err error) {
 	for i, sign := range []float64{-1, 1} {
 		for _, p := range pair[i].procs {
 			proc, err := procfs.NewProc(p.PID())

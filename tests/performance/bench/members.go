@@ -41,11 +41,11 @@ func formGroup(ctx context.Context, s *system, topic string, _ time.Duration) (m
 	}
 	forming, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	g := &gathering{group: topic, single: map[int]bool{}, formed: func() { end(errFormed) }}
+	g := &formingGroup{group: topic, single: map[int]bool{}, formed: func() { end(errFormed) }}
 	began := time.Now()
 	var running sync.WaitGroup
 	for i, client := range clients {
-		running.Go(func() { end(g.attend(forming, client, i)) })
+		running.Go(func() { end(g.runMember(forming, client, i)) })
 	}
 	<-forming.Done()
 	took := time.Since(began)
@@ -60,7 +60,7 @@ var errFormed = errors.New("the group has formed")
 
 // formingGroup tracks the assignments of a consumer group while it forms. The group subscribes to the topic of the
 // same name.
-type gathering struct {
+type formingGroup struct {
 	group  string
 	formed func()
 
@@ -68,7 +68,7 @@ type gathering struct {
 	single map[int]bool // single is the set of members that have exactly one partition.
 }
 
-func (g *gathering) owns(member, partitions int) {
+func (g *formingGroup) setAssigned(member, partitions int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.single, member)
@@ -82,7 +82,7 @@ func (g *gathering) owns(member, partitions int) {
 
 // runMember sends the heartbeats of one group member. Like the Java client, it acknowledges a new assignment
 // immediately, and otherwise waits for the heartbeat interval that the coordinator returns.
-func (g *gathering) attend(ctx context.Context, client *kgo.Client, member int) error {
+func (g *formingGroup) runMember(ctx context.Context, client *kgo.Client, member int) error {
 	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	q.Group, q.MemberID, q.RebalanceTimeoutMillis = g.group, fmt.Sprintf("member-%d", member), 300_000
 	q.SubscribedTopicNames, q.Topics = []string{g.group}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
@@ -103,7 +103,7 @@ func (g *gathering) attend(ctx context.Context, client *kgo.Client, member int) 
 				q.Topics = append(q.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.TopicID, Partitions: t.Partitions})
 				owned += len(t.Partitions)
 			}
-			g.owns(member, owned)
+			g.setAssigned(member, owned)
 			continue
 		}
 		pause(ctx, time.Duration(got.HeartbeatIntervalMillis)*time.Millisecond)

@@ -31,7 +31,7 @@ const (
 func pageOf(front, ending string) string { return strings.TrimSuffix(front, ".md") + ending + ".md" }
 
 // sectionMarkers returns the two HTML comments that enclose the generated section of a results page.
-func marks(brokers int) (start, end string) {
+func sectionMarkers(brokers int) (start, end string) {
 	return fmt.Sprintf("<!-- written by tests/performance/bench -brokers %d; do not edit between these lines -->", brokers),
 		fmt.Sprintf("<!-- end of what tests/performance/bench -brokers %d has written -->", brokers)
 }
@@ -214,7 +214,7 @@ func columns(brokers int, h heading) []*system {
 // isReliable reports whether a system's result in a benchmark is reliable enough for the manual. A single round is
 // too noisy. Apache Kafka must also be fully warmed up, or the comparison would favor Holdfast. The warm-up does
 // not monitor Kafka's coordinators, or the brokers that a benchmark starts for itself.
-func (r *report) sure(row row, s *system) bool {
+func (r *report) isReliable(row row, s *system) bool {
 	rounds := len(r.got[row.name][s.name])
 	// These benchmarks store one measurement, which is already the median of several rounds.
 	if rounds > 0 && (row.idle || row.console) {
@@ -237,7 +237,7 @@ func (r *report) entry(row row) *entry {
 		}
 		l := line{label: strings.TrimSuffix(fig.title+", "+unit, ", "), cells: map[string]string{}}
 		for _, s := range columns(r.f.brokers, row.heading()) {
-			if values := r.values(row, fig, s.name); len(values) > 0 && r.sure(row, s) {
+			if values := r.values(row, fig, s.name); len(values) > 0 && r.isReliable(row, s) {
 				l.cells[s.title] = plain(median(values) / scale)
 			}
 		}
@@ -271,7 +271,7 @@ func plain(v float64) string {
 // cutPage splits a file into the text before, inside and after its generated section. A missing file is treated as
 // a page with an empty section.
 func cutPage(path string, brokers int) (head, text, tail string, err error) {
-	start, end := marks(brokers)
+	start, end := sectionMarkers(brokers)
 	b, err := os.ReadFile(path)
 	if os.IsNotExist(err) {
 		b = []byte("# Performance\n\n" + start + "\n" + end + "\n")

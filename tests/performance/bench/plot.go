@@ -36,7 +36,7 @@ func (r *report) plots() map[string]string {
 		turn := 0
 		for _, s := range r.f.systems {
 			blocks := slices.Collect(maps.Values(r.got[row.name][s.name]))
-			if row.plot == nil || r.f.brokers != 3 || colours[s.name] == "" || !r.sure(row, s) {
+			if row.plot == nil || r.f.brokers != 3 || colours[s.name] == "" || !r.isReliable(row, s) {
 				continue
 			}
 			slices.SortFunc(blocks, func(a, b measurement) int { return cmp.Compare(a.values[row.plot.key], b.values[row.plot.key]) })
