@@ -18,11 +18,11 @@ import (
 const module = "holdfast"
 
 // lintPackage is affected by every change, because its tests read every file of the repository.
-const houseRules = module + "/tools/lint"
+const lintPackage = module + "/tools/lint"
 
 // repoFileReaders are the directories whose tests read files that belong to no package, such as the manual, the
 // Makefile and .ci.
-var readers = []string{module + "/tools/", module + "/tests/release/", module + "/tests/prove", module + "/tests/performance/bench"}
+var repoFileReaders = []string{module + "/tools/", module + "/tests/release/", module + "/tests/prove", module + "/tests/performance/bench"}
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -90,7 +90,7 @@ func parse(list string) graph {
 // touchedBy returns the sorted list of packages that must be tested after the given files have changed.
 func (g graph) touchedBy(files []string) (touched []string) {
 	for pkg := range g {
-		if pkg == houseRules || slices.ContainsFunc(files, func(file string) bool { return g.touches(file, pkg) }) {
+		if pkg == lintPackage || slices.ContainsFunc(files, func(file string) bool { return g.touches(file, pkg) }) {
 			touched = append(touched, pkg)
 		}
 	}
@@ -104,7 +104,7 @@ func (g graph) touches(file, pkg string) bool {
 	case file == "go.mod" || file == "go.sum":
 		return true
 	case owner == "":
-		return slices.ContainsFunc(readers, func(folder string) bool { return strings.HasPrefix(pkg, folder) })
+		return slices.ContainsFunc(repoFileReaders, func(folder string) bool { return strings.HasPrefix(pkg, folder) })
 	case strings.HasSuffix(file, "_test.go"):
 		return pkg == owner
 	}
