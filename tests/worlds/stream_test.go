@@ -310,7 +310,7 @@ func (s *stream) showHistory(partition int32, c content) {
 	for _, r := range c.records {
 		final.Poll(kafka.Offset(r.Offset), s.identify("the topic", r).value)
 	}
-	final.EndWithin(history.Reach{Start: kafka.Offset(c.start), End: kafka.Offset(c.end), Whole: true})
+	final.EndWithin(history.Coverage{Start: kafka.Offset(c.start), End: kafka.Offset(c.end), Whole: true})
 }
 
 // pace is the pause between two writes. A long world slows down, so that its cost stays near that of a short one.

@@ -12,8 +12,8 @@ import (
 
 // result is the benchmark result, as printed by -O json.
 type result struct {
-	Load    description  `json:"load"`
-	Meaning load.Meaning `json:"acknowledgement"`
+	Load    description       `json:"load"`
+	Meaning load.AckGuarantee `json:"acknowledgement"`
 	// Interrupted is true if Ctrl-C ended the measurement early.
 	Interrupted bool `json:"interrupted"`
 	load.Figures

@@ -44,7 +44,7 @@ func (a *app) run(ctx context.Context) (err error) {
 	if err := t.awaitLeaders(running); err != nil {
 		return connect.Explain(c.Brokers, err)
 	}
-	meaning := load.MeaningOf(t.settings(running), a.plan.Acks, t.replicas)
+	meaning := load.AckGuaranteeOf(t.settings(running), a.plan.Acks, t.replicas)
 	l, err := load.StartLoad(ctx, a.plan, a.Streams.Clock, c.Options(), load.Topic{Name: t.name, Ends: t.ends})
 	if err != nil {
 		return err

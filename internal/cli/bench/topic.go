@@ -122,7 +122,7 @@ func (t *topic) settings(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	values := map[string]string{}
-	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, load.MeaningKeys...) {
+	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, load.GuaranteeKeys...) {
 		for _, c := range said.Configs {
 			values[c.Key] = c.MaybeValue()
 		}

@@ -70,7 +70,7 @@ func (a *app) serve(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	c := stage.NewConductor(a.Streams.Clock, a.Version)
+	c := stage.NewRunner(a.Streams.Clock, a.Version)
 	handler, err := stage.Routes(c)
 	if err != nil {
 		return err

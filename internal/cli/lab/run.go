@@ -85,7 +85,7 @@ func (a *app) run(ctx context.Context, chosen []stage.Scenario) error {
 	var all []any
 	status := command.ExitOK
 	for i := 0; i < len(chosen) && ctx.Err() == nil && text.Err == nil; i++ {
-		p := stage.PlayAlone(ctx, a.Streams.Clock, a.Version, chosen[i], text)
+		p := stage.PlayUnattended(ctx, a.Streams.Clock, a.Version, chosen[i], text)
 		all = append(all, p)
 		switch {
 		case p.Result == stage.Unexpected:

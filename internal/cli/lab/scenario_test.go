@@ -44,7 +44,7 @@ func TestRun_ASafeScenarioThatLosesExitsWith10(t *testing.T) {
 		if status := command.Report(a.Streams, a.run(t.Context(), []stage.Scenario{sc})); status != command.ExitBad {
 			t.Errorf("exit status %d", status)
 		}
-		var got []stage.Played
+		var got []stage.ScenarioReport
 		if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[0].Result != stage.Unexpected || !slices.Equal(got[0].Lost, []int{4}) {
 			t.Errorf("%v: %s", err, &out)
 		}

@@ -46,10 +46,10 @@ func verdictText(v witness.Verdict, wide bool) string {
 	row("present", v.Present)
 	row("lost", v.Lost)
 	row("undecided", v.Undecided)
-	if v.Doubled > 0 && !v.Idempotent {
-		row("doubled", fmt.Sprintf("%d (allowed without idempotence)", v.Doubled))
+	if v.Duplicates > 0 && !v.Idempotent {
+		row("doubled", fmt.Sprintf("%d (allowed without idempotence)", v.Duplicates))
 	} else {
-		row("doubled", v.Doubled)
+		row("doubled", v.Duplicates)
 	}
 	row("reordered", v.Reordered)
 	for _, what := range slices.Sorted(maps.Keys(v.Other)) {

@@ -191,7 +191,7 @@ func (a *app) loadAckFile(ctx context.Context) (*witness.Verifier, error) {
 	}
 	adm.Close()
 	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), display.Clean(acks.Header.Topic), a.Target)
-	w, err := witness.Recall(ctx, a.verifierOptions(c), acks)
+	w, err := witness.FromFile(ctx, a.verifierOptions(c), acks)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", a.check, err)
 	}

@@ -145,10 +145,10 @@ func (c *Checker) seenAt(s send, offset kafka.Offset, v Value) send {
 	if elsewhere == offset && s.acked != kafka.NoOffset {
 		elsewhere = s.acked
 	}
-	if elsewhere == offset || s.is(twice) {
+	if elsewhere == offset || s.is(duplicated) {
 		return s
 	}
-	s.marks |= twice
+	s.marks |= duplicated
 	name, second := c.partitions[s.key].name, max(offset, elsewhere)
 	if c.writers[v.Writer].idempotent {
 		c.find(Duplicate, s.key, second, "%s of %s is at %d and at %d", v, name, elsewhere, offset)

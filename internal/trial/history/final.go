@@ -50,11 +50,11 @@ func (f *FinalRead) Resume(r Reader) { f.r = r }
 // earlier, but is missing from this read, is reported as lost.
 func (f *FinalRead) End(end kafka.Offset) {
 	f.c.EndOffset(f.tp, end, f.c.partitions[f.key].end)
-	f.EndWithin(Reach{End: end, Whole: true})
+	f.EndWithin(Coverage{End: end, Whole: true})
 }
 
 // Coverage describes the part of a log that a final read has seen.
-type Reach struct {
+type Coverage struct {
 	// Start is the offset below which test records may have been deleted on purpose, or 0 if none were.
 	Start kafka.Offset
 	End   kafka.Offset // End is the offset at which the read stopped.
@@ -63,7 +63,7 @@ type Reach struct {
 
 // covers reports whether the read would have seen a record at the offset. For NoOffset it reports whether the read
 // saw the entire log.
-func (r Reach) covers(offset kafka.Offset) bool {
+func (r Coverage) covers(offset kafka.Offset) bool {
 	if offset == kafka.NoOffset {
 		return r.Start == 0 && r.Whole
 	}
@@ -80,7 +80,7 @@ type Tally struct {
 
 // EndWithin finishes a read that may have seen only part of the log. A missing record is lost if the read covered
 // its offset, or if another record is known to have taken that offset. Otherwise it is undecided.
-func (f *FinalRead) EndWithin(reach Reach) Tally {
+func (f *FinalRead) EndWithin(reach Coverage) Tally {
 	var t Tally
 	var where spans
 	p := f.c.partitions[f.key]
@@ -98,14 +98,14 @@ func (f *FinalRead) EndWithin(reach Reach) Tally {
 		case s.outcome == acked && gone:
 			t.Lost++
 			where.add(LostWrite, f.tp, s.at())
-			f.lose(v, s, "%s of %s acknowledged at %d; the log ends at %d", reach.End)
+			f.reportLost(v, s, "%s of %s acknowledged at %d; the log ends at %d", reach.End)
 		case s.outcome == acked:
 			t.Undecided++
 			where.add(Undecided, f.tp, s.at())
 		case s.seen != kafka.NoOffset && gone:
 			t.Withdrawn++
 			where.add(Withdrawn, f.tp, s.seen)
-			f.lose(v, s, "%s of %s was read at %d, and is gone; the log ends at %d", reach.End)
+			f.reportLost(v, s, "%s of %s was read at %d, and is gone; the log ends at %d", reach.End)
 		}
 	}
 	t.Spans = where.list
@@ -113,7 +113,7 @@ func (f *FinalRead) EndWithin(reach Reach) Tally {
 }
 
 // reportLost reports a record as lost, unless it was already reported.
-func (f *FinalRead) lose(v Value, s send, format string, end kafka.Offset) {
+func (f *FinalRead) reportLost(v Value, s send, format string, end kafka.Offset) {
 	if s.is(lost) {
 		return
 	}

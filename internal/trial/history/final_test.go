@@ -22,15 +22,15 @@ func span(kind history.Kind, first, last kafka.Offset) history.Span {
 func TestWhatAReadCouldNotSeeIsUndecided(t *testing.T) {
 	const lost, open = history.LostWrite, history.Undecided
 	for name, c := range map[string]struct {
-		reach history.Reach
+		reach history.Coverage
 		want  history.Tally
 	}{
-		"the whole log": {history.Reach{End: 7, Whole: true},
+		"the whole log": {history.Coverage{End: 7, Whole: true},
 			history.Tally{Present: 2, Lost: 8, Spans: []history.Span{span(lost, 0, 3), span(lost, 5, 5), span(lost, 7, 9)}}},
-		"its start deleted": {history.Reach{Start: 3, End: 7, Whole: true},
+		"its start deleted": {history.Coverage{Start: 3, End: 7, Whole: true},
 			history.Tally{Present: 2, Lost: 5, Undecided: 3,
 				Spans: []history.Span{span(open, 0, 2), span(lost, 3, 3), span(lost, 5, 5), span(lost, 7, 9)}}},
-		"its end out of reach": {history.Reach{Start: 4, End: 8},
+		"its end out of reach": {history.Coverage{Start: 4, End: 8},
 			history.Tally{Present: 2, Lost: 2, Undecided: 6,
 				Spans: []history.Span{span(open, 0, 3), span(lost, 5, 5), span(lost, 7, 7), span(open, 8, 9)}}},
 	} {
@@ -49,7 +49,7 @@ func TestWhatAReadCouldNotSeeIsUndecided(t *testing.T) {
 }
 
 func TestARecordWithoutAnOffsetIsLostOnlyFromAWholeLog(t *testing.T) {
-	for reach, lost := range map[history.Reach]int64{{End: 5, Whole: true}: 1, {End: 5}: 0, {Start: 1, End: 5, Whole: true}: 0} {
+	for reach, lost := range map[history.Coverage]int64{{End: 5, Whole: true}: 1, {End: 5}: 0, {Start: 1, End: 5, Whole: true}: 0} {
 		x := folding()
 		x.Ack(x.Invoke(x.w, tp), kafka.NoOffset)
 		if got := x.BeginFinalRead(1, tp).EndWithin(reach); got.Lost != lost || got.Undecided != 1-lost {
@@ -72,7 +72,7 @@ func TestAnOffsetThatIsTakenShowsALossAtOnce(t *testing.T) {
 	if got, want := x.Live(), (history.Live{Acknowledged: 8, Present: 2, Displaced: 4}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	got := x.BeginFinalRead(3, tp).EndWithin(history.Reach{}) // nobody answers
+	got := x.BeginFinalRead(3, tp).EndWithin(history.Coverage{}) // nobody answers
 	want := history.Tally{Lost: 4, Undecided: 4, Withdrawn: 1, Spans: []history.Span{span(history.Undecided, 0, 3),
 		span(history.LostWrite, 2, 4), span(history.Withdrawn, 5, 5), span(history.LostWrite, 3, 3)}}
 	if !reflect.DeepEqual(got, want) {
@@ -95,7 +95,7 @@ func TestSpansAreBounded(t *testing.T) {
 	for i := range history.SpansMax + 5 {
 		x.send(1, kafka.Offset(2*i))
 	}
-	got := x.BeginFinalRead(1, tp).EndWithin(history.Reach{Whole: true})
+	got := x.BeginFinalRead(1, tp).EndWithin(history.Coverage{Whole: true})
 	if got.Lost != history.SpansMax+5 || len(got.Spans) != history.SpansMax {
 		t.Errorf("%d lost in %d spans", got.Lost, len(got.Spans))
 	}
@@ -117,7 +117,7 @@ func TestMemoryGrowsWithFaultsAndNotWithRecords(t *testing.T) {
 	for i := range 10 * each {
 		f.Poll(kafka.Offset(begin+i), history.Value{Writer: x.w, Counter: uint32(i + 7*(i/each))})
 	}
-	got := f.EndWithin(history.Reach{End: kafka.Offset(begin + 10*each), Whole: true})
+	got := f.EndWithin(history.Coverage{End: kafka.Offset(begin + 10*each), Whole: true})
 	if got.Present != int64(10*each) || got.Lost != 70 || len(got.Spans) != 10 {
 		t.Errorf("%+v", got)
 	}

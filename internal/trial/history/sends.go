@@ -15,11 +15,11 @@ const (
 type marks uint8
 
 const (
-	inFinal   marks = 1 << iota // The current final read has seen the record.
-	twice                       // The record was already reported or counted as present at two offsets.
-	lost                        // The record was already reported as lost.
-	reordered                   // The record was already reported as out of order.
-	displaced                   // Another record has taken this record's offset, and no reader has seen this record since.
+	inFinal    marks = 1 << iota // The current final read has seen the record.
+	duplicated                   // The record was already reported or counted as present at two offsets.
+	lost                         // The record was already reported as lost.
+	reordered                    // The record was already reported as out of order.
+	displaced                    // Another record has taken this record's offset, and no reader has seen this record since.
 )
 
 // send is the checker's state for one record that was sent.

@@ -40,7 +40,7 @@ func (h *histogram) add(d time.Duration, times int64) {
 
 // quantile returns the duration in milliseconds that the fraction `share` of all samples did not exceed. It rounds
 // up to the bucket's upper bound.
-func (h *histogram) at(share float64) float64 {
+func (h *histogram) quantile(share float64) float64 {
 	left := int64(math.Ceil(share * float64(h.count)))
 	for bucket, n := range h.buckets {
 		if left -= n; left <= 0 {
@@ -55,5 +55,5 @@ func (h *histogram) percentiles() *percentiles {
 	if h.count == 0 {
 		return nil
 	}
-	return &percentiles{P50: h.at(0.5), P90: h.at(0.9), P99: h.at(0.99), P999: h.at(0.999), Max: h.at(1)}
+	return &percentiles{P50: h.quantile(0.5), P90: h.quantile(0.9), P99: h.quantile(0.99), P999: h.quantile(0.999), Max: h.quantile(1)}
 }

@@ -9,18 +9,18 @@ const (
 	unknown  = "unknown"
 )
 
-var MeaningKeys = []string{"durability", "acks.policy", "flush.messages", "min.insync.replicas"}
+var GuaranteeKeys = []string{"durability", "acks.policy", "flush.messages", "min.insync.replicas"}
 
 // AckGuarantee describes the durability that an acknowledgement implies. The throughput of two clusters cannot be
 // compared without it.
-type Meaning struct {
+type AckGuarantee struct {
 	Stored string `json:"stored"`
 	Text   string `json:"text"`
 }
 
 // AckGuaranteeOf derives the durability of an acknowledgement from the topic's settings. The durability setting
 // takes precedence: only Holdfast has it, and Holdfast ignores flush.messages.
-func MeaningOf(settings map[string]string, acks string, replicas int) Meaning {
+func AckGuaranteeOf(settings map[string]string, acks string, replicas int) AckGuarantee {
 	who := "the leader alone"
 	if replicas == 1 {
 		who = "the only replica"
@@ -35,13 +35,13 @@ func MeaningOf(settings map[string]string, acks string, replicas int) Meaning {
 	}
 	switch durability, flush := settings["durability"], settings["flush.messages"]; {
 	case durability == "fsync":
-		return Meaning{onDisk, "on the disk of " + who + " (durability=fsync)"}
+		return AckGuarantee{onDisk, "on the disk of " + who + " (durability=fsync)"}
 	case durability == "page-cache":
-		return Meaning{inMemory, "in the memory of " + who + " (durability=page-cache)"}
+		return AckGuarantee{inMemory, "in the memory of " + who + " (durability=page-cache)"}
 	case durability != "" || flush == "":
-		return Meaning{unknown, "at " + who + "; the cluster does not tell whether on disk"}
+		return AckGuarantee{unknown, "at " + who + "; the cluster does not tell whether on disk"}
 	case flush == "1":
-		return Meaning{onDisk, "on the disk of " + who + ", if this is Apache Kafka (flush.messages=1)"}
+		return AckGuarantee{onDisk, "on the disk of " + who + ", if this is Apache Kafka (flush.messages=1)"}
 	}
-	return Meaning{inMemory, "in the memory of " + who + ", if this is Apache Kafka (flush.messages is not 1)"}
+	return AckGuarantee{inMemory, "in the memory of " + who + ", if this is Apache Kafka (flush.messages is not 1)"}
 }

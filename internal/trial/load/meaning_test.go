@@ -24,7 +24,7 @@ func TestMeaning(t *testing.T) {
 			key, value, _ := strings.Cut(word, "=")
 			settings[key] = value
 		}
-		if got := MeaningOf(settings, c.acks, c.replicas); got.Stored != c.stored || !strings.Contains(got.Text, c.text) {
+		if got := AckGuaranteeOf(settings, c.acks, c.replicas); got.Stored != c.stored || !strings.Contains(got.Text, c.text) {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

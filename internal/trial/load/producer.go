@@ -54,7 +54,7 @@ func (p *producer) write(ctx context.Context, first int64) {
 		}
 		s := p.take(ctx)
 		if s == nil {
-			p.Tally.giveUp(due, float64(p.Rate)/float64(p.Producers))
+			p.Tally.countUnsent(due, float64(p.Rate)/float64(p.Producers))
 			return
 		}
 		if !p.sendSlot(s, due) {

@@ -32,21 +32,21 @@ type Tally struct {
 	unsent               int64
 	failure, readFailure error // failure and readFailure are the first produce error and the first fetch error.
 	acks, reads          histogram
-	slices               []slice
+	slices               []interval
 }
 
 // progress holds the record counts of a run, including the warm-up.
 type progress struct{ sent, Acked, Failed, received int64 }
 
 // interval holds the acknowledgement count and latencies of one part of the timeline.
-type slice struct {
+type interval struct {
 	acked int64
 	acks  histogram
 }
 
 func newTally(p Plan, c clock.Clock) *Tally {
 	return &Tally{plan: p, clock: c, began: c.Now(), Refused: make(chan struct{}, 1), end: p.WarmUp + p.Duration,
-		slices: make([]slice, min(max(p.Duration/sliceMin, 1), slicesMax))}
+		slices: make([]interval, min(max(p.Duration/sliceMin, 1), slicesMax))}
 }
 
 func (t *Tally) Now() time.Duration { return t.clock.Since(t.began) }
@@ -54,7 +54,7 @@ func (t *Tally) Now() time.Duration { return t.clock.Since(t.began) }
 func (t *Tally) step() time.Duration { return t.plan.Duration / time.Duration(len(t.slices)) }
 
 // sliceLocked returns the timeline interval that contains the time `at`, or nil if `at` is outside the measurement.
-func (t *Tally) sliceLocked(at time.Duration) *slice {
+func (t *Tally) sliceLocked(at time.Duration) *interval {
 	if at < t.plan.WarmUp || at >= t.end {
 		return nil
 	}
@@ -95,11 +95,11 @@ func (t *Tally) noteResponse(due time.Duration, err error) {
 		if s := t.sliceLocked(now); s != nil {
 			s.acked++
 		}
-		t.waitedLocked(due, now, 1)
+		t.addLatencyLocked(due, now, 1)
 	}
 }
 
-func (t *Tally) waitedLocked(due, until time.Duration, records int64) {
+func (t *Tally) addLatencyLocked(due, until time.Duration, records int64) {
 	if s := t.sliceLocked(due); s != nil {
 		s.acks.add(until-due, records)
 		t.acks.add(until-due, records)
@@ -109,7 +109,7 @@ func (t *Tally) waitedLocked(due, until time.Duration, records int64) {
 // countUnsent accounts for the records that a producer with the rate perSecond never sent, starting with the one
 // scheduled at `due`. These records waited longest, so percentiles without them would look too good. There may be
 // billions, so they are added in groups.
-func (t *Tally) giveUp(due time.Duration, perSecond float64) {
+func (t *Tally) countUnsent(due time.Duration, perSecond float64) {
 	const groups = 1000
 	now := t.Now()
 	t.mu.Lock()
@@ -118,7 +118,7 @@ func (t *Tally) giveUp(due time.Duration, perSecond float64) {
 	count := int64(math.Round((t.end - due).Seconds() * perSecond))
 	for n, group := int64(0), count/groups+1; n < count; n += group {
 		t.unsent += min(group, count-n)
-		t.waitedLocked(due+time.Duration(float64(n)/perSecond*float64(time.Second)), now, min(group, count-n))
+		t.addLatencyLocked(due+time.Duration(float64(n)/perSecond*float64(time.Second)), now, min(group, count-n))
 	}
 }
 
@@ -188,7 +188,7 @@ func (t *Tally) Figures() Figures {
 		s, end := &t.slices[i], time.Duration(i+1)*t.step()
 		f.Records += s.acked
 		if end <= measured {
-			f.Timeline = append(f.Timeline, Point{Rounded(end.Seconds()), Rounded(float64(s.acked) / t.step().Seconds()), s.acks.at(0.99)})
+			f.Timeline = append(f.Timeline, Point{Rounded(end.Seconds()), Rounded(float64(s.acked) / t.step().Seconds()), s.acks.quantile(0.99)})
 		}
 	}
 	if measured > 0 {

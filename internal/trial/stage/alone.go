@@ -14,7 +14,7 @@ import (
 const lineWidth = 96
 
 // ScenarioReport holds the steps and the result of a scenario that has been run.
-type Played struct {
+type ScenarioReport struct {
 	Scenario string       `json:"scenario"`
 	Settings string       `json:"settings"`
 	Steps    []playedStep `json:"steps"`
@@ -27,10 +27,10 @@ type playedStep struct {
 }
 
 // PlayUnattended runs a scenario without waiting for user input, and writes each step to the transcript `text`.
-func PlayAlone(ctx context.Context, wall clock.Clock, version string, sc Scenario, text *Transcript) Played {
-	s := newStage(ctx, wall, version, sc.Setup)
-	defer s.bed.Close()
-	p := Played{Scenario: sc.Name, Settings: sc.Setup.Said, Steps: []playedStep{}}
+func PlayUnattended(ctx context.Context, wall clock.Clock, version string, sc Scenario, text *Transcript) ScenarioReport {
+	s := newLabSession(ctx, wall, version, sc.Setup)
+	defer s.cluster.Close()
+	p := ScenarioReport{Scenario: sc.Name, Settings: sc.Setup.Said, Steps: []playedStep{}}
 	text.printf("%s (%s)\n\n", sc.Title, sc.Setup.Said)
 	v, err := sc.play(s, func(step) error { return text.Err }, func(st step, said string) {
 		p.Steps = append(p.Steps, playedStep{Step: st.label, Text: said})

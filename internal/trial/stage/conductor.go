@@ -24,7 +24,7 @@ const (
 	writePause = 500 * time.Millisecond
 	// explainAfter is how long a write must be pending before the page explains what it waits for. The stages of a
 	// faster write would change too quickly to read.
-	readable = 250 * time.Millisecond
+	explainAfter = 250 * time.Millisecond
 	// idlePoll is how often the runner checks whether to resume while simulated time is stopped.
 	idlePoll = 100 * time.Millisecond
 )
@@ -35,21 +35,21 @@ var errReplaced = errors.New("something else was chosen")
 // view is the complete state that the lab page displays.
 type view struct {
 	testbed.Snapshot
-	Begun    bool    `json:"begun"`
-	Setup    setup   `json:"setup"`
-	Unsafe   bool    `json:"unsafe"` // Unsafe is true if the settings can lose acknowledged records.
-	Speed    speed   `json:"speed"`
-	Now      string  `json:"now"`
-	Stranded bool    `json:"stranded"`
-	Entries  []entry `json:"entries"`
-	Lesson   *lesson `json:"lesson"`
-	Story    *story  `json:"story"` // Story is nil when no scenario is running.
+	Begun    bool              `json:"begun"`
+	Setup    setup             `json:"setup"`
+	Unsafe   bool              `json:"unsafe"` // Unsafe is true if the settings can lose acknowledged records.
+	Speed    speed             `json:"speed"`
+	Now      string            `json:"now"`
+	Stranded bool              `json:"stranded"`
+	Entries  []entry           `json:"entries"`
+	Lesson   *explanation      `json:"lesson"`
+	Story    *scenarioProgress `json:"story"` // Story is nil when no scenario is running.
 	// Problem is the error that has stopped the lab, or empty.
 	Problem string `json:"trouble"`
 }
 
 // scenarioProgress describes how far a scenario has run.
-type story struct {
+type scenarioProgress struct {
 	Name    string   `json:"name"`
 	Steps   []string `json:"steps"`
 	Results []string `json:"told"` // Results holds the result text of each completed step.
@@ -65,45 +65,45 @@ type choice struct {
 }
 
 // command is an action that an HTTP handler asks the runner's goroutine to perform.
-type order struct {
+type command struct {
 	do    func() error
 	reply chan error // reply has a buffer of one and receives the action's error.
 }
 
 // runner runs the selected scenario or free play. It creates a new simulated cluster for each selection.
-type conductor struct {
-	clock   clock.Clock
-	version string
-	orders  chan order
-	latest  atomic.Pointer[view]
+type runner struct {
+	clock    clock.Clock
+	version  string
+	commands chan command
+	latest   atomic.Pointer[view]
 	// watchers counts the open pages. In free play, simulated time stops while no page is open.
 	watchers atomic.Int32
 
 	// The fields below are accessed only by the goroutine that calls Run.
 	chosen   choice
 	replaced bool
-	stage    *stage
+	lab      *labSession
 	speed    speed
-	story    *story
+	progress *scenarioProgress
 	problem  string
 }
 
-func NewConductor(c clock.Clock, version string) *conductor {
-	return &conductor{clock: c, version: version, orders: make(chan order), chosen: choice{setup: withDefaults}}
+func NewRunner(c clock.Clock, version string) *runner {
+	return &runner{clock: c, version: version, commands: make(chan command), chosen: choice{setup: withDefaults}}
 }
 
 // Run runs the lab until ctx ends, and returns once the simulated cluster has been closed.
-func (c *conductor) Run(ctx context.Context) {
+func (c *runner) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		c.play(ctx)
 	}
 }
 
-func (c *conductor) play(ctx context.Context) {
-	c.replaced, c.speed, c.story, c.problem = false, atNormal, nil, ""
-	c.stage = newStage(ctx, c.clock, c.version, c.chosen.setup)
-	c.stage.wait = func(d time.Duration) error { return c.serve(ctx, d) }
-	defer c.stage.bed.Close()
+func (c *runner) play(ctx context.Context) {
+	c.replaced, c.speed, c.progress, c.problem = false, atNormal, nil, ""
+	c.lab = newLabSession(ctx, c.clock, c.version, c.chosen.setup)
+	c.lab.wait = func(d time.Duration) error { return c.serve(ctx, d) }
+	defer c.lab.cluster.Close()
 	var err error
 	if sc := c.chosen.scenario; sc != nil {
 		err = c.playScenario(*sc)
@@ -119,8 +119,8 @@ func (c *conductor) play(ctx context.Context) {
 	}
 }
 
-func (c *conductor) playFreely() error {
-	s := c.stage
+func (c *runner) playFreely() error {
+	s := c.lab
 	err := s.begin()
 	for idle := writePause; err == nil; {
 		if c.speed == paused || c.watchers.Load() == 0 {
@@ -144,28 +144,28 @@ func (c *conductor) playFreely() error {
 	return err
 }
 
-func (c *conductor) playScenario(sc Scenario) error {
-	c.story = &story{Name: sc.Name}
+func (c *runner) playScenario(sc Scenario) error {
+	c.progress = &scenarioProgress{Name: sc.Name}
 	for _, st := range sc.steps {
-		c.story.Steps = append(c.story.Steps, st.label)
+		c.progress.Steps = append(c.progress.Steps, st.label)
 	}
 	awaitClick := func(step) (err error) {
-		for c.story.Waits = true; c.story.Waits && err == nil; {
-			err = c.stage.wait(time.Hour)
+		for c.progress.Waits = true; c.progress.Waits && err == nil; {
+			err = c.lab.wait(time.Hour)
 		}
 		return err
 	}
-	v, err := sc.play(c.stage, awaitClick, func(_ step, text string) { c.story.Results = append(c.story.Results, text) })
+	v, err := sc.play(c.lab, awaitClick, func(_ step, text string) { c.progress.Results = append(c.progress.Results, text) })
 	if err == nil {
-		c.story.Verdict = &v
+		c.progress.Verdict = &v
 	}
 	return err
 }
 
 // serve publishes the current view and handles commands for up to d of real time. It returns early after a command
 // that succeeds.
-func (c *conductor) serve(ctx context.Context, d time.Duration) error {
-	c.show()
+func (c *runner) serve(ctx context.Context, d time.Duration) error {
+	c.publish()
 	timer := c.clock.NewTimer(d)
 	defer timer.Stop()
 	for {
@@ -174,9 +174,9 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		case o := <-c.orders:
+		case o := <-c.commands:
 			err := o.do()
-			c.show()
+			c.publish()
 			o.reply <- err
 			if c.replaced {
 				return errReplaced
@@ -188,24 +188,24 @@ func (c *conductor) serve(ctx context.Context, d time.Duration) error {
 	}
 }
 
-func (c *conductor) show() {
-	s := c.stage
-	v := &view{Snapshot: s.now, Begun: s.diary.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Problem: c.problem,
-		Now: nowText(s.setup.risk, &s.now), Stranded: s.now.IsStranded(), Entries: s.diary.entries, Lesson: s.diary.lesson}
-	if c.story != nil {
-		v.Story = new(*c.story)
+func (c *runner) publish() {
+	s := c.lab
+	v := &view{Snapshot: s.now, Begun: s.events.open, Setup: s.setup, Unsafe: s.setup.risk != noRisk, Speed: c.speed, Problem: c.problem,
+		Now: nowText(s.setup.risk, &s.now), Stranded: s.now.IsStranded(), Entries: s.events.entries, Lesson: s.events.explanation}
+	if c.progress != nil {
+		v.Story = new(*c.progress)
 	}
-	if c.story == nil && c.speed == atNormal && s.now.At-s.diary.idle < readable && !v.Stranded {
+	if c.progress == nil && c.speed == atNormal && s.now.At-s.events.idle < explainAfter && !v.Stranded {
 		v.Now = ruleText(s.setup.risk, &s.now)
 	}
 	c.latest.Store(v)
 }
 
 // send runs `do` on the runner's goroutine and returns its error.
-func (c *conductor) send(ctx context.Context, do func() error) error {
-	o := order{do: do, reply: make(chan error, 1)}
+func (c *runner) send(ctx context.Context, do func() error) error {
+	o := command{do: do, reply: make(chan error, 1)}
 	select {
-	case c.orders <- o:
+	case c.commands <- o:
 		return <-o.reply
 	case <-ctx.Done():
 		return ctx.Err()
@@ -215,20 +215,20 @@ func (c *conductor) send(ctx context.Context, do func() error) error {
 // choose replaces the current scenario or free play with `next`. Like the other command methods below, it runs on
 // the runner's goroutine.
 
-func (c *conductor) choose(next choice) error {
+func (c *runner) choose(next choice) error {
 	c.chosen, c.replaced = next, true
 	return nil
 }
 
-func (c *conductor) nextStep() error {
-	if c.story == nil || !c.story.Waits {
+func (c *runner) nextStep() error {
+	if c.progress == nil || !c.progress.Waits {
 		return errors.New("no step of a scenario waits")
 	}
-	c.story.Waits = false
+	c.progress.Waits = false
 	return nil
 }
 
-func (c *conductor) setSpeed(to speed) error {
+func (c *runner) setSpeed(to speed) error {
 	if err := c.isFree(); err != nil {
 		return err
 	}
@@ -236,20 +236,20 @@ func (c *conductor) setSpeed(to speed) error {
 	return nil
 }
 
-func (c *conductor) act(a testbed.Action) error {
+func (c *runner) act(a testbed.Action) error {
 	if err := c.isFree(); err != nil {
 		return err
 	}
-	return c.stage.do(a)
+	return c.lab.do(a)
 }
 
-func (c *conductor) isFree() error {
+func (c *runner) isFree() error {
 	switch {
-	case c.story != nil:
+	case c.progress != nil:
 		return errors.New("a scenario has the brokers: go back to free play first")
 	case c.problem != "":
 		return errors.New(c.problem + ": start again")
-	case !c.stage.diary.open:
+	case !c.lab.events.open:
 		return errors.New("the brokers are still starting")
 	}
 	return nil

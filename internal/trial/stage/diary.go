@@ -14,18 +14,18 @@ const (
 	// entriesKept is the maximum number of entries in the event log.
 	entriesKept = 40
 	// settleTime is the time after which a leader change is not attributed to the last user action.
-	settled = 15 * time.Second
+	settleTime = 15 * time.Second
 )
 
 // tone selects the colour in which the page shows an event.
 type tone string
 
 const (
-	byHand tone = "hand" // byHand marks an action of the user or the scenario.
-	plain  tone = "info"
-	good   tone = "ok"
-	uneasy tone = "warn"
-	bad    tone = "bad"
+	byHand  tone = "hand" // byHand marks an action of the user or the scenario.
+	plain   tone = "info"
+	good    tone = "ok"
+	warning tone = "warn"
+	bad     tone = "bad"
 )
 
 // entry is one event in the lab's event log.
@@ -37,7 +37,7 @@ type entry struct {
 
 // eventLog describes the differences between successive cluster snapshots in words. It ignores changes until begin
 // is called.
-type diary struct {
+type eventLog struct {
 	risk    risk
 	open    bool
 	began   time.Duration
@@ -45,30 +45,30 @@ type diary struct {
 	// idle is the last time at which the producer had no unacknowledged record.
 	idle time.Duration
 	// leaderEpoch is the latest epoch whose leader has started to serve.
-	led kafka.LeaderEpoch
+	leaderEpoch kafka.LeaderEpoch
 	// lastAction is the time of the last user action. leaderHit is true if that action was a fault on the leader
 	// and no new leader has taken over since.
-	touched time.Duration
-	harmed  bool
+	lastAction time.Duration
+	leaderHit  bool
 	// takeover is a leader change whose effect the consumer has not verified yet, or nil.
-	takeover *takeover
-	lesson   *lesson
+	takeover    *takeover
+	explanation *explanation
 	// explained lists the records that were already lost when the last explanation was shown.
 	explained []int
 }
 
-func (d *diary) begin(p *testbed.Snapshot) {
-	d.open, d.began, d.led = true, p.At, p.Partition.Epoch
+func (d *eventLog) begin(p *testbed.Snapshot) {
+	d.open, d.began, d.leaderEpoch = true, p.At, p.Partition.Epoch
 	d.add(p, plain, "Three brokers have formed a cluster. Broker %d leads the topic %s.", p.Partition.Leader, testbed.Topic)
 }
 
-func (d *diary) add(p *testbed.Snapshot, t tone, format string, args ...any) {
+func (d *eventLog) add(p *testbed.Snapshot, t tone, format string, args ...any) {
 	e := entry{Millis: (p.At - d.began).Milliseconds(), Tone: t, Text: fmt.Sprintf(format, args...)}
 	d.entries = append(slices.Clone(d.entries[max(0, len(d.entries)+1-entriesKept):]), e)
 }
 
 // noteAction adds a user action to the event log. p is the cluster snapshot from before the action.
-func (d *diary) did(a testbed.Action, p *testbed.Snapshot) {
+func (d *eventLog) noteAction(a testbed.Action, p *testbed.Snapshot) {
 	who := fmt.Sprintf("Broker %d", a.Broker)
 	if a.Broker == p.Partition.Leader {
 		who += ", the leader,"
@@ -105,14 +105,14 @@ func (d *diary) did(a testbed.Action, p *testbed.Snapshot) {
 	}[a.Verb])
 	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate,
 		testbed.SlowDisk, testbed.HangDisk, testbed.LoseLarge}, a.Verb)
-	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
-	if d.harmed {
-		d.lesson, d.takeover = nil, nil // Clear the previous explanation, which would otherwise seem to describe this fault.
+	d.lastAction, d.leaderHit = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
+	if d.leaderHit {
+		d.explanation, d.takeover = nil, nil // Clear the previous explanation, which would otherwise seem to describe this fault.
 	}
 }
 
 // compare adds an event for each change between the snapshots `was` and `now`.
-func (d *diary) compare(was, now *testbed.Snapshot) {
+func (d *eventLog) compare(was, now *testbed.Snapshot) {
 	if !d.open {
 		return
 	}
@@ -125,34 +125,34 @@ func (d *diary) compare(was, now *testbed.Snapshot) {
 	d.compareClients(was, now)
 }
 
-func (d *diary) compareBroker(now *testbed.Snapshot, was, b testbed.Broker) {
+func (d *eventLog) compareBroker(now *testbed.Snapshot, was, b testbed.Broker) {
 	if b.State == testbed.Exited && was.State != testbed.Exited {
 		d.add(now, bad, "Broker %d has stopped by itself: %s", b.ID, b.Exit)
 	}
 	switch {
 	case b.Role != testbed.Suspended || was.Role == testbed.Suspended:
 	case b.Disk == testbed.Hanging:
-		d.add(now, uneasy, "Broker %d has noticed that its disk hangs. It takes no more writes.", b.ID)
+		d.add(now, warning, "Broker %d has noticed that its disk hangs. It takes no more writes.", b.ID)
 	default:
-		d.add(now, uneasy, "Broker %d has lost touch with the controller, which says who leads. It takes no more writes.", b.ID)
+		d.add(now, warning, "Broker %d has lost touch with the controller, which says who leads. It takes no more writes.", b.ID)
 	}
 	if gone := goneFrom(was, b); len(gone) > 0 {
-		d.add(now, uneasy, "Broker %d no longer has its copy of %s.", b.ID, recordsText(gone))
+		d.add(now, warning, "Broker %d no longer has its copy of %s.", b.ID, recordsText(gone))
 	}
 }
 
-func (d *diary) compareLinks(was, now *testbed.Snapshot) {
+func (d *eventLog) compareLinks(was, now *testbed.Snapshot) {
 	for _, l := range testbed.PeerLinks {
 		switch before, after := slices.Contains(was.Partition.Broken, l), slices.Contains(now.Partition.Broken, l); {
 		case after && !before:
-			d.add(now, uneasy, "The brokers have found the link between brokers %d and %d broken.", l[0], l[1])
+			d.add(now, warning, "The brokers have found the link between brokers %d and %d broken.", l[0], l[1])
 		case before && !after:
 			d.add(now, plain, "The link between brokers %d and %d no longer counts as broken.", l[0], l[1])
 		}
 	}
 }
 
-func (d *diary) compareDemotion(was, now *testbed.Snapshot) {
+func (d *eventLog) compareDemotion(was, now *testbed.Snapshot) {
 	switch before, p := was.Partition, now.Partition; {
 	case p.Demoted == before.Demoted:
 	case p.Demoted == kafka.NoBroker && before.CutOff:
@@ -160,13 +160,13 @@ func (d *diary) compareDemotion(was, now *testbed.Snapshot) {
 	case p.Demoted == kafka.NoBroker:
 		d.add(now, good, "Broker %d has been fast for long enough, and is no longer demoted.", before.Demoted)
 	case p.CutOff:
-		d.add(now, uneasy, "Broker %d has broken links to most others, and is demoted until they have worked for a while.", p.Demoted)
+		d.add(now, warning, "Broker %d has broken links to most others, and is demoted until they have worked for a while.", p.Demoted)
 	default:
-		d.add(now, uneasy, "Broker %d is much slower than the others, and is demoted until it has been fast for a while.", p.Demoted)
+		d.add(now, warning, "Broker %d is much slower than the others, and is demoted until it has been fast for a while.", p.Demoted)
 	}
 }
 
-func (d *diary) comparePartition(was, now *testbed.Snapshot) {
+func (d *eventLog) comparePartition(was, now *testbed.Snapshot) {
 	p := now.Partition
 	for _, b := range now.Brokers {
 		switch before, after := slices.Contains(was.Partition.InSync, b.ID), slices.Contains(p.InSync, b.ID); {
@@ -177,32 +177,32 @@ func (d *diary) comparePartition(was, now *testbed.Snapshot) {
 		}
 	}
 	if p.Leader == kafka.NoBroker && was.Partition.Leader != kafka.NoBroker {
-		d.add(now, uneasy, "Nobody leads: no broker is there that is sure to have every acknowledged record.")
+		d.add(now, warning, "Nobody leads: no broker is there that is sure to have every acknowledged record.")
 	}
 	leader := now.Broker(p.Leader)
-	if p.Epoch == d.led || leader.Role != testbed.Leader || leader.Epoch != p.Epoch {
+	if p.Epoch == d.leaderEpoch || leader.Role != testbed.Leader || leader.Epoch != p.Epoch {
 		return
 	}
 	why := ""
-	switch since := now.At - d.touched; {
-	case d.harmed:
+	switch since := now.At - d.lastAction; {
+	case d.leaderHit:
 		why = fmt.Sprintf(", %s after the fault", web.Duration(since))
-	case since > settled && leader.ID == testbed.Preferred && len(p.InSync) == testbed.Brokers:
+	case since > settleTime && leader.ID == testbed.Preferred && len(p.InSync) == testbed.Brokers:
 		why = ": a healthy cluster gives the lead back to the broker that it prefers"
 	}
 	d.add(now, good, "Broker %d is the leader now%s.", leader.ID, why)
-	d.led, d.harmed = p.Epoch, false
+	d.leaderEpoch, d.leaderHit = p.Epoch, false
 	d.takeover = &takeover{leader: leader.ID, acknowledged: now.Count.Acknowledged, onDisk: lastOnDisk(leader),
 		pending: now.Writer.Pending, lostBefore: d.explained}
 }
 
-func (d *diary) compareClients(was, now *testbed.Snapshot) {
+func (d *eventLog) compareClients(was, now *testbed.Snapshot) {
 	w := now.Writer
 	if w.Pending == 0 {
 		d.idle = now.At
 	}
 	if w.Pending > 0 && w.Failure != "" && (was.Writer.Pending != w.Pending || was.Writer.Failure == "") {
-		d.add(now, uneasy, "Record %d is not acknowledged: %s. The writer tries again.", w.Pending, w.Failure)
+		d.add(now, warning, "Record %d is not acknowledged: %s. The writer tries again.", w.Pending, w.Failure)
 	}
 	if before := was.Writer; before.Failure != "" && before.Pending > 0 && now.Count.Acknowledged >= before.Pending {
 		d.add(now, good, "Record %d is acknowledged after all.", before.Pending)
@@ -211,7 +211,7 @@ func (d *diary) compareClients(was, now *testbed.Snapshot) {
 		d.add(now, bad, "Acknowledged and lost: %s. The reader finds a later record there.", recordsText(lost))
 	}
 	if t := d.takeover; t != nil && now.Count.Acknowledged > t.acknowledged && isRead(now) {
-		d.lesson, d.takeover, d.explained = t.explain(d.risk, now), nil, now.Count.Lost
+		d.explanation, d.takeover, d.explained = t.explain(d.risk, now), nil, now.Count.Lost
 	}
 }
 
@@ -227,7 +227,7 @@ func lostSince(before []int, p *testbed.Snapshot) []int {
 // be displayed are not included.
 func goneFrom(was, now testbed.Broker) (numbers []int) {
 	for _, c := range was.Records {
-		if c.Offset >= now.End-testbed.CellsShown && !slices.Contains(now.Records, c) {
+		if c.Offset >= now.End-testbed.RecordsShown && !slices.Contains(now.Records, c) {
 			numbers = append(numbers, c.Number)
 		}
 	}

@@ -20,7 +20,7 @@ type takeover struct {
 }
 
 // explanation tells the user why a leader change did or did not lose records.
-type lesson struct {
+type explanation struct {
 	Tone    tone     `json:"tone"`
 	Title   string   `json:"title"`
 	Reasons []string `json:"reasons"`
@@ -28,7 +28,7 @@ type lesson struct {
 
 // explain describes the effect of the leader change. It must be called after the consumer has read the new leader's
 // log.
-func (t *takeover) explain(r risk, p *testbed.Snapshot) *lesson {
+func (t *takeover) explain(r risk, p *testbed.Snapshot) *explanation {
 	rule := map[risk]string{
 		noRisk:       "The leader acknowledges a record only when every broker that is in sync has it on its disk.",
 		loneLeader:   "With these settings the leader acknowledges a record before its followers have it.",
@@ -40,12 +40,12 @@ func (t *takeover) explain(r risk, p *testbed.Snapshot) *lesson {
 		read += fmt.Sprintf(" Earlier faults have lost %d.", earlier)
 	}
 	if lost := lostSince(t.lostBefore, p); len(lost) > 0 {
-		return &lesson{Tone: bad, Title: "Acknowledged records were lost. Here is why.", Reasons: []string{rule,
+		return &explanation{Tone: bad, Title: "Acknowledged records were lost. Here is why.", Reasons: []string{rule,
 			fmt.Sprintf("Broker %d took over without %s. The writer had its acknowledgement, and sent nothing again.",
 				t.leader, recordsText(lost)), read}}
 	}
 	if r != noRisk {
-		return &lesson{Tone: uneasy, Title: "Nothing was lost this time.", Reasons: []string{rule,
+		return &explanation{Tone: warning, Title: "Nothing was lost this time.", Reasons: []string{rule,
 			fmt.Sprintf("This fault has left broker %d with every record. Another one may not.", t.leader), read}}
 	}
 	had := fmt.Sprintf("When broker %d took over, the last acknowledged record was %d, and it had everything up to record %d on its disk.",
@@ -53,7 +53,7 @@ func (t *takeover) explain(r risk, p *testbed.Snapshot) *lesson {
 	if t.acknowledged == 0 {
 		had = fmt.Sprintf("When broker %d took over, nothing was acknowledged yet.", t.leader)
 	}
-	l := &lesson{Tone: good, Title: "Nothing was lost. Here is why.",
+	l := &explanation{Tone: good, Title: "Nothing was lost. Here is why.",
 		Reasons: []string{rule, "Only such a broker can be the next leader. " + had}}
 	if t.pending > 0 {
 		again := fmt.Sprintf("Record %d had no acknowledgement yet, so the writer kept it and sent it again.", t.pending)
@@ -81,11 +81,11 @@ func nowText(r risk, p *testbed.Snapshot) string {
 	switch {
 	case p.IsStranded():
 		return "No broker is sure to have every record, so none is elected. An operator has to decide."
-	case w.Pending > 0 && answering(p) < p.Partition.MinInSync:
+	case w.Pending > 0 && runningBrokers(p) < p.Partition.MinInSync:
 		return fmt.Sprintf("Too few brokers run: %d are needed. The writer keeps record %d, and tries again.",
 			p.Partition.MinInSync, w.Pending)
-	case w.GivenUp > 0:
-		return fmt.Sprintf("The writer has given record %d up.", w.GivenUp)
+	case w.Dropped > 0:
+		return fmt.Sprintf("The writer has given record %d up.", w.Dropped)
 	case w.Pending == 0 && p.Count.Acknowledged == 0:
 		return "Nothing is written yet."
 	case w.Pending == 0:
@@ -122,7 +122,7 @@ func nowText(r risk, p *testbed.Snapshot) string {
 }
 
 // runningBrokers returns the number of brokers that are running.
-func answering(p *testbed.Snapshot) (n int) {
+func runningBrokers(p *testbed.Snapshot) (n int) {
 	for _, b := range p.Brokers {
 		if b.State == testbed.Running {
 			n++
@@ -131,7 +131,7 @@ func answering(p *testbed.Snapshot) (n int) {
 	return n
 }
 
-func numbersOf(cells []testbed.Cell) (numbers []int) {
+func numbersOf(cells []testbed.LogRecord) (numbers []int) {
 	for _, c := range cells {
 		numbers = append(numbers, c.Number)
 	}

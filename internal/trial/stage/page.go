@@ -38,7 +38,7 @@ const (
 
 // Routes returns the HTTP handler for the lab page, its updates and its commands. The handler applies the same
 // request checks as the web console.
-func Routes(c *conductor) (http.Handler, error) {
+func Routes(c *runner) (http.Handler, error) {
 	page, err := renderPage(c.version)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func Routes(c *conductor) (http.Handler, error) {
 	mux.HandleFunc("GET /lab.js", func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "lab.js") })
 	mux.Handle("GET /assets/", web.Assets(style))
 	mux.HandleFunc("GET /views", func(w http.ResponseWriter, r *http.Request) { stream(c, w, r) })
-	mux.HandleFunc("POST /orders", func(w http.ResponseWriter, r *http.Request) { takeOrder(c, w, r) })
+	mux.HandleFunc("POST /orders", func(w http.ResponseWriter, r *http.Request) { handleCommand(c, w, r) })
 	return web.Guard(nil, mux), nil
 }
 
@@ -66,7 +66,7 @@ func renderPage(version string) ([]byte, error) {
 }
 
 // stream sends each changed view to the page as a server-sent event.
-func stream(c *conductor, w http.ResponseWriter, r *http.Request) {
+func stream(c *runner, w http.ResponseWriter, r *http.Request) {
 	defer c.watchers.Add(-1)
 	if c.watchers.Add(1) > watchersMax {
 		http.Error(w, fmt.Sprintf("the lab is open in %d pages already: close one", watchersMax), http.StatusTooManyRequests)
@@ -95,13 +95,13 @@ func stream(c *conductor, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func takeOrder(c *conductor, w http.ResponseWriter, r *http.Request) {
+func handleCommand(c *runner, w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, formBytesMax)
 	if err := r.ParseForm(); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	do, err := parseOrder(c, r.PostForm)
+	do, err := parseCommand(c, r.PostForm)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -115,7 +115,7 @@ func takeOrder(c *conductor, w http.ResponseWriter, r *http.Request) {
 
 // parseCommand converts a form into an action for the runner. The form holds one of scenario=NAME, setup=NAME,
 // step=next, speed=NAME, or verb=VERB with the fields broker and other.
-func parseOrder(c *conductor, form url.Values) (func() error, error) {
+func parseCommand(c *runner, form url.Values) (func() error, error) {
 	switch {
 	case form.Has("scenario"):
 		sc, ok := ScenarioNamed(form.Get("scenario"))

@@ -19,16 +19,16 @@ const pageAddress = "http://127.0.0.1:9640"
 
 // visit is a lab in a bubble, and requests to it that need no socket.
 type visit struct {
-	*conductor
+	*runner
 	t       *testing.T
 	handler http.Handler
 }
 
 func visiting(t *testing.T, test func(*visit)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &visit{conductor: NewConductor(clock.Real{}, "test"), t: t}
+		v := &visit{runner: NewRunner(clock.Real{}, "test"), t: t}
 		var err error
-		if v.handler, err = Routes(v.conductor); err != nil {
+		if v.handler, err = Routes(v.runner); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -158,7 +158,7 @@ func FuzzParseOrder(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, order string) {
 		form, _ := url.ParseQuery(order) // it returns what it could read
-		if do, err := parseOrder(NewConductor(clock.Real{}, "test"), form); (do == nil) == (err == nil) {
+		if do, err := parseCommand(NewRunner(clock.Real{}, "test"), form); (do == nil) == (err == nil) {
 			t.Errorf("%q: %v", order, err)
 		}
 	})

@@ -23,7 +23,7 @@ type Scenario struct {
 // the result.
 type step struct {
 	label string
-	do    func(*stage) (string, error)
+	do    func(*labSession) (string, error)
 }
 
 // Each of these step lists is shared by two scenarios. Only the settings decide whether a record is lost.
@@ -67,7 +67,7 @@ var Scenarios = []Scenario{
 		steps: []step{
 			{"Write three records", writeThree},
 			{"Kill both followers, and write", killBothAndWrite},
-			{"Let the writer give up", giveUp},
+			{"Let the writer give up", dropRecord},
 			{"Bring the followers back", bringBackForNobody},
 			{"Wait for the brokers to notice", awaitDropReport},
 		}},
@@ -128,11 +128,11 @@ type verdict struct {
 }
 
 // evaluate compares what the clients have observed with the scenario's expected outcome.
-func (sc Scenario) evaluate(s *stage) (verdict, error) {
+func (sc Scenario) evaluate(s *labSession) (verdict, error) {
 	if err := s.await(normal, "the reader has the last record", isRead); err != nil {
 		return verdict{}, err
 	}
-	report, c := s.bed.Verify(), s.now.Count
+	report, c := s.cluster.Verify(), s.now.Count
 	v := verdict{Result: expected, Count: c}
 	v.Text = fmt.Sprintf("%d acknowledged, %d present, %d lost", c.Acknowledged, c.Present, len(c.Lost))
 	switch {
@@ -144,8 +144,8 @@ func (sc Scenario) evaluate(s *stage) (verdict, error) {
 		v.Result, v.Text = Unexpected, v.Text+". These settings must lose nothing: please report this as a bug."
 	case sc.Loses:
 		v.Text += ": the price of " + sc.Setup.changed() + "."
-	case s.now.Writer.GivenUp > 0:
-		v.Text += fmt.Sprintf(". The writer has dropped record %d, which was never acknowledged.", s.now.Writer.GivenUp)
+	case s.now.Writer.Dropped > 0:
+		v.Text += fmt.Sprintf(". The writer has dropped record %d, which was never acknowledged.", s.now.Writer.Dropped)
 	default:
 		v.Text += "."
 	}
@@ -154,7 +154,7 @@ func (sc Scenario) evaluate(s *stage) (verdict, error) {
 
 // play runs all steps of the scenario and returns its verdict. It calls `before` ahead of each step, and `report`
 // with each step's result.
-func (sc Scenario) play(s *stage, before func(step) error, report func(step, string)) (verdict, error) {
+func (sc Scenario) play(s *labSession, before func(step) error, report func(step, string)) (verdict, error) {
 	if err := s.begin(); err != nil {
 		return verdict{}, err
 	}

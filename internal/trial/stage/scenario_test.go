@@ -32,8 +32,8 @@ func TestScenarios_EndAsTheyShould_HoweverLongOneReads(t *testing.T) {
 	for _, sc := range Scenarios {
 		t.Run(sc.Name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newStage(t.Context(), clock.Real{}, "test", sc.Setup)
-				defer s.bed.Close()
+				s := newLabSession(t.Context(), clock.Real{}, "test", sc.Setup)
+				defer s.cluster.Close()
 				told := ""
 				v, err := sc.play(s, func(step) error { return s.wait(time.Minute) }, func(_ step, text string) { told += text + "\n" })
 				if err != nil {
@@ -41,7 +41,7 @@ func TestScenarios_EndAsTheyShould_HoweverLongOneReads(t *testing.T) {
 				}
 				want := ends[sc.Name]
 				if v.Result != expected || v.Acknowledged != want.acknowledged || !slices.Equal(v.Lost, want.lost) ||
-					v.Present != want.acknowledged-len(want.lost) || v.Doubled != 0 || !strings.Contains(told, want.says) {
+					v.Present != want.acknowledged-len(want.lost) || v.Duplicates != 0 || !strings.Contains(told, want.says) {
 					t.Errorf("got %+v, want %+v\n%s", v, want, told)
 				}
 			})

@@ -14,9 +14,9 @@ import (
 type pace time.Duration
 
 const (
-	fastPace = pace(testbed.Step / 5)
-	normal   = pace(testbed.Step)
-	easy     = pace(testbed.Step * 6)
+	fastPace    = pace(testbed.Step / 5)
+	normal      = pace(testbed.Step)
+	relaxedPace = pace(testbed.Step * 6)
 	// slow is slow enough to show every network hop of a write. It is also used for steps that must finish before
 	// any broker timeout: at this pace the shortest timeout, 2 s, takes half a minute.
 	slow = pace(testbed.Step * 15)
@@ -30,40 +30,40 @@ const (
 var errStuck = errors.New("the scenario cannot go on")
 
 // labSession holds a simulated cluster, its latest snapshot and its event log.
-type stage struct {
-	setup setup
-	bed   *testbed.Testbed
-	now   testbed.Snapshot
-	diary diary
+type labSession struct {
+	setup   setup
+	cluster *testbed.Cluster
+	now     testbed.Snapshot
+	events  eventLog
 	// wait lets real time pass. If it returns an error, the current scenario or free play ends.
 	wait func(time.Duration) error
 }
 
 // newLabSession starts a simulated cluster with the given configuration. The caller must close the cluster.
-func newStage(ctx context.Context, wall clock.Clock, version string, with setup) *stage {
-	s := &stage{setup: with, diary: diary{risk: with.risk}}
-	s.bed = testbed.New(ctx, testbed.Options{Clock: wall, Version: version, Settings: with.settings, Acks: with.acks,
+func newLabSession(ctx context.Context, wall clock.Clock, version string, with setup) *labSession {
+	s := &labSession{setup: with, events: eventLog{risk: with.risk}}
+	s.cluster = testbed.New(ctx, testbed.Options{Clock: wall, Version: version, Settings: with.settings, Acks: with.acks,
 		Group: with.Group, Brokers: with.brokers, TrackDrops: with.GivesUp})
 	s.wait = func(d time.Duration) error {
 		clock.Wait(ctx, wall, d, nil)
 		return ctx.Err()
 	}
-	s.now = s.bed.Snapshot()
+	s.now = s.cluster.Snapshot()
 	return s
 }
 
 // begin waits until the topic exists and all brokers are in sync, and then starts the event log.
-func (s *stage) begin() error {
-	err := s.await(fastPace, "the cluster is complete", func(p *testbed.Snapshot) bool { return p.Ready && isWhole(p) })
+func (s *labSession) begin() error {
+	err := s.await(fastPace, "the cluster is complete", func(p *testbed.Snapshot) bool { return p.Ready && allInSync(p) })
 	if err == nil {
-		s.diary.begin(&s.now)
+		s.events.begin(&s.now)
 	}
 	return err
 }
 
 // tick advances simulated time by one step, gives the brokers real time to react, and takes a new snapshot.
-func (s *stage) tick(p pace) error {
-	s.bed.Tick()
+func (s *labSession) tick(p pace) error {
+	s.cluster.Tick()
 	if err := s.wait(time.Duration(p)); err != nil {
 		return err
 	}
@@ -71,14 +71,14 @@ func (s *stage) tick(p pace) error {
 	return nil
 }
 
-func (s *stage) refresh() {
+func (s *labSession) refresh() {
 	before := s.now
-	s.now = s.bed.Snapshot()
-	s.diary.compare(&before, &s.now)
+	s.now = s.cluster.Snapshot()
+	s.events.compare(&before, &s.now)
 }
 
 // await advances simulated time until `holds` returns true. It fails with errStuck after stepTimeout.
-func (s *stage) await(p pace, what string, holds func(*testbed.Snapshot) bool) error {
+func (s *labSession) await(p pace, what string, holds func(*testbed.Snapshot) bool) error {
 	for began := s.now.At; !holds(&s.now); {
 		if s.now.At-began > stepTimeout {
 			return fmt.Errorf("%w: it has waited in vain until %s", errStuck, what)
@@ -90,19 +90,19 @@ func (s *stage) await(p pace, what string, holds func(*testbed.Snapshot) bool) e
 	return nil
 }
 
-func (s *stage) do(a testbed.Action) error {
-	if err := s.bed.Do(a); err != nil {
+func (s *labSession) do(a testbed.Action) error {
+	if err := s.cluster.Do(a); err != nil {
 		return err
 	}
-	s.diary.did(a, &s.now)
+	s.events.noteAction(a, &s.now)
 	s.refresh()
 	return nil
 }
 
 // write asks the producer to send the given number of additional records.
-func (s *stage) write(records int) error {
+func (s *labSession) write(records int) error {
 	for range records {
-		if err := s.bed.Write(); err != nil {
+		if err := s.cluster.Write(); err != nil {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func (s *stage) write(records int) error {
 }
 
 // allInSync reports whether all brokers are running, are in the ISR and have the same log end offset.
-func isWhole(p *testbed.Snapshot) bool {
+func allInSync(p *testbed.Snapshot) bool {
 	leader := p.Broker(p.Partition.Leader)
 	return leader.Role == testbed.Leader && len(p.Partition.InSync) == testbed.Brokers && p.All(func(b testbed.Broker) bool {
 		return b.State == testbed.Running && b.End == leader.End && (b.ID == leader.ID || b.Role == testbed.Follower)
@@ -125,7 +125,7 @@ func isRead(p *testbed.Snapshot) bool {
 }
 
 // lastOf returns the number of the last record, or 0 if there is none.
-func lastOf(cells []testbed.Cell) int {
+func lastOf(cells []testbed.LogRecord) int {
 	if len(cells) == 0 {
 		return 0
 	}

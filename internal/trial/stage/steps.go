@@ -12,18 +12,18 @@ import (
 const failuresShown = 3
 
 // writeAndRead writes records and waits until the consumer has read them.
-func writeAndRead(s *stage, records int, p pace) error {
+func writeAndRead(s *labSession, records int, p pace) error {
 	if err := s.write(records); err != nil {
 		return err
 	}
 	return s.await(p, "the records are acknowledged and read", isRead)
 }
 
-func writeThree(s *stage) (string, error) {
-	if err := writeAndRead(s, 3, easy); err != nil {
+func writeThree(s *labSession) (string, error) {
+	if err := writeAndRead(s, 3, relaxedPace); err != nil {
 		return "", err
 	}
-	if err := s.await(easy, "all brokers have the records", isWhole); err != nil {
+	if err := s.await(relaxedPace, "all brokers have the records", allInSync); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("The writer sends each record to the leader, broker %d, and the two followers copy it from there. "+
@@ -31,7 +31,7 @@ func writeThree(s *stage) (string, error) {
 		s.now.Partition.Leader, s.now.Count.Acknowledged), nil
 }
 
-func isolateLeader(s *stage) (string, error) {
+func isolateLeader(s *labSession) (string, error) {
 	leader := s.now.Partition.Leader
 	return fmt.Sprintf("Nothing gets from broker %d to its followers any more, and nobody has noticed yet. "+
 		"A busy network does the same for a moment.", leader), s.do(testbed.Action{Verb: testbed.Isolate, Broker: leader})
@@ -39,7 +39,7 @@ func isolateLeader(s *stage) (string, error) {
 
 // writeAlone writes a record to the isolated leader. It returns once the leader has either acknowledged the record
 // or is holding the response back.
-func writeAlone(s *stage) (string, error) {
+func writeAlone(s *labSession) (string, error) {
 	leader, number := s.now.Partition.Leader, s.now.Count.Acknowledged+1
 	if err := s.write(1); err != nil {
 		return "", err
@@ -56,7 +56,7 @@ func writeAlone(s *stage) (string, error) {
 		"even for a writer that asks for less (acks=1). So the writer keeps the record.", leader, number), err
 }
 
-func killLeader(s *stage) (string, error) {
+func killLeader(s *labSession) (string, error) {
 	old, pending := s.now.Partition.Leader, s.now.Writer.Pending
 	if err := s.do(testbed.Action{Verb: testbed.Kill, Broker: old}); err != nil {
 		return "", err
@@ -75,8 +75,8 @@ func killLeader(s *stage) (string, error) {
 
 // writeLast writes one more record to reveal any loss: the consumer then finds a later record where a lost one
 // should be.
-func writeLast(s *stage) (string, error) {
-	err := writeAndRead(s, 1, easy)
+func writeLast(s *labSession) (string, error) {
+	err := writeAndRead(s, 1, relaxedPace)
 	text := fmt.Sprintf("The reader has read the log again from its start, and finds %s.", recordsText(numbersOf(s.now.Reader.Records)))
 	if lost := s.now.Count.Lost; len(lost) > 0 {
 		return text + fmt.Sprintf(" Acknowledged and lost: %s.", recordsText(lost)), err
@@ -84,7 +84,7 @@ func writeLast(s *stage) (string, error) {
 	return text + " Every acknowledged record is there.", err
 }
 
-func bringBack(s *stage) (string, error) {
+func bringBack(s *labSession) (string, error) {
 	i := slices.IndexFunc(s.now.Brokers, func(b testbed.Broker) bool { return b.State == testbed.Killed })
 	if i < 0 {
 		return "", fmt.Errorf("%w: no broker is dead", errStuck)
@@ -93,7 +93,7 @@ func bringBack(s *stage) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "all brokers are in sync", isWhole)
+	err := s.await(normal, "all brokers are in sync", allInSync)
 	if gone := goneFrom(before, s.now.Brokers[i]); len(gone) > 0 {
 		return fmt.Sprintf("Broker %d still had %s. But a follower's log must be the same as the leader's, "+
 			"so it has removed the last copy.", before.ID, recordsText(gone)), err
@@ -101,7 +101,7 @@ func bringBack(s *stage) (string, error) {
 	return fmt.Sprintf("Broker %d has made its log the same as the new leader's, and is in sync again.", before.ID), err
 }
 
-func killFollower(s *stage) (kafka.BrokerID, error) {
+func killFollower(s *labSession) (kafka.BrokerID, error) {
 	i := slices.IndexFunc(s.now.Brokers, func(b testbed.Broker) bool { return b.Role == testbed.Follower })
 	if i < 0 {
 		return kafka.NoBroker, fmt.Errorf("%w: no broker follows", errStuck)
@@ -110,7 +110,7 @@ func killFollower(s *stage) (kafka.BrokerID, error) {
 	return id, s.do(testbed.Action{Verb: testbed.Kill, Broker: id})
 }
 
-func killOneAndWrite(s *stage) (string, error) {
+func killOneAndWrite(s *labSession) (string, error) {
 	id, err := killFollower(s)
 	if err != nil {
 		return "", err
@@ -120,7 +120,7 @@ func killOneAndWrite(s *stage) (string, error) {
 		"so record %d is acknowledged.", id, len(s.now.Partition.InSync), s.now.Partition.MinInSync, s.now.Count.Acknowledged), err
 }
 
-func killOtherAndWrite(s *stage) (string, error) {
+func killOtherAndWrite(s *labSession) (string, error) {
 	if _, err := killFollower(s); err != nil {
 		return "", err
 	}
@@ -138,17 +138,17 @@ func killOtherAndWrite(s *stage) (string, error) {
 		"last because %s. It keeps the record, and tries again.", w.Attempts-1, w.Pending, w.Failure), err
 }
 
-func bringBackForWriter(s *stage) (string, error) {
+func bringBackForWriter(s *labSession) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "the writer has its acknowledgement", func(p *testbed.Snapshot) bool { return isRead(p) && isWhole(p) })
+	err := s.await(normal, "the writer has its acknowledgement", func(p *testbed.Snapshot) bool { return isRead(p) && allInSync(p) })
 	return fmt.Sprintf("Record %d is acknowledged at attempt %d. The brokers recognise a record that is sent again, "+
 		"and the reader finds %s. The outage has cost time, and no record.",
 		s.now.Count.Acknowledged, s.now.Writer.Attempts, recordsText(numbersOf(s.now.Reader.Records))), err
 }
 
-func writeAndBlackOut(s *stage) (string, error) {
+func writeAndBlackOut(s *labSession) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
@@ -170,13 +170,13 @@ func writeAndBlackOut(s *stage) (string, error) {
 		s.do(testbed.Action{Verb: testbed.Blackout})
 }
 
-func powerOn(s *stage) (string, error) {
+func powerOn(s *labSession) (string, error) {
 	epoch := s.now.Partition.Epoch
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
 	err := s.await(normal, "the brokers are back", func(p *testbed.Snapshot) bool {
-		return p.IsStranded() || p.Partition.Epoch > epoch && isWhole(p)
+		return p.IsStranded() || p.Partition.Epoch > epoch && allInSync(p)
 	})
 	if s.now.IsStranded() {
 		return "The brokers are back, and know that they may have lost records. Holdfast does not hide that: " +
@@ -187,14 +187,14 @@ func powerOn(s *stage) (string, error) {
 		leader.ID, recordsText(numbersOf(leader.Records))), err
 }
 
-func force(s *stage) (string, error) {
+func force(s *labSession) (string, error) {
 	if !s.now.IsStranded() {
 		return "There is a leader, and nothing to decide.", nil
 	}
 	if err := s.do(testbed.Action{Verb: testbed.Recover}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "there is a leader", isWhole)
+	err := s.await(normal, "there is a leader", allInSync)
 	leader := s.now.Broker(s.now.Partition.Leader)
 	return fmt.Sprintf("An operator does this with `holdfast topic recover`. Broker %d leads, with %s.",
 		leader.ID, recordsText(numbersOf(leader.Records))), err

@@ -13,16 +13,16 @@ import (
 const slowFollower = testbed.Brokers
 
 // timedWrite writes one record and returns the simulated time until its acknowledgement.
-func timedWrite(s *stage) (time.Duration, error) {
+func timedWrite(s *labSession) (time.Duration, error) {
 	began := s.now.At
 	if err := s.write(1); err != nil {
 		return 0, err
 	}
-	err := s.await(easy, "the record is acknowledged", func(p *testbed.Snapshot) bool { return p.Writer.Idle })
+	err := s.await(relaxedPace, "the record is acknowledged", func(p *testbed.Snapshot) bool { return p.Writer.Idle })
 	return s.now.At - began, err
 }
 
-func slowDownAndWrite(s *stage) (string, error) {
+func slowDownAndWrite(s *labSession) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.SlowDisk, Broker: slowFollower}); err != nil {
 		return "", err
 	}
@@ -31,7 +31,7 @@ func slowDownAndWrite(s *stage) (string, error) {
 		s.now.Count.Acknowledged, web.Duration(took), slowFollower), err
 }
 
-func awaitDemotion(s *stage) (string, error) {
+func awaitDemotion(s *labSession) (string, error) {
 	began := s.now.At
 	err := s.await(normal, "the slow broker is demoted", func(p *testbed.Snapshot) bool {
 		return p.Partition.Demoted == slowFollower && !slices.Contains(p.Partition.InSync, slowFollower)
@@ -40,19 +40,19 @@ func awaitDemotion(s *stage) (string, error) {
 		web.Duration(s.now.At-began), slowFollower, brokersText(s.now.Partition.InSync)), err
 }
 
-func writePastIt(s *stage) (string, error) {
+func writePastIt(s *labSession) (string, error) {
 	took, err := timedWrite(s)
 	return fmt.Sprintf("Record %d is acknowledged after %s. Broker %d goes on copying, and its disk is at record %d. "+
 		"It cannot be elected while it is out of sync.", s.now.Count.Acknowledged, web.Duration(took), slowFollower,
 		lastOnDisk(s.now.Broker(slowFollower))), err
 }
 
-func repairDisk(s *stage) (string, error) {
+func repairDisk(s *labSession) (string, error) {
 	began := s.now.At
 	if err := s.do(testbed.Action{Verb: testbed.RepairDisk, Broker: slowFollower}); err != nil {
 		return "", err
 	}
-	err := s.await(fastPace, "all brokers are in sync", isWhole)
+	err := s.await(fastPace, "all brokers are in sync", allInSync)
 	return fmt.Sprintf("The disk has been fast for %s, and broker %d is in sync again. Nobody had to help.",
 		web.Duration(s.now.At-began), slowFollower), err
 }

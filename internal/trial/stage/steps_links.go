@@ -11,7 +11,7 @@ import (
 // firstLeader is the broker that loses large packets in the scenario.
 const firstLeader = testbed.Preferred
 
-func loseLargeAndWrite(s *stage) (string, error) {
+func loseLargeAndWrite(s *labSession) (string, error) {
 	number := s.now.Count.Acknowledged + 1
 	if err := s.do(testbed.Action{Verb: testbed.LoseLarge, Broker: firstLeader}); err != nil {
 		return "", err
@@ -26,14 +26,14 @@ func loseLargeAndWrite(s *stage) (string, error) {
 		"Record %d is large, and reaches no follower. It is not acknowledged: %s.", firstLeader, number, s.now.Writer.Failure), err
 }
 
-func awaitNewLeader(s *stage) (string, error) {
+func awaitNewLeader(s *labSession) (string, error) {
 	err := s.await(normal, "another broker leads", func(p *testbed.Snapshot) bool { return p.Partition.Leader != firstLeader && isRead(p) })
 	return fmt.Sprintf("The brokers probe each other with large messages, and have found %s broken. Broker %d has every acknowledged "+
 		"record, and leads now. It has acknowledged record %d, %s after the fault.", linksText(s.now.Partition.Broken),
-		s.now.Partition.Leader, s.now.Count.Acknowledged, web.Duration(s.now.At-s.diary.touched)), err
+		s.now.Partition.Leader, s.now.Count.Acknowledged, web.Duration(s.now.At-s.events.lastAction)), err
 }
 
-func awaitCutOff(s *stage) (string, error) {
+func awaitCutOff(s *labSession) (string, error) {
 	err := s.await(normal, "the old leader is demoted", func(p *testbed.Snapshot) bool {
 		return p.Partition.Demoted == firstLeader && p.Partition.CutOff && !slices.Contains(p.Partition.InSync, firstLeader)
 	})
@@ -41,13 +41,13 @@ func awaitCutOff(s *stage) (string, error) {
 		"and writes wait only for %s.", firstLeader, brokersText(s.now.Partition.InSync)), err
 }
 
-func repairNetwork(s *stage) (string, error) {
+func repairNetwork(s *labSession) (string, error) {
 	began := s.now.At
 	if err := s.do(testbed.Action{Verb: testbed.PassLarge, Broker: firstLeader}); err != nil {
 		return "", err
 	}
 	err := s.await(fastPace, "all brokers are in sync", func(p *testbed.Snapshot) bool {
-		return isWhole(p) && p.Partition.Demoted != firstLeader
+		return allInSync(p) && p.Partition.Demoted != firstLeader
 	})
 	return fmt.Sprintf("Its links have worked for %s, so broker %d is no longer demoted, and is in sync again. Nobody had to help.",
 		web.Duration(s.now.At-began), firstLeader), err

@@ -13,7 +13,7 @@ import (
 // dropped. A real broker waits two minutes.
 const dropTimeout = 5 * time.Second
 
-func killBothAndWrite(s *stage) (string, error) {
+func killBothAndWrite(s *labSession) (string, error) {
 	leader := s.now.Partition.Leader
 	for range testbed.Brokers - 1 {
 		if _, err := killFollower(s); err != nil {
@@ -29,27 +29,27 @@ func killBothAndWrite(s *stage) (string, error) {
 	if err := s.write(1); err != nil {
 		return "", err
 	}
-	err = s.await(easy, "the write has failed", func(p *testbed.Snapshot) bool { return p.Writer.Attempts > failuresShown })
+	err = s.await(relaxedPace, "the write has failed", func(p *testbed.Snapshot) bool { return p.Writer.Attempts > failuresShown })
 	w := s.now.Writer
 	return fmt.Sprintf("The writer has failed %d times with record %d, last because %s. That error means: try again later.",
 		w.Attempts-1, w.Pending, w.Failure), err
 }
 
-func giveUp(s *stage) (string, error) {
-	s.bed.GiveUp()
-	if err := s.await(easy, "the writer has given up", func(p *testbed.Snapshot) bool { return p.Writer.GivenUp > 0 }); err != nil {
+func dropRecord(s *labSession) (string, error) {
+	s.cluster.DropPending()
+	if err := s.await(relaxedPace, "the writer has given up", func(p *testbed.Snapshot) bool { return p.Writer.Dropped > 0 }); err != nil {
 		return "", err
 	}
-	s.diary.add(&s.now, bad, "The writer has given record %d up.", s.now.Writer.GivenUp)
+	s.events.add(&s.now, bad, "The writer has given record %d up.", s.now.Writer.Dropped)
 	return fmt.Sprintf("The writer drops record %d, as Java's client does after two minutes. Its program ignores the error. "+
-		"The record was never acknowledged, so the counter does not call it lost.", s.now.Writer.GivenUp), nil
+		"The record was never acknowledged, so the counter does not call it lost.", s.now.Writer.Dropped), nil
 }
 
-func bringBackForNobody(s *stage) (string, error) {
+func bringBackForNobody(s *labSession) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "all brokers are back", func(p *testbed.Snapshot) bool { return isWhole(p) && isRead(p) && p.SeenWriter != nil })
+	err := s.await(normal, "all brokers are back", func(p *testbed.Snapshot) bool { return allInSync(p) && isRead(p) && p.SeenWriter != nil })
 	if err != nil {
 		return "", err
 	}
@@ -57,7 +57,7 @@ func bringBackForNobody(s *stage) (string, error) {
 		"and wait for the retry of %s.", recordsText(numbersOf(s.now.Reader.Records)), web.Plural(s.now.SeenWriter.Waiting, "record")), nil
 }
 
-func awaitDropReport(s *stage) (string, error) {
+func awaitDropReport(s *labSession) (string, error) {
 	err := s.await(fastPace, "the brokers have a sign", func(p *testbed.Snapshot) bool {
 		return p.SeenWriter != nil && p.SeenWriter.Records(signs.NotRetried) > 0
 	})
@@ -67,7 +67,7 @@ func awaitDropReport(s *stage) (string, error) {
 	seen := s.now.SeenWriter
 	evidence := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, signs.NotRetried.Words(),
 		web.Plural(seen.Records(signs.NotRetried), "record"), seen.Topic)
-	s.diary.add(&s.now, uneasy, "The brokers report that %s.", evidence)
+	s.events.add(&s.now, warning, "The brokers report that %s.", evidence)
 	return fmt.Sprintf("No retry has come for %s. The brokers now report that %s. "+
 		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", web.Duration(dropTimeout), evidence), nil
 }

@@ -16,18 +16,18 @@ const (
 	absence = 3 * retention
 )
 
-func writeAndCommit(s *stage) (string, error) {
+func writeAndCommit(s *labSession) (string, error) {
 	// Wait for the consumer before writing. The first group in a cluster has to wait for its coordinator, and
 	// records must not expire meanwhile.
 	if err := s.await(fastPace, "the reader has found its group", isRead); err != nil {
 		return "", err
 	}
-	err := writeAndRead(s, 3, easy)
+	err := writeAndRead(s, 3, relaxedPace)
 	return fmt.Sprintf("The reader has %s. It is a consumer of the group %s: it commits how far it has come, and goes on from there.",
 		recordsText(numbersOf(s.now.Reader.Records)), readerGroup), err
 }
 
-func leaveAndWrite(s *stage) (string, error) {
+func leaveAndWrite(s *labSession) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.StopReader}); err != nil {
 		return "", err
 	}
@@ -37,13 +37,13 @@ func leaveAndWrite(s *stage) (string, error) {
 	if err := s.write(3); err != nil {
 		return "", err
 	}
-	err := s.await(easy, "all brokers have the records", func(p *testbed.Snapshot) bool { return p.Writer.Idle && isWhole(p) })
+	err := s.await(relaxedPace, "all brokers have the records", func(p *testbed.Snapshot) bool { return p.Writer.Idle && allInSync(p) })
 	return fmt.Sprintf("The reader has stopped after record %d. The writer goes on, and %d records are acknowledged.",
 		lastOf(s.now.Reader.Records), s.now.Count.Acknowledged), err
 }
 
 // outwaitRetention ends when no broker has a record, or after the absence.
-func outwaitRetention(s *stage) (took time.Duration, left []int, err error) {
+func outwaitRetention(s *labSession) (took time.Duration, left []int, err error) {
 	began := s.now.At
 	err = s.await(fastPace, "the retention is over", func(p *testbed.Snapshot) bool {
 		return p.At-began >= absence || p.All(func(b testbed.Broker) bool { return len(b.Records) == 0 })
@@ -51,7 +51,7 @@ func outwaitRetention(s *stage) (took time.Duration, left []int, err error) {
 	return s.now.At - began, numbersOf(s.now.Broker(s.now.Partition.Leader).Records), err
 }
 
-func stayAway(s *stage) (string, error) {
+func stayAway(s *labSession) (string, error) {
 	took, left, err := outwaitRetention(s)
 	text := fmt.Sprintf("The topic keeps records for %s, and %s have passed. ", web.Duration(retention), web.Duration(took))
 	if len(left) == 0 {
@@ -60,11 +60,11 @@ func stayAway(s *stage) (string, error) {
 	return text + fmt.Sprintf("The leader still has %s: retention waits until the group has committed them.", recordsText(left)), err
 }
 
-func returnAndWrite(s *stage) (string, error) {
+func returnAndWrite(s *labSession) (string, error) {
 	if err := s.do(testbed.Action{Verb: testbed.StartReader}); err != nil {
 		return "", err
 	}
-	err := writeAndRead(s, 1, easy)
+	err := writeAndRead(s, 1, relaxedPace)
 	text := fmt.Sprintf("The reader has asked for what follows its last commit. In all, it has got %s.",
 		recordsText(numbersOf(s.now.Reader.Records)))
 	if lost := s.now.Count.Lost; len(lost) > 0 {
@@ -73,7 +73,7 @@ func returnAndWrite(s *stage) (string, error) {
 	return text + " It has missed nothing.", err
 }
 
-func awaitDeletion(s *stage) (string, error) {
+func awaitDeletion(s *labSession) (string, error) {
 	_, left, err := outwaitRetention(s)
 	if len(left) > 0 {
 		return fmt.Sprintf("The leader still has %s.", recordsText(left)), err

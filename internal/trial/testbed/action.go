@@ -58,7 +58,7 @@ type Action struct {
 
 // Do applies the action without advancing simulated time. It returns an error if the action is not possible in the
 // current state.
-func (t *Testbed) Do(a Action) error {
+func (t *Cluster) Do(a Action) error {
 	now := t.Snapshot() // Take a snapshot first, to capture the last state of a process that the action ends.
 	switch a.Verb {
 	case Blackout:
@@ -75,7 +75,7 @@ func (t *Testbed) Do(a Action) error {
 		if t.o.Group == "" {
 			return errors.New("only a reader with a group can stop and go on")
 		}
-		t.tally.with(func() { t.tally.sentAway = a.Verb == StopReader })
+		t.tally.with(func() { t.tally.stopRequested = a.Verb == StopReader })
 		return nil
 	case Cut, Connect, CutOneWay, ConnectOneWay:
 		return t.doToLink(a)
@@ -122,7 +122,7 @@ func (m *machine) do(v Verb) error {
 	return nil
 }
 
-func (t *Testbed) repair() {
+func (t *Cluster) repair() {
 	for _, l := range PeerLinks {
 		t.setCut(l, false)
 	}
@@ -145,7 +145,7 @@ const recoverAttempts = 20
 
 // recover requests a forced election of the broker with the longest log. It retries in the background until the
 // election succeeds or is not needed.
-func (t *Testbed) recover(now *Snapshot) error {
+func (t *Cluster) recover(now *Snapshot) error {
 	if !now.IsStranded() || !t.recovering.CompareAndSwap(false, true) {
 		return errors.New("a forced recovery is only for a partition that gets no leader although all brokers are back")
 	}

@@ -29,11 +29,11 @@ const (
 // client is a minimal Kafka client that sends one request at a time. A client library would measure its timeouts by
 // the real clock, and would hide the errors after which it retries.
 type client struct {
-	name  string
-	net   vnet.Net
-	time  clock.Clock
-	conns map[kafka.BrokerID]net.Conn
-	asked kafka.BrokerID // lastAsked is the broker that next returned most recently.
+	name      string
+	net       vnet.Net
+	time      clock.Clock
+	conns     map[kafka.BrokerID]net.Conn
+	lastAsked kafka.BrokerID // lastAsked is the broker that next returned most recently.
 	// leader is the partition leader in the highest leader epoch that the client has seen.
 	leader kafka.BrokerID
 	epoch  int32
@@ -42,7 +42,7 @@ type client struct {
 	software string
 }
 
-func (t *Testbed) client(host string) *client {
+func (t *Cluster) client(host string) *client {
 	return &client{name: host, net: t.network.Host(host), time: t.time, conns: map[kafka.BrokerID]net.Conn{}, leader: kafka.NoBroker}
 }
 
@@ -53,13 +53,13 @@ func request[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limi
 			return answer, err
 		}
 		if err = c.introduce(c.conns[to]); err != nil {
-			c.hangUp(to)
+			c.disconnect(to)
 			return answer, err
 		}
 	}
 	answer = q.ResponseKind().(R)
 	if err = c.exchange(c.conns[to], q, answer, limit); err != nil {
-		c.hangUp(to)
+		c.disconnect(to)
 	}
 	return answer, err
 }
@@ -97,7 +97,7 @@ func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, l
 	return answer.ReadFrom(frame[header:])
 }
 
-func (c *client) hangUp(id kafka.BrokerID) {
+func (c *client) disconnect(id kafka.BrokerID) {
 	if conn := c.conns[id]; conn != nil {
 		_ = conn.Close() // The connection may already be closed.
 		delete(c.conns, id)
@@ -106,14 +106,14 @@ func (c *client) hangUp(id kafka.BrokerID) {
 
 func (c *client) close() {
 	for id := range c.conns {
-		c.hangUp(id)
+		c.disconnect(id)
 	}
 }
 
 // next returns the next broker ID in round-robin order.
 func (c *client) next() kafka.BrokerID {
-	c.asked = c.asked%Brokers + 1
-	return c.asked
+	c.lastAsked = c.lastAsked%Brokers + 1
+	return c.lastAsked
 }
 
 // findLeader updates the partition leader with a Metadata request to the next broker, and returns the number of

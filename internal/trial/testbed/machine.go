@@ -26,12 +26,12 @@ const (
 
 // machine is the simulated host of one broker: its clock, disk and process.
 type machine struct {
-	bed    *Testbed
-	id     kafka.BrokerID
-	secret auth.Secret
-	time   steppedClock // time is the machine's clock, which stops while the process is frozen.
-	disk   *vfs.Mem
-	starts uint64
+	cluster *Cluster
+	id      kafka.BrokerID
+	secret  auth.Secret
+	time    steppedClock // time is the machine's clock, which stops while the process is frozen.
+	disk    *vfs.Mem
+	starts  uint64
 	// diskChanged is closed when the disk's condition changes, which releases hanging writes.
 	diskChanged chan struct{}
 	// process is nil while no broker process exists. seen.State then gives the reason.
@@ -49,8 +49,8 @@ type process struct {
 	failed atomic.Pointer[error]     // failed holds the error with which the broker exited by itself.
 }
 
-func newMachine(bed *Testbed, id kafka.BrokerID, secret auth.Secret) *machine {
-	m := &machine{bed: bed, id: id, secret: secret, time: steppedClock{clock.NewSim(bed.began)}, disk: vfs.NewMem(uint64(id))}
+func newMachine(bed *Cluster, id kafka.BrokerID, secret auth.Secret) *machine {
+	m := &machine{cluster: bed, id: id, secret: secret, time: steppedClock{clock.NewSim(bed.began)}, disk: vfs.NewMem(uint64(id))}
 	m.seen = Broker{ID: id}
 	m.disk.SetCapacity(diskBytes)
 	m.setDisk(Healthy)
@@ -66,16 +66,16 @@ func (m *machine) catchUp(now time.Time) {
 }
 
 func (m *machine) start() {
-	m.bed.network.PowerOn(hostOf(m.id))
+	m.cluster.network.PowerOn(hostOf(m.id))
 	m.starts++
-	ctx, cancel := context.WithCancel(m.bed.ctx)
-	p := &process{gate: &gate{net: m.bed.network.Host(hostOf(m.id))}, cancel: cancel}
-	o := node.Options{DataDir: dataDir, Version: m.bed.o.Version, Secret: m.secret, Log: m.bed.output.logger(m.id, p.gate),
+	ctx, cancel := context.WithCancel(m.cluster.ctx)
+	p := &process{gate: &gate{net: m.cluster.network.Host(hostOf(m.id))}, cancel: cancel}
+	o := node.Options{DataDir: dataDir, Version: m.cluster.o.Version, Secret: m.secret, Log: m.cluster.output.logger(m.id, p.gate),
 		Env: env.Env{Clock: m.time, FS: m.disk, Net: p.gate, Rand: env.NewSeededRand(uint64(m.id)<<32 | m.starts)}}
 	m.process, m.peeked = p, logEnd{}
 	m.seen.State, m.seen.Exit = Starting, ""
-	m.bed.running.Go(func() {
-		err := p.run(ctx, m.id, m.bed.o.Brokers, o)
+	m.cluster.running.Go(func() {
+		err := p.run(ctx, m.id, m.cluster.o.Brokers, o)
 		p.failed.Store(&err)
 	})
 }
@@ -127,7 +127,7 @@ func (m *machine) freeze() {
 
 func (m *machine) thaw() {
 	m.seen.State = Starting // The next snapshot changes the state to Running.
-	m.catchUp(m.bed.time.Now())
+	m.catchUp(m.cluster.time.Now())
 	m.process.gate.open()
 }
 
@@ -135,7 +135,7 @@ func (m *machine) thaw() {
 func (m *machine) kill() {
 	m.end(Killed, func() {
 		m.disk = m.disk.Kill()
-		m.bed.network.Kill(hostOf(m.id))
+		m.cluster.network.Kill(hostOf(m.id))
 	})
 }
 
@@ -143,10 +143,10 @@ func (m *machine) kill() {
 func (m *machine) powerOff() {
 	m.end(Off, func() {
 		m.disk = m.disk.CrashWith(vfs.CrashOptions{Seed: m.starts, Kind: vfs.CrashDrop})
-		m.bed.network.PowerOff(hostOf(m.id))
+		m.cluster.network.PowerOff(hostOf(m.id))
 	})
 	m.seen.End = min(m.seen.End, m.seen.Durable)
-	m.seen.Records = slices.DeleteFunc(slices.Clone(m.seen.Records), func(c Cell) bool { return c.Offset >= m.seen.End })
+	m.seen.Records = slices.DeleteFunc(slices.Clone(m.seen.Records), func(c LogRecord) bool { return c.Offset >= m.seen.End })
 }
 
 // end freezes the process before `take` removes its disk and connections, so that the process cannot send anything

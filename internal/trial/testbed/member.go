@@ -21,7 +21,7 @@ type member struct {
 func (m *member) run(ctx context.Context) {
 	defer m.close()
 	for m.pause(ctx) {
-		if m.tally.staysAway() {
+		if m.tally.isStopped() {
 			continue
 		}
 		if m.findLeader(); m.leader != kafka.NoBroker {
@@ -34,8 +34,8 @@ func (m *member) run(ctx context.Context) {
 // follow consumes from the committed offset until a request fails or the consumer is told to stop.
 func (m *member) follow(ctx context.Context) error {
 	next, err := m.committed()
-	for err == nil && ctx.Err() == nil && !m.tally.staysAway() {
-		var cells []Cell
+	for err == nil && ctx.Err() == nil && !m.tally.isStopped() {
+		var cells []LogRecord
 		if cells, err = m.fetch(m.leader, next); errors.Is(err, kafka.ErrOffsetOutOfRange) {
 			next, err = m.logStart() // Behave like auto.offset.reset=earliest.
 			continue

@@ -17,16 +17,18 @@ type PeerLink [2]kafka.BrokerID
 var PeerLinks = []PeerLink{{1, 2}, {1, 3}, {2, 3}}
 
 // Direction is one direction of the link between two brokers.
-type Way struct {
+type Direction struct {
 	From kafka.BrokerID `json:"from"`
 	To   kafka.BrokerID `json:"to"`
 }
 
-func (l PeerLink) ways() (there, back Way) { return Way{l[0], l[1]}, Way{l[1], l[0]} }
+func (l PeerLink) directions() (there, back Direction) {
+	return Direction{l[0], l[1]}, Direction{l[1], l[0]}
+}
 
 // doToLink cuts or reconnects the link between the action's two brokers, in both directions or only from Broker to
 // Other.
-func (t *Testbed) doToLink(a Action) error {
+func (t *Cluster) doToLink(a Action) error {
 	l := PeerLink{min(a.Broker, a.Other), max(a.Broker, a.Other)}
 	switch {
 	case !slices.Contains(PeerLinks, l):
@@ -34,28 +36,28 @@ func (t *Testbed) doToLink(a Action) error {
 	case a.Verb == Cut, a.Verb == Connect:
 		t.setCut(l, a.Verb == Cut)
 	default:
-		t.setWayCut(Way{a.Broker, a.Other}, a.Verb == CutOneWay)
+		t.setDirectionCut(Direction{a.Broker, a.Other}, a.Verb == CutOneWay)
 	}
 	return nil
 }
 
-func (t *Testbed) setCut(l PeerLink, cut bool) {
-	there, back := l.ways()
-	t.setWayCut(there, cut)
-	t.setWayCut(back, cut)
+func (t *Cluster) setCut(l PeerLink, cut bool) {
+	there, back := l.directions()
+	t.setDirectionCut(there, cut)
+	t.setDirectionCut(back, cut)
 }
 
-func (t *Testbed) setWayCut(w Way, cut bool) {
+func (t *Cluster) setDirectionCut(w Direction, cut bool) {
 	t.cut[w] = cut
 	t.network.Cut(hostOf(w.From), hostOf(w.To), cut)
 }
 
 // cuts returns the links that are cut in both directions, and the cut direction of each link that is cut only one
 // way.
-func (t *Testbed) cuts() (links []PeerLink, ways []Way) {
-	links, ways = []PeerLink{}, []Way{}
+func (t *Cluster) cuts() (links []PeerLink, ways []Direction) {
+	links, ways = []PeerLink{}, []Direction{}
 	for _, l := range PeerLinks {
-		switch there, back := l.ways(); {
+		switch there, back := l.directions(); {
 		case t.cut[there] && t.cut[back]:
 			links = append(links, l)
 		case t.cut[there]:
@@ -74,10 +76,10 @@ func (m *machine) loseLargePackets(lose bool) {
 	if m.seen.LosesLarge = lose; lose {
 		limit = PacketBytesMax
 	}
-	for _, other := range m.bed.machines {
+	for _, other := range m.cluster.machines {
 		if other != m {
-			m.bed.network.LimitPackets(hostOf(m.id), hostOf(other.id), limit)
+			m.cluster.network.LimitPackets(hostOf(m.id), hostOf(other.id), limit)
 		}
 	}
-	m.bed.largeRecords.Store(slices.ContainsFunc(m.bed.machines, func(m *machine) bool { return m.seen.LosesLarge }))
+	m.cluster.largeRecords.Store(slices.ContainsFunc(m.cluster.machines, func(m *machine) bool { return m.seen.LosesLarge }))
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // RecordsShown is how many records from the end of each log a Snapshot includes.
-const CellsShown = 16
+const RecordsShown = 16
 
 // State is the state of a broker's process.
 type State string
@@ -55,8 +55,8 @@ type Broker struct {
 	Durable       kafka.Offset `json:"durable"`
 	HighWatermark kafka.Offset `json:"high_watermark"`
 	// Waiting is the number of produce requests that wait for a response at this broker.
-	Waiting int    `json:"waiting"`
-	Records []Cell `json:"records"`
+	Waiting int         `json:"waiting"`
+	Records []LogRecord `json:"records"`
 }
 
 // Partition is the partition's state in the cluster metadata.
@@ -80,15 +80,15 @@ type Partition struct {
 type Snapshot struct {
 	At time.Duration `json:"-"` // At is the simulated time since the cluster started.
 	// Ready is true once the topic exists and the producer can begin.
-	Ready     bool       `json:"ready"`
-	Partition Partition  `json:"partition"`
-	Brokers   []Broker   `json:"brokers"`
-	Cut       []PeerLink `json:"cut"` // Cut lists the links that are cut in both directions.
-	CutOneWay []Way      `json:"cut_one_way"`
-	Writer    Writer     `json:"writer"`
-	Reader    Reader     `json:"reader"`
-	Count     Count      `json:"count"`
-	Output    []string   `json:"output"`
+	Ready     bool        `json:"ready"`
+	Partition Partition   `json:"partition"`
+	Brokers   []Broker    `json:"brokers"`
+	Cut       []PeerLink  `json:"cut"` // Cut lists the links that are cut in both directions.
+	CutOneWay []Direction `json:"cut_one_way"`
+	Writer    Writer      `json:"writer"`
+	Reader    Reader      `json:"reader"`
+	Count     Count       `json:"count"`
+	Output    []string    `json:"output"`
 	// SeenWriter is the brokers' evidence of records that the producer dropped. It is nil if that is unknown or
 	// Options.TrackDrops is off.
 	SeenWriter *signs.Producer `json:"-"`
@@ -116,10 +116,10 @@ func (p *Snapshot) IsStranded() bool {
 }
 
 // Snapshot returns the current state of the cluster and its clients.
-func (t *Testbed) Snapshot() Snapshot {
+func (t *Cluster) Snapshot() Snapshot {
 	p := Snapshot{At: t.time.Since(t.began), Output: t.output.last(), SeenWriter: t.seenWriter.Load()}
 	// Read the clients' state first, so that no broker is shown without a record that it has acknowledged.
-	t.tally.show(&p)
+	t.tally.fillSnapshot(&p)
 	for _, m := range t.machines {
 		if peeked, ok := m.refresh(); ok && peeked.MetadataOffset >= t.metadataOffset {
 			s := peeked.State
@@ -178,12 +178,12 @@ func (m *machine) refresh() (node.Peeked, bool) {
 	return peeked, true
 }
 
-func lastCells(p node.Peeked) ([]Cell, error) {
-	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-CellsShown), responseBytesMax)
+func lastCells(p node.Peeked) ([]LogRecord, error) {
+	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-RecordsShown), responseBytesMax)
 	if err != nil {
 		return nil, err
 	}
-	return cellsOf(batches)
+	return recordsOf(batches)
 }
 
 func roleOf(p node.Peeked) Role {

@@ -16,7 +16,7 @@ import (
 const fetchWait = 500 * time.Millisecond
 
 // LogRecord identifies one record in a log by its offset and its number.
-type Cell struct {
+type LogRecord struct {
 	Offset kafka.Offset `json:"offset"`
 	Number int          `json:"number"` // Number is the record's position in the producer's send order, starting at 1.
 }
@@ -35,7 +35,7 @@ func batchOf(number int, large bool, from *record.Producer, at time.Time) ([]byt
 
 // recordsOf decodes the records of all complete batches. It ignores a partial batch at the end, which a full fetch
 // response may contain.
-func cellsOf(batches []byte) (cells []Cell, err error) {
+func recordsOf(batches []byte) (cells []LogRecord, err error) {
 	for len(batches) >= record.HeaderSize {
 		h, err := record.ParseHeader(batches)
 		if err != nil {
@@ -50,7 +50,7 @@ func cellsOf(batches []byte) (cells []Cell, err error) {
 		}
 		err = record.Iterate(batch, 0, func(r record.Record) error {
 			number, err := strconv.Atoi(string(r.Value))
-			cells = append(cells, Cell{Offset: r.Offset, Number: number})
+			cells = append(cells, LogRecord{Offset: r.Offset, Number: number})
 			return err
 		})
 		if err != nil {
@@ -96,7 +96,7 @@ func (r *reader) follow(ctx context.Context) {
 	}
 }
 
-func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]Cell, error) {
+func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]LogRecord, error) {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int64(next), r.epoch, responseBytesMax/2
 	q := kmsg.NewPtrFetchRequest()
@@ -113,5 +113,5 @@ func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]Cell, error) {
 	if err := errorOf(got.ErrorCode); err != nil {
 		return nil, err
 	}
-	return cellsOf(got.RecordBatches)
+	return recordsOf(got.RecordBatches)
 }

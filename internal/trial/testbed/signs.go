@@ -18,7 +18,7 @@ const dropPollInterval = 20 * Step
 
 // watchDrops polls the brokers round-robin for evidence that the producer has dropped records, with the request
 // that `holdfast producer list` uses.
-func (t *Testbed) watchDrops(ctx context.Context) {
+func (t *Cluster) watchDrops(ctx context.Context) {
 	c := t.client(operatorHost)
 	defer c.close()
 	for clock.Wait(ctx, c.time, dropPollInterval, nil) {

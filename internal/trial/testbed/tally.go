@@ -27,7 +27,7 @@ type Count struct {
 	Lost []int `json:"lost"`
 	// Duplicates is the number of records that the consumer found a second time. A producer that is not idempotent
 	// can cause them.
-	Doubled int `json:"doubled"`
+	Duplicates int `json:"doubled"`
 }
 
 // Writer is the state of the lab's producer. Records 1 to Count.Acknowledged have been acknowledged.
@@ -39,7 +39,7 @@ type Writer struct {
 	Attempts int    `json:"attempts"`
 	Failure  string `json:"failure"`
 	// Dropped is the number of the latest record if the producer has dropped it, and 0 otherwise.
-	GivenUp int `json:"given_up"`
+	Dropped int `json:"given_up"`
 	// Idle is true if the producer has no record left to send.
 	Idle bool `json:"idle"`
 }
@@ -48,7 +48,7 @@ type Writer struct {
 type Reader struct {
 	// From is the broker that the consumer fetches from, or NoBroker while it looks for the leader.
 	From    kafka.BrokerID `json:"from"`
-	Records []Cell         `json:"records"`
+	Records []LogRecord    `json:"records"`
 	Away    bool           `json:"away"` // Away is true if the consumer has stopped, after committing all that it read.
 }
 
@@ -65,10 +65,10 @@ type tally struct {
 	offsets []kafka.Offset // offsets holds the offset of each acknowledged record.
 	from    kafka.BrokerID
 	// stopRequested is true if the consumer has been told to stop, and `away` is true once it has stopped.
-	sentAway, away bool
+	stopRequested, away bool
 	// These fields describe the consumer's current pass over the log: the records read, the highest record number,
 	// and the count of distinct records.
-	log      []Cell
+	log      []LogRecord
 	highest  int
 	distinct int
 	lost     map[int]bool
@@ -130,7 +130,7 @@ func (t *tally) dropIfRequested() bool {
 	if t.toDrop != t.writer.Pending {
 		return false
 	}
-	t.writer.GivenUp, t.writer.Pending = t.toDrop, 0
+	t.writer.Dropped, t.writer.Pending = t.toDrop, 0
 	t.toDrop, t.wanted = 0, len(t.offsets)
 	return true
 }
@@ -143,15 +143,15 @@ func (t *tally) reading(from kafka.BrokerID) { t.with(func() { t.from = from }) 
 
 // isStopped applies a pending stop or start request, and reports whether the consumer is stopped. The consumer
 // calls it only when it has committed all that it read.
-func (t *tally) staysAway() bool {
+func (t *tally) isStopped() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.away = t.sentAway
+	t.away = t.stopRequested
 	return t.away
 }
 
 // found adds the records that the consumer has just read. If fromStart is true, they begin a new pass over the log.
-func (t *tally) found(fromStart bool, cells []Cell) {
+func (t *tally) found(fromStart bool, cells []LogRecord) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if fromStart {
@@ -174,13 +174,13 @@ func (t *tally) found(fromStart bool, cells []Cell) {
 }
 
 // fillSnapshot copies the state of the producer and the consumer into p.
-func (t *tally) show(p *Snapshot) {
+func (t *tally) fillSnapshot(p *Snapshot) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p.Ready, p.Writer = t.ready, t.writer
 	p.Writer.Idle = t.wanted == len(t.offsets)
-	p.Reader = Reader{From: t.from, Away: t.away, Records: slices.Clone(t.log[max(0, len(t.log)-CellsShown):])}
-	p.Count = Count{Acknowledged: len(t.offsets), Present: t.distinct, Doubled: len(t.log) - t.distinct,
+	p.Reader = Reader{From: t.from, Away: t.away, Records: slices.Clone(t.log[max(0, len(t.log)-RecordsShown):])}
+	p.Count = Count{Acknowledged: len(t.offsets), Present: t.distinct, Duplicates: len(t.log) - t.distinct,
 		Lost: slices.AppendSeq([]int{}, maps.Keys(t.lost))}
 	slices.Sort(p.Count.Lost)
 	if t.highest > len(t.offsets) { // The consumer has read a record whose acknowledgement has not reached the producer yet.

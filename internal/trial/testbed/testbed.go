@@ -50,13 +50,13 @@ type Options struct {
 }
 
 // Cluster is a simulated three-broker cluster with one producer and one consumer.
-type Testbed struct {
+type Cluster struct {
 	o        Options
 	time     steppedClock // time is the simulated clock of the network and the clients.
 	began    time.Time
 	network  *vnet.Mem
 	machines []*machine
-	cut      map[Way]bool
+	cut      map[Direction]bool
 	output   *output
 	tally    *tally
 	// partition is the newest partition state that any broker has reported.
@@ -74,9 +74,9 @@ type Testbed struct {
 }
 
 // New starts the brokers and their clients, which make progress only as Tick is called. The caller must call Close.
-func New(ctx context.Context, o Options) *Testbed {
+func New(ctx context.Context, o Options) *Cluster {
 	began := o.Clock.Now()
-	t := &Testbed{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Way]bool{}, tally: newTally()}
+	t := &Cluster{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Direction]bool{}, tally: newTally()}
 	t.began = t.time.Now()
 	t.partition = Partition{Leader: kafka.NoBroker, Demoted: kafka.NoBroker}
 	t.ctx, t.cancel = context.WithCancel(ctx)
@@ -105,7 +105,7 @@ func New(ctx context.Context, o Options) *Testbed {
 }
 
 // Tick advances simulated time by one Step.
-func (t *Testbed) Tick() {
+func (t *Cluster) Tick() {
 	for _, m := range t.machines {
 		m.catchUp(t.time.Now().Add(Step))
 	}
@@ -113,18 +113,18 @@ func (t *Testbed) Tick() {
 }
 
 // Write queues one more record for the producer. It fails after RecordsMax records.
-func (t *Testbed) Write() error { return t.tally.want() }
+func (t *Cluster) Write() error { return t.tally.want() }
 
 // DropPending makes the producer drop its unacknowledged record at the next failure. A later Write sends that
 // record again.
-func (t *Testbed) GiveUp() { t.tally.with(func() { t.tally.toDrop = t.tally.writer.Pending }) }
+func (t *Cluster) DropPending() { t.tally.with(func() { t.tally.toDrop = t.tally.writer.Pending }) }
 
 // Verify checks the records with the checker of `holdfast verify`, which also detects changed offsets and
 // reordering. Call it after the consumer has read the last record.
-func (t *Testbed) Verify() history.Report { return t.tally.verify(t.o.Acks == AcksAll) }
+func (t *Cluster) Verify() history.Report { return t.tally.verify(t.o.Acks == AcksAll) }
 
 // Close stops the brokers and clients, and returns when all their goroutines have exited.
-func (t *Testbed) Close() {
+func (t *Cluster) Close() {
 	t.cancel()
 	for _, m := range t.machines {
 		m.kill()

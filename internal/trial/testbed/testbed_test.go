@@ -15,7 +15,7 @@ import (
 
 // driven is a testbed in a bubble, whose writer always has a record to write.
 type driven struct {
-	*Testbed
+	*Cluster
 	t       *testing.T
 	now     Snapshot
 	writing bool
@@ -23,7 +23,7 @@ type driven struct {
 
 func drive(t *testing.T, test func(*driven)) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &driven{Testbed: New(t.Context(), Options{Clock: clock.Real{}, Version: "test", Acks: AcksAll}), t: t, writing: true}
+		d := &driven{Cluster: New(t.Context(), Options{Clock: clock.Real{}, Version: "test", Acks: AcksAll}), t: t, writing: true}
 		defer d.Close()
 		d.await("three records", func() bool { return d.now.Count.Present >= 3 && len(d.now.Partition.InSync) == Brokers })
 		test(d)
@@ -41,7 +41,7 @@ func (d *driven) tick() {
 	synctest.Wait()
 	time.Sleep(Step)
 	d.now = d.Snapshot()
-	if c := d.now.Count; len(c.Lost) > 0 || c.Doubled > 0 || c.Present > c.Acknowledged {
+	if c := d.now.Count; len(c.Lost) > 0 || c.Duplicates > 0 || c.Present > c.Acknowledged {
 		d.t.Fatalf("%+v", d.now)
 	}
 }
@@ -91,7 +91,7 @@ func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 
 func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
 	drive(t, func(d *driven) {
-		wantAfter := func(a Action, links []PeerLink, ways []Way) {
+		wantAfter := func(a Action, links []PeerLink, ways []Direction) {
 			d.t.Helper()
 			if err := d.Do(a); err != nil {
 				d.t.Fatal(err)
@@ -100,9 +100,9 @@ func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
 				d.t.Errorf("after %v, the links %v and the ways %v are cut", a, p.Cut, p.CutOneWay)
 			}
 		}
-		wantAfter(Action{CutOneWay, 1, 3}, nil, []Way{{1, 3}})
+		wantAfter(Action{CutOneWay, 1, 3}, nil, []Direction{{1, 3}})
 		wantAfter(Action{CutOneWay, 3, 1}, []PeerLink{{1, 3}}, nil)
-		wantAfter(Action{ConnectOneWay, 1, 3}, nil, []Way{{3, 1}})
+		wantAfter(Action{ConnectOneWay, 1, 3}, nil, []Direction{{3, 1}})
 		d.await("writes that go around the link", func() bool {
 			return slices.Equal(d.now.Partition.Broken, []PeerLink{{1, 3}}) && len(d.now.Partition.InSync) == 2 && d.now.Writer.Idle
 		})
@@ -136,20 +136,20 @@ func TestTally_ARecordIsLostOnlyWhenALaterOneIsInItsPlace(t *testing.T) {
 	want := func(when string, present, doubled int, lost ...int) {
 		t.Helper()
 		var p Snapshot
-		if tally.show(&p); p.Count.Present != present || p.Count.Doubled != doubled || !slices.Equal(p.Count.Lost, lost) {
+		if tally.fillSnapshot(&p); p.Count.Present != present || p.Count.Duplicates != doubled || !slices.Equal(p.Count.Lost, lost) {
 			t.Errorf("%s: %+v", when, p.Count)
 		}
 	}
-	tally.found(true, []Cell{{0, 1}})
+	tally.found(true, []LogRecord{{0, 1}})
 	want("read before it is acknowledged", 0, 0)
 	tally.acknowledged(0)
 	tally.acknowledged(1)
-	tally.found(false, []Cell{{1, 2}})
+	tally.found(false, []LogRecord{{1, 2}})
 	want("both are read", 2, 0)
-	tally.found(true, []Cell{{0, 1}})
+	tally.found(true, []LogRecord{{0, 1}})
 	want("a new leader shows less for now", 1, 0)
 	tally.acknowledged(2)
-	tally.found(false, []Cell{{1, 3}, {2, 3}})
+	tally.found(false, []LogRecord{{1, 3}, {2, 3}})
 	want("record 3 follows record 1, twice", 2, 1, 2)
 	if tally.verify(false).OK() {
 		t.Error("the checker finds nothing")
@@ -158,16 +158,16 @@ func TestTally_ARecordIsLostOnlyWhenALaterOneIsInItsPlace(t *testing.T) {
 
 func FuzzCellsOf(f *testing.F) {
 	batch, err := batchOf(7, false, nil, time.Unix(1, 0))
-	if cells, _ := cellsOf(batch); err != nil || !slices.Equal(cells, []Cell{{0, 7}}) {
+	if cells, _ := recordsOf(batch); err != nil || !slices.Equal(cells, []LogRecord{{0, 7}}) {
 		f.Fatal(cells, err)
 	}
-	if cells, err := cellsOf(slices.Concat(batch, batch[:len(batch)-1])); err != nil || len(cells) != 1 {
+	if cells, err := recordsOf(slices.Concat(batch, batch[:len(batch)-1])); err != nil || len(cells) != 1 {
 		f.Fatal("a fetch that ends in the middle of a batch:", cells, err)
 	}
 	f.Add(batch)
 	f.Add(slices.Concat(batch, batch[:len(batch)-1]))
 	f.Fuzz(func(t *testing.T, batches []byte) {
-		if cells, err := cellsOf(batches); err != nil && cells != nil {
+		if cells, err := recordsOf(batches); err != nil && cells != nil {
 			t.Errorf("%v with an error: %v", cells, err)
 		}
 	})

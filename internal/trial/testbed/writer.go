@@ -56,7 +56,7 @@ func (w *writer) prepare() error {
 	}
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Version, q.Topics = 4, []kmsg.CreateTopicsRequestTopic{topic}
-	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.asked, q, slowLimit)
+	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.lastAsked, q, slowLimit)
 	if err != nil {
 		return err
 	}
@@ -66,11 +66,11 @@ func (w *writer) prepare() error {
 	if w.findLeader(); w.leader == kafka.NoBroker {
 		return errNoLeader
 	}
-	return w.identify()
+	return w.initProducerID()
 }
 
 // initProducerID sends InitProducerId if the producer uses acks=all and has no producer ID yet.
-func (w *writer) identify() error {
+func (w *writer) initProducerID() error {
 	if w.acks != AcksAll || w.producer != nil {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (w *writer) send(number int) (kafka.Offset, error) {
 	if w.leader == kafka.NoBroker {
 		return 0, errNoLeader
 	}
-	if err := w.identify(); err != nil {
+	if err := w.initProducerID(); err != nil {
 		return 0, err
 	}
 	batch, err := batchOf(number, w.large.Load(), w.producer, w.time.Now())

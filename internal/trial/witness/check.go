@@ -24,13 +24,13 @@ func (w *Verifier) Check(ctx context.Context) Verdict {
 	defer w.mu.Unlock()
 	findings := make([]finding, len(reads))
 	for i, r := range reads {
-		findings[i] = finding{partition: r.part.partition(), Tally: r.final.EndWithin(r.reach), reach: r.reach, failure: r.failure}
+		findings[i] = finding{partition: r.part.partition(), Tally: r.final.EndWithin(r.coverage), coverage: r.coverage, failure: r.failure}
 	}
 	return w.verdictLocked(findings)
 }
 
 // partitionRead is the final, complete read of one partition.
-type read struct {
+type partitionRead struct {
 	w     *Verifier
 	part  *partitionState
 	final *history.FinalRead
@@ -38,21 +38,21 @@ type read struct {
 	// that reaches floor has passed every offset where an earlier record can be.
 	floor kafka.Offset
 
-	at    *partitionLocation // location is nil if the leader and the log's start and end offsets have to be requested again.
-	end   kafka.Offset
-	reach history.Reach
+	location *partitionLocation // location is nil if the leader and the log's start and end offsets have to be requested again.
+	end      kafka.Offset
+	coverage history.Coverage
 	// shortSince is the time since which all replicas have agreed on a log end below floor, or zero if they do not.
 	shortSince time.Time
 	failure    error // failure is the error that ended the read early.
 }
 
-func (w *Verifier) beginReads() (reads []*read) {
+func (w *Verifier) beginReads() (reads []*partitionRead) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checked = 0
 	for _, l := range w.partitions {
-		reads = append(reads, &read{w: w, part: l, final: w.checker.BeginFinalRead(w.newReaderLocked(), l.tp),
-			floor: kafka.Offset(l.floor(w.writer != nil)), reach: history.Reach{End: kafka.Offset(l.first)}})
+		reads = append(reads, &partitionRead{w: w, part: l, final: w.checker.BeginFinalRead(w.newReaderLocked(), l.tp),
+			floor: kafka.Offset(l.floor(w.writer != nil)), coverage: history.Coverage{End: kafka.Offset(l.first)}})
 	}
 	return reads
 }
@@ -61,9 +61,9 @@ func (w *Verifier) beginReads() (reads []*read) {
 // therefore also read the partition while writing.
 func (l *partitionState) floor(tailed bool) int64 {
 	if tailed {
-		return max(l.behindAck, l.next)
+		return max(l.afterLastAck, l.next)
 	}
-	return l.behindAck
+	return l.afterLastAck
 }
 
 var (
@@ -71,17 +71,17 @@ var (
 	errSettling    = errors.New("the log ends too early; waiting whether it stays so")
 )
 
-func (r *read) run(ctx context.Context) {
+func (r *partitionRead) run(ctx context.Context) {
 	clock := r.w.o.Clock
-	for moved := clock.Now(); !r.reach.Whole; {
-		before := r.reach.End
+	for moved := clock.Now(); !r.coverage.Whole; {
+		before := r.coverage.End
 		err := r.step(ctx)
-		if ctx.Err() != nil && !r.reach.Whole {
+		if ctx.Err() != nil && !r.coverage.Whole {
 			r.failure = errInterrupted
 			return
 		}
 		r.w.setReadError(r.part, err)
-		if r.reach.End > before {
+		if r.coverage.End > before {
 			moved = clock.Now()
 		}
 		if !errors.Is(err, errSettling) {
@@ -94,31 +94,31 @@ func (r *read) run(ctx context.Context) {
 			r.failure = err
 			return
 		}
-		r.at = nil
-		sleep(ctx, clock, again)
+		r.location = nil
+		sleep(ctx, clock, retryDelay)
 	}
 }
 
 // step fetches the next records, or establishes that the log has no more.
-func (r *read) step(ctx context.Context) error {
-	if r.at == nil {
+func (r *partitionRead) step(ctx context.Context) error {
+	if r.location == nil {
 		if err := r.listOffsets(ctx); err != nil {
 			return err
 		}
 	}
-	if r.reach.End < r.end {
+	if r.coverage.End < r.end {
 		return r.fetch(ctx)
 	}
-	if r.reach.End < r.floor {
+	if r.coverage.End < r.floor {
 		if err := r.confirmShort(ctx); err != nil {
 			return err
 		}
 	}
-	r.reach.Whole = true
+	r.coverage.Whole = true
 	return nil
 }
 
-func (r *read) listOffsets(ctx context.Context) error {
+func (r *partitionRead) listOffsets(ctx context.Context) error {
 	t := r.w.topic
 	at, err := t.locate(ctx, t.client, r.part.partition())
 	if err != nil {
@@ -132,9 +132,9 @@ func (r *read) listOffsets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.at, r.end = at, kafka.Offset(end)
-	if kafka.Offset(start) > r.reach.End {
-		r.reach.Start, r.reach.End = kafka.Offset(start), kafka.Offset(start)
+	r.location, r.end = at, kafka.Offset(end)
+	if kafka.Offset(start) > r.coverage.End {
+		r.coverage.Start, r.coverage.End = kafka.Offset(start), kafka.Offset(start)
 		r.w.mu.Lock()
 		defer r.w.mu.Unlock()
 		r.final.Resume(r.w.newReaderLocked())
@@ -144,11 +144,11 @@ func (r *read) listOffsets(ctx context.Context) error {
 
 // confirmShort returns nil once it is certain that a log that ends below floor will not get its records back. A
 // leader that has just started, or that waits for a follower, may report an end offset below what it has stored.
-func (r *read) confirmShort(ctx context.Context) error {
-	if err := r.w.topic.unanimous(ctx, r.at); err != nil {
+func (r *partitionRead) confirmShort(ctx context.Context) error {
+	if err := r.w.topic.checkReplicasAgree(ctx, r.location); err != nil {
 		return fmt.Errorf("the log ends at %d and not at %d, but %w", r.end, r.floor, err)
 	}
-	switch stored, err := r.w.topic.storedEnd(ctx, r.at); {
+	switch stored, err := r.w.topic.storedEnd(ctx, r.location); {
 	case err != nil:
 		return fmt.Errorf("the log ends at %d and not at %d, but its leader does not say whether it has more: %w", r.end, r.floor, err)
 	case kafka.Offset(stored) > r.end:
@@ -164,13 +164,13 @@ func (r *read) confirmShort(ctx context.Context) error {
 	return nil
 }
 
-func (r *read) fetch(ctx context.Context) error {
+func (r *partitionRead) fetch(ctx context.Context) error {
 	w := r.w
-	got, err := w.topic.fetch(ctx, r.at, int64(r.reach.End))
+	got, err := w.topic.fetch(ctx, r.location, int64(r.coverage.End))
 	if err != nil {
 		return err
 	}
-	if kafka.Offset(got.next) <= r.reach.End {
+	if kafka.Offset(got.next) <= r.coverage.End {
 		return fmt.Errorf("the leader gives no record, though the log ends at %d", r.end)
 	}
 	w.mu.Lock()
@@ -194,7 +194,7 @@ func (r *read) fetch(ctx context.Context) error {
 		}
 		r.final.Poll(offset, v)
 	}
-	r.reach.End = kafka.Offset(got.next)
+	r.coverage.End = kafka.Offset(got.next)
 	if w.checker.Bytes() > historyMax {
 		return errTooLong
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // FromFile loads the acknowledgement file of an earlier run, and returns a Verifier on which Check can be called.
-func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, error) {
+func FromFile(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, error) {
 	h := file.Header
 	t, err := openTopic(o, h.Topic, identity{cluster: h.ClusterID, topic: h.TopicID})
 	if err != nil {
@@ -19,7 +19,7 @@ func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, er
 	w := newVerifier(o, t, h)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.recallLocked(ctx, file); err != nil {
+	if err := w.loadAcksLocked(ctx, file); err != nil {
 		w.Close()
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func Recall(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, er
 	return w, nil
 }
 
-func (w *Verifier) recallLocked(ctx context.Context, file *ackfile.Reader) error {
+func (w *Verifier) loadAcksLocked(ctx context.Context, file *ackfile.Reader) error {
 	for {
 		acks, err := file.Next()
 		if err == io.EOF {

@@ -30,7 +30,7 @@ func (w *Verifier) tail(ctx context.Context, l *partitionState) {
 			w.setReadError(l, err)
 		}
 		if !more {
-			sleep(ctx, w.o.Clock, again)
+			sleep(ctx, w.o.Clock, retryDelay)
 		}
 	}
 }
@@ -49,7 +49,7 @@ func (w *Verifier) follow(ctx context.Context, l *partitionState, at *partitionL
 	w.mu.Unlock()
 	got, err := w.topic.fetch(ctx, at, offset)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
-		return false, w.passDeleted(ctx, l, at)
+		return false, w.skipDeleted(ctx, l, at)
 	}
 	if err != nil {
 		return false, err
@@ -75,7 +75,7 @@ func (w *Verifier) follow(ctx context.Context, l *partitionState, at *partitionL
 
 // skipDeleted handles OFFSET_OUT_OF_RANGE by advancing the reader to the log start offset. A reader that is past
 // the log end stays where it is, because the next acknowledgement shows where the log continues.
-func (w *Verifier) passDeleted(ctx context.Context, l *partitionState, at *partitionLocation) error {
+func (w *Verifier) skipDeleted(ctx context.Context, l *partitionState, at *partitionLocation) error {
 	start, err := w.topic.offset(ctx, at, logStart)
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ var (
 type topic struct {
 	client *kgo.Client
 	name   string
-	is     identity // id is the expected identity of the topic, or zero if that is not known yet.
+	id     identity // id is the expected identity of the topic, or zero if that is not known yet.
 }
 
 // identity holds the cluster ID and topic ID, which distinguish a topic from another with the same name.
@@ -56,7 +56,7 @@ func openTopic(o Options, name string, is identity) (*topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &topic{client: client, name: name, is: is}, nil
+	return &topic{client: client, name: name, id: is}, nil
 }
 
 // describe requests the topic's metadata from `broker`, which is either one specific broker or the whole client. It
@@ -84,7 +84,7 @@ func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.Metad
 	switch err = kerr.ErrorForCode(about.ErrorCode); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		err = errNoTopic
-	case err == nil && !t.is.same(is):
+	case err == nil && !t.id.same(is):
 		err = errOtherTopic
 	}
 	return about, is, err
@@ -114,7 +114,7 @@ func (t *topic) locate(ctx context.Context, broker kmsg.Requestor, partition int
 // checkReplicasAgree returns nil if every replica responds, names the same leader, and reports a full ISR. Asking
 // only the leader is not enough: a deposed leader that does not know it yet would pass, with a log that ends too
 // early.
-func (t *topic) unanimous(ctx context.Context, s *partitionLocation) error {
+func (t *topic) checkReplicasAgree(ctx context.Context, s *partitionLocation) error {
 	for _, id := range s.Replicas {
 		theirs, err := t.locate(ctx, t.client.Broker(int(id)), s.Partition)
 		switch {

@@ -30,7 +30,7 @@ type Verdict struct {
 	Present      int64  `json:"present"`
 	Lost         int64  `json:"lost"`
 	Undecided    int64  `json:"undecided"`
-	Doubled      int64  `json:"doubled"` // Duplicates violate the guarantees only if the producer was idempotent.
+	Duplicates   int64  `json:"doubled"` // Duplicates violate the guarantees only if the producer was idempotent.
 	Reordered    int64  `json:"reordered"`
 	// Other counts the rarer kinds of violation, keyed by the labels used in Range.What.
 	Other        map[string]int64 `json:"other"`
@@ -57,13 +57,13 @@ type Pause struct {
 }
 
 // kindLabel is the text shown to users for one kind of finding.
-type word struct {
+type kindLabel struct {
 	kind history.Kind
 	text string
 }
 
 // kindLabels lists the kinds of findings in the order in which a verdict shows them.
-var words = []word{
+var kindLabels = []kindLabel{
 	{history.LostWrite, "lost"}, {history.Duplicate, "doubled"}, {history.Repeat, "doubled"}, {history.Reorder, "reordered"},
 	{history.Withdrawn, "withdrawn"}, {history.Corrupt, "corrupt"}, {history.Phantom, "never sent"},
 	{history.InconsistentOffsets, "offset used twice"}, {history.PollSkip, "skipped"}, {history.NonmonotonicPoll, "read backwards"},
@@ -71,12 +71,12 @@ var words = []word{
 }
 
 func rankOf(kind history.Kind) int {
-	return slices.IndexFunc(words, func(w word) bool { return w.kind == kind })
+	return slices.IndexFunc(kindLabels, func(w kindLabel) bool { return w.kind == kind })
 }
 
-func wordOf(kind history.Kind) string {
+func labelOf(kind history.Kind) string {
 	if rank := rankOf(kind); rank >= 0 {
-		return words[rank].text
+		return kindLabels[rank].text
 	}
 	return string(kind)
 }
@@ -85,7 +85,7 @@ func wordOf(kind history.Kind) string {
 type finding struct {
 	history.Tally
 	partition int32
-	reach     history.Reach
+	coverage  history.Coverage
 	failure   error
 }
 
@@ -93,10 +93,10 @@ type finding struct {
 func (f finding) unverifiedReason() string {
 	switch {
 	case f.failure != nil:
-		return fmt.Sprintf("partition %d was not read from offset %d on: %v", f.partition, f.reach.End, f.failure)
+		return fmt.Sprintf("partition %d was not read from offset %d on: %v", f.partition, f.coverage.End, f.failure)
 	case f.Undecided > 0:
 		return fmt.Sprintf("partition %d now starts at offset %d: retention or a trim has deleted %d records before they were checked",
-			f.partition, f.reach.Start, f.Undecided)
+			f.partition, f.coverage.Start, f.Undecided)
 	case f.Present+f.Lost == 0:
 		return fmt.Sprintf("partition %d has acknowledged no record, so nothing was tested there", f.partition)
 	}
@@ -107,7 +107,7 @@ func (w *Verifier) verdictLocked(findings []finding) Verdict {
 	report := w.checker.Report()
 	v := Verdict{
 		Topic: w.header.Topic, Acks: w.header.Acks, Idempotent: w.header.Idempotent, Acknowledged: report.Acknowledged,
-		Doubled: report.Count(history.Duplicate) + report.Repeats, Reordered: report.Count(history.Reorder),
+		Duplicates: report.Count(history.Duplicate) + report.Repeats, Reordered: report.Count(history.Reorder),
 		LongestPause: Pause{Millis: w.longest.Length.Milliseconds(), Partition: w.longest.Partition, Ended: w.longest.Ended.UTC()},
 		Unverified:   append([]string{}, w.unverified...), Notes: append([]string{}, w.notes...), Other: map[string]int64{},
 	}
@@ -117,7 +117,7 @@ func (w *Verifier) verdictLocked(findings []finding) Verdict {
 		v.Lost += f.Lost
 		v.Undecided += f.Undecided
 		if f.Withdrawn > 0 {
-			v.Other[wordOf(history.Withdrawn)] += f.Withdrawn
+			v.Other[labelOf(history.Withdrawn)] += f.Withdrawn
 		}
 		if reason := f.unverifiedReason(); reason != "" {
 			v.Unverified = append(v.Unverified, reason)
@@ -131,7 +131,7 @@ func (w *Verifier) verdictLocked(findings []finding) Verdict {
 	}
 	for kind, n := range report.Counts {
 		if !isCovered(kind) && kind != history.Duplicate && kind != history.Reorder {
-			v.Other[wordOf(kind)] = n
+			v.Other[labelOf(kind)] = n
 		}
 	}
 	v.Offsets = rangesOf(append(spans, slices.DeleteFunc(report.Spans, func(s history.Span) bool { return isCovered(s.Kind) })...))
@@ -152,7 +152,7 @@ func rangesOf(spans []history.Span) []Range {
 	})
 	ranges := make([]Range, len(spans))
 	for i, s := range spans {
-		ranges[i] = Range{What: wordOf(s.Kind), Partition: int32(s.Partition.Partition), First: int64(s.First), Last: int64(s.Last)}
+		ranges[i] = Range{What: labelOf(s.Kind), Partition: int32(s.Partition.Partition), First: int64(s.First), Last: int64(s.Last)}
 	}
 	return ranges
 }

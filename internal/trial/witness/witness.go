@@ -29,7 +29,7 @@ type Options struct {
 
 const (
 	// retryDelay is the delay before a request for a partition is repeated.
-	again = 100 * time.Millisecond
+	retryDelay = 100 * time.Millisecond
 	// historyMax limits the checker's memory, in bytes. Writing stops at half of the limit, to leave room for the
 	// final check.
 	historyMax = 512 << 20
@@ -42,8 +42,8 @@ type Verifier struct {
 	o      Options
 	header ackfile.Header
 	topic  *topic
-	prefix []byte   // prefix starts the key of every record of this run.
-	writer *writing // writer is nil if the run was loaded from a file.
+	prefix []byte         // prefix starts the key of every record of this run.
+	writer *producerState // writer is nil if the run was loaded from a file.
 
 	mu         sync.Mutex
 	checker    *history.Checker
@@ -64,10 +64,10 @@ type partitionState struct {
 	sent, acknowledged int64
 	waiting            int // waiting counts the records that have no response yet.
 	// waitingSince is when the wait for the next acknowledgement began, or zero if none is outstanding.
-	owing time.Time
+	waitingSince time.Time
 	// afterLastAck is the offset after the most recently acknowledged record. After data loss it is not the highest
 	// such offset.
-	behindAck int64
+	afterLastAck int64
 
 	reader  history.Reader
 	next    int64 // next is the offset that the tail reader fetches next.
@@ -103,11 +103,11 @@ func (w *Verifier) invokeLocked(l *partitionState) history.Value {
 func (w *Verifier) ackLocked(l *partitionState, v history.Value, offset int64) {
 	l.acknowledged++
 	if offset == ackfile.NoOffset {
-		l.behindAck = max(l.behindAck, l.first) + 1 // The offset is unknown, so this is a lower bound.
+		l.afterLastAck = max(l.afterLastAck, l.first) + 1 // The offset is unknown, so this is a lower bound.
 		w.checker.Ack(v, kafka.NoOffset)
 		return
 	}
-	l.first, l.behindAck = min(l.first, offset), offset+1
+	l.first, l.afterLastAck = min(l.first, offset), offset+1
 	w.checker.Ack(v, kafka.Offset(offset))
 }
 
@@ -124,7 +124,7 @@ type Progress struct {
 }
 
 // slowAckThreshold is how long an acknowledgement may take before Progress reports a problem.
-const slow = 2 * time.Second
+const slowAckThreshold = 2 * time.Second
 
 // Progress returns the current state of the run. It may be called at any time, from any goroutine.
 func (w *Verifier) Progress() Progress {
@@ -133,14 +133,14 @@ func (w *Verifier) Progress() Progress {
 	p := Progress{Live: w.checker.Live(), Checked: w.checked, LongestPause: w.longest.Length}
 	for _, l := range slices.Backward(w.partitions) {
 		var pause time.Duration
-		if !l.owing.IsZero() {
-			pause = w.o.Clock.Since(l.owing)
+		if !l.waitingSince.IsZero() {
+			pause = w.o.Clock.Since(l.waitingSince)
 		}
 		p.LongestPause = max(p.LongestPause, pause)
 		switch {
 		case l.readErr != nil:
 			p.Problem = fmt.Sprintf("partition %d: %v", l.partition(), l.readErr)
-		case pause > slow:
+		case pause > slowAckThreshold:
 			p.Problem = fmt.Sprintf("partition %d: no acknowledgement for %s", l.partition(), pause.Round(time.Second))
 		}
 	}

@@ -120,7 +120,7 @@ func (s *stage) note(idempotent bool, offsets ...int64) {
 func (s *stage) recall() *witness.Verifier {
 	file, err := ackfile.NewReader(bytes.NewReader(s.file.Bytes()))
 	must(s.t, err)
-	w, err := witness.Recall(s.t.Context(), s.o, file)
+	w, err := witness.FromFile(s.t.Context(), s.o, file)
 	must(s.t, err)
 	s.t.Cleanup(w.Close)
 	return w

@@ -42,13 +42,13 @@ const (
 )
 
 // producerState holds the state that exists only in a run that writes records.
-type writing struct {
+type producerState struct {
 	Load
 	producer *kgo.Client
 	file     *ackfile.Writer
 	window   int
 
-	sending     context.Context // sendCtx is cancelled when sending stops. Its cause says why, if the run stopped by itself.
+	sendCtx     context.Context // sendCtx is cancelled when sending stops. Its cause says why, if the run stopped by itself.
 	stopSending context.CancelCauseFunc
 	sender      sync.WaitGroup
 	stopOthers  context.CancelFunc
@@ -76,8 +76,8 @@ func Start(ctx context.Context, o Options, load Load, file ackfile.File) (_ *Ver
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", load.Topic, err)
 	}
-	t.is = identity{cluster: h.ClusterID, topic: h.TopicID}
-	s := &writing{Load: load, window: max(1, min(windowMax, windowBytes/load.Size/len(h.Starts)))}
+	t.id = identity{cluster: h.ClusterID, topic: h.TopicID}
+	s := &producerState{Load: load, window: max(1, min(windowMax, windowBytes/load.Size/len(h.Starts)))}
 	if s.file, err = ackfile.NewWriter(file, h); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func awaitHeader(ctx context.Context, o Options, t *topic, load Load) (ackfile.H
 	for began := o.Clock.Now(); ; {
 		h, err := fetchHeader(ctx, t, load)
 		h.Began = o.Clock.Now().UTC()
-		if err == nil || isFinal(err) || o.Clock.Since(began) > o.Timeout || !sleep(ctx, o.Clock, again) {
+		if err == nil || isFinal(err) || o.Clock.Since(began) > o.Timeout || !sleep(ctx, o.Clock, retryDelay) {
 			return h, err
 		}
 	}
@@ -125,13 +125,13 @@ func fetchHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, erro
 }
 
 // options returns the client options for a producer that retries forever and resumes quickly after an outage.
-func (s *writing) options(partitions int) []kgo.Opt {
+func (s *producerState) options(partitions int) []kgo.Opt {
 	const never = 100 * 365 * 24 * time.Hour
 	list := []kgo.Opt{
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		// The buffer is larger than all partitions' windows together, so Produce never blocks.
 		kgo.MaxBufferedRecords(2 * s.window * partitions),
-		kgo.RetryBackoffFn(func(int) time.Duration { return again }), kgo.MetadataMinAge(again),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryDelay }), kgo.MetadataMinAge(retryDelay),
 		kgo.UnknownTopicRetries(-1), kgo.ConsiderMissingTopicDeletedAfter(never), kgo.AlwaysRetryEOF(),
 	}
 	// Limit the batch size, or the records that accumulate during a fault would be rejected as one oversized batch.
@@ -150,24 +150,24 @@ func (s *writing) options(partitions int) []kgo.Opt {
 // begin starts the goroutines that send records, sync the file and tail each partition. Stop ends them.
 func (w *Verifier) begin(ctx context.Context) {
 	s := w.writer
-	s.sending, s.stopSending = context.WithCancelCause(ctx)
+	s.sendCtx, s.stopSending = context.WithCancelCause(ctx)
 	s.sender.Go(func() { w.pace(ctx) })
 	others, stop := context.WithCancel(ctx)
 	s.stopOthers = stop
-	s.others.Go(func() { w.keepFile(others) })
+	s.others.Go(func() { w.syncLoop(others) })
 	for _, l := range w.partitions {
 		s.others.Go(func() { w.tail(others, l) })
 	}
 }
 
 // Halted returns a channel that is closed when the run cannot continue writing. Stop returns the reason.
-func (w *Verifier) Halted() <-chan struct{} { return w.writer.sending.Done() }
+func (w *Verifier) Halted() <-chan struct{} { return w.writer.sendCtx.Done() }
 
 // pace sends records to the partitions round-robin at the configured rate.
 func (w *Verifier) pace(ctx context.Context) {
 	s := w.writer
 	began, turn := w.o.Clock.Now(), int64(0)
-	for sleep(s.sending, w.o.Clock, max(time.Millisecond, time.Second/time.Duration(s.Rate))) {
+	for sleep(s.sendCtx, w.o.Clock, max(time.Millisecond, time.Second/time.Duration(s.Rate))) {
 		due := int64(w.o.Clock.Since(began).Seconds() * float64(s.Rate))
 		turn = max(turn, due-int64(s.Rate)) // After the process was suspended, catch up on at most one second of records.
 		for ; turn < due; turn++ {
@@ -201,8 +201,8 @@ func (w *Verifier) admit(l *partitionState) (history.Value, bool) {
 		return history.Value{}, false
 	}
 	l.waiting++
-	if l.owing.IsZero() {
-		l.owing = w.o.Clock.Now()
+	if l.waitingSince.IsZero() {
+		l.waitingSince = w.o.Clock.Now()
 	}
 	return w.invokeLocked(l), true
 }
@@ -228,7 +228,7 @@ func (w *Verifier) onProduced(l *partitionState, v history.Value, offset int64, 
 	s.file.Ack(l.partition(), v.Counter, offset, now)
 	w.endPauseLocked(l, now)
 	if l.waiting > 0 {
-		l.owing = now
+		l.waitingSince = now
 	}
 	// The log was truncated below the tail reader's position, so rewind the reader.
 	if offset != ackfile.NoOffset && offset < l.next && !w.checker.Seen(v) {
@@ -237,16 +237,16 @@ func (w *Verifier) onProduced(l *partitionState, v history.Value, offset int64, 
 }
 
 func (w *Verifier) endPauseLocked(l *partitionState, now time.Time) {
-	if pause := now.Sub(l.owing).Truncate(time.Millisecond); !l.owing.IsZero() && pause > w.longest.Length {
+	if pause := now.Sub(l.waitingSince).Truncate(time.Millisecond); !l.waitingSince.IsZero() && pause > w.longest.Length {
 		w.longest = ackfile.Pause{Partition: l.partition(), Length: pause, Ended: now}
 		w.writer.file.Paused(w.longest)
 	}
-	l.owing = time.Time{}
+	l.waitingSince = time.Time{}
 }
 
 // syncLoop periodically syncs the acknowledgement file. It stops the writing if a sync fails or the history exceeds
 // half of historyMax.
-func (w *Verifier) keepFile(ctx context.Context) {
+func (w *Verifier) syncLoop(ctx context.Context) {
 	for sleep(ctx, w.o.Clock, syncEvery) {
 		if err := w.writer.file.Sync(); err != nil {
 			w.writer.stopSending(err)
@@ -275,7 +275,7 @@ func (w *Verifier) Stop(ctx context.Context) error {
 	w.stopCounting()
 	s.producer.Close()
 	err := s.file.End(w.o.Clock.Now())
-	if halt := context.Cause(s.sending); !errors.Is(halt, context.Canceled) && !errors.Is(halt, err) {
+	if halt := context.Cause(s.sendCtx); !errors.Is(halt, context.Canceled) && !errors.Is(halt, err) {
 		err = errors.Join(halt, err)
 	}
 	if err != nil {

@@ -255,7 +255,7 @@ func (r *run) awaitWhole() error {
 }
 
 func (s *stage) record(what string, v witness.Verdict, figures string) {
-	result := rig.Result{What: what, Seed: s.seed, Rounds: s.rounds, Acknowledged: v.Acknowledged, Lost: v.Lost, Duplicated: v.Doubled,
+	result := rig.Result{What: what, Seed: s.seed, Rounds: s.rounds, Acknowledged: v.Acknowledged, Lost: v.Lost, Duplicated: v.Duplicates,
 		Other: v.Reordered, Figures: figures, Seconds: time.Since(s.began).Seconds()}
 	for _, n := range v.Other {
 		result.Other += n

@@ -28,7 +28,7 @@ func TestVerifyFindsNothingLost(t *testing.T) {
 		s.must(r.suffer(loop[round%len(loop)]))
 	}
 	v := r.end()
-	if v.Result != witness.OK || v.Present != v.Acknowledged || v.Doubled != 0 || !v.Idempotent {
+	if v.Result != witness.OK || v.Present != v.Acknowledged || v.Duplicates != 0 || !v.Idempotent {
 		t.Errorf("seed %d: %+v", s.seed, v)
 	}
 	s.record("holdfast verify beside kill -9 and power cuts of one broker and of all three", v,
