@@ -19,7 +19,7 @@ const (
 
 type reassignmentsPage struct {
 	report[planner.Status]
-	Moves []reassignment
+	Moves []reassignmentRow
 	Pager console.Pager
 	Stuck []planner.StuckStatus
 	// MoreMoves and MoreStuck count the reassignments and stuck partitions that the lists omit.
@@ -28,15 +28,15 @@ type reassignmentsPage struct {
 	IsMoving bool
 }
 
-type reassignment struct {
+type reassignmentRow struct {
 	planner.MoveStatus
 	IsRunning bool
 }
 
 // Leaves reports whether the reassignment removes the given broker from the replica set. Joins, below, reports
 // whether it adds the broker.
-func (m reassignment) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
-func (m reassignment) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
+func (m reassignmentRow) Leaves(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) }
+func (m reassignmentRow) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
 
 func showReassignments(r *console.Request) error {
 	got, err := reportOf[planner.Status](r, admin.MovesRoute, reassignmentsEvery)
@@ -45,10 +45,10 @@ func showReassignments(r *console.Request) error {
 	}
 	page := reassignmentsPage{report: got}
 	if s := got.Value; s != nil {
-		var all []reassignment
+		var all []reassignmentRow
 		for i, m := range slices.Concat(s.Running, s.Planned) {
 			if r.Matches(m.Topic) {
-				all = append(all, reassignment{m, i < len(s.Running)})
+				all = append(all, reassignmentRow{m, i < len(s.Running)})
 			}
 		}
 		page.Moves, page.Pager = console.Paginate(r, all)

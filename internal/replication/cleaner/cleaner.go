@@ -22,7 +22,7 @@ import (
 
 // Disk is the data directory that holds the logs. *datadir.Dir implements it.
 type Disk interface {
-	// WritableBytes returns how many bytes compaction may write to the disk.
+	// Spare returns how many bytes compaction may write to the disk.
 	Spare() (int64, error)
 	// Appended returns a counter that grows whenever records are appended to any log.
 	Appended() int64
@@ -198,7 +198,7 @@ func (c *Cleaner) now() kafka.Timestamp {
 }
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
-	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Requested: asked,
+	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Requested: asked,
 		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 
