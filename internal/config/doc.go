@@ -40,7 +40,7 @@
 //	topic.go         Topic, ResolveTopic
 //	coordinators.go  the settings of transactions, and of groups of the consumer protocol
 //	group.go         the settings of single groups
-//	readers.go   the groups that retention waits for
+//	retention_groups.go  the groups that retention waits for
 //	mirror.go        links, and what a mirror takes from its source
 //	archive.go       backups, and their stores
 //	growth.go        those of planned moves, and of deleted topics
@@ -53,7 +53,7 @@
 //	login.go         how clients log in
 //	broker_login_table.go  the settings of that
 //	issuer.go        whom an identity provider needs its certificate from
-//	spare_copy.go    settings with which every restart stops writes
+//	min_isr_warning.go  settings with which every restart stops writes
 //	misspelt.go      settings that miss their listener
 //	admission.go     ignored settings that would decide who gets in
 //	provider.go      placeholders, filled from files and the environment
@@ -76,7 +76,7 @@
 //	properties.go    java.util.Properties
 //	admin.go         the admin listener
 //	schemas.go          the listener of its own registry
-//	http_door.go        what both listeners for HTTP have
+//	http_listener.go    what both listeners for HTTP have
 //	schema_registry.go  the registry through which its console decodes
 //	audit.go         the audit log
 //	security_mode.go the setting that makes access rules count
@@ -89,5 +89,5 @@
 // KIPs: 226 (dynamic broker settings), 421 (providers), 339 (incremental changes), 390
 // (compression levels), 937 (timestamp bounds).
 //
-//	signs.go  how brokers watch for records that producers drop
+//	drop_detection.go  how brokers watch for records that producers drop
 package config

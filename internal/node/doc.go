@@ -18,12 +18,12 @@
 //	insync.go       readiness waits for the replicas here
 //	unread.go     what health says of topics that wait for groups
 //	missed.go       what health and metrics say of records that groups have not read
-//	queues_view.go  what health and metrics say of share groups
+//	share_groups_view.go  what health and metrics say of share groups
 //	usage.go        tells other brokers what clients get of their quotas
-//	trim.go         gives memory back when many partitions rest
+//	trim_memory.go  gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of
 //	secret.go       the secret that brokers share
-//	secret_proof.go whether it works after a change
+//	secret_check.go whether it works after a change
 //	usable.go       checks of groups, logins and bootstrap
 //	peers.go        what other brokers ask, and what they are asked
 //	oldercopy.go    a directory that may be an older copy of itself
@@ -39,10 +39,10 @@
 //	selection.go    the same of one topic
 //	peek.go         one replica and its records, for the lab
 //	reporter.go     the same for clients of any broker
-//	moves.go        the planner: what it is told of this disk, and who asks for its plan
+//	reassignments.go  the planner: what it is told of this disk, and who asks for its plan
 //	mirrors.go      links to other clusters
 //	archive.go      backups and restores
-//	trail.go        the audit log
+//	audit_log.go    the audit log
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison
 //	losses.go       the loss ledger, for the admin listener
@@ -51,18 +51,18 @@
 //	unsettled.go    the partitions that lack something, for the health of a large cluster
 //	risks.go        the failures that the cluster survives, for metrics
 //	compaction.go what the admin listener says of the cleaner
-//	rules.go      access rules that do not count
+//	acl_warnings.go  access rules that do not count
 //	producers.go  the warning about the memory of producers
 //	schemas.go      the schema registry and its listener
-//	schemas_gate.go its logins and rights
-//	signs.go        what producers have dropped
+//	schemas_auth.go its logins and rights
+//	drops.go        what producers have dropped
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet
 //	throttled.go    replicas that a throttle keeps out of sync
 //	damage.go       partitions that do not open, records that are corrupt
-//	spares.go       files of former replicas: kept, read again or stray
-//	hidden.go       deleted topics: left out, and warned of
-//	links.go        broken links to other brokers
+//	retained_replicas.go  files of former replicas: kept, read again or stray
+//	deleted_topics.go  deleted topics: left out, and warned of
+//	peer_links.go   broken links to other brokers
 //	dispatch.go  the leader's side of share groups
 //	diverged.go     replicas with records that their leader lacks
 //	twin.go         another process that is this broker; one that takes the place of another

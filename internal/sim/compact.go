@@ -98,7 +98,7 @@ func (n *node) cleanerJob() cleaner.Job {
 	c := &confirmer{n: n}
 	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
 		Rand: n.rand, Now: c.now, Stamp: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }, Confirm: c.confirm,
-		Spare: n.dir.Spare, Throttle: func(int) error { return nil }, Faults: n.w.plant.cleaner}
+		WritableBytes: n.dir.Spare, Throttle: func(int) error { return nil }, Faults: n.w.plant.cleaner}
 }
 
 // confirmer gives one compaction round its current time and the controller's confirmation that the broker's

@@ -90,18 +90,18 @@
 //	transition.go        one partition on its way to its next state: elections, ELR
 //	register_broker.go   RegisterBroker
 //	succession.go        when a new incarnation may replace one that is not fenced
-//	former.go            data directories that a broker had before, and that may come back
+//	former_directories.go  data directories that a broker had before, and that may come back
 //	founders.go          brokers that are expected before they register
 //	feature_level.go     FinalizeLevel; the level that a registration brings
 //	heartbeat.go         Heartbeat, FenceBroker, UnregisterBroker, ReportLost
 //	alter_isr.go         AlterISR
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
-//	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
+//	decommission.go      MarkBrokers, SetBalancing; what is off after an upgrade
 //	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas
-//	start_moves.go       StartReassignments: what the planner has chosen
-//	few_copies.go        warnings of too few copies; what a reassignment may not drop
+//	planned_reassign.go  StartReassignments: what the planner has chosen
+//	few_replicas.go      warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger
 //	schemas.go           the topic of the schema registry; NoteErasure
@@ -115,8 +115,8 @@
 //	omissions.go         what the loss window of a standby does not hold for
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
-//	horizon.go, flaws.go  which points expire; which are damaged
-//	returns.go           the way back of promoted topics: closing, ending, opening again
+//	point_expiry.go, damaged_objects.go  which points expire; which are damaged
+//	failback.go          the way back of promoted topics: closing, ending, opening again
 //	links.go             links, the rounds of a standby, promotions
 //	mutant/              wrong deciders that the models and the seeded world refute
 //

@@ -206,7 +206,7 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 
 // restart is what the new incarnation means for its replica. A replica in another
 // directory counts for nothing, but the one that the partition names may come back
-// (see former.go). One whose records the last incarnation had left to
+// (see former_directories.go). One whose records the last incarnation had left to
 // the page cache may have lost the newest of them, unless it stopped in order
 // (R10); with a single replica there is nobody who has more. Where only the process
 // has ended, nothing should be missing: it counts in a recovery election, where the log

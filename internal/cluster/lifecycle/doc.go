@@ -46,13 +46,13 @@
 //
 //	lifecycle.go  Lifecycle: options, what the metadata tells
 //	member.go     this broker: registering, heartbeats, leaving
-//	pulse.go      whom heartbeats go to, and what their answers say: values
-//	answer.go     how long the controller's answer is waited for
+//	heartbeater.go  whom heartbeats go to, and what their answers say: values
+//	controller_timeout.go  how long the controller's answer is waited for
 //	hang.go       this broker while its disk hangs
-//	delays.go     how fast brokers are, on heartbeats; demoting a slow one
+//	slow_brokers.go  how fast brokers are, on heartbeats; demoting a slow one
 //	round_trip.go the round trip to the nearest other broker
-//	links.go      probes of this broker's links
-//	detours.go    broken links, on heartbeats; what the controller does about them
+//	peer_links.go  probes of this broker's links
+//	broken_links.go  broken links, on heartbeats; what the controller does about them
 //	faults.go, faults_on.go  planted faults
 //	sessions.go   the controller's side: heartbeats, fencing
 //	clocks.go     readings of the clocks, and their median, on heartbeats
@@ -62,8 +62,8 @@
 //	upkeep.go     what the controller starts by itself: relief of leaders, replication
 //	voters.go     the controller chooses who votes on metadata
 //	regrow.go     copies that are made again after a founding anew
-//	balance.go    leaders move back to the preferred replicas
-//	homecoming.go when to look for those: a value
+//	leader_balance.go  leaders move back to the preferred replicas
+//	preferred_leader_timer.go when to look for those: a value
 //	recovery.go   partitions without a leader
 //	marks.go      high watermarks of partitions that others hold
 //	found.go      founding or joining a cluster

@@ -34,15 +34,15 @@
 //	former.go           data directories that a broker had before
 //	quota.go            quotas
 //	groups.go           the settings of single groups
-//	exchange.go         when a move has enough copies to end
-//	moves.go            drains, balances, and why a partition moves
+//	reassign_finish.go  when a move has enough copies to end
+//	reassign.go         drains, balances, and why a partition moves
 //	demotion.go  the broker that writes do not wait for
 //	broken_links.go     links between brokers that do not work
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
-//	flaw.go, walk.go, codec_flaw.go  what is damaged in a backup, and how far it was read
+//	damaged_object.go, archive_verify.go, codec_damage.go  what is damaged in a backup, and how far it was read
 //	mirror.go           links, and the topics that they copy
-//	mirror_return.go    the way back of a promoted topic
+//	failback.go         the way back of a promoted topic
 //	omission.go         what the loss window of a standby does not hold for
 //	loss_ranges.go      what a mirror has lost, or may have
 //	forks.go            since when a partition has had one line of logs

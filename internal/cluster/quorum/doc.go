@@ -66,18 +66,18 @@
 //	reclaim.go    a metadata log that was moved away for a topic with its name
 //	remains.go    a majority that is lost for good: reading, founding anew, joining with the old records
 //	election.go   when a member campaigns; proofs of death; handing over
-//	standin.go    heartbeats are answered while the loop waits for a slow disk
+//	heartbeat_responder.go  heartbeats are answered while the loop waits for a slow disk
 //	recall.go     whether a directory is an older copy of itself
 //	compare.go    the same before a registration; who a new incarnation may replace
 //	memory.go     what this member recalls of others, and its file
 //	change.go     changes of the voters
 //	pull.go       what observers pull, and how they take it
 //	sources.go    whom they pull from, and how long they wait
-//	scout.go      finds the voters after all known ones were replaced
-//	lineage.go    whether the only voter has what an observer has committed
+//	voter_discovery.go  finds the voters after all known ones were replaced
+//	fork_check.go  whether the only voter has what an observer has committed
 //	history.go    whether the leader has what a voter has committed
-//	origin.go     the pulls by which an observer finds that out
-//	canvass.go    those by which the voter does
+//	pull_source.go  the pulls by which an observer finds that out
+//	observer_check.go  those by which the voter does
 //	reserve.go    disk space set aside
 //	member.go     who takes part
 //	transport.go  messages to and from other members

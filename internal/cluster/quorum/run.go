@@ -102,7 +102,7 @@ type sight struct {
 	from   kafka.Offset
 	nodes  []kafka.BrokerID // to ask, the leader first
 	voters []kafka.BrokerID
-	empty  bool // it joins, and has no metadata yet that could be compared (lineage.go)
+	empty  bool // it joins, and has no metadata yet that could be compared (fork_check.go)
 }
 
 // observe pulls what is committed while nobody sends it.

@@ -33,7 +33,7 @@
 //	await.go    waiting for the outcome of one
 //	transactions.go  offsets in transactions, and their markers
 //	positions.go  where groups stand, for retention that waits
-//	cuts.go     which logs may have lost records that groups had read
+//	truncation.go  which logs may have lost records that groups had read
 //	missed.go   what groups have missed
 //	consumers.go  the requests of the consumer protocol
 //	shares.go   the requests of share groups, and of the leaders of their partitions

@@ -95,9 +95,9 @@ type committed struct {
 	topicID     kafka.TopicID
 	// logEpoch is the newest leader epoch whose records the offset can mean. Unlike leaderEpoch it is the coordinator's word.
 	logEpoch optional
-	// reusedFrom is from where a consumer that has kept its position would skip records. See cut.go and restart.go.
+	// reusedFrom is from where a consumer that has kept its position would skip records. See truncation.go and carry_over.go.
 	reusedFrom optional
-	// leftAt is since when no member subscribes to the topic. See left.go.
+	// leftAt is since when no member subscribes to the topic. See unsubscribed.go.
 	leftAt optional
 }
 

@@ -79,7 +79,7 @@
 // model_test.go, and mutants_test.go shows that the model notices when one of
 // them breaks; 5 by random histories and compactions in replay_test.go; 6 by a
 // fuzz target; 9 by weight_test.go against the heap; 10 by counting allocations;
-// 11 by wall_test.go; 13 by random histories in place_test.go.
+// 11 by wall_test.go; 13 by random histories in offset_keys_test.go.
 //
 // Deviations from Apache Kafka:
 //   - The offset of a topic that the members have left is kept for the retention time
@@ -117,12 +117,12 @@
 //	pending.go       offsets of open transactions
 //	positions.go  how far a group has released partitions
 //	missed.go        gaps: what groups have missed; missed_calls.go has the requests, missed_codec.go the record
-//	place.go         under which key an offset lies; deleted topics
-//	cut.go           offsets whose log has lost records
-//	restart.go       consumers that carry a position over into another log
-//	remade.go        where a group begins in a topic that was made anew
+//	offset_keys.go   under which key an offset lies; deleted topics
+//	truncation.go    offsets whose log has lost records
+//	carry_over.go    consumers that carry a position over into another log
+//	recreated.go     where a group begins in a topic that was made anew
 //	expiry.go        offsets that are due, until their gaps are known
-//	left.go          offsets of topics that the members have left
+//	unsubscribed.go  offsets of topics that the members have left
 //	amend.go         offsets that the machine changes by itself
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups

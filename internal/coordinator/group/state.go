@@ -73,7 +73,7 @@ type group struct {
 	syncing     int                 // members that owe a SyncGroup of this generation
 	deadline    timer               // of the phase
 
-	offsets map[string]*topicOffsets // by the name in their key, see place.go
+	offsets map[string]*topicOffsets // by the name in their key, see offset_keys.go
 	places  keyNames                 // of the machine; nil while the group is in none
 
 	held   int     // bytes that its members hold

@@ -66,7 +66,7 @@
 //	same.go        SameRecords: whether two batches hold the same
 //	empty.go       batches in the place of records that a cleaner has removed
 //	copied.go      batches of another cluster: without their producer, or cut
-//	thin.go        Cursor and SubsetBuilder: a batch of some records of another one
+//	cursor.go      Cursor and SubsetBuilder: a batch of some records of another one
 //	recompress.go  Recompress for topics that fix a codec
 //	compress.go    writers of the codecs
 //	decompress.go  readers of the codecs, bounded

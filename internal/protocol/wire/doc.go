@@ -72,13 +72,13 @@
 //	forced_election.go  an election of ours in a request of Kafka
 //	compaction.go       offsets of ours in DeleteRecords
 //	accept_losses.go    accepting losses, in the same request
-//	growth.go           tags for drains, balances and deleted topics
-//	unread.go           tags for retention that waits
+//	admin_tags.go       tags for drains, balances and deleted topics
+//	group_retention.go  tags for retention that waits
 //	report.go           tags of ours in DescribeCluster
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)
 //	gen_NN_*.go         one API each (generated)
-//	queues.go           the figures and troubles of share-partitions
+//	share_groups.go     the figures and troubles of share-partitions
 //	missed.go           the causes of a group's gaps
 //
 // KIPs: 482 (flexible versions), 511 (ApiVersions header), 516 (topic ids).

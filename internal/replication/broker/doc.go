@@ -35,12 +35,12 @@
 //
 //	broker.go     the table, look-ups
 //	reconcile.go  metadata deltas into open, lead, follow, configure, delete
-//	moved.go      the same for single partitions of a topic that stays as it is
-//	stater.go     tells the controller what the file says of retention and the like
-//	doubted.go    topics whose settings cannot be obeyed as they are written
+//	reconcile_partitions.go  the same for single partitions of a topic that stays as it is
+//	report_defaults.go  tells the controller what the file says of retention and the like
+//	invalid_settings.go  topics whose settings cannot be obeyed as they are written
 //	role.go       the role that the metadata gives a partition: a value
 //	demotion.go   where a demoted broker stays in the ISR
-//	proposed.go   changes of ISRs that partitions want: values
+//	isr_changes.go  changes of ISRs that partitions want: values
 //	proposals.go  the same, to the controller
 //	damaged.go    replicas that have lost records, or do not open: values
 //	damage.go     the same, told to the controller, and filled again
@@ -48,15 +48,15 @@
 //	cached.go     partitions in page-cache mode: noted before they are
 //	repair.go     the broker's side of package repair, which finds and repairs corrupt records
 //	losses.go     what goes into the loss ledger before a leader goes on
-//	witnesses.go  whether a replica that was replaced meanwhile may be deleted
-//	spares.go     removed replicas that stay until the others have been read
+//	replaced_replicas.go  whether a replica that was replaced meanwhile may be deleted
+//	retained_replicas.go  removed replicas that stay until the others have been read
 //	joining.go    replicas that a move adds read the files that they have from before
 //	tails.go      what followers have set aside, on its way into the loss ledger
 //	deleted.go    directories of deleted topics and replicas
 //	strays.go     directories that belong to no replica
 //	renamed.go    topics that are deleted and kept, or undeleted
 //	applied.go    how far the partitions are
-//	unread.go     retention asks the groups that topics name
+//	group_retention.go  retention asks the groups that topics name
 //	producers.go  the bound on what all partitions remember of producers
 //	upkeep.go     retention, expiry and lagging replicas, on timers
 //	yield.go      a leadership that the controller asks this broker to give up

@@ -198,7 +198,7 @@ func (c *Cleaner) now() kafka.Timestamp {
 }
 
 func (c *Cleaner) job(asked kafka.Offset) Job {
-	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, Spare: c.o.Disk.Spare, Requested: asked,
+	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Requested: asked,
 		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 

@@ -82,7 +82,7 @@ func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
 	must(t, err)
 	r.topic.SegmentBytes = 1000
 	r.job = cleaner.Job{Settings: config.Cleaner{KeyMemory: 1 << 20, ReadBytes: 300}, Rand: env.NewSeededRand(seed),
-		Now: func() kafka.Timestamp { return r.now }, Spare: func() (int64, error) { return 1 << 40, nil },
+		Now: func() kafka.Timestamp { return r.now }, WritableBytes: func() (int64, error) { return 1 << 40, nil },
 		Throttle: func(int) error { return nil },
 		Confirm:  func(at kafka.Timestamp) (permit.Confirmed, error) { return permit.Confirm(at, 0, 0) }}
 	r.log, err = log.Create(r.options())

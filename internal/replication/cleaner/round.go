@@ -39,8 +39,8 @@ type Job struct {
 	// Confirm asks the controller to confirm the settings with which the round chose its range at the given time.
 	// While it returns permit.ErrUnconfirmed, the round makes no progress, and the next Step calls it again.
 	Confirm func(kafka.Timestamp) (permit.Confirmed, error)
-	// Spare returns how many bytes the round may write to the disk.
-	Spare func() (int64, error)
+	// WritableBytes returns how many bytes the round may write to the disk.
+	WritableBytes func() (int64, error)
 	// Throttle is called with the number of bytes read or written. It may block, and an error from it ends the
 	// round.
 	Throttle func(bytes int) error

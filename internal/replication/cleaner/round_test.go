@@ -190,7 +190,7 @@ func TestLittleRoom(t *testing.T) {
 	r.put(slices.Repeat([]string{"hot=1"}, 40)...)
 	must(t, r.log.Roll())
 	before, spare := r.log.Size(), int64(400)
-	r.job.Spare = func() (int64, error) { return spare, nil }
+	r.job.WritableBytes = func() (int64, error) { return spare, nil }
 	for range 3 {
 		if _, err := r.clean(); !errors.Is(err, cleaner.ErrNoRoom) {
 			t.Fatalf("without room: %v", err)

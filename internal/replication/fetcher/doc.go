@@ -37,5 +37,5 @@
 // Fetcher.mu, then leader.mu, then budget.mu or the partitions' own. None is held across a wait.
 //
 // session.go has the fetch that is always at work, and aside.go those beside it. copy.go gets a piece of a partition from any replica.
-// hands.go shares a large answer among goroutines. touch.go tells partitions that their leader is not heard any more.
+// parallel_apply.go shares a large answer among goroutines. leader_contact.go tells partitions that their leader is not heard any more.
 package fetcher

@@ -50,24 +50,24 @@
 //	markers.go    ending transactions
 //	reserve.go    what may use the reserve of a full follower
 //	resent.go     records that a follower asks for again are verified
-//	repeated.go   whether a batch with known numbers is a retry
+//	duplicates.go  whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report
-//	touch.go      a follower that is out of touch sends consumers back
+//	leader_contact.go  a follower that is out of touch sends consumers back
 //	tail.go       records that a blind leader lacks
 //	pushes.go     small batches without a fetch: when a leader pushes, and what a follower takes
 //	trim.go       deleting the oldest records, so that no election brings them back
-//	cleaning.go   compaction: what every replica has, and who begins anew
-//	ripe.go       compaction: where tombstones have had their time
+//	compaction.go  compaction: what every replica has, and who begins anew
+//	tombstone_expiry.go  compaction: where tombstones have had their time
 //	throttle.go   how fast replicas copy that are not in sync
-//	pace.go       how fast they copy for the planner
-//	tell.go       who is told of changes
+//	reassign_throttle.go  how fast they copy for the planner
+//	subscribers.go  who is told of changes
 //	followers.go  what the leader knows of its followers
 //	describe.go   what a person may want to know
 //	producers.go  who writes with a producer id
-//	unread.go     retention that waits for groups
+//	group_retention.go  retention that waits for groups
 //	removal.go    what coordinators are told of a raised log start
-//	fills.go      how full the disks are, for topics that name groups
+//	disk_fill.go  how full the disks are, for topics that name groups
 //	mirror.go     what a link appends and trims; what others may not
 //	upkeep.go     retention, expiry
 //	yield.go      leaderships that are given up; acknowledgements above the high watermark

@@ -36,7 +36,7 @@
 //	reports.go  the routes below /v1, for the port of clients
 //	traffic.go  what the console plots, and its recent past
 //	console.go  what the web console gets: every other path, and a way to the brokers
-//	gate.go     who may read
+//	auth.go     who may read
 //	sampling.go the profiles of locks and waits
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON
@@ -44,9 +44,9 @@
 //	unsettled.go reports for the health of a large cluster
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
-//	moves.go    the routes that the active controller answers, and its metrics of moves
+//	reassignments.go  the routes that the active controller answers, and its metrics of moves
 //	losses.go   the loss ledger, and its metrics
-//	signs.go    what producers have dropped, and its metrics
+//	metrics_drops.go  what producers have dropped, and its metrics
 //	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics
 //	scrape.go   GET /metrics: formats, and series that are streamed
@@ -57,7 +57,7 @@
 //	disk.go     what the system counts of the process's disk traffic
 //	metrics_producers.go  the memory of producers
 //	metrics_unread.go  what is kept for groups, and what they have missed
-//	metrics_queues.go  those of share groups
+//	metrics_share_groups.go  those of share groups
 //	metrics_archive.go  those of backups
 //	metrics_mirrors.go the metrics of links
 package admin

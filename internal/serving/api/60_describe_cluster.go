@@ -8,7 +8,7 @@ package api
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
 //   - With a tag of ours it answers how a member is (report.go), and with others a call about a link (links.go),
-//     the archive (archive.go), producers (signs_call.go) or schemas (schemas.go).
+//     the archive (archive.go), producers (drops_call.go) or schemas (schemas.go).
 
 import (
 	"holdfast/internal/protocol/kafka"

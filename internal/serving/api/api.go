@@ -39,7 +39,7 @@ type Conn struct {
 	// Number rises with every connection that the broker accepts, from 1. 0: nobody counts.
 	Number   uint64
 	Listener string // name of the listener it came in through
-	// Console: a console speaks for a browser on it (guest.go).
+	// Console: a console speaks for a browser on it (console_users.go).
 	Console bool
 	// Login: a client has to log in before it may ask for anything but how.
 	Login bool

@@ -41,19 +41,19 @@
 //	reply.go          replies: bytes and file ranges
 //	run.go            requests that wait for the controller or a disk
 //	acls.go           what requests about access rules have in common
-//	rights.go         the table of rights: what each request needs
+//	permissions.go    the table of rights: what each request needs
 //	observe.go        what would have been refused while security.mode is observe
 //	authorize.go      the one place where authorisation is asked
-//	clearance.go      what a connection was allowed before
+//	acl_cache.go      what a connection was allowed before
 //	audited.go        what the audit log hears of changes
-//	guest.go          users of the console: their passwords and connections
-//	visit.go          who may read what the admin listener shows
+//	console_users.go  users of the console: their passwords and connections
+//	admin_auth.go     who may read what the admin listener shows
 //	patience.go       writes that wait until their partition takes them
 //	throttle.go       what requests cost of their clients' quotas
 //	complaints.go     what clients were refused for, in the log
 //	in_order.go       batches of idempotent producers that were refused for now
-//	claims.go         transactional batches, and their verification
-//	verifying.go      produce requests that wait for a verification, and InitProducerId, in their order
+//	produce_txn.go    transactional batches, and their verification
+//	produce_verify.go  produce requests that wait for a verification, and InitProducerId, in their order
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
 //	group_call.go     requests that package coord answers
@@ -65,20 +65,20 @@
 //	undelete.go       undeleting and purging deleted topics
 //	intents.go        an operator asks for a drain, a decommission or a balance
 //	accept_losses.go  an operator accepts entries of the loss ledger
-//	few_copies.go     logs warnings of topics with too few copies
+//	weak_durability.go  logs warnings of topics with too few copies
 //	transactions.go   whether the cluster has them, and what it says if not
 //	txn_call.go       requests that package txncoord answers
-//	produce_signs.go  what the book of signs hears of batches
+//	produce_drops.go  what the book of signs hears of batches
 //	schemas.go        calls of the schema registry, and their rights
-//	signs_call.go     calls about it
+//	drops_call.go     calls about it
 //	acks.go           acks.policy
-//	named_groups.go  what retention.groups changes for clients
-//	cut_logs.go       offsets whose log may have lost records
+//	retention_groups.go  what retention.groups changes for clients
+//	truncated_logs.go  offsets whose log may have lost records
 //	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)
-//	mailbox.go        how they hear of what has changed
+//	fetch_notifications.go  how they hear of what has changed
 //	fetch_nearest.go  which replica a consumer with a rack reads from
 //	metadata_listing.go  the topics of a reply to Metadata, encoded by hand
 //	metadata_shared.go   the memory of large ones, which clients share

@@ -65,18 +65,18 @@
 //	tls.go      the first byte on a listener with TLS, and who a certificate names
 //	handshakes.go  their number, their time and their share of the processor
 //	decrypt.go  the next request is decrypted while one is appended
-//	turns.go    which of them is next
+//	handshake_slots.go  which of them is next
 //	press.go    a client that is not read while much of what it sent waits
-//	mute.go     clients that have used more than their quotas
+//	throttle.go  clients that have used more than their quotas
 //	quiet*.go   whether more has come than was read
 //	frame.go    reading frames, memory admission, buffer pools
-//	leave.go    the end of a connection
-//	closings.go what the log says of it
+//	graceful_close.go  the end of a connection
+//	close_log.go what the log says of it
 //	write.go    writing replies: plain or with sendfile
-//	give_way.go readers of history leave the disk to writers
+//	disk_backoff.go readers of history leave the disk to writers
 //	pack.go     the same where bytes have to be copied
 //	progress.go how fast requests come, and who makes room for others
-//	strangers.go  clients that have not logged in
-//	guest.go    connections that are given away: to a console's guest, to a leader's pushes
+//	unauthenticated.go  clients that have not logged in
+//	console_conn.go  connections that are given away: to a console's guest, to a leader's pushes
 //	unread.go   memory for replies that clients do not take
 package server

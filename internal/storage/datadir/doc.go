@@ -63,13 +63,13 @@
 //	open_files.go how many logs may be open
 //	rolled.go     checkpoints that close the files of segments that have rolled
 //	remove.go     deleting the logs of deleted topics; what belongs to no topic
-//	sweep.go      deleting replicas that have moved away, slowly
+//	slow_delete.go  deleting replicas that have moved away, slowly
 //	settle.go     journal entries that nobody claims
 //	fence.go      what a fence leaves of entries
 //	cut.go        cutting a log: checkpoint, fence, cut
 //	submit.go     filling a group
 //	route.go      the journal or the bulk lane
-//	way_back.go   out of the bulk lane on a slow disk
+//	leave_bulk.go  out of the bulk lane on a slow disk
 //	grow.go       when the ring grows
 //	note.go       high watermarks that no append carries
 //	flush.go      one flush round

@@ -61,7 +61,7 @@ type slot struct {
 	gap    bool  // bytes before the group are in the page cache only
 	// later are entries behind the Data entries of the log, in order.
 	later []laterEntry
-	// copies are all of later as Data entries, or none: see way_back.go.
+	// copies are all of later as Data entries, or none: see leave_bulk.go.
 	copies []journal.Entry
 }
 

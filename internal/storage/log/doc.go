@@ -102,8 +102,8 @@
 //	pieces.go      large syncs, piece by piece
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
-//	history.go     readers of what is not in memory, and what they leave there
-//	history_kept.go what of that stays while memory is free
+//	cold_reads.go  readers of what is not in memory, and what they leave there
+//	cold_reads_kept.go what of that stays while memory is free
 //	empty.go       what consumers get of batches without records
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since
@@ -113,10 +113,10 @@
 //	lookup.go      by timestamp
 //	exchange.go    which segments make up the log, and the end of those that do not any more
 //	grant.go       the permit that every removal of records takes
-//	unread.go     what waits for the groups of retention.groups
+//	group_retention.go  what waits for the groups of retention.groups
 //	records_end.go  where the last record of a range ends
-//	hollow.go      counts of offsets without a record for a reader
-//	census.go      what is remembered of them
+//	skipped.go     counts of offsets without a record for a reader
+//	skipped_counts.go  what is remembered of them
 //	retain.go      retention, DeleteRecords
 //	age.go         how old a segment is, here and on the replicas that copy it
 //	appended.go    when the last record was appended, also after a crash
@@ -143,12 +143,12 @@
 //	given.go       what operators have decided to go on without
 //	gap.go         what takes the place of records that are given up
 //	lost_markers.go  which markers are among lost records, and writing them again
-//	lost_witness.go  what that search gets of an open log, and of one that does not open
+//	lost_markers_input.go  what that search gets of an open log, and of one that does not open
 //	salvage.go     a log that does not open, and what is left of it
 //	salvage_rest.go what of a segment is right behind wrong bytes
 //	mend.go        another replica's copy in their place
-//	wound_end.go   how far wrong bytes reach
-//	wound_parts.go what of a wound may be given up
+//	corrupt_end.go  how far wrong bytes reach
+//	corrupt_parts.go what of a wound may be given up
 //	remake.go      a whole segment made anew of another replica's batches
 //	files.go       Files: how many closed segments have their file open
 //	segment.go     Segment: a reference-counted file

@@ -46,7 +46,7 @@ type reading struct {
 	walked int64
 	// ended is where the header begins, behind what is returned, that says where that ends.
 	ended int64
-	// history is where the tail of the log begins in the segment; see history.go.
+	// history is where the tail of the log begins in the segment; see cold_reads.go.
 	history  int64
 	swept    bool // somebody reads the history of the log
 	sweeping bool // this read does

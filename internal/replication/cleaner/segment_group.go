@@ -104,7 +104,7 @@ func (r *Round) replace(rewrite *log.Rewrite) error {
 // write writes the retained records of the next group of segments in r.todo to new files, skipping offsets below
 // the log start `start`.
 func (r *Round) write(start kafka.Offset) (x segmentGroup, err error) {
-	spare, err := r.job.Spare()
+	spare, err := r.job.WritableBytes()
 	if err != nil {
 		return x, err
 	}
