@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 )
 
 func TestArchive_PatternsIDsAndAThrottle(t *testing.T) {
@@ -42,7 +42,7 @@ func TestArchive_AnUnreadablePointIsPassedOverAloud(t *testing.T) {
 	a := startArchived(t)
 	older, newest := a.point(), a.point()
 	a.Stop(0)
-	names, err := filepath.Glob(filepath.Join(a.store, "*", catalog.PointsDir, newest.Point+"*"))
+	names, err := filepath.Glob(filepath.Join(a.store, "*", archive.PointsDir, newest.Point+"*"))
 	if err != nil || len(names) != 1 || os.Truncate(names[0], 0) != nil {
 		t.Fatal(names, err)
 	}

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 )
 
 func TestArchive_CatSaysThatAPointHasExpired(t *testing.T) {
@@ -15,9 +15,9 @@ func TestArchive_CatSaysThatAPointHasExpired(t *testing.T) {
 	old := a.point().Point
 	hide(t, a.chunks()[0])
 	copied := t.TempDir() // no owner looks at it
-	later := catalog.Point{Head: catalog.Head{Point: "1-99-0123456789ab", Horizon: 99}}
+	later := archive.Point{Head: archive.Head{Point: "1-99-0123456789ab", Horizon: 99}}
 	content, err := later.Encode()
-	points, unfound := filepath.Glob(filepath.Join(a.store, "*", catalog.PointsDir))
+	points, unfound := filepath.Glob(filepath.Join(a.store, "*", archive.PointsDir))
 	if err := errors.Join(err, unfound, os.CopyFS(copied, os.DirFS(a.store))); err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"holdfast/internal/console/consoletest"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 )
 
 // archived is a cluster whose archive.url is a directory.
@@ -57,15 +57,15 @@ func decoded[T any](t *testing.T, r result) (value T) {
 	return value
 }
 
-func (a archived) point() catalog.Head {
+func (a archived) point() archive.Head {
 	a.t.Helper()
-	return decoded[struct{ Point catalog.Head }](a.t, a.archive("point -O json").want(a.t, 0)).Point
+	return decoded[struct{ Point archive.Head }](a.t, a.archive("point -O json").want(a.t, 0)).Point
 }
 
 // chunks are those of all topics. Each partition has them in their order, up to the ninth version.
 func (a archived) chunks() []string {
 	a.t.Helper()
-	names, err := filepath.Glob(filepath.Join(a.store, "*", "*", "*", "*."+catalog.KindChunk))
+	names, err := filepath.Glob(filepath.Join(a.store, "*", "*", "*", "*."+archive.KindChunk))
 	if err != nil || len(names) == 0 {
 		a.t.Fatalf("chunks: %v, %v", names, err)
 	}
@@ -294,7 +294,7 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 }
 
 // startTorn has two chunks of orders, with the numbers below 10 and those from 10 to 19, and returns the second.
-func startTorn(t *testing.T) (_ archived, first catalog.Head, chunk string) {
+func startTorn(t *testing.T) (_ archived, first archive.Head, chunk string) {
 	t.Helper()
 	a := startArchived(t)
 	first, before := a.point(), a.chunks()
@@ -359,7 +359,7 @@ func TestArchive_ARestoreOfAlteredBytesOffersChoices(t *testing.T) {
 	a.archive("restore --topic orders --as earlier -y --point "+first.Point).want(t, 0)
 	a.has("earlier", numbered(0, 10))
 
-	points, err := filepath.Glob(filepath.Join(a.store, "*", catalog.PointsDir, first.Point+"*"))
+	points, err := filepath.Glob(filepath.Join(a.store, "*", archive.PointsDir, first.Point+"*"))
 	if err != nil || len(points) != 1 {
 		t.Fatal(points, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 )
 
 func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
@@ -28,7 +28,7 @@ func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
 	p.run("topic create orders -p 1").want(t, 0)
 	hf(t, "a\nb\n", "produce", "orders", "-b", p.Addresses[0]).want(t, 0)
 	p.run("archive init --yes").want(t, 0)
-	point := decoded[struct{ Point catalog.Head }](t, p.run("archive point -O json").want(t, 0)).Point
+	point := decoded[struct{ Point archive.Head }](t, p.run("archive point -O json").want(t, 0)).Point
 	browser.Await("/backups", "List the restore points")
 	browser.Await("/backups/points", point.Point)
 	browser.Await("/backups/points", "ago, sound")

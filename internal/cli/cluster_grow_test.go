@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console/consoletest"
 )
 
@@ -36,7 +36,7 @@ func (p patient) settle() {
 // replicas are counted by broker, as the controller has them.
 func (p patient) replicas() map[int]int {
 	p.t.Helper()
-	var s planner.Status
+	var s reassignment.Status
 	if r := p.run("cluster moves -O json").want(p.t, 0); json.Unmarshal([]byte(r.out), &s) != nil {
 		p.t.Fatalf("cluster moves: %s", r.out)
 	}

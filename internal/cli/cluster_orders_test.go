@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -23,9 +23,9 @@ import (
 // ordered is a cluster of brokers 0 and 4 that answers by a script. Broker 0 is its only voter.
 type ordered struct {
 	level        int16
-	now, preview planner.Status
+	now, preview reassignment.Status
 	// after are the reports after an order, one for each question; the last one stays. An empty one is an election.
-	after []planner.Status
+	after []reassignment.Status
 	// answers are the error codes for orders, one for each; after them orders are taken.
 	answers []*kerr.Error
 	older   bool // it does not repeat the intent
@@ -35,25 +35,25 @@ type ordered struct {
 }
 
 // holding is a cluster whose broker 4 is in a stage and has so many replicas, each of 1 GiB and on its way out.
-func holding(stage string, replicas int) planner.Status {
-	s := planner.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
-		SecondsLeft: int64(replicas) * 32, Brokers: []planner.BrokerStatus{
-			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: planner.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
+func holding(stage string, replicas int) reassignment.Status {
+	s := reassignment.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
+		SecondsLeft: int64(replicas) * 32, Brokers: []reassignment.BrokerStatus{
+			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
 			{ID: 4, State: "up", Stage: stage, DiskPercent: -min(replicas, 1), // an empty one has told of its disk
-				Now: planner.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
+				Now: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
 	for i := range replicas {
-		s.Planned = append(s.Planned, planner.MoveStatus{Place: planner.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
+		s.Planned = append(s.Planned, reassignment.MoveStatus{Place: reassignment.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
 			From: []kafka.BrokerID{4}, To: []kafka.BrokerID{0}, Cause: "drain", BytesLeft: 1 << 30})
 	}
 	return s
 }
 
-func balancing(s planner.Status) planner.Status {
+func balancing(s reassignment.Status) reassignment.Status {
 	s.Balancing = true
 	return s
 }
 
-func newOrdered(after ...planner.Status) *ordered {
+func newOrdered(after ...reassignment.Status) *ordered {
 	return &ordered{level: 11, now: holding("staying", 0), preview: holding("draining", 10), after: after}
 }
 
@@ -142,16 +142,16 @@ func (b brisk) NewTimer(time.Duration) clock.Timer { return b.Real.NewTimer(time
 
 func TestOrders(t *testing.T) {
 	t.Parallel()
-	election, stuck, gone := planner.Status{}, holding("draining", 1), holding("staying", 0)
-	stuck.StuckCount, stuck.Stuck = 1, []planner.StuckStatus{{Place: planner.Place{Topic: "a\x1b"}, Reason: "it has no leader"}}
+	election, stuck, gone := reassignment.Status{}, holding("draining", 1), holding("staying", 0)
+	stuck.StuckCount, stuck.Stuck = 1, []reassignment.StuckStatus{{Place: reassignment.Place{Topic: "a\x1b"}, Reason: "it has no leader"}}
 	gone.Brokers, gone.Retired = gone.Brokers[:1], []kafka.BrokerID{4}
-	drains := []planner.Status{holding("draining", 10), election, holding("draining", 0)}
+	drains := []reassignment.Status{holding("draining", 10), election, holding("draining", 0)}
 	noRoom := func(o *ordered) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
 	below := func(o *ordered) { o.level = 10 }
 	for name, c := range map[string]struct {
 		line, typed string // typed: at a terminal
 		change      func(*ordered)
-		after       []planner.Status
+		after       []reassignment.Status
 		code        int
 		says        []string
 		order       int8
@@ -167,21 +167,21 @@ func TestOrders(t *testing.T) {
 		"past an election": {line: "drain 4 -y", after: drains, order: wire.IntentDrain,
 			change: func(o *ordered) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
 			says:   []string{"10 move(s) and 10.0 GiB left, about 5 min", "the cluster does not answer", "broker 4: drained"}},
-		"the time is up": {line: "drain 4 -y --wait 0s", after: []planner.Status{stuck}, order: wire.IntentDrain, code: 1,
+		"the time is up": {line: "drain 4 -y --wait 0s", after: []reassignment.Status{stuck}, order: wire.IntentDrain, code: 1,
 			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
 		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},
-		"somebody cancels": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("staying", 0)},
+		"somebody cancels": {line: "decommission 4", after: []reassignment.Status{holding("leaving", 1), holding("staying", 0)},
 			order: wire.IntentDecommission, code: 1, says: []string{"cancelled meanwhile"}},
 		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentDecommission, code: 1, says: []string{"not finished"}},
-		"a script decommissions": {line: "decommission 4", after: []planner.Status{holding("leaving", 1), holding("leaving", 0)},
+		"a script decommissions": {line: "decommission 4", after: []reassignment.Status{holding("leaving", 1), holding("leaving", 0)},
 			order: wire.IntentDecommission, says: []string{"safe to stop"}},
-		"until it is removed": {line: "decommission 4 --unregister", after: []planner.Status{holding("leaving", 0), gone},
+		"until it is removed": {line: "decommission 4 --unregister", after: []reassignment.Status{holding("leaving", 0), gone},
 			order: wire.IntentDecommission, says: []string{"is running: stop it", "removed broker 4"}},
-		"a balance": {line: "balance -y", after: []planner.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
+		"a balance": {line: "balance -y", after: []reassignment.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
 			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
 		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
 		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"}, change: func(o *ordered) {
-			o.preview = planner.Status{Available: true, Brokers: []planner.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
+			o.preview = reassignment.Status{Available: true, Brokers: []reassignment.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
 		}},
 		"too few brokers": {line: "balance -y --expect 3 --wait 0s --if-possible",
 			says: []string{"warning: no balance has begun", "2 of 3 brokers"}},

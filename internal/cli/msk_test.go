@@ -23,7 +23,7 @@ import (
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 )
 
@@ -193,7 +193,7 @@ func TestMSK_ALinkCopiesWithItsKeys(t *testing.T) {
 			mirrorcall.Call{Kind: mirrorcall.Create, Link: link, Topics: []string{"orders"}})
 		return err
 	}
-	if err := create("keyless"); err == nil || source.ErrorOf(err).Cause != source.LoginRefused || !strings.Contains(err.Error(), "none") {
+	if err := create("keyless"); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.LoginRefused || !strings.Contains(err.Error(), "none") {
 		t.Errorf("without its file: %v", err)
 	}
 	if err := create("old"); err != nil {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
 )
 
@@ -20,7 +20,7 @@ func keepingBroker(t *testing.T) (at func(line string) result, addr, secret stri
 	return at, addr, secret
 }
 
-func deletedIn(t *testing.T, at func(string) result) (list []planner.DeletedTopic) {
+func deletedIn(t *testing.T, at func(string) result) (list []reassignment.DeletedTopic) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(at("topic list --deleted -O json").want(t, 0).out), &list); err != nil {
 		t.Fatal(err)

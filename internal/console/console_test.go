@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
@@ -53,7 +53,7 @@ func probe() console.PageSet {
 					return err
 				}
 				v := s.Evaluate()
-				reasons := v.Of(verdict.Problem, verdict.Unknown)
+				reasons := v.Of(healthcheck.Problem, healthcheck.Unknown)
 				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
 			},
 			"GET /reports": func(r *console.Request) error {

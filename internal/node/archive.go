@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"net/url"
 
-	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/archiver"
-	"holdfast/internal/copying/restorer"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/copying/archivesvc"
+	"holdfast/internal/copying/restoresvc"
 	"holdfast/internal/replication/partition"
 )
 
@@ -17,14 +17,14 @@ import (
 // records of a restore, and the schema registry have been built.
 func (n *Node) buildArchive() {
 	self := n.dir.Identity().NodeID
-	stores := &archive.Stores{Self: self, DataDir: n.o.DataDir, Config: n.o.Config, Env: n.o.Env}
+	stores := &archivestore.Stores{Self: self, DataDir: n.o.DataDir, Config: n.o.Config, Env: n.o.Env}
 	if n.o.Mounts != nil {
 		stores.Env.FS = n.o.Mounts
 	}
-	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
+	n.restorer = restoresvc.New(restoresvc.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
 		Mirrors: n.mirrors, Stores: stores, Schemas: n.schemas.service.AsBroker,
-		Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportRestoreDamage(ctx, d) }})
-	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
+		Damaged: func(ctx context.Context, d restoresvc.Damage) { n.archiver.ReportRestoreDamage(ctx, d) }})
+	n.archiver = archivesvc.New(archivesvc.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
 		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
 	stores.Metadata = n.archiver

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/security/audit"
-	"holdfast/internal/security/audit/trail"
+	"holdfast/internal/security/auditsvc"
 	"holdfast/internal/serving/admin"
 )
 
@@ -22,11 +22,11 @@ func (n *Node) openAuditLog(background context.Context) {
 	if c.AuditBytes == 0 {
 		return
 	}
-	o := trail.Options{Env: n.o.Env, File: c.AuditFile, Bytes: c.AuditBytes, Full: func() bool { return false }, Log: n.o.Log}
+	o := auditsvc.Options{Env: n.o.Env, File: c.AuditFile, Bytes: c.AuditBytes, Full: func() bool { return false }, Log: n.o.Log}
 	if o.File == "" {
 		o.File, o.Full = path.Join(n.o.DataDir, auditName), n.dir.Full
 	}
-	n.trail = trail.New(o)
+	n.trail = auditsvc.New(o)
 	on := false
 	follow := func(image *meta.Image) {
 		was := on

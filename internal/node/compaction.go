@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -25,7 +25,7 @@ func (n *Node) lateCompaction() string {
 		return ""
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("late, so these partitions grow: %s. %s: %s", verdict.ListNames(names), first, why)
+	return fmt.Sprintf("late, so these partitions grow: %s. %s: %s", healthcheck.ListNames(names), first, why)
 }
 
 func (n *Node) fillCleaner(v *admin.View) { v.Cleaner = admin.Cleaner(n.cleaner.Counts()) }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/log"
@@ -28,7 +28,7 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 		places = append(places, text)
 	}
 	slices.Sort(places)
-	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), verdict.ListNames(places))
+	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), healthcheck.ListNames(places))
 }
 
 // corrupt names the records that are corrupt here, and what can be done.
@@ -60,7 +60,7 @@ func (n *Node) corrupt(segments int) string {
 	if segments == 1 {
 		subject = "1 segment contains"
 	}
-	return subject + " corrupt records, which are not served: " + verdict.ListNames(places)
+	return subject + " corrupt records, which are not served: " + healthcheck.ListNames(places)
 }
 
 // corruptSegments counts the suspect ones first, so that none is missed while it turns out corrupt.
@@ -69,7 +69,7 @@ func (n *Node) corruptSegments() int {
 	return suspect + len(n.broker.Corrupt())
 }
 
-// doubted is planner.Disk.Unverified.
+// doubted is reassignment.Disk.Unverified.
 func (n *Node) doubted() []kafka.TopicIDPartition {
 	ids := slices.Collect(maps.Keys(n.broker.Failed()))
 	for _, s := range n.broker.Suspect() {

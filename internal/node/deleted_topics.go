@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
@@ -32,15 +32,15 @@ func (n *Node) failedLogs() map[kafka.TopicIDPartition]error {
 }
 
 // deletedDamage returns a health check that lists this broker's offline or corrupt replicas of deleted topics.
-func (n *Node) deletedDamage(image *meta.Image) verdict.Check {
+func (n *Node) deletedDamage(image *meta.Image) healthcheck.Check {
 	if image.DeletedTotals().Topics == 0 {
-		return verdict.Check{}
+		return healthcheck.Check{}
 	}
 	damaged := slices.Collect(maps.Keys(n.broker.Offline()))
 	for _, u := range n.broker.Unrepaired() {
 		damaged = append(damaged, u.ID)
 	}
-	return verdict.DeletedDamage(image, damaged)
+	return healthcheck.DeletedDamage(image, damaged)
 }
 
 // deletedReplicas returns this broker's open replicas of deleted topics.

@@ -4,31 +4,31 @@ import (
 	"context"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/storage/probe"
+	"holdfast/internal/storage/diskstallsvc"
 )
 
 // This file reports the status of slow and demoted brokers, and adapts startup and shutdown to a demoted broker.
 
 func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 	for _, f := range n.life.Delays.Findings() {
-		v.Checks = append(v.Checks, verdict.SlowBroker(f))
+		v.Checks = append(v.Checks, healthcheck.SlowBroker(f))
 	}
-	if v.Storage.Delay > probe.Late {
-		v.Checks = append(v.Checks, verdict.StalledDisk(v.Storage.Path, v.Storage.Delay))
+	if v.Storage.Delay > diskstallsvc.Late {
+		v.Checks = append(v.Checks, healthcheck.StalledDisk(v.Storage.Path, v.Storage.Delay))
 	}
 	d := image.Demoted()
 	if d == nil {
 		return
 	}
 	if d.Broker == v.Broker {
-		v.Checks = append(v.Checks, verdict.DemotedBroker(d, v.Storage.Path, meta.Delays{Disk: v.Storage.Delay, Link: v.Network.RoundTrip}))
+		v.Checks = append(v.Checks, healthcheck.DemotedBroker(d, v.Storage.Path, meta.Delays{Disk: v.Storage.Delay, Link: v.Network.RoundTrip}))
 	}
 	for t, state := range image.Unsettled() {
 		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {
@@ -39,7 +39,7 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 }
 
 // demotedLag returns how far the replica on broker `id` lags in a partition that this broker leads.
-func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) verdict.DemotedLag {
+func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) healthcheck.DemotedLag {
 	var d partition.Description
 	if p != nil {
 		d = p.Describe()
@@ -47,11 +47,11 @@ func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) verdict.Dem
 	switch at := slices.IndexFunc(d.Replicas, func(r isr.ReplicaState) bool { return r.ID == id && r.Candidate && r.FetchEnd >= 0 }); {
 	case at < 0:
 	case !d.Replicas[at].LagSince.IsZero():
-		return verdict.DemotedLag{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
+		return healthcheck.DemotedLag{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
 	case max(d.Replicas[at].FetchEnd, d.Replicas[at].DurableEnd) >= d.LogEnd:
-		return verdict.DemotedLag{Partitions: 1}
+		return healthcheck.DemotedLag{Partitions: 1}
 	}
-	return verdict.DemotedLag{Partitions: 1, CatchingUp: 1}
+	return healthcheck.DemotedLag{Partitions: 1, CatchingUp: 1}
 }
 
 // leadersCaughtUpWith returns, if this broker is demoted, the leaders that see it within replica.lag.time.max.ms.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
@@ -26,5 +26,5 @@ func diverged(replicas []*partition.Partition) []admin.Check {
 	}
 	return []admin.Check{{Name: "diverged", OK: true, Damage: true, Reason: fmt.Sprintf(
 		"%d replicas have acknowledged records that their leader lacks, and will not catch up. This may be the only copy: keep this "+
-			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verdict.ListNames(places))}}
+			"broker's directory, and stop a leader that runs on a backup. %s", len(places), healthcheck.ListNames(places))}}
 }

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net/url"
 
-	"holdfast/internal/serving/bookkeeper"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropsvc"
 )
 
-func newDropStore(n *Node) *bookkeeper.Store {
-	return bookkeeper.Open(bookkeeper.Options{Self: n.dir.Identity().NodeID, Env: n.o.Env, DataDir: n.dir.Path(), Log: n.o.Log,
+func newDropStore(n *Node) *dropsvc.Store {
+	return dropsvc.Open(dropsvc.Options{Self: n.dir.Identity().NodeID, Env: n.o.Env, DataDir: n.dir.Path(), Log: n.o.Log,
 		Settings: n.o.Config.Signs, Image: n.quorum.Image, Partition: n.broker.ServedByID, Send: n.send, Faults: n.plant.bookkeeper()})
 }
 
@@ -20,5 +20,5 @@ func (n *Node) producersReport(ctx context.Context, _ string, query url.Values) 
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")
 	}
-	return asJSON(n.signs.Report(ctx, signs.Call{List: new(signs.FilterOf(query))}), nil)
+	return asJSON(n.signs.Report(ctx, drop.Call{List: new(drop.FilterOf(query))}), nil)
 }

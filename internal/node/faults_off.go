@@ -4,14 +4,14 @@ package node
 
 import (
 	"holdfast/internal/cluster/lifecycle"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/copying/archiver"
-	"holdfast/internal/copying/mirror"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharepartitionsvc"
+	"holdfast/internal/copying/archivesvc"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/serving/bookkeeper"
+	"holdfast/internal/serving/dropsvc"
 )
 
 // planted are the faults that this process was asked to have. This build has
@@ -25,16 +25,16 @@ func (planted) fs(real vfs.FS) vfs.FS { return real }
 
 func (planted) partition() partition.Faults { return partition.Faults{} }
 
-func (planted) dispatch() dispatch.Faults { return dispatch.Faults{} }
+func (planted) dispatch() sharepartitionsvc.Faults { return sharepartitionsvc.Faults{} }
 
-func (planted) coord() coord.Faults { return coord.Faults{} }
+func (planted) coord() groupsvc.Faults { return groupsvc.Faults{} }
 
-func (planted) cleaner() cleaner.Faults { return cleaner.Faults{} }
+func (planted) cleaner() compactionsvc.Faults { return compactionsvc.Faults{} }
 
-func (planted) mirror() mirror.Faults { return mirror.Faults{} }
+func (planted) mirror() mirrorsvc.Faults { return mirrorsvc.Faults{} }
 
-func (planted) archiver() archiver.Faults { return archiver.Faults{} }
+func (planted) archiver() archivesvc.Faults { return archivesvc.Faults{} }
 
 func (planted) lifecycle() lifecycle.Faults { return lifecycle.Faults{} }
 
-func (planted) bookkeeper() bookkeeper.Faults { return bookkeeper.Faults{} }
+func (planted) bookkeeper() dropsvc.Faults { return dropsvc.Faults{} }

@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/lifecycle"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/host"
-	"holdfast/internal/copying/archiver"
-	"holdfast/internal/copying/mirror"
+	"holdfast/internal/coordinator/coordruntime"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharepartitionsvc"
+	"holdfast/internal/copying/archivesvc"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/serving/bookkeeper"
+	"holdfast/internal/serving/dropsvc"
 )
 
 // planted are the faults that Options.Faults names, separated by commas:
@@ -83,37 +83,37 @@ func (p planted) lifecycle() lifecycle.Faults {
 	return lifecycle.Faults{LeadersStay: p.has("leaders-stay"), HidesLinks: p.has("links-hidden")}
 }
 
-func (p planted) dispatch() dispatch.Faults {
-	return dispatch.Faults{Unconfirmed: p.has("queue-begins-unconfirmed"), AnyCrashCounts: p.has("any-crash-counts"),
+func (p planted) dispatch() sharepartitionsvc.Faults {
+	return sharepartitionsvc.Faults{Unconfirmed: p.has("queue-begins-unconfirmed"), AnyCrashCounts: p.has("any-crash-counts"),
 		PausesForgotten: p.has("pauses-forgotten")}
 }
 
-func (p planted) cleaner() cleaner.Faults {
-	return cleaner.Faults{Collide: p.has("clean-drops-latest"), NoReceipt: p.has("clean-drops-latest")}
+func (p planted) cleaner() compactionsvc.Faults {
+	return compactionsvc.Faults{Collide: p.has("clean-drops-latest"), NoReceipt: p.has("clean-drops-latest")}
 }
 
-func (p planted) coord() coord.Faults {
-	return coord.Faults{Faults: host.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark")},
+func (p planted) coord() groupsvc.Faults {
+	return groupsvc.Faults{Faults: coordruntime.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark")},
 		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
 }
 
-func (p planted) mirror() mirror.Faults {
-	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"), ComparesWithItself: p.has("all-is-equal"),
+func (p planted) mirror() mirrorsvc.Faults {
+	return mirrorsvc.Faults{WindowCoversAll: p.has("window-covers-all"), ComparesWithItself: p.has("all-is-equal"),
 		TrustsEmptyFetch: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
 		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds"),
 		ForgetsRanges: p.has("ranges-forgotten"), TrustsOldSite: p.has("old-site-trusted")}
 }
 
-func (p planted) archiver() archiver.Faults {
-	return archiver.Faults{ChunksUnread: p.has("chunks-unread"), SchemasSettledEarly: p.has("schemas-settled-early"),
+func (p planted) archiver() archivesvc.Faults {
+	return archivesvc.Faults{ChunksUnread: p.has("chunks-unread"), SchemasSettledEarly: p.has("schemas-settled-early"),
 		HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
 		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
 		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),
 		StaleOffsetsCount: p.has("deposed-mark-counts"), NoLastCheck: p.has("point-without-check")}
 }
 
-func (p planted) bookkeeper() bookkeeper.Faults {
-	return bookkeeper.Faults{RetriesUnseen: p.has("retries-unseen")}
+func (p planted) bookkeeper() dropsvc.Faults {
+	return dropsvc.Faults{RetriesUnseen: p.has("retries-unseen")}
 }
 
 // lyingFS claims that everything is on stable storage.

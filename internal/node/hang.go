@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/storage/probe"
+	"holdfast/internal/storage/diskstallsvc"
 )
 
 // This file has the operations that must keep working while the broker's disk hangs. Any partition lock may then be
 // held by a write that never returns.
 
-func newProbe(n *Node) *probe.Probe {
-	return probe.New(probe.Options{Env: n.o.Env, Dir: n.dir, Log: n.o.Log,
+func newProbe(n *Node) *diskstallsvc.Probe {
+	return diskstallsvc.New(diskstallsvc.Options{Env: n.o.Env, Dir: n.dir, Log: n.o.Log,
 		Wanted: func() bool { return len(n.quorum.Image().Brokers()) > 1 }})
 }
 
@@ -32,7 +32,7 @@ func (n *Node) rejectionReason() string {
 	if since == 0 || !n.door.IsTurningAway() {
 		return ""
 	}
-	return verdict.HangingDisk(n.dir.Path(), since).Reason
+	return healthcheck.HangingDisk(n.dir.Path(), since).Reason
 }
 
 // unlessHung runs f in a goroutine and returns its result. If the disk hangs first, unlessHung abandons the
@@ -66,7 +66,7 @@ func (n *Node) guardView(look func() admin.View) func() admin.View {
 func (n *Node) hungView() admin.View {
 	v := n.outline(n.quorum.Image())
 	v.Storage.Hangs = true // Set even if the disk has just recovered, because this view lacks the partitions.
-	v.Checks = []admin.Check{verdict.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
+	v.Checks = []admin.Check{healthcheck.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
 	return v
 }
 

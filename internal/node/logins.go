@@ -11,12 +11,12 @@ import (
 	"holdfast/internal/security/certs"
 	"holdfast/internal/security/login"
 	"holdfast/internal/security/login/jwks"
-	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/loginsvc"
 )
 
 // loginOptions builds the options for client authentication. It starts a goroutine for each OAUTHBEARER listener
 // that refreshes the JWKS keys until ctx ends.
-func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
+func (n *Node) loginOptions(ctx context.Context) (loginsvc.Options, error) {
 	all := map[string]*jwks.Keys{}
 	for _, l := range n.o.Config.Listeners {
 		t := n.o.Config.Login(l.Name).Tokens
@@ -27,7 +27,7 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 			Clock: n.o.Env.Clock, Log: n.o.Log, RootCAs: providerAuthorities(n.o.Env.FS, t.Truststore),
 			Proxy: http.ProxyFromEnvironment})
 		if err != nil {
-			return logins.Options{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
+			return loginsvc.Options{}, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
 		}
 		all[l.Name] = keys
 		n.group.Go(func() { keys.Run(ctx) })
@@ -37,11 +37,11 @@ func (n *Node) loginOptions(ctx context.Context) (logins.Options, error) {
 	for listener, passwords := range n.o.Config.Container.ScramUsers {
 		var err error
 		if written[listener], err = login.NewStaticUsers(key, passwords); err != nil {
-			return logins.Options{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
+			return loginsvc.Options{}, fmt.Errorf("KAFKA_CLIENT_USERS: %w", err)
 		}
 	}
-	return logins.Options{Rand: n.o.Env.Rand, Key: key, StaticUsers: written,
-		TokenKeys: func(listener string) logins.TokenKeys { return all[listener] }}, nil
+	return loginsvc.Options{Rand: n.o.Env.Rand, Key: key, StaticUsers: written,
+		TokenKeys: func(listener string) loginsvc.TokenKeys { return all[listener] }}, nil
 }
 
 // providerAuthorities returns a function that loads the CA certificates for the identity provider from the

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/datadir"
 )
@@ -38,7 +38,7 @@ func statementOf(s meta.Attribution) admin.Statement {
 
 // lossChecks returns health checks for the data losses that no operator has accepted, both those in the loss ledger
 // and those that this broker has not yet reported to the controller.
-func (n *Node) lossChecks() []verdict.Check {
+func (n *Node) lossChecks() []healthcheck.Check {
 	tails := n.dir.UnreportedTails()
 	// Read the image after the unreported tails, so that a tail that was just reported is found in the image.
 	image := n.quorum.Image()
@@ -51,7 +51,7 @@ func (n *Node) lossChecks() []verdict.Check {
 		places = append(places, place.String())
 	}
 	restored := slices.ContainsFunc(tails, func(t datadir.Tail) bool { return t.Restored })
-	all := []verdict.Check{verdict.OpenLosses(image), verdict.OpenTails(image),
-		verdict.UnreportedTails(image, places, restored, path.Join(n.o.DataDir, datadir.KeptName))}
-	return slices.DeleteFunc(all, func(c verdict.Check) bool { return c.Reason == "" })
+	all := []healthcheck.Check{healthcheck.OpenLosses(image), healthcheck.OpenTails(image),
+		healthcheck.UnreportedTails(image, places, restored, path.Join(n.o.DataDir, datadir.KeptName))}
+	return slices.DeleteFunc(all, func(c healthcheck.Check) bool { return c.Reason == "" })
 }

@@ -9,23 +9,23 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/mirror"
-	"holdfast/internal/copying/remote"
+	"holdfast/internal/copying/mirrorclient"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
 )
 
-func newMirrors(n *Node) *mirror.Service {
-	return mirror.New(mirror.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
+func newMirrors(n *Node) *mirrorsvc.Service {
+	return mirrorsvc.New(mirrorsvc.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource, Faults: n.plant.mirror(),
 		Schemas:  n.schemas.service.AsBroker,
-		Restored: func(link string) (mirror.Records, error) { return n.restorer.Source(link) },
+		Restored: func(link string) (mirrorsvc.Records, error) { return n.restorer.Source(link) },
 		Clean:    func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
 
-func (n *Node) openSource(properties []config.Setting) (mirror.Source, error) {
-	source, err := remote.Open(properties, n.o.Env)
+func (n *Node) openSource(properties []config.Setting) (mirrorsvc.Source, error) {
+	source, err := mirrorclient.Open(properties, n.o.Env)
 	if err != nil {
 		return nil, err
 	}

@@ -11,36 +11,36 @@ import (
 
 	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/mover"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/notice"
-	"holdfast/internal/coordinator/readers"
-	"holdfast/internal/coordinator/txncoord"
-	"holdfast/internal/copying/archiver"
-	"holdfast/internal/copying/mirror"
-	"holdfast/internal/copying/restorer"
+	"holdfast/internal/coordinator/groupgaps"
+	"holdfast/internal/coordinator/groupquery"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharepartitionsvc"
+	"holdfast/internal/coordinator/txnsvc"
+	"holdfast/internal/copying/archivesvc"
+	"holdfast/internal/copying/mirrorsvc"
+	"holdfast/internal/copying/restoresvc"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/broker"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/fetcher"
 	"holdfast/internal/replication/push"
-	"holdfast/internal/security/audit/trail"
+	"holdfast/internal/security/auditsvc"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/certs"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
-	"holdfast/internal/serving/bookkeeper"
+	"holdfast/internal/serving/dropsvc"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
-	"holdfast/internal/storage/probe"
+	"holdfast/internal/storage/diskstallsvc"
 )
 
 // Options are what a node is made of. Env, Config and Log are set.
@@ -88,27 +88,27 @@ type Node struct {
 	// secretFile is where it came from, and is watched; empty: nowhere.
 	secretFile string
 	dir        *datadir.Dir
-	probe      *probe.Probe
+	probe      *diskstallsvc.Probe
 	founder    *lifecycle.Founder
 	peers      *peer.Peers
 	fetcher    *fetcher.Fetcher
 	pushes     *push.Streams
 	quorum     *quorum.Quorum
 	broker     *broker.Broker
-	cleaner    *cleaner.Cleaner
+	cleaner    *compactionsvc.Cleaner
 	time       *walltime.Clock
 	runs       *runRecorder
 	assessed   riskCache
-	readers    *readers.Querier
-	dispatcher *dispatch.Dispatcher
-	notices    *notice.Notifier
-	coord      *coord.Coordinator
+	readers    *groupquery.Querier
+	dispatcher *sharepartitionsvc.Dispatcher
+	notices    *groupgaps.Notifier
+	coord      *groupsvc.Coordinator
 	life       *lifecycle.Lifecycle
-	mover      *mover.Service
-	mirrors    *mirror.Service
-	restorer   *restorer.Service
-	archiver   *archiver.Service
-	signs      *bookkeeper.Store
+	mover      *reassignmentsvc.Service
+	mirrors    *mirrorsvc.Service
+	restorer   *restoresvc.Service
+	archiver   *archivesvc.Service
+	signs      *dropsvc.Store
 	schemas    schemaRegistry
 	api        *api.API
 	door       *api.Door
@@ -136,13 +136,13 @@ type Node struct {
 	// adminDoor has what the admin listener encrypts with.
 	adminDoor server.Listener
 	// trail is the audit log; nil: there is none.
-	trail *trail.Trail
+	trail *auditsvc.Trail
 	// tokenKeys are those of the listeners that take tokens, by their names.
 	tokenKeys map[string]*jwks.Keys
 	proof     *secretCheck
 	stopWait  stopWait
 
-	transactions *txncoord.Coordinator
+	transactions *txnsvc.Coordinator
 	accepted     atomic.Uint64 // connections
 }
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -60,14 +60,14 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 	}
 	v.BrokerLinks = n.life.Links.All()
 	for _, h := range n.life.Detours.YieldRefusals() {
-		v.Checks = append(v.Checks, verdict.LeaderRefusesYield(image, h))
+		v.Checks = append(v.Checks, healthcheck.LeaderRefusesYield(image, h))
 	}
 	broken := n.life.Links.Broken()
 	brokers := slices.DeleteFunc(append(liveOthers(image, v.Broker), v.Broker), func(id kafka.BrokerID) bool {
 		return id != v.Broker && !image.Broker(id).Role.HoldsPartitions()
 	})
 	if reach.BrokenOf(broken).IsCutOff(v.Broker, brokers) {
-		v.Checks = append(v.Checks, verdict.CutOffBroker(broken))
+		v.Checks = append(v.Checks, healthcheck.CutOffBroker(broken))
 	}
 }
 
@@ -77,7 +77,7 @@ func brokenLinksSuffix(broken []reach.Link) string {
 	if len(broken) == 0 {
 		return ""
 	}
-	return "; " + verdict.DescribeLinks(broken) + "; " + broken[0].Advice()
+	return "; " + healthcheck.DescribeLinks(broken) + "; " + broken[0].Advice()
 }
 
 // probeLinksAtStart returns brokenLinksSuffix for a broker that is not registered yet, and so does not monitor its

@@ -12,8 +12,8 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/mover"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -31,12 +31,12 @@ const (
 // This file connects the reassignment service to this broker's disk, to the other brokers, and to the admin routes
 // that return its plan.
 
-func newReassigner(n *Node) *mover.Service {
-	return mover.New(mover.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
+func newReassigner(n *Node) *reassignmentsvc.Service {
+	return reassignmentsvc.New(reassignmentsvc.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Time: n.time.Now, Disk: n.diskOf})
 }
 
-func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*planner.Disk, error) {
+func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*reassignment.Disk, error) {
 	if id == n.dir.Identity().NodeID {
 		return n.ownDisk(sizes)
 	}
@@ -48,7 +48,7 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 	if err != nil {
 		return nil, err
 	}
-	d := &planner.Disk{}
+	d := &reassignment.Disk{}
 	if err := json.Unmarshal(report, d); err != nil {
 		return nil, fmt.Errorf("read the report of broker %d: %w", id, err)
 	}
@@ -57,11 +57,11 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 
 // ownDisk returns this broker's disk usage for the reassignment planner, with the size of each replica if `sizes`
 // is true. It queries the file system, because the data directory's cached value may predate a topic purge.
-func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
+func (n *Node) ownDisk(sizes bool) (*reassignment.Disk, error) {
 	if err := n.broker.StraysErr(); err != nil { // The planner assumes that a broker without a report may still hold files.
 		return nil, err
 	}
-	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.KeptInPlace(),
+	d := &reassignment.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.KeptInPlace(),
 		Strays: n.broker.Strays(), OldCopies: map[string]kafka.TopicIDPartition{}}
 	for _, c := range n.broker.OldCopies() {
 		d.OldCopies[c.Dir] = c.ID
@@ -86,7 +86,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	d.Corrupt = slices.Compact(d.Corrupt)
 	for _, p := range n.broker.Partitions() {
 		if len(d.Topics) == 0 || d.Topics[len(d.Topics)-1].ID != p.ID().TopicID {
-			d.Topics = append(d.Topics, planner.TopicSizes{ID: p.ID().TopicID})
+			d.Topics = append(d.Topics, reassignment.TopicSizes{ID: p.ID().TopicID})
 		}
 		t := &d.Topics[len(d.Topics)-1]
 		t.Partitions = append(t.Partitions, p.ID().Partition)
@@ -201,7 +201,7 @@ func (n *Node) drainRefusal(ctx context.Context, mark controller.MarkBrokers) (s
 	if err != nil {
 		return "", err
 	}
-	var s planner.Status
+	var s reassignment.Status
 	if err := json.Unmarshal(report, &s); err != nil {
 		return "", fmt.Errorf("read the controller's plan: %w", err)
 	}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/mover"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
@@ -41,7 +41,7 @@ func (n *Node) retainedReplicaChecks() []admin.Check {
 		return nil
 	}
 	reason := fmt.Sprintf("%d stay on this broker until it has read their records from the other replicas: %s",
-		len(needed)+len(others), verdict.ListNames(slices.Concat(needed, others)))
+		len(needed)+len(others), healthcheck.ListNames(slices.Concat(needed, others)))
 	if len(needed) > 0 && image.DepartureOf(n.dir.Identity().NodeID).Stage != meta.Staying {
 		reason += ". Cancel this broker's drain or decommission first"
 	}
@@ -50,12 +50,12 @@ func (n *Node) retainedReplicaChecks() []admin.Check {
 
 func describeNeededReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
-		t.Name, s.ID.Partition, s.Next, mover.ReaddReplicasCommand(t, s.ID.Partition, self))
+		t.Name, s.ID.Partition, s.Next, reassignmentsvc.ReaddReplicasCommand(t, s.ID.Partition, self))
 }
 
 func describeLeaderlessReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (it has no leader: if its replicas are lost, run `%s`, and then `%s`)", t.Name, s.ID.Partition,
-		mover.ReaddReplicasCommand(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
+		reassignmentsvc.ReaddReplicasCommand(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
 }
 
 func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {
@@ -87,7 +87,7 @@ func (n *Node) joiningReplicas() []admin.Check {
 		return nil
 	}
 	reason := fmt.Sprintf("%d copy nothing until they have read and repaired the files that they had before: %s",
-		len(stuck)+len(reading), verdict.ListNames(slices.Concat(stuck, reading)))
+		len(stuck)+len(reading), healthcheck.ListNames(slices.Concat(stuck, reading)))
 	if len(stuck) > 0 {
 		reason += ". Start the replicas that are down. If none is, cancel the move, and repeat it when this broker has deleted its files"
 	}
@@ -105,11 +105,11 @@ func (n *Node) keptOldCopies() (list []admin.Check) {
 	}
 	if len(unread) > 0 {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d stay, because their records cannot "+
-			"be read from the other replicas: %s", len(unread), verdict.ListNames(unread))})
+			"be read from the other replicas: %s", len(unread), healthcheck.ListNames(unread))})
 	}
 	if dirs := n.broker.PermanentOldCopies(); len(dirs) > 0 {
 		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d may have records that their partitions "+
-			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), verdict.ListNames(dirs))})
+			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), healthcheck.ListNames(dirs))})
 	}
 	return list
 }

@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/registrar"
-	"holdfast/internal/serving/schemas"
+	"holdfast/internal/coordinator/schemastoresvc"
+	"holdfast/internal/serving/schemaapi"
 	"holdfast/internal/serving/server"
 )
 
 // schemaRegistry holds the components of the built-in schema registry. Every broker serves registry calls from the
 // CLI and from other brokers. The HTTP server runs only if schema.registry.listen is set.
 type schemaRegistry struct {
-	registrar *registrar.Registrar
-	service   *schemas.Service
+	registrar *schemastoresvc.Registrar
+	service   *schemaapi.Service
 	listener  server.Listener
 	server    *http.Server
 }
@@ -34,10 +34,10 @@ func (n *Node) SchemasAddress() string {
 // buildSchemas creates the schema registry. It must run after the broker and the audit log have been created.
 func (n *Node) buildSchemas(background context.Context) {
 	self := n.dir.Identity().NodeID
-	n.schemas.registrar = registrar.New(background, registrar.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
+	n.schemas.registrar = schemastoresvc.New(background, schemastoresvc.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
 		Faults: n.plant.coord().Faults})
-	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaAuth{n},
+	n.schemas.service = schemaapi.New(schemaapi.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaAuth{n},
 		Audit: n.auditLog(), Clock: n.o.Env.Clock})
 }
 
@@ -62,7 +62,7 @@ func (n *Node) openSchemas(background context.Context) {
 	if r.listener.Listener == nil {
 		return
 	}
-	r.server = schemas.NewServer(background, r.service, schemaAuth{n}.logIn, n.o.Log)
+	r.server = schemaapi.NewServer(background, r.service, schemaAuth{n}.logIn, n.o.Log)
 	n.group.Go(func() {
 		if err := r.server.Serve(r.listener.Listener); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			n.o.Log.Error("the schema registry accepts no more connections; restart the broker", "error", err)

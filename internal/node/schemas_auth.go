@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/serving/api"
-	"holdfast/internal/serving/schemas"
+	"holdfast/internal/serving/schemaapi"
 )
 
 // schemaAuth authenticates and authorizes schema registry requests with the broker's users and ACLs. It accepts
@@ -17,16 +17,16 @@ import (
 type schemaAuth struct{ n *Node }
 
 // Refusal implements schemaapi.Authorizer.
-func (g schemaAuth) Refusal(by schema.Caller, right schemas.Permission, topic string) string {
+func (g schemaAuth) Refusal(by schema.Caller, right schemaapi.Permission, topic string) string {
 	return g.n.api.SchemaRefusal(by, right, topic)
 }
 
 // Has implements schemaapi.Authorizer.
-func (g schemaAuth) Has(by schema.Caller, right schemas.Permission, topic string) bool {
+func (g schemaAuth) Has(by schema.Caller, right schemaapi.Permission, topic string) bool {
 	return g.n.api.HasSchemaPermission(by, right, topic)
 }
 
-func (g schemaAuth) logIn(ctx context.Context, v schemas.HTTPCaller) (schema.Caller, error) {
+func (g schemaAuth) logIn(ctx context.Context, v schemaapi.HTTPCaller) (schema.Caller, error) {
 	who, err := g.authenticate(ctx, v)
 	switch {
 	case errors.Is(err, api.ErrTooManyLogins):
@@ -34,12 +34,12 @@ func (g schemaAuth) logIn(ctx context.Context, v schemas.HTTPCaller) (schema.Cal
 	case err != nil:
 		return schema.Caller{}, schema.Errorf(schema.NoLogin, "%v", err)
 	}
-	return schema.Caller{Principal: who, From: v.From, Listener: schemas.ListenerName}, nil
+	return schema.Caller{Principal: who, From: v.From, Listener: schemaapi.ListenerName}, nil
 }
 
 // authenticate returns the principal of a schema registry request. It ignores credentials of a kind that no
 // listener accepts, because clients keep sending their configured credentials to a cluster without authentication.
-func (g schemaAuth) authenticate(ctx context.Context, v schemas.HTTPCaller) (kafka.Principal, error) {
+func (g schemaAuth) authenticate(ctx context.Context, v schemaapi.HTTPCaller) (kafka.Principal, error) {
 	c, listener := g.n.o.Config, ""
 	switch {
 	case v.Token != "":

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -85,10 +85,10 @@ func (p *secretCheck) failureLocked(id kafka.BrokerID) error {
 
 // check returns a health check that reports an unreadable secret file, or else the first broker in `others` with
 // which the changed secret is not known to work.
-func (p *secretCheck) check(others []kafka.BrokerID) verdict.Check {
+func (p *secretCheck) check(others []kafka.BrokerID) healthcheck.Check {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := verdict.Check{Name: "secret", OK: true, Damage: len(others) > 0}
+	c := healthcheck.Check{Name: "secret", OK: true, Damage: len(others) > 0}
 	if p.mu.unreadable != nil {
 		c.Reason = fmt.Sprintf("the one in use stays until a restart, but its file is of no use: %v", p.mu.unreadable)
 		return c

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -26,7 +26,7 @@ func (n *Node) briefView() admin.View {
 	image, id := n.quorum.Image(), n.dir.Identity()
 	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
 		Losses: func() admin.LossLedger { return lossLedger(image) }, Large: n.isLarge(image),
-		Unsettled: func(absent verdict.Absent) admin.Unsettled {
+		Unsettled: func(absent healthcheck.Absent) admin.Unsettled {
 			return unsettledOf(image.Served().Topics(), absent, admin.UnsettledMax)
 		}}
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
@@ -36,7 +36,7 @@ func (x groupTopic) compare(y groupTopic) int {
 
 // sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
 // keeps the first ones by name, so that every scrape has the same series.
-func sumShareMetrics(measured []dispatch.PartitionStats, now time.Time) (all admin.ShareMetrics) {
+func sumShareMetrics(measured []sharepartitionsvc.PartitionStats, now time.Time) (all admin.ShareMetrics) {
 	sums := map[groupTopic]*admin.ShareTopicMetrics{}
 	for i := range measured {
 		m := &measured[i]
@@ -86,26 +86,26 @@ const maxStuckChecks = 10
 
 // shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
 // problem. The oldest problem comes first.
-func shareGroupChecks(troubles []dispatch.Problem) (list []verdict.Check) {
+func shareGroupChecks(troubles []sharepartitionsvc.Problem) (list []healthcheck.Check) {
 	type subject struct {
 		groupTopic
 		kind wire.QueueProblem
 	}
-	troubles = slices.DeleteFunc(troubles, func(t dispatch.Problem) bool { return t.For < verdict.StuckAfter })
-	slices.SortStableFunc(troubles, func(x, y dispatch.Problem) int { return cmp.Compare(y.For, x.For) })
-	of := func(t dispatch.Problem) subject { return subject{groupTopic{t.Group, t.Topic}, t.Kind} }
+	troubles = slices.DeleteFunc(troubles, func(t sharepartitionsvc.Problem) bool { return t.For < healthcheck.StuckAfter })
+	slices.SortStableFunc(troubles, func(x, y sharepartitionsvc.Problem) int { return cmp.Compare(y.For, x.For) })
+	of := func(t sharepartitionsvc.Problem) subject { return subject{groupTopic{t.Group, t.Topic}, t.Kind} }
 	partitions := map[subject]int{}
-	var firsts []dispatch.Problem
+	var firsts []sharepartitionsvc.Problem
 	for _, t := range troubles {
 		if partitions[of(t)]++; partitions[of(t)] == 1 {
 			firsts = append(firsts, t)
 		}
 	}
 	for _, t := range firsts[:min(len(firsts), maxStuckChecks)] {
-		list = append(list, verdict.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For, verdict.DescribeStuck(t.Kind, t.Group, t.Why)))
+		list = append(list, healthcheck.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For, healthcheck.DescribeStuck(t.Kind, t.Group, t.Why)))
 	}
 	if more := len(firsts) - len(list); more > 0 {
-		list = append(list, verdict.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
+		list = append(list, healthcheck.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
 	}
 	return list
 }

@@ -7,20 +7,20 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
 
 func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
-	measured := []dispatch.PartitionStats{
+	measured := []sharepartitionsvc.PartitionStats{
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1,
 			Trouble: int8(wire.DeadLettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
 	for i := range maxShareSeries {
-		measured = append(measured, dispatch.PartitionStats{Group: fmt.Sprint("c", i)})
+		measured = append(measured, sharepartitionsvc.PartitionStats{Group: fmt.Sprint("c", i)})
 	}
 	all := sumShareMetrics(measured, time.UnixMilli(9000))
 	want := []admin.ShareTopicMetrics{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, Dropped: 2, Oldest: 5 * time.Second,
@@ -32,10 +32,10 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 }
 
 func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
-	stuck := func(group string, since time.Duration) dispatch.Problem {
-		return dispatch.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
+	stuck := func(group string, since time.Duration) sharepartitionsvc.Problem {
+		return sharepartitionsvc.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
-	list := shareGroupChecks([]dispatch.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
+	list := shareGroupChecks([]sharepartitionsvc.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
 	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].EffectiveCause() != "" {
 		t.Fatalf("%+v", list)
 	}
@@ -44,7 +44,7 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 			t.Errorf("%q is missing: %s", want, list[0].Reason)
 		}
 	}
-	var many []dispatch.Problem
+	var many []sharepartitionsvc.Problem
 	for i := range maxStuckChecks + 3 {
 		many = append(many, stuck(fmt.Sprint(i), time.Hour))
 	}

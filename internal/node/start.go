@@ -17,16 +17,16 @@ import (
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/notice"
-	"holdfast/internal/coordinator/readers"
+	"holdfast/internal/coordinator/groupgaps"
+	"holdfast/internal/coordinator/groupquery"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/fetcher"
-	"holdfast/internal/replication/unread"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
@@ -243,22 +243,22 @@ func (n *Node) build(background context.Context) {
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		TakesPushes: n.o.Config.ReplicaPush,
 		DiskFull:    n.dir.Full,
-		Fill:        func() unread.Fill { return n.broker.Fills.Own() },
+		Fill:        func() groupretention.Fill { return n.broker.Fills.Own() },
 		Data:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
 		Control:     func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)
-	n.cleaner = cleaner.New(cleaner.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
+	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
-		Confirmer: func() cleaner.Confirmer { return n.broker.Confirmer() }})
-	n.readers = &readers.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
-	n.notices = notice.New(notice.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
+		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
+	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
+	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers, Listener: n.notices, Stalled: n.suspectLink,
 		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
 			return n.life.StartedLogs(ctx, id)
 		}})
-	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
+	n.coord = groupsvc.New(groupsvc.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
 		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load, OffsetsGone: n.notices.OffsetsGone, AsksLeaders: true,
 		Memory: n.o.Memory})
 	n.notices.Groups, n.notices.Partitions = n.coord, n.broker

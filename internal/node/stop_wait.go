@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -47,7 +47,7 @@ func (n *Node) EndStopWait() bool {
 // do not wait for a broker that is also shutting down.
 func (s *stopWait) checks() []admin.Check {
 	if w := s.now.Load(); w != nil {
-		return []admin.Check{{Name: verdict.Stopping, Reason: "it waits before it stops: " + w.why}}
+		return []admin.Check{{Name: healthcheck.Stopping, Reason: "it waits before it stops: " + w.why}}
 	}
 	return nil
 }
@@ -93,9 +93,9 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 
 // waitBeforeStop determines whether delaying the shutdown would keep partitions writable. It considers both the
 // broken peer links in the metadata and those that this broker has detected itself.
-func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
+func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) healthcheck.StopWait {
 	image := n.quorum.Image()
-	s := verdict.StoppingBroker{Self: n.dir.Identity().NodeID, Unavailable: unfit}
+	s := healthcheck.StoppingBroker{Self: n.dir.Identity().NodeID, Unavailable: unfit}
 	s.Broken = image.BrokenPeerLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
@@ -108,7 +108,7 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 // unreliableBrokers requests the status of the given brokers, and returns those that do not reply or are not
 // healthy enough to rely on.
 func (n *Node) unreliableBrokers(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
-	fit := n.brokersWithStatus(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= verdict.Joining })
+	fit := n.brokersWithStatus(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= healthcheck.Joining })
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
 }
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -55,5 +55,5 @@ func throttleText(self kafka.BrokerID, side string, rate int64, replicas []strin
 	slices.Sort(replicas)
 	key := side + ".replication.throttled.rate"
 	return []string{fmt.Sprintf("%s=%d bytes per second slows down replicas that are not in sync: %s. `%s` raises it",
-		key, rate, verdict.ListNames(replicas), shell.Holdfast("cluster config set", key+"=RATE").With("--broker", self))}
+		key, rate, healthcheck.ListNames(replicas), shell.Holdfast("cluster config set", key+"=RATE").With("--broker", self))}
 }

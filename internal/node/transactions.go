@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"holdfast/internal/cluster/peer"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
 // newTransactions creates the transaction coordinator. The broker and the group coordinator must exist already.
-func newTransactions(n *Node) *txncoord.Coordinator {
-	return txncoord.New(txncoord.Options{Self: n.dir.Identity().NodeID, Broker: n.broker, Groups: n.coord, Image: n.quorum.Image,
+func newTransactions(n *Node) *txnsvc.Coordinator {
+	return txnsvc.New(txnsvc.Options{Self: n.dir.Identity().NodeID, Broker: n.broker, Groups: n.coord, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, Send: n.send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Memory: n.o.Memory})
 }

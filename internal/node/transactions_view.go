@@ -3,11 +3,11 @@ package node
 import (
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
@@ -20,40 +20,40 @@ func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
 		return nil
 	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
-		if c := verdict.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
+		if c := healthcheck.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
 			return []admin.Check{c}
 		}
 		return nil
 	}
 	now := n.broker.Confirmer().Stamp()
-	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(verdict.MarkerDelayLimit.Milliseconds()),
-		InDoubt: verdict.MaxReportedTxns, Late: verdict.MaxReportedTxns})
-	return n.transactionsIn(&r, now, new(verdict.TxnFilter).Keeps).Checks()
+	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(healthcheck.MarkerDelayLimit.Milliseconds()),
+		InDoubt: healthcheck.MaxReportedTxns, Late: healthcheck.MaxReportedTxns})
+	return n.transactionsIn(&r, now, new(healthcheck.TxnFilter).Keeps).Checks()
 }
 
 // fillTransactions adds this broker's complete transaction state to the view.
 func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
 	if image.FeatureLevel() < meta.LevelTransactions || image.TopicByName(kafka.TransactionsTopic) == nil {
-		v.Transactions = &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
+		v.Transactions = &healthcheck.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
 		return
 	}
 	now, r := n.broker.Confirmer().Stamp(), n.transactions.Report()
 	v.Endings = admin.TxnOutcomes{Committed: r.Committed, Aborted: r.Aborted - r.TimedOut, TimedOut: r.TimedOut}
-	t := n.transactionsIn(&r, now, func(*verdict.Transactions, *verdict.OpenTransaction) bool { return true })
+	t := n.transactionsIn(&r, now, func(*healthcheck.Transactions, *healthcheck.OpenTransaction) bool { return true })
 	for _, p := range n.coord.Pending() {
-		t.Pending = append(t.Pending, verdict.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
+		t.Pending = append(t.Pending, healthcheck.PendingOffset{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Offset: p.Offset,
 			Producer: p.Producer.ID, AgeMs: max(0, int64(now-p.Since))})
 	}
 	v.Transactions = t
 }
 
 // openTxnFilter decides whether an open transaction is included in a report.
-type openTxnFilter func(*verdict.Transactions, *verdict.OpenTransaction) bool
+type openTxnFilter func(*healthcheck.Transactions, *healthcheck.OpenTransaction) bool
 
 // transactionsIn combines the transaction coordinator's report with the open transactions of this broker's
 // partitions.
-func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps openTxnFilter) *verdict.Transactions {
-	t := &verdict.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
+func (n *Node) transactionsIn(r *txnsvc.Report, now kafka.Timestamp, keeps openTxnFilter) *healthcheck.Transactions {
+	t := &healthcheck.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
 		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}
 	for i := range r.Unfinished {
 		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
@@ -65,8 +65,8 @@ func (n *Node) transactionsIn(r *txncoord.Report, now kafka.Timestamp, keeps ope
 	return t
 }
 
-func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction {
-	t := verdict.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
+func unfinished(u *txnsvc.Unfinished, now kafka.Timestamp) healthcheck.Transaction {
+	t := healthcheck.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
 		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number, Truncated: u.Truncated}
 	if u.State == txn.Ongoing {
 		return t
@@ -74,12 +74,12 @@ func unfinished(u *txncoord.Unfinished, now kafka.Timestamp) verdict.Transaction
 	t.EndingMs = max(0, int64(now-u.Updated))
 	for _, p := range u.Partitions {
 		refusal := u.Refusals[kafka.TopicPartition{Topic: p.Topic, Partition: p.Index}]
-		t.Outstanding = append(t.Outstanding, verdict.Marker{Topic: p.Topic, Partition: p.Index, Why: verdict.WhyNoMarker(refusal)})
+		t.Outstanding = append(t.Outstanding, healthcheck.Marker{Topic: p.Topic, Partition: p.Index, Why: healthcheck.WhyNoMarker(refusal)})
 	}
 	return t
 }
 
-func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txncoord.Inspector, keeps openTxnFilter) {
+func addOfPartition(t *healthcheck.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txnsvc.Inspector, keeps openTxnFilter) {
 	topic, index, of := p.Topic(), p.ID().Partition, p.Transactions()
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)
@@ -88,7 +88,7 @@ func addOfPartition(t *verdict.Transactions, p *partition.Partition, now kafka.T
 		t.Held = append(t.Held, kafka.TopicPartition{Topic: topic, Partition: index})
 	}
 	for _, o := range of.Open() {
-		t.Open = append(t.Open, verdict.OpenTransaction{Topic: topic, Partition: index, ID: o.TransactionalID, Producer: o.Producer,
+		t.Open = append(t.Open, healthcheck.OpenTransaction{Topic: topic, Partition: index, ID: o.TransactionalID, Producer: o.Producer,
 			Epoch: o.Epoch, First: o.First, AgeMs: max(0, int64(now-o.Since)), Doubt: o.Doubt, Number: o.Number, Version: o.Version,
 			Weak: p.Config().Durability == config.DurabilityPageCache, Vouched: !inspector.IsHanging(p.ID(), o.First)})
 		if last := len(t.Open) - 1; !keeps(t, &t.Open[last]) {

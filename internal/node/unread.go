@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/replication/unread"
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/replication/groupretention"
 )
 
 // maxUnreadChecks limits the lines of each kind about unread or missed records that one broker adds to the health
@@ -16,23 +16,23 @@ const maxUnreadChecks = 10
 
 // unreadChecks returns the health checks for topics whose retention waits for the consumer groups in
 // retention.groups. A slow group causes only a warning, because a failing check would block every rolling restart.
-func (n *Node) unreadChecks() (list []verdict.Check) {
+func (n *Node) unreadChecks() (list []healthcheck.Check) {
 	report, refusing := n.broker.GroupRetentionReport(), n.broker.RefusingPartitions()
-	names := slices.SortedFunc(maps.Keys(refusing), func(a, b unread.TopicGroup) int {
+	names := slices.SortedFunc(maps.Keys(refusing), func(a, b groupretention.TopicGroup) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})
 	for _, x := range names[:min(len(names), maxUnreadChecks)] {
-		list = append(list, verdict.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
+		list = append(list, healthcheck.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
 	}
 	for _, w := range report.Waits[:min(len(report.Waits), maxUnreadChecks)] {
-		list = append(list, verdict.Check{Name: "unread records", Reason: w.Text(report.Left)})
+		list = append(list, healthcheck.Check{Name: "unread records", Reason: w.Text(report.Left)})
 	}
 	for _, x := range report.Unknown[:min(len(report.Unknown), maxUnreadChecks)] {
-		list = append(list, verdict.Check{Name: "unread records", Reason: x.Text(),
-			Cause: verdict.UnknownGroup, Subject: x.Topic + " " + x.Group})
+		list = append(list, healthcheck.Check{Name: "unread records", Reason: x.Text(),
+			Cause: healthcheck.UnknownGroup, Subject: x.Topic + " " + x.Group})
 	}
 	if more := len(names) + len(report.Waits) + len(report.Unknown) - len(list); more > 0 {
-		list = append(list, verdict.Check{Name: "unread records", Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
+		list = append(list, healthcheck.Check{Name: "unread records", Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
 	}
 	return list
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -30,12 +30,12 @@ const (
 
 // shortfallOf classifies a partition, treating the `absent` brokers as out of sync. The result isShort is true if
 // the partition is under-replicated.
-func shortfallOf(p meta.Partition, absent verdict.Absent) (_ shortfall, isShort bool) {
+func shortfallOf(p meta.Partition, absent healthcheck.Absent) (_ shortfall, isShort bool) {
 	inSync := p.ISR
 	if slices.ContainsFunc(inSync, func(id kafka.BrokerID) bool { return slices.Contains(absent, id) }) {
-		inSync = verdict.InSync(inSync, absent)
+		inSync = healthcheck.InSync(inSync, absent)
 	}
-	isShort = verdict.IsUnderReplicated(p.Replicas, inSync, plannedArrivals(p))
+	isShort = healthcheck.IsUnderReplicated(p.Replicas, inSync, plannedArrivals(p))
 	switch {
 	case p.Leader == kafka.NoBroker:
 		return lacksLeader, isShort
@@ -51,12 +51,12 @@ func plannedArrivals(p meta.Partition) []kafka.BrokerID {
 	if p.Move == meta.NotPlanned {
 		return nil
 	}
-	return verdict.Arriving(p.Adding, p.Removing)
+	return healthcheck.Arriving(p.Adding, p.Removing)
 }
 
 // unsettledOf lists up to `most` partitions that are offline, below min ISR or under-replicated, in order of topic
 // and index. If there are more, it lists the most severe and counts the rest.
-func unsettledOf(topics []*meta.Topic, absent verdict.Absent, most int) admin.Unsettled {
+func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) admin.Unsettled {
 	u := admin.Unsettled{Topics: len(topics), Listed: []admin.UnsettledPartition{}}
 	// First counts the partitions with each shortfall, and then how many of them may still be listed.
 	var room [lacksNothing + 1]int

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -29,12 +29,12 @@ func TestUnsettled_ListsTheWorstAndCountsTheRest(t *testing.T) {
 	type ids = []kafka.BrokerID
 	topics := topicInSync(ids{1, 2, 3}, ids{1, 3}, ids{1}, nil)
 	for _, c := range []struct {
-		absent verdict.Absent
+		absent healthcheck.Absent
 		most   int
 		want   string
 	}{
 		{nil, 9, "[1 2 3] {0 0 0 0}"}, {nil, 2, "[2 3] {1 0 0 1}"}, {nil, 0, "[] {3 1 1 3}"},
-		{verdict.Absent{3}, 9, "[0 1 2 3] {0 0 0 0}"}, {verdict.Absent{3}, 1, "[3] {3 0 2 3}"},
+		{healthcheck.Absent{3}, 9, "[0 1 2 3] {0 0 0 0}"}, {healthcheck.Absent{3}, 1, "[3] {3 0 2 3}"},
 	} {
 		u, listed := unsettledOf(topics, c.absent, c.most), []kafka.PartitionIndex{}
 		for _, p := range u.Listed {

@@ -5,51 +5,51 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/security/login/jwks"
 )
 
 // serviceChecks returns the health checks that do not concern partitions: bootstrap, the broker secret, the schema
 // registry, group coordinators and OAUTHBEARER keys. It omits checks that have nothing to report.
-func (n *Node) serviceChecks() []verdict.Check {
+func (n *Node) serviceChecks() []healthcheck.Check {
 	image := n.quorum.Image()
-	list := []verdict.Check{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	list := []healthcheck.Check{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
 		s := n.schemas.registrar.Status()
-		list = append(list, verdict.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
+		list = append(list, healthcheck.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
 		list = slices.Concat(list, n.groupChecks(image), tokenChecks(n.tokenKeys))
 	}
-	return slices.DeleteFunc(list, func(c verdict.Check) bool { return c.Reason == "" })
+	return slices.DeleteFunc(list, func(c healthcheck.Check) bool { return c.Reason == "" })
 }
 
-func (n *Node) groupChecks(image *meta.Image) []verdict.Check {
-	if image.TopicByName(coord.OffsetsTopic) == nil {
+func (n *Node) groupChecks(image *meta.Image) []healthcheck.Check {
+	if image.TopicByName(groupsvc.OffsetsTopic) == nil {
 		s := n.broker.Settings()
-		return []verdict.Check{verdict.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
+		return []healthcheck.Check{healthcheck.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
 	}
 	s := n.coord.State(n.dir.Identity().NodeID)
-	return []verdict.Check{
-		verdict.UnloadedGroups(s.Unloaded),
-		verdict.GroupMemory("committed offsets", s.Held.Offsets, s.Most.Offsets),
-		verdict.GroupMemory("members of groups", s.Held.Members, s.Most.Members),
+	return []healthcheck.Check{
+		healthcheck.UnloadedGroups(s.Unloaded),
+		healthcheck.GroupMemory("committed offsets", s.Held.Offsets, s.Most.Offsets),
+		healthcheck.GroupMemory("members of groups", s.Held.Members, s.Most.Members),
 	}
 }
 
-func tokenChecks(byListener map[string]*jwks.Keys) (list []verdict.Check) {
+func tokenChecks(byListener map[string]*jwks.Keys) (list []healthcheck.Check) {
 	for _, listener := range slices.Sorted(maps.Keys(byListener)) {
 		keys := byListener[listener]
-		list = append(list, verdict.TokenKeys(listener, keys.Current().Len(), keys.IsFailing()))
+		list = append(list, healthcheck.TokenKeys(listener, keys.Current().Len(), keys.IsFailing()))
 	}
 	return list
 }
 
 // bootstrapCheck reports a single broker that has no bootstrap addresses. It reports nothing once other brokers
 // have joined, because the first broker of a cluster needs no bootstrap addresses.
-func (n *Node) bootstrapCheck(image *meta.Image) verdict.Check {
+func (n *Node) bootstrapCheck(image *meta.Image) healthcheck.Check {
 	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
-		return verdict.Check{}
+		return healthcheck.Check{}
 	}
-	return verdict.Alone(n.o.Config.SuggestOthers)
+	return healthcheck.Alone(n.o.Config.SuggestOthers)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -35,7 +35,7 @@ func (n *Node) summary() admin.View {
 	n.showDemotion(image, &v)
 	n.showLinks(image, &v)
 	if v.Quorum.IsLeader {
-		for _, c := range []verdict.Check{verdict.FewerReplicas(image), verdict.DeletedReplicas(image)} {
+		for _, c := range []healthcheck.Check{healthcheck.FewerReplicas(image), healthcheck.DeletedReplicas(image)} {
 			if c.Reason != "" {
 				v.Checks = append(v.Checks, c)
 			}
@@ -110,7 +110,7 @@ func leaderless(image *meta.Image) (list []admin.Partition) {
 		if p.Leader == kafka.NoBroker && t.Deleted == nil {
 			list = append(list, admin.Partition{Topic: t.Name, Index: p.Index, Siblings: len(t.Partitions),
 				Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: len(p.Replicas), InSync: len(p.ISR),
-				Assigned: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: verdict.Arriving(p.Adding, p.Removing)})
+				Assigned: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: healthcheck.Arriving(p.Adding, p.Removing)})
 		}
 	}
 	return list
@@ -145,7 +145,7 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, RefusesFor: d.RefusesFor, MinISR: state.MinISR,
-		Electable: state.ELR, Refused: d.Refused, Arriving: verdict.Arriving(state.Adding, state.Removing),
+		Electable: state.ELR, Refused: d.Refused, Arriving: healthcheck.Arriving(state.Adding, state.Removing),
 		Planned: state.Move != meta.NotPlanned, Mirror: d.Mirror,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -23,7 +23,7 @@ func (n *Node) warnings() (list []admin.Check) {
 			list = append(list, admin.Check{Name: name, OK: true, Reason: reason, Damage: damage})
 		}
 	}
-	take := func(c verdict.Check) {
+	take := func(c healthcheck.Check) {
 		if c.Reason != "" {
 			c.OK = true
 			list = append(list, c)
@@ -36,21 +36,21 @@ func (n *Node) warnings() (list []admin.Check) {
 			taken = append(taken, id)
 		}
 	}
-	take(verdict.BadNames(image, taken))
+	take(healthcheck.BadNames(image, taken))
 	take(n.deletedDamage(image))
 	if err := n.probe.Reading().Err; err != nil && !n.dir.Full() && n.dir.Err() == nil {
-		take(verdict.FailedProbe(err))
+		take(healthcheck.FailedProbe(err))
 	}
 	say("open files", n.tooManyLogs(), true)
 	for _, w := range n.broker.Settings().Unsafe() {
-		c := verdict.Check{Name: "unsafe setting", Reason: w.String()}
+		c := healthcheck.Check{Name: "unsafe setting", Reason: w.String()}
 		if strings.HasPrefix(w.Key, "log.dir") {
-			c.Cause = verdict.TemporaryDirectory
+			c.Cause = healthcheck.TemporaryDirectory
 		}
 		take(c)
 	}
-	if !(verdict.Broker{Checks: list}).Has(verdict.TemporaryDirectory) {
-		take(verdict.Check{Name: "file system", Reason: n.o.Ephemeral, Cause: verdict.TemporaryDirectory})
+	if !(healthcheck.Broker{Checks: list}).Has(healthcheck.TemporaryDirectory) {
+		take(healthcheck.Check{Name: "file system", Reason: n.o.Ephemeral, Cause: healthcheck.TemporaryDirectory})
 	}
 	for _, reason := range n.throttledReplicas() {
 		say("replication throttle", reason, false)
@@ -79,10 +79,10 @@ func (n *Node) warnings() (list []admin.Check) {
 	}
 	say("audit log", n.auditWarning(), false)
 	uneven := n.life.Balance.Imbalance()
-	take(verdict.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
-	take(verdict.MinISRHeadroom(image))
-	take(verdict.BoundedMinISR(n.broker.Settings(), image))
-	for _, c := range verdict.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
+	take(healthcheck.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
+	take(healthcheck.MinISRHeadroom(image))
+	take(healthcheck.BoundedMinISR(n.broker.Settings(), image))
+	for _, c := range healthcheck.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
 		take(c)
 	}
 	return list

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/admin"
@@ -96,7 +96,7 @@ func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Bro
 	list := doorsWithin(ctx, a, adm, brokers, limit)
 	for i := range list {
 		if list[i].why == Late {
-			list[i].why = verdict.Paused
+			list[i].why = healthcheck.Paused
 		}
 	}
 	return list
@@ -149,7 +149,7 @@ func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.Br
 			return &Door{Broker: b.NodeID, why: impostor + " answers at its address", impostor: impostor}
 		}
 		return &Door{Broker: b.NodeID, Via: port, why: why, Cluster: status.ClusterID, members: status.Members}
-	case olderVersion, verdict.Paused: // a broker of another make may not know the request at all
+	case olderVersion, healthcheck.Paused: // a broker of another make may not know the request at all
 		d := listenerOf(ctx, adm, b)
 		if d != nil {
 			d.Older = why == olderVersion
@@ -168,7 +168,7 @@ func listenerOf(ctx context.Context, adm *kadm.Client, b kadm.BrokerDetail) *Doo
 	}
 	resource, err := configs.On(fmt.Sprint(b.NodeID), nil)
 	if err != nil || resource.Err != nil {
-		return &Door{Broker: b.NodeID, why: verdict.Paused}
+		return &Door{Broker: b.NodeID, why: healthcheck.Paused}
 	}
 	at := slices.IndexFunc(resource.Configs, func(c kadm.Config) bool { return c.Key == "admin.listen" })
 	if at < 0 || resource.Configs[at].Value == nil {

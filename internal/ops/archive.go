@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -48,7 +48,7 @@ func explainNoArchive(a *Conn, err error) error {
 
 // Backups returns the problems with the cluster's backups and restores. It sends no request if no broker's status
 // mentions an archive.
-func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Finding, error) {
+func (s *survey) Backups(ctx context.Context, a *Conn) ([]archivestatus.Finding, error) {
 	has := false
 	for _, status := range s.Statuses {
 		has = has || status.Archive
@@ -62,5 +62,5 @@ func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Finding, error
 	if err != nil {
 		return nil, fmt.Errorf("the cluster has not said how its backups are: %w", err)
 	}
-	return backups.Findings(status), nil
+	return archivestatus.Findings(status), nil
 }

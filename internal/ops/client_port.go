@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/wire"
 )
@@ -30,7 +30,7 @@ func readViaClientPort(ctx context.Context, via *kgo.Broker, member int32, route
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, member))
 	got, err := via.RetriableRequest(ctx, q)
 	if err != nil {
-		return nil, verdict.Paused
+		return nil, healthcheck.Paused
 	}
 	answer := got.(*kmsg.DescribeClusterResponse)
 	switch err := kerr.ErrorForCode(answer.ErrorCode); {

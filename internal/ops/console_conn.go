@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -66,7 +66,7 @@ func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 	switch {
 	case !d.IsShut():
 		d.took = a.Clock.Since(began)
-	case d.why == verdict.Paused && ctx.Err() != nil:
+	case d.why == healthcheck.Paused && ctx.Err() != nil:
 		d.why = Late
 	}
 	return d

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 )
@@ -88,14 +88,14 @@ func (c clusterController) IsDown() bool {
 
 // voters returns the voters of the controller quorum. It returns nil if the quorum has no leader, which the
 // brokers' status reports show separately.
-func (a *Conn) voters(ctx context.Context) (all []verdict.Controller) {
+func (a *Conn) voters(ctx context.Context) (all []healthcheck.Controller) {
 	if a.Client == nil {
 		return nil
 	}
 	list, _ := a.Controllers(ctx)
 	for _, c := range list {
 		if c.Voter {
-			all = append(all, verdict.Controller{ID: kafka.BrokerID(c.ID), Address: c.Address, Up: !c.IsDown(),
+			all = append(all, healthcheck.Controller{ID: kafka.BrokerID(c.ID), Address: c.Address, Up: !c.IsDown(),
 				Behind: c.Lag < 0 || c.Lag > controllerLagMax})
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -14,14 +14,14 @@ import (
 
 // Deletions fetches the list of deleted topics that can still be undeleted. The error is ErrNoSuchReport if the
 // cluster does not support undeleting.
-func Deletions(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
+func Deletions(ctx context.Context, a *Conn) (d reassignment.Deletions, err error) {
 	err = readAnyReport(ctx, a, admin.DeletedRoute, &d)
 	return d, err
 }
 
 // DeletionPolicy is like Deletions but omits the list of topics. The result says whether, and for how long, a topic
 // deleted at this moment would be kept.
-func DeletionPolicy(ctx context.Context, a *Conn) (d planner.Deletions, err error) {
+func DeletionPolicy(ctx context.Context, a *Conn) (d reassignment.Deletions, err error) {
 	err = readAnyReport(ctx, a, admin.DeletedRoute+"?topics=0", &d)
 	return d, err
 }

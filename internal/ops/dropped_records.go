@@ -11,12 +11,12 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // Producers fetches the producers that match the filter, with any evidence that they dropped records. The error is
 // ErrNoSuchReport if no broker tracks such evidence.
-func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
+func Producers(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
 	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
 		return ReadReport(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
 	})
@@ -25,9 +25,9 @@ func Producers(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, e
 
 // AcceptDrops clears the evidence of dropped records for the producers that match the filter, and returns the
 // cleared evidence. The report also names the brokers that may not have cleared theirs.
-func AcceptDrops(ctx context.Context, a *Conn, of signs.Filter) (r signs.Report, err error) {
+func AcceptDrops(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
 	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
-		r, err = callAt[signs.Report](ctx, broker, wire.DropEvidenceTag, signs.Call{Accept: &of})
+		r, err = callAt[drop.Report](ctx, broker, wire.DropEvidenceTag, drop.Call{Accept: &of})
 		return err
 	})
 	return r, err
@@ -63,7 +63,7 @@ func (s *survey) HasDropEvidence() bool {
 }
 
 // ProducersWithTimeout is like Producers, but with the short timeout that a survey uses.
-func ProducersWithTimeout(ctx context.Context, a *Conn, f signs.Filter) (signs.Report, error) {
+func ProducersWithTimeout(ctx context.Context, a *Conn, f drop.Filter) (drop.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()
 	r, err := Producers(ctx, a, f)

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -43,7 +43,7 @@ func explainNoLinks(a *Conn, err error) error {
 }
 
 // Mirrors returns a summary of each mirror link. It sends no request if no broker's status mentions a link.
-func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) {
+func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrorstatus.Link, error) {
 	links := 0
 	for _, status := range s.Statuses {
 		links = max(links, status.Links)
@@ -60,7 +60,7 @@ func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) 
 	if err != nil {
 		return nil, fmt.Errorf("the cluster has not said how its mirrors are: %w", err)
 	}
-	return mirrored.All(all), nil
+	return mirrorstatus.All(all), nil
 }
 
 // ReadOnlyMirrors returns, by topic name, the reason why each mirrored or failed-back topic refuses writes. It

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -62,7 +62,7 @@ func (a Reassignments) Adding(topic string, partition int32, replicas []int32) [
 	if !slices.Equal(move.Replicas, replicas) { // The metadata and the reassignment list were read at different times.
 		return nil
 	}
-	return verdict.Arriving(move.AddingReplicas, move.RemovingReplicas)
+	return healthcheck.Arriving(move.AddingReplicas, move.RemovingReplicas)
 }
 
 // Target returns the replicas that a partition will have when its reassignment completes, or `replicas` if it is

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
@@ -21,7 +21,7 @@ import (
 
 // ReassignStatus fetches the cluster's running and planned reassignments. With a query such as "?drain=4", it
 // returns the reassignments that such a change would cause.
-func ReassignStatus(ctx context.Context, a *Conn, query string) (s planner.Status, err error) {
+func ReassignStatus(ctx context.Context, a *Conn, query string) (s reassignment.Status, err error) {
 	if err = readAnyReport(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/fanout"
@@ -71,7 +71,7 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 
 // survey is a snapshot of the cluster's state, built by querying each node once.
 type survey struct {
-	verdict.Cluster
+	healthcheck.Cluster
 	endpoints       []Door // endpoints holds the nodes' admin endpoints, for further queries.
 	Statuses        map[int32]admin.BrokerStatus
 	config          ClientConfig // config is the command's client configuration, or zero if the Conn has none.
@@ -83,9 +83,9 @@ type survey struct {
 // Members queries the status of all brokers and controllers, and returns a survey without partitions. `silent`
 // lists the addresses already known to be unresponsive.
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
-	s := &survey{Cluster: verdict.Cluster{NoController: m.Controller < 0}}
+	s := &survey{Cluster: healthcheck.Cluster{NoController: m.Controller < 0}}
 	s.endpoints = WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
-	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why != verdict.Paused })
+	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why != healthcheck.Paused })
 	s.Foreign = !answered && len(s.endpoints) < len(m.Brokers)
 	registered, err := a.askRegistered(ctx)
 	if err != nil && !s.Foreign && !slices.ContainsFunc(s.endpoints, func(d Door) bool { return len(d.members) > 0 }) {
@@ -97,8 +97,8 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		if !b.IsFenced {
 			continue // Unfenced brokers are added from the metadata below.
 		}
-		x := verdict.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
-		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(verdict.DiskHangs) {
+		x := healthcheck.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
+		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(healthcheck.DiskHangs) {
 			x.Checks = said.Checks
 		}
 		if b.Host != "" {
@@ -142,12 +142,12 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
 		is := slices.Contains(silent, Address(b.Host, b.Port))
 		if is {
-			quiet = append(quiet, Door{Broker: b.NodeID, why: verdict.Paused})
+			quiet = append(quiet, Door{Broker: b.NodeID, why: healthcheck.Paused})
 		}
 		return is
 	})
 	open := a.Doors(ctx, adm, answering)
-	if slices.ContainsFunc(open, func(d Door) bool { return d.why == verdict.Paused || d.why == Late }) {
+	if slices.ContainsFunc(open, func(d Door) bool { return d.why == healthcheck.Paused || d.why == Late }) {
 		open = DoorsAgain(ctx, a, adm, answering) // Retry, because the broker may only have been busy.
 	}
 	return append(open, quiet...)
@@ -155,7 +155,7 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 
 // brokerFromStatus builds a node's entry for the health check from its status report. `silent` is the reason why
 // the node sent no report, if any.
-func (s *survey) brokerFromStatus(id int32, silent string) (x verdict.Broker) {
+func (s *survey) brokerFromStatus(id int32, silent string) (x healthcheck.Broker) {
 	if status, ok := s.Statuses[id]; ok {
 		x = BrokerOfStatus(status)
 	} else if silent == "" && !s.Foreign {
@@ -233,13 +233,13 @@ func (s *survey) LiveBrokers() (count int) {
 // HasNewBroker reports whether a broker joined after the metadata was read. The survey has not tested that broker's
 // address.
 func (s *survey) HasNewBroker() bool {
-	return slices.ContainsFunc(s.Brokers, func(b verdict.Broker) bool {
+	return slices.ContainsFunc(s.Brokers, func(b healthcheck.Broker) bool {
 		return b.Unlisted && !b.Fenced && !b.OnlyController && !b.LacksListener
 	})
 }
 
-func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
-	if at := slices.IndexFunc(s.Brokers, func(b verdict.Broker) bool { return b.ID == id }); at >= 0 {
+func (s *survey) member(id kafka.BrokerID) *healthcheck.Broker {
+	if at := slices.IndexFunc(s.Brokers, func(b healthcheck.Broker) bool { return b.ID == id }); at >= 0 {
 		return &s.Brokers[at]
 	}
 	return nil
@@ -249,9 +249,9 @@ func (s *survey) member(id kafka.BrokerID) *verdict.Broker {
 // leader needs a moment to hear from all voters, which look down or behind until then.
 func (s *survey) shouldRecheckVoters() bool {
 	if len(s.Controllers) == 0 {
-		return verdict.NoController(s.Brokers) == "" && len(s.Statuses) > 0
+		return healthcheck.NoController(s.Brokers) == "" && len(s.Statuses) > 0
 	}
-	return slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool {
+	return slices.ContainsFunc(s.Controllers, func(x healthcheck.Controller) bool {
 		b := s.member(x.ID)
 		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == "")
 	})
@@ -267,7 +267,7 @@ func (s *survey) eligibleNonVoters() (idle int) {
 		}
 	}
 	for _, b := range s.Brokers {
-		votes := slices.ContainsFunc(s.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
+		votes := slices.ContainsFunc(s.Controllers, func(x healthcheck.Controller) bool { return x.ID == b.ID })
 		if !b.Fenced && !votes && !neverVotes[b.ID] {
 			idle++
 		}
@@ -276,26 +276,26 @@ func (s *survey) eligibleNonVoters() (idle int) {
 }
 
 // BrokerOfStatus converts a broker's own status report into the form that the health check uses.
-func BrokerOfStatus(s admin.BrokerStatus) verdict.Broker {
-	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
+func BrokerOfStatus(s admin.BrokerStatus) healthcheck.Broker {
+	b := healthcheck.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
 	b.DemotedLag, b.Links = s.LeftOut, s.BrokerLinks
 	if s.Disk != nil {
 		b.ScrubAgeSeconds = s.Disk.ScrubAgeSeconds
 	}
 	for _, c := range s.Checks {
 		c.Reason = display.Clean(c.Reason)
-		b.Checks = append(b.Checks, verdict.Check(c))
+		b.Checks = append(b.Checks, healthcheck.Check(c))
 	}
 	return b
 }
 
 // partitions converts the partitions in the metadata into the form that the health check uses, and fetches each
 // topic's min.insync.replicas.
-func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []verdict.Partition) {
+func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []healthcheck.Partition) {
 	minISRs := a.minISRs(ctx, m.Topics)
 	for _, t := range m.Topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
-			list = append(list, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(t.Topic),
+			list = append(list, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(t.Topic),
 				Partition: kafka.PartitionIndex(p.Partition)},
 				Leader: kafka.BrokerID(p.Leader), Replicas: BrokerIDs(p.Replicas), ISR: BrokerIDs(p.ISR), MinISR: minISRs[t.Topic]})
 		}
@@ -376,7 +376,7 @@ func (s *survey) Topics() (most int) {
 func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
 	statuses, silent := replicasAt(ctx, s.endpoints, route)
-	faulty := map[kafka.TopicPartition][]verdict.Replica{}
+	faulty := map[kafka.TopicPartition][]healthcheck.Replica{}
 	for id, list := range statuses {
 		for _, p := range list {
 			key := kafka.TopicPartition{Topic: display.Clean(p.Topic), Partition: p.Index}
@@ -384,7 +384,7 @@ func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool
 				said[key] = p
 			}
 			if p.Fault != "" {
-				faulty[key] = append(faulty[key], verdict.Replica{Broker: kafka.BrokerID(id), Fault: display.Clean(p.Fault)})
+				faulty[key] = append(faulty[key], healthcheck.Replica{Broker: kafka.BrokerID(id), Fault: display.Clean(p.Fault)})
 			}
 		}
 	}
@@ -414,11 +414,11 @@ func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool
 		}
 	}
 	for key, x := range said {
-		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
+		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
 			MinISR: x.MinISR, Suspended: x.Suspended, RefusesFor: display.Clean(x.RefusesFor),
 			Arriving: autoAddedReplicas(x), States: faulty[key]})
 	}
-	slices.SortFunc(s.Partitions, func(p, q verdict.Partition) int {
+	slices.SortFunc(s.Partitions, func(p, q healthcheck.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/fanout"
 )
@@ -45,5 +45,5 @@ func (a *Conn) severalClusters(ctx context.Context) string {
 		return ""
 	}
 	return fmt.Sprintf("the given addresses belong to different clusters, and only one of them was checked: %s. Brokers find each "+
-		"other only by the setting bootstrap", verdict.ListNames(slices.Sorted(maps.Values(clusters))))
+		"other only by the setting bootstrap", healthcheck.ListNames(slices.Sorted(maps.Values(clusters))))
 }

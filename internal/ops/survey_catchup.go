@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -76,8 +76,8 @@ func (s *survey) addUnappliedDemotion() {
 	}
 	for _, m := range newest.Members {
 		b, disk := s.member(m.ID), s.Statuses[int32(m.ID)].Disk
-		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(verdict.Demoted) {
-			b.Checks = append(b.Checks, verdict.DemotedWithStaleMetadata(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
+		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(healthcheck.Demoted) {
+			b.Checks = append(b.Checks, healthcheck.DemotedWithStaleMetadata(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -54,11 +54,11 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 		s.awaitMetadata(ctx, a.Clock, m.Brokers.NodeIDs())
 	}
 	s.checkBrokerList(ctx, a, m)
-	if why := s.readFromNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
+	if why := s.readFromNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(healthcheck.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
 		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+why)
 	}
 	for _, p := range s.Unsettled.Listed {
-		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
+		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
 			Partition: p.Index}, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
 	}
 	if n := s.Unsettled.Unlisted.Partitions; n > 0 {

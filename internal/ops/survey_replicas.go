@@ -9,14 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
 // SurveyStop collects the cluster state needed to decide whether the nodes in `stopping` can be stopped safely.
-func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID) (*verdict.Cluster, error) {
+func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID) (*healthcheck.Cluster, error) {
 	s, _, err := a.Survey(ctx, adm)
 	if err != nil {
 		return nil, err
@@ -65,13 +65,13 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 
 // withReplicas merges the brokers' replica reports into the partitions `listed`. The result also includes
 // partitions that the user may not see in the metadata.
-func withReplicas(listed []verdict.Partition, reported map[int32][]admin.PartitionStatus) []verdict.Partition {
+func withReplicas(listed []healthcheck.Partition, reported map[int32][]admin.PartitionStatus) []healthcheck.Partition {
 	type replica struct {
 		kafka.TopicPartition
 		broker kafka.BrokerID
 	}
 	faults := map[replica]string{}
-	all := map[kafka.TopicPartition]verdict.Partition{}
+	all := map[kafka.TopicPartition]healthcheck.Partition{}
 	for _, p := range listed {
 		all[p.TopicPartition] = p
 	}
@@ -81,7 +81,7 @@ func withReplicas(listed []verdict.Partition, reported map[int32][]admin.Partiti
 			faults[replica{key, kafka.BrokerID(id)}] = x.Fault
 			p, known := all[key]
 			if !known {
-				p = verdict.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR, MinISR: x.MinISR}
+				p = healthcheck.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR, MinISR: x.MinISR}
 			}
 			if x.Leading { // The leader's report is newer than the metadata, and has the min ISR in effect.
 				p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b kafka.BrokerID) bool { return !slices.Contains(x.ISR, b) })
@@ -93,7 +93,7 @@ func withReplicas(listed []verdict.Partition, reported map[int32][]admin.Partiti
 			all[key] = p
 		}
 	}
-	list := make([]verdict.Partition, 0, len(all))
+	list := make([]healthcheck.Partition, 0, len(all))
 	for key, p := range all {
 		p.States = nil
 		for _, id := range p.Replicas {
@@ -101,11 +101,11 @@ func withReplicas(listed []verdict.Partition, reported map[int32][]admin.Partiti
 			if _, answered := reported[int32(id)]; answered && !open {
 				fault = "its log is not open"
 			}
-			p.States = append(p.States, verdict.Replica{Broker: id, InSync: slices.Contains(p.ISR, id), Fault: fault})
+			p.States = append(p.States, healthcheck.Replica{Broker: id, InSync: slices.Contains(p.ISR, id), Fault: fault})
 		}
 		list = append(list, p)
 	}
-	slices.SortFunc(list, func(p, q verdict.Partition) int {
+	slices.SortFunc(list, func(p, q healthcheck.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 	})
 	return list
@@ -113,7 +113,7 @@ func withReplicas(listed []verdict.Partition, reported map[int32][]admin.Partiti
 
 // deletedPartitions returns the partitions of deleted topics from the brokers' replica reports. It filters them
 // because an older broker may report other partitions as well.
-func deletedPartitions(reported map[int32][]admin.PartitionStatus) (list []verdict.Partition) {
+func deletedPartitions(reported map[int32][]admin.PartitionStatus) (list []healthcheck.Partition) {
 	for _, p := range withReplicas(nil, reported) {
 		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, admin.DeletedTopics); p.Deleted {
 			list = append(list, p)

@@ -1,9 +1,9 @@
 package ops
 
-import "holdfast/internal/cluster/planner"
+import "holdfast/internal/cluster/reassignment"
 
 // TimeLeft formats the estimated time until all reassignments finish, or returns "no progress" if they are stalled.
-func TimeLeft(s planner.Status) string {
+func TimeLeft(s reassignment.Status) string {
 	if s.IsStalled() {
 		return "no progress"
 	}

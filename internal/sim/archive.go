@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -29,8 +29,8 @@ const (
 	objectsSwept     = "objects swept"
 )
 
-var uploadCounts = [...]string{catalog.Exclude: "manifests emptied", catalog.Extend: "manifests extended",
-	catalog.Replace: "manifests renewed"}
+var uploadCounts = [...]string{archive.Exclude: "manifests emptied", archive.Extend: "manifests extended",
+	archive.Replace: "manifests renewed"}
 
 const (
 	archiveID   = "00000000000000a1"
@@ -67,7 +67,7 @@ func armArchive(w *World) {
 // beginArchiving starts the broker's background backup work: uploading and restoring, deleting unneeded objects,
 // and creating restore points.
 func (n *node) beginArchiving() {
-	buffers := archive.NewBuffers(1)
+	buffers := archivestore.NewBuffers(1)
 	when := func(f func(*archiveFeature, *coroutine)) func(*coroutine) {
 		return func(e *coroutine) {
 			if x := n.w.archiving; x != nil && !n.hang.blocks() {
@@ -85,8 +85,8 @@ func (n *node) beginArchiving() {
 	n.repeatedly(2*uploadEvery, when((*archiveFeature).runController))
 }
 
-func (x *archiveFeature) archiveFor(e *coroutine) archive.Archive {
-	return archive.Archive{Store: storeClient{x.store, e}, ID: archiveID}
+func (x *archiveFeature) archiveFor(e *coroutine) archivestore.Archive {
+	return archivestore.Archive{Store: storeClient{x.store, e}, ID: archiveID}
 }
 
 // operate acts as the operator: it sets how long restore points are kept, and occasionally excludes the topic from
@@ -116,13 +116,13 @@ func (x *archiveFeature) operate() {
 
 // logOf describes the leader's log relative to the partition's backup manifest in `image`, with any planted faults
 // applied. ok is false if this replica has nothing to upload because, for example, it is not the leader.
-func (r *replica) logOf(image *meta.Image) (l catalog.LogState, ok bool) {
+func (r *replica) logOf(image *meta.Image) (l archive.LogState, ok bool) {
 	state, exists := image.Partition(r.id)
 	if !exists || !r.isOpen() || r.isInternal() || !image.Archive().IsOwned() {
 		return l, false
 	}
 	m, planted := image.Manifest(r.id), r.n.w.plant
-	if l, ok = archive.LogStateOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
+	if l, ok = archivestore.LogStateOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
 		l.Matches = true
 	}
 	if planted.markUnsure {
@@ -138,7 +138,7 @@ func (r *replica) logOf(image *meta.Image) (l catalog.LogState, ok bool) {
 }
 
 // upload runs the next backup upload of a partition leader and submits the resulting manifest to the controller.
-func (x *archiveFeature) upload(e *coroutine, r *replica, buffers *archive.Buffers) {
+func (x *archiveFeature) upload(e *coroutine, r *replica, buffers *archivestore.Buffers) {
 	w, image := x.w, e.n.quorum.Image()
 	l, leads := r.logOf(image)
 	if !leads {
@@ -148,8 +148,8 @@ func (x *archiveFeature) upload(e *coroutine, r *replica, buffers *archive.Buffe
 	if w.chance(10) { // Upload everything up to the LSO, as if a full chunk had accumulated.
 		want.End = l.Stable
 	}
-	task := catalog.NextTask(m, l, want, w.chance(2), now)
-	if task.Action == catalog.NoAction {
+	task := archive.NextTask(m, l, want, w.chance(2), now)
+	if task.Action == archive.NoAction {
 		return
 	}
 	if m != nil && m.State != meta.Excluded && !l.Matches && l.Start < m.End && !w.hasLost(r.id) {
@@ -160,21 +160,21 @@ func (x *archiveFeature) upload(e *coroutine, r *replica, buffers *archive.Buffe
 	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) {
 		defer r.p.PinTombstones()()
 	}
-	u := archive.Upload{Archive: x.archiveFor(e), Replica: faultyReplica{r.p, w.plant.upload, l.Compaction}, Task: task, Previous: m,
+	u := archivestore.Upload{Archive: x.archiveFor(e), Replica: faultyReplica{r.p, w.plant.upload, l.Compaction}, Task: task, Previous: m,
 		Next: task.Manifest(r.id, a.NextVersion(m), m, now),
 		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
 	next, err := u.Run(w.context)
 	w.note("%s uploads %+v: %+v, %v", r, task, next, err)
-	switch _, ofLog := errors.AsType[archive.LogError](err); {
+	switch _, ofLog := errors.AsType[archivestore.LogError](err); {
 	case err == nil:
 		if e.submit(controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}}) == nil {
 			w.count(uploadCounts[task.Action])
 		}
-	case errors.Is(err, archive.ErrLogChanged):
+	case errors.Is(err, archivestore.ErrLogChanged):
 		w.count(uploadsOvertaken)
 	case ofLog && e.n.sick == 0 && !e.n.disk.Crashed() && !w.mayFail(e.n, err):
 		w.find("%s is not uploaded: %v", r, err)
-	case archive.IsDamage(err):
+	case archivestore.IsDamage(err):
 		of := []controller.ManifestVersion{{ID: r.id, Version: m.Version}}
 		if e.submit(controller.DistrustManifests{Claim: controller.ClaimOf(a), Manifests: of}) == nil {
 			w.count(distrusted)
@@ -190,7 +190,7 @@ func (w *World) hasLost(id kafka.TopicIDPartition) bool {
 
 // sweeper confirms the settings with the controller and returns a Sweep for deleting backup objects. It returns nil
 // if nothing may be deleted.
-func (x *archiveFeature) sweeper(e *coroutine) *archive.Sweep {
+func (x *archiveFeature) sweeper(e *coroutine) *archivestore.Sweep {
 	n := e.n
 	if a := n.quorum.Image().Archive(); !a.IsOwned() || a.Horizon == 0 || e.submit(controller.Confirm()) != nil {
 		return nil
@@ -200,7 +200,7 @@ func (x *archiveFeature) sweeper(e *coroutine) *archive.Sweep {
 	if err != nil || controller.ExpiryBlocker(image, n.settings.at(n, image)) != "" {
 		return nil
 	}
-	return &archive.Sweep{Archive: x.archiveFor(e), Of: image.Archive(), Confirmed: confirmed}
+	return &archivestore.Sweep{Archive: x.archiveFor(e), Of: image.Archive(), Confirmed: confirmed}
 }
 
 // sweep deletes the backup objects that predate the oldest retained restore point, for each partition that this
@@ -223,7 +223,7 @@ func (x *archiveFeature) sweep(e *coroutine) {
 		}
 		part := point.ByID()[r.id.TopicID].Partition(r.id.Partition)
 		if m := n.quorum.Image().Manifest(r.id); m != nil && w.plant.sweepByNewest {
-			part = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
+			part = archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
 		}
 		err = s.Partition(w.context, r.id, part)
 	}

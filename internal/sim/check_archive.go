@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/objects"
@@ -41,7 +41,7 @@ type archiveCheck struct {
 }
 
 type checkedPoint struct {
-	*catalog.Point
+	*archive.Point
 	needs   map[string]bool // needs holds the names of the objects that were read for this restore point.
 	records map[kafka.TopicIDPartition][]plainRecord
 }
@@ -104,8 +104,8 @@ func (s readRecorder) Get(ctx context.Context, name string, from int64, most int
 	return s.Store.Get(ctx, name, from, most)
 }
 
-func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, index kafka.PartitionIndex) (list []plainRecord) {
-	cursor, part := archive.Archive{Store: readRecorder{c.store, p.needs}, ID: archiveID}.Cursor(t, index), t.Partition(index)
+func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *archive.Topic, index kafka.PartitionIndex) (list []plainRecord) {
+	cursor, part := archivestore.Archive{Store: readRecorder{c.store, p.needs}, ID: archiveID}.Cursor(t, index), t.Partition(index)
 	for at := part.From; at < part.To; {
 		piece, err := cursor.Read(c.w.context, at, 1<<20)
 		for rest := piece.Batches; err == nil && len(rest) > 0; {
@@ -128,8 +128,8 @@ func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, 
 
 // checkPoint reads a restore point that the metadata has just recorded, and compares it with the committed records.
 // From this moment the point may be in the object store.
-func (c *archiveCheck) checkPoint(id meta.PointID, point *catalog.Point, owed requiredRanges) {
-	p := &checkedPoint{point, map[string]bool{archiveID + "/" + catalog.PointName(id, catalog.KindPoint): true},
+func (c *archiveCheck) checkPoint(id meta.PointID, point *archive.Point, owed requiredRanges) {
+	p := &checkedPoint{point, map[string]bool{archiveID + "/" + archive.PointName(id, archive.KindPoint): true},
 		map[kafka.TopicIDPartition][]plainRecord{}}
 	// The point has already expired, because the controller that made it was paused.
 	if c.w.note("point %s: %+v", id, point.Body.Topics); !c.isKept(id) {
@@ -174,7 +174,7 @@ func (c *checker) committedIn(id kafka.TopicIDPartition, from, to kafka.Offset) 
 
 // compare checks that a restore point holds exactly the committed records of its offset range. For a compacted
 // topic, records may be missing as long as a consumer still ends up with the last value of each key.
-func (c *archiveCheck) compare(what string, id kafka.TopicIDPartition, part catalog.Partition, got []plainRecord) {
+func (c *archiveCheck) compare(what string, id kafka.TopicIDPartition, part archive.Partition, got []plainRecord) {
 	w := c.w
 	if end := w.check.ledger.decidedBelow(id, w.check.historyOf(id).end()); part.From < part.To && part.To > end {
 		w.find("UNDECIDED: %s has records from %d on, which are not committed", what, end)
@@ -236,7 +236,7 @@ func (c *archiveCheck) finalCheck() {
 		if stored.Stored == 0 {
 			continue
 		}
-		point, err := archive.Archive{Store: c.store, ID: archiveID}.Point(c.w.context, stored.ID)
+		point, err := archivestore.Archive{Store: c.store, ID: archiveID}.Point(c.w.context, stored.ID)
 		if err != nil {
 			c.w.find("UNREADABLE: %v", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -48,12 +48,12 @@ func (c *offsetCommit) partitions() []wire.OffsetCommitRequestTopicPartition {
 func (c *offsetCommit) isEffective() bool { return c.batch == nil || c.batch.work.result == committed }
 
 // accepted builds an OffsetCommit response that reports success for every partition.
-func (c *offsetCommit) accepted() host.Outcome {
+func (c *offsetCommit) accepted() coordruntime.Outcome {
 	var t wire.OffsetCommitResponseTopic
 	for _, p := range c.partitions() {
 		t.Partitions = append(t.Partitions, wire.OffsetCommitResponseTopicPartition{Partition: p.Partition})
 	}
-	return host.Outcome{Value: &wire.OffsetCommitResponse{Topics: []wire.OffsetCommitResponseTopic{t}}}
+	return coordruntime.Outcome{Value: &wire.OffsetCommitResponse{Topics: []wire.OffsetCommitResponseTopic{t}}}
 }
 
 // labelledIn returns the offset commit whose label occurs in b, or nil if b contains no known label.
@@ -118,7 +118,7 @@ func (b *offsetCheck) arrived(c *offsetCommit, h *groupHost) {
 
 // answered checks an OffsetCommit response: no commit may be accepted for a partition that another consumer owned.
 // It reports whether all offsets were acknowledged.
-func (b *offsetCheck) answered(c *offsetCommit, o host.Outcome) bool {
+func (b *offsetCheck) answered(c *offsetCommit, o coordruntime.Outcome) bool {
 	r, ok := o.Value.(*wire.OffsetCommitResponse)
 	if !ok {
 		return false

@@ -8,10 +8,10 @@ import (
 	"strconv"
 
 	"holdfast/internal/config"
-	dispatching "holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/host"
-	queued "holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/coordruntime"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
@@ -52,7 +52,7 @@ func (j *shareRecord) String() string {
 
 // partitionAcks holds the acknowledgements that one share consumer request carries for one partition.
 type partitionAcks struct {
-	dispatching.RequestPartition
+	sharepartitionsvc.RequestPartition
 	at      int
 	epoch   kafka.LeaderEpoch
 	isEmpty bool // isEmpty is true if the broker refused the acknowledgements, so that they had no effect.
@@ -70,7 +70,7 @@ func (c requestAcks) refused() {
 	}
 }
 
-func (c *partitionAcks) each(fn func(kafka.Offset, queued.AckType)) {
+func (c *partitionAcks) each(fn func(kafka.Offset, sharepartition.AckType)) {
 	for _, a := range c.Acks {
 		for o := a.First; o <= a.Last; o++ {
 			fn(o, a.Types[min(int(o-a.First), len(a.Types)-1)])
@@ -81,7 +81,7 @@ func (c *partitionAcks) each(fn func(kafka.Offset, queued.AckType)) {
 // shareReset is a request to reset the share group's offsets that has reached a coordinator. Unless it was refused,
 // it may have taken effect.
 type shareReset struct {
-	to                     []share.ResetTarget
+	to                     []sharegroup.ResetTarget
 	at                     int
 	isRefused, isConfirmed bool
 }
@@ -120,12 +120,12 @@ func (x *shareFeature) noteLogStart(r *replica, start kafka.Offset) {
 	}
 }
 
-func (b *shareCheck) noteReset(to []share.ResetTarget) *shareReset {
+func (b *shareCheck) noteReset(to []sharegroup.ResetTarget) *shareReset {
 	b.resets = append(b.resets, &shareReset{to: to, at: b.w.steps})
 	return b.resets[len(b.resets)-1]
 }
 
-func (r *shareReset) answered(o host.Outcome) {
+func (r *shareReset) answered(o coordruntime.Outcome) {
 	r.isConfirmed, r.isRefused = o.Value == kafka.ErrNone, o.Value == kafka.ErrNonEmptyGroup
 }
 
@@ -146,7 +146,7 @@ func (b *shareCheck) responded(by *node, request wire.Request, response wire.Mes
 	for i, answer := range response.(*wire.StoreQueuesResponse).Queues {
 		id := sharePartitionID(&asked.Queues[i])
 		q := b.of(id)
-		s, err := queued.Decode(answer.State)
+		s, err := sharepartition.Decode(answer.State)
 		if err != nil || q.first != kafka.NoOffset {
 			continue
 		}
@@ -166,7 +166,7 @@ func describe(request wire.Request) (text string) {
 		return fmt.Sprintf("%d bytes of dead letters", len(q.Records))
 	case *wire.StoreQueuesRequest:
 		for _, x := range q.Queues {
-			s, _ := queued.Decode(x.State) // A request that only loads state may carry none.
+			s, _ := sharepartition.Decode(x.State) // A request that only loads state may carry none.
 			text += fmt.Sprintf("[call %d for partition %d in epoch %d: %+v]", x.Number, x.Partition, x.LeaderEpoch, s)
 		}
 	}
@@ -180,14 +180,14 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 	return kafka.NoLeaderEpoch
 }
 
-func (b *shareCheck) noteAcks(at *node, list []dispatching.RequestPartition) requestAcks {
+func (b *shareCheck) noteAcks(at *node, list []sharepartitionsvc.RequestPartition) requestAcks {
 	all := requestAcks{at: at}
 	for _, named := range list {
 		c, q := &partitionAcks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
 		all.list = append(all.list, c)
-		c.each(func(o kafka.Offset, v queued.AckType) {
+		c.each(func(o kafka.Offset, v sharepartition.AckType) {
 			j := q.at(o)
-			if j.isRejected = j.isRejected || v == queued.Reject; v == queued.Accept {
+			if j.isRejected = j.isRejected || v == sharepartition.Reject; v == sharepartition.Accept {
 				j.accepts = append(j.accepts, c)
 			}
 		})
@@ -195,7 +195,7 @@ func (b *shareCheck) noteAcks(at *node, list []dispatching.RequestPartition) req
 	return all
 }
 
-func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
+func (b *shareCheck) replied(all requestAcks, o *sharepartitionsvc.Outcome) {
 	for _, c := range all.list {
 		if c.TopicIDPartition != o.TopicIDPartition || len(c.Acks) == 0 {
 			continue
@@ -205,7 +205,7 @@ func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 			b.w.count("acknowledgements without a lock")
 		}
 		if o.AckCode == kafka.ErrNone && b.lost == nil {
-			c.each(func(offset kafka.Offset, v queued.AckType) { b.confirmed(c, offset, v) })
+			c.each(func(offset kafka.Offset, v sharepartition.AckType) { b.confirmed(c, offset, v) })
 		}
 	}
 	if len(o.Deliveries) == 0 {
@@ -229,21 +229,21 @@ func (b *shareCheck) replied(all requestAcks, o *dispatching.Outcome) {
 
 // confirmed checks an acknowledgement that the broker has confirmed. A record may be accepted only once, and a
 // rejected record's dead letter must be committed before the confirmation.
-func (b *shareCheck) confirmed(c *partitionAcks, o kafka.Offset, v queued.AckType) {
+func (b *shareCheck) confirmed(c *partitionAcks, o kafka.Offset, v sharepartition.AckType) {
 	q := b.of(c.TopicIDPartition)
 	switch j := q.at(o); v {
-	case queued.Renew:
+	case sharepartition.Renew:
 		b.w.count("locks renewed")
-	case queued.Release:
+	case sharepartition.Release:
 		b.w.count("jobs released")
-	case queued.Accept:
+	case sharepartition.Accept:
 		if j.accepted != nil && !b.mayBeResetSince(min(j.accepted.at, c.at)) {
 			b.w.find("AGAIN: job %d of partition %d is confirmed as accepted in epoch %d and in %d",
 				o, c.Partition, j.accepted.epoch, c.epoch)
 		}
 		j.accepted = c
 		b.w.count(shareAccepted)
-	case queued.Reject:
+	case sharepartition.Reject:
 		if b.settings.DeadLetterTopic != "" && j.deadLetterStep == 0 && o >= q.logStart && !b.mayBeCompacted(c.TopicIDPartition, o) {
 			b.w.find("NO LETTER: the reject of job %d of partition %d is confirmed, and no dead letter is committed", o, c.Partition)
 		}
@@ -253,7 +253,7 @@ func (b *shareCheck) confirmed(c *partitionAcks, o kafka.Offset, v queued.AckTyp
 
 // recordsIn checks that a ShareFetch response holds only committed, uncorrupted batches, and returns the offsets of
 // their records.
-func (b *shareCheck) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]bool {
+func (b *shareCheck) recordsIn(by *node, o *sharepartitionsvc.Outcome) map[kafka.Offset]bool {
 	offsets := map[kafka.Offset]bool{}
 	for rest := o.Records; len(rest) > 0; {
 		h, err := record.ParseHeader(rest)
@@ -364,7 +364,7 @@ func (b *shareCheck) accountingStart(id kafka.TopicIDPartition) (from kafka.Offs
 
 // checkAccounted verifies that every record of a finished share-partition was accepted, has a dead letter, or is
 // counted as dropped or expired.
-func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *queued.Stored) {
+func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *sharepartition.Stored) {
 	c, q := b.w.check, b.of(id)
 	from, since := b.accountingStart(id)
 	var kept map[kafka.Offset]bool

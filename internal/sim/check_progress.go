@@ -6,23 +6,23 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/storage/probe/stall"
+	"holdfast/internal/storage/diskstall"
 )
 
 const (
 	progressEvery = 250 * time.Millisecond
 	// waitMax is the longest that a write or a transaction may take. It allows for detecting a hung disk, followed
 	// by two elections and the clients' timeouts.
-	waitMax = stall.Limit + 7*time.Second
+	waitMax = diskstall.Limit + 7*time.Second
 	// quietMax is how long the cluster may report itself healthy while a request is overdue. It gives the client
 	// time to retry.
 	quietMax = produceGive + time.Second
 	// moveMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must be
 	// listed as stuck within unlistedMax.
 	moveMax     = 25 * time.Second
-	unlistedMax = planner.IdleTimeout + waitMax
+	unlistedMax = reassignment.IdleTimeout + waitMax
 )
 
 // progressCheck verifies that every long wait is explained by an injected fault, and that the cluster reports the

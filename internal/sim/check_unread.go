@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/sim/operator"
@@ -22,8 +22,8 @@ type unreadCheck struct {
 	// policies lists every setting of retention.groups and its time limit that the topic has had, oldest first.
 	policies []waitPolicy
 	offsets  map[groupPartition][]storedOffset
-	scanned  int         // scanned is the number of batches already read from the coordinator's log.
-	shares   share.Table // shares is the share group state that results from the scanned batches.
+	scanned  int              // scanned is the number of batches already read from the coordinator's log.
+	shares   sharegroup.Table // shares is the share group state that results from the scanned batches.
 	// starts holds how far retention and DeleteRecords have raised each partition's log start offset. tombstones
 	// holds the offset below which tombstones may be removed.
 	starts, tombstones map[kafka.TopicIDPartition]kafka.Offset
@@ -84,7 +84,7 @@ func (x *unreadCheck) scan() {
 }
 
 func (x *unreadCheck) take(r record.Record) error {
-	if share.OwnsKey(r.Key) {
+	if sharegroup.OwnsKey(r.Key) {
 		return x.takeShare(r)
 	}
 	c := x.w.load.groups.labelledIn(r.Value)

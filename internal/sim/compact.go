@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
@@ -64,7 +64,7 @@ func (n *node) clean() {
 		n.w.check.unread.beforeCleaning(r)
 		wasCleaning := r.round != nil
 		if r.round == nil {
-			r.round, err = cleaner.Begin(r.p, n.cleanerJob())
+			r.round, err = compactionsvc.Begin(r.p, n.cleanerJob())
 		} else if done, failure := r.round.Step(); done || failure != nil && !errors.Is(failure, permit.ErrUnconfirmed) {
 			if err = failure; done {
 				n.w.note("%s is compacted: %+v", r, r.round.Summary)
@@ -81,11 +81,11 @@ func (n *node) clean() {
 			return
 		}
 		switch _, mismatch := errors.AsType[*compaction.MismatchError](err); {
-		case mismatch && n.w.plant.cleaner == cleaner.Faults{}:
+		case mismatch && n.w.plant.cleaner == compactionsvc.Faults{}:
 			n.w.find("%s: %v", r, err)
 		case err == nil, mismatch, errors.Is(err, log.ErrChanged), errors.Is(err, partition.ErrNoRole):
-		case errors.Is(err, cleaner.ErrNotCompacted), errors.Is(err, partition.ErrRecoveryPending), n.w.check.isRotten(n, r.id):
-		case !n.w.mayFail(n, err) && !errors.Is(err, cleaner.ErrNoRoom):
+		case errors.Is(err, compactionsvc.ErrNotCompacted), errors.Is(err, partition.ErrRecoveryPending), n.w.check.isRotten(n, r.id):
+		case !n.w.mayFail(n, err) && !errors.Is(err, compactionsvc.ErrNoRoom):
 			n.w.find("%s is not compacted: %v", r, err)
 		}
 		if wasCleaning || n.w.chance(10) {
@@ -94,9 +94,9 @@ func (n *node) clean() {
 	}
 }
 
-func (n *node) cleanerJob() cleaner.Job {
+func (n *node) cleanerJob() compactionsvc.Job {
 	c := &confirmer{n: n}
-	return cleaner.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
+	return compactionsvc.Job{Settings: config.Cleaner{KeyMemory: compaction.KeyBytes * 60, ReadBytes: 16 << 10, ReplicaWait: replicaWait},
 		Rand: n.rand, Now: c.now, Stamp: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }, Confirm: c.confirm,
 		WritableBytes: n.dir.Spare, Throttle: func(int) error { return nil }, Faults: n.w.plant.cleaner}
 }

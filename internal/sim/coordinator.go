@@ -6,24 +6,24 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 )
 
-type shard = host.Shard[*txn.Machine, txn.Marker]
+type shard = coordruntime.Shard[*txn.Machine, txn.Marker]
 
 // coordinator is a simulated broker's transaction coordinator: the __transaction_state partitions that it leads,
 // and the markers that it still has to deliver.
 type coordinator struct {
 	n      *node
-	host   *host.Host[*txn.Machine, txn.Marker]
-	outbox delivery.Outbox
+	host   *coordruntime.Host[*txn.Machine, txn.Marker]
+	outbox txnmarker.Outbox
 }
 
 const (
@@ -37,7 +37,7 @@ var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.
 
 func newCoordinator(n *node) *coordinator {
 	c := &coordinator{n: n}
-	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hostedPartitions{n},
+	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hostedPartitions{n},
 		Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
 		Wall: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
 		Act: func(s *shard, markers []txn.Marker) {
@@ -55,7 +55,7 @@ func (c *coordinator) newMachine(s *shard) *txn.Machine {
 	settings.TruncatedAt, settings.RecoveredAt = s.Forced().LostAt(), s.Forced().RecoveredAt()
 	m := txn.New(settings)
 	for id := range oldEpochIDs {
-		if name := transactionalID(id); host.PartitionOf(name, shards) == s.Index() {
+		if name := transactionalID(id); coordruntime.PartitionOf(name, shards) == s.Index() {
 			if err := m.Replay(effect.Stored{Record: oldEpochRecords()[id]}); err != nil {
 				c.n.w.find("the record of %s is not read: %v", name, err)
 			}
@@ -100,12 +100,12 @@ func (c hostedPartitions) ByID(topic kafka.TopicID, index kafka.PartitionIndex) 
 func (hostedPartitions) Failed() map[kafka.TopicIDPartition]error { return nil }
 
 // Leader implements txnmarker.View.
-func (c *coordinator) Leader(id kafka.TopicIDPartition) (delivery.Leader, bool) {
+func (c *coordinator) Leader(id kafka.TopicIDPartition) (txnmarker.Leader, bool) {
 	p, known := c.n.quorum.Image().Partition(id)
 	if !known {
-		return delivery.Leader{}, false
+		return txnmarker.Leader{}, false
 	}
-	return delivery.Leader{Broker: p.Leader, Epoch: p.LeaderEpoch}, true
+	return txnmarker.Leader{Broker: p.Leader, Epoch: p.LeaderEpoch}, true
 }
 
 // Coordinates implements txnmarker.View.
@@ -151,9 +151,9 @@ func (c *coordinator) work() {
 
 // confirm determines whether a marker's unknown topic was really purged, or whether the local metadata is merely
 // behind.
-func (c *coordinator) confirm(asked *delivery.Confirmation) {
+func (c *coordinator) confirm(asked *txnmarker.Confirmation) {
 	c.n.checkMetadataCurrent(func(isCurrent bool) {
-		var current delivery.View
+		var current txnmarker.View
 		if isCurrent {
 			current = c
 		}
@@ -169,7 +169,7 @@ func (n *node) checkMetadataCurrent(done func(isCurrent bool)) {
 	})
 }
 
-func (c *coordinator) report(done []delivery.Marker) {
+func (c *coordinator) report(done []txnmarker.Marker) {
 	for _, k := range done {
 		if c.Coordinates(k.Shard, k.CoordinatorEpoch) {
 			c.host.Shard(k.Shard).Command(func(m *txn.Machine, now kafka.Timestamp) txn.Effects {
@@ -186,7 +186,7 @@ type txnReply struct {
 	transaction txn.Transaction // transaction is set for AddPartitionsToTxn and for verifications.
 }
 
-func txnReplyOf(o host.Outcome) txnReply {
+func txnReplyOf(o coordruntime.Outcome) txnReply {
 	of := func(code int16, id int64, epoch int16) txnReply {
 		return txnReply{code: kafka.ErrorCode(code), producer: txn.Producer{ID: kafka.ProducerID(id), Epoch: kafka.ProducerEpoch(epoch)}}
 	}
@@ -207,7 +207,7 @@ type txnRequest func(m *txn.Machine, now kafka.Timestamp, call effect.CallID, fr
 // call runs the request q on the coordinator of the transactional ID and passes the response to `reply`. It
 // allocates a new producer ID if the request needs one.
 func (c *coordinator) call(id string, from txn.Client, q txnRequest, reply func(txnReply)) {
-	var ticket *host.Ticket
+	var ticket *coordruntime.Ticket
 	answer := func() {
 		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
 		v := txnReplyOf(outcome)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	dispatching "holdfast/internal/coordinator/dispatch"
-	queued "holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -18,15 +18,15 @@ import (
 // dispatcher serves the share group on a simulated broker. It wraps the production Dispatcher and stands in for its
 // Run loop and for package api. The pointer is nil in a simulation without a share group.
 type dispatcher struct {
-	*dispatching.Dispatcher
+	*sharepartitionsvc.Dispatcher
 	n *node
 }
 
 func newDispatcher(n *node) *dispatcher {
-	o := dispatching.Options{Self: n.id, Partitions: hostedPartitions{n}, Groups: n.groups.Coordinator,
+	o := sharepartitionsvc.Options{Self: n.id, Partitions: hostedPartitions{n}, Groups: n.groups.Coordinator,
 		Image: func() *meta.Image { return n.quorum.Image() }, Settings: groupSettings, Clock: n.w.clock, Rand: n.rand, Log: n.log(),
 		Wall: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }}
-	return &dispatcher{dispatching.New(o), n}
+	return &dispatcher{sharepartitionsvc.New(o), n}
 }
 
 // ServedByID implements sharepartitionsvc.Partitions.
@@ -50,7 +50,7 @@ func (d *dispatcher) work() {
 	}
 }
 
-func (d *dispatcher) run(e *dispatching.Task) {
+func (d *dispatcher) run(e *sharepartitionsvc.Task) {
 	w, prepared := d.n.w, e.Prepare()
 	if prepared == nil {
 		return
@@ -86,7 +86,7 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 		return
 	}
 	x.planted.arrive(n.groups, q)
-	var response *dispatching.Response
+	var response *sharepartitionsvc.Response
 	finish := func() {
 		if response != nil {
 			answer := response.Finish()
@@ -96,21 +96,21 @@ func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
 		}
 	}
 	response = d.Respond(q, func() { n.after(0, finish) })
-	n.after(dispatching.RespondWithin, finish)
+	n.after(sharepartitionsvc.RespondWithin, finish)
 }
 
 // shareReply is one partition's part of a ShareFetch or ShareAcknowledge response.
 type shareReply struct {
 	id            kafka.TopicIDPartition
 	code, ackCode kafka.ErrorCode
-	deliveries    []queued.Delivery
+	deliveries    []sharepartition.Delivery
 }
 
 // serve handles a ShareFetch or ShareAcknowledge request. It replies with nil if the whole request is refused.
-func (d *dispatcher) serve(r dispatching.Request, reply func([]shareReply)) {
+func (d *dispatcher) serve(r sharepartitionsvc.Request, reply func([]shareReply)) {
 	n, book := d.n, &d.n.w.load.jobs.check
 	claims := book.noteAcks(n, r.Partitions)
-	var x *dispatching.Exchange
+	var x *sharepartitionsvc.Exchange
 	polls := n.loop(func(rest func(time.Duration)) {
 		if x == nil {
 			return
@@ -146,7 +146,7 @@ func (d *dispatcher) serve(r dispatching.Request, reply func([]shareReply)) {
 
 // stateOf returns the coordinator's state of a share-partition, and whether it has any. The receiver is nil for a
 // broker that is down.
-func (h *groupHost) stateOf(id kafka.TopicIDPartition) (share.State, bool) {
+func (h *groupHost) stateOf(id kafka.TopicIDPartition) (sharegroup.State, bool) {
 	if h != nil {
 		for _, s := range h.AllShareStates() {
 			if s.TopicIDPartition == id {
@@ -154,7 +154,7 @@ func (h *groupHost) stateOf(id kafka.TopicIDPartition) (share.State, bool) {
 			}
 		}
 	}
-	return share.State{}, false
+	return sharegroup.State{}, false
 }
 
 // isEmpty reports whether this coordinator knows that the share group has no members.

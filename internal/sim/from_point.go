@@ -5,8 +5,8 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
@@ -85,8 +85,8 @@ func (x *archiveFeature) restore(e *coroutine, r *replica) {
 		if err != nil || !r.isOpen() || e.n.hang.blocks() {
 			return
 		}
-		var copied convert.AppendBuffer
-		if _, unread := copied.Add(end, source.Fetched{Batches: piece.Batches}); unread != nil {
+		var copied mirror.AppendBuffer
+		if _, unread := copied.Add(end, mirrorsource.Fetched{Batches: piece.Batches}); unread != nil {
 			w.find("%s is given what it cannot read: %v", r, unread)
 		}
 		if r.p.Mirror(epoch).Append(copied.Batches, copied.Headers, purgatory.New(1, func() {})).Code != kafka.ErrNone {

@@ -7,10 +7,10 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/group"
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -19,7 +19,7 @@ import (
 // groupHost is a simulated broker's group coordinator. It wraps the production coordinator and stands in for
 // package api. The pointer is nil in a simulation without groups.
 type groupHost struct {
-	*coord.Stepped
+	*groupsvc.Stepped
 	n *node
 }
 
@@ -34,9 +34,9 @@ var groupSettings = sync.OnceValue(func() *config.Broker {
 })
 
 func newGroupHost(n *node) *groupHost {
-	o := coord.Options{Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.clock, Rand: n.rand, Log: n.log()}
+	o := groupsvc.Options{Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.clock, Rand: n.rand, Log: n.log()}
 	wall := func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }
-	h := &groupHost{coord.NewStepped(o, hostedPartitions{n}, groupSettings, wall), n}
+	h := &groupHost{groupsvc.NewStepped(o, hostedPartitions{n}, groupSettings, wall), n}
 	n.every(commandLimit, func() {
 		if confirm := h.Unconfirmed(); confirm != nil {
 			n.checkMetadataCurrent(func(isCurrent bool) {
@@ -72,8 +72,8 @@ func (h *groupHost) work() {
 }
 
 // call starts a coordinator request with `begin`, and passes the outcome to `reply` once it is available.
-func (h *groupHost) call(begin func(*purgatory.Waiter) *host.Ticket, reply func(host.Outcome)) {
-	var ticket *host.Ticket
+func (h *groupHost) call(begin func(*purgatory.Waiter) *coordruntime.Ticket, reply func(coordruntime.Outcome)) {
+	var ticket *coordruntime.Ticket
 	ticket = begin(purgatory.New(1, func() {
 		h.n.after(0, func() {
 			outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
@@ -98,9 +98,9 @@ func (h *groupHost) isDeposed() bool {
 }
 
 // commit handles an OffsetCommit request.
-func (h *groupHost) commit(c *offsetCommit, reply func(host.Outcome)) {
+func (h *groupHost) commit(c *offsetCommit, reply func(coordruntime.Outcome)) {
 	q := h.take(c)
-	store := func() { h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Commit(w, 9, q) }, reply) }
+	store := func() { h.call(func(w *purgatory.Waiter) *coordruntime.Ticket { return h.Commit(w, 9, q) }, reply) }
 	if h.n.w.plant.ackCommitEarly && c.by.of.name == assigning && !h.isDeposed() {
 		reply(c.accepted())
 		h.n.after(memberBeat, store)
@@ -120,16 +120,16 @@ func (h *groupHost) take(c *offsetCommit) *wire.OffsetCommitRequest {
 }
 
 // commitInTransaction handles a TxnOffsetCommit request.
-func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func(host.Outcome)) {
+func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func(coordruntime.Outcome)) {
 	by := effect.Producer{ID: b.producer.ID, Epoch: b.producer.Epoch}
 	joining, code := h.BeginTransactional(c.request.Group, b.of.id, by)
 	commit := func(code kafka.ErrorCode) {
 		if code != kafka.ErrNone {
-			reply(host.Outcome{Code: code})
+			reply(coordruntime.Outcome{Code: code})
 			return
 		}
 		q := group.CommitRequest{OffsetCommitRequest: h.take(c), Version: int16(3 + b.of.version)}
-		h.call(func(w *purgatory.Waiter) *host.Ticket {
+		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket {
 			return joining.Commit(w, group.TxnCommitRequest{CommitRequest: q, Producer: by})
 		}, reply)
 	}
@@ -141,7 +141,7 @@ func (h *groupHost) commitInTransaction(c *offsetCommit, b *txnBatch, reply func
 }
 
 // fetch handles an OffsetFetch request that identifies the topic by name.
-func (h *groupHost) fetch(g *simGroup, name string, reply func(host.Outcome)) {
+func (h *groupHost) fetch(g *simGroup, name string, reply func(coordruntime.Outcome)) {
 	w := h.n.w
 	asked := func() wire.OffsetFetchRequestGroup {
 		topic := wire.OffsetFetchRequestGroupTopic{Topic: name}
@@ -155,11 +155,11 @@ func (h *groupHost) fetch(g *simGroup, name string, reply func(host.Outcome)) {
 	}
 	answer := func(isCurrent bool) {
 		if !w.load.isMeant(name, w.check.newest) || isCurrent && !w.load.isMeant(name, h.n.quorum.Image()) {
-			reply(host.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // The name belongs to a different topic at the moment.
+			reply(coordruntime.Outcome{Code: kafka.ErrUnknownTopicOrPartition}) // The name belongs to a different topic at the moment.
 			return
 		}
 		at := g.check.nextOrder(h)
-		h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) }, func(o host.Outcome) {
+		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) }, func(o coordruntime.Outcome) {
 			for _, p := range offsetsIn(o) {
 				g.check.fetched(p, at)
 			}
@@ -174,7 +174,7 @@ func (h *groupHost) fetch(g *simGroup, name string, reply func(host.Outcome)) {
 }
 
 // offsetsIn returns the partitions of an OffsetFetch response that have no error.
-func offsetsIn(o host.Outcome) []wire.OffsetFetchResponseGroupTopicPartition {
+func offsetsIn(o coordruntime.Outcome) []wire.OffsetFetchResponseGroupTopicPartition {
 	a, ok := o.Value.(wire.OffsetFetchResponseGroup)
 	if !ok || a.ErrorCode != 0 {
 		return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -142,7 +142,7 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	}
 	c.batch = &txnBatch{of: p, work: p.current, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
-		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
+		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
 			func(a groupReply) {
 				if g.check.answered(c, a.Outcome) {
 					w.count("commits in transactions")
@@ -166,15 +166,15 @@ type coordinatorConn struct {
 
 // groupReply is the group coordinator's response. Its Code is set if the whole request failed.
 type groupReply struct {
-	host.Outcome
+	coordruntime.Outcome
 	// lease is the time until which the request has extended the member's session. It is 0 if the coordinator was
 	// already deposed.
 	lease time.Duration
 }
 
-func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, func(host.Outcome)), done func(groupReply)) {
+func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, func(coordruntime.Outcome)), done func(groupReply)) {
 	w := l.w
-	failure := groupReply{Outcome: host.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
+	failure := groupReply{Outcome: coordruntime.Outcome{Code: kafka.ErrCoordinatorNotAvailable}}
 	if l.to == nil {
 		l.to, _ = w.load.believed(w.load.groups.shard())
 	}
@@ -193,7 +193,7 @@ func (l *coordinatorConn) request(limit time.Duration, handle func(*groupHost, f
 		if to.groups.isDeposed() {
 			lease = 0
 		}
-		handle(to.groups, func(o host.Outcome) { reply(groupReply{o, lease}) })
+		handle(to.groups, func(o coordruntime.Outcome) { reply(groupReply{o, lease}) })
 	}, done: func(a groupReply, ok bool) {
 		if !ok {
 			a = failure

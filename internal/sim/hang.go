@@ -5,7 +5,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/lifecycle"
-	"holdfast/internal/storage/probe/stall"
+	"holdfast/internal/storage/diskstall"
 )
 
 // hangingDisk names the fault in which one, two or all disks complete no write for a while.
@@ -19,13 +19,13 @@ type diskHang struct {
 	// blocksQuorum is true if the broker's metadata quorum member also waits for the disk. Otherwise that member
 	// keeps running and could stay leader forever.
 	blocksQuorum bool
-	watch        stall.Detector
+	watch        diskstall.Detector
 	probes       int64 // probes counts the completed disk probes.
 	fenced       bool  // fenced is true once the controller has confirmed that the broker is fenced.
 }
 
 func hangForAMoment(w *World) {
-	w.hangDisks([]int{1, 1, 1, 2, len(w.nodes)}[w.r.IntN(5)], w.between(time.Second, stall.Limit+3*time.Second))
+	w.hangDisks([]int{1, 1, 1, 2, len(w.nodes)}[w.r.IntN(5)], w.between(time.Second, diskstall.Limit+3*time.Second))
 }
 
 func (w *World) hangDisks(count int, d time.Duration) {
@@ -34,7 +34,7 @@ func (w *World) hangDisks(count int, d time.Duration) {
 		if n := w.nodes[i]; !n.isDown() && n.hang == nil {
 			n.hang = &diskHang{n: n, until: w.now + d, blocksQuorum: ofMember}
 			w.happened(hangingDisk, "%s for %s, with its member of the quorum: %v", n, d, n.hang.blocksQuorum)
-			n.after(stall.Tick, n.hang.tick)
+			n.after(diskstall.Tick, n.hang.tick)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func (h *diskHang) tick() {
 		h.probes++
 	}
 	if !n.w.plant.ignoreHang {
-		h.watch.Observe(stall.Sample{Probed: true, Probe: stall.WriteQueue{Busy: h.blocks(), Count: h.probes}})
+		h.watch.Observe(diskstall.Sample{Probed: true, Probe: diskstall.WriteQueue{Busy: h.blocks(), Count: h.probes}})
 	}
 	if !h.blocks() && !h.isNoticed() {
 		n.hang = nil
@@ -65,7 +65,7 @@ func (h *diskHang) tick() {
 	if h.isNoticed() && n.epoch >= 0 {
 		h.resignRoles()
 	}
-	n.after(stall.Tick, h.tick)
+	n.after(diskstall.Tick, h.tick)
 }
 
 func (h *diskHang) resignRoles() {
@@ -84,7 +84,7 @@ func (h *diskHang) resignRoles() {
 // whenDiskWorks runs f immediately, or as soon as the disk stops hanging.
 func (n *node) whenDiskWorks(f func()) {
 	if n.hang.blocks() {
-		n.after(stall.Tick, func() { n.whenDiskWorks(f) })
+		n.after(diskstall.Tick, func() { n.whenDiskWorks(f) })
 		return
 	}
 	f()

@@ -9,9 +9,9 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/host"
-	queued "holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/coordruntime"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
@@ -214,15 +214,15 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 	if w.now >= until {
 		return
 	}
-	var to []share.ResetTarget
+	var to []sharegroup.ResetTarget
 	for i := range w.plan.partitions {
 		id := w.load.partition(i)
 		start := max(0, w.check.historyOf(id).end()-kafka.Offset(1+w.r.IntN(300)))
-		to = append(to, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: start}})
+		to = append(to, sharegroup.ResetTarget{StartOffset: sharegroup.StartOffset{TopicIDPartition: id, Start: start}})
 	}
-	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
+	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) {
 		asked := x.check.noteReset(to)
-		h.call(func(waiter *purgatory.Waiter) *host.Ticket { return h.ResetShares(waiter, shareGroup, to) }, func(o host.Outcome) {
+		h.call(func(waiter *purgatory.Waiter) *coordruntime.Ticket { return h.ResetShares(waiter, shareGroup, to) }, func(o coordruntime.Outcome) {
 			asked.answered(o)
 			reply(o)
 		})
@@ -248,12 +248,12 @@ func (x *shareFeature) coordinator() *groupHost {
 
 // stored returns the coordinator's state of a share-partition, or nil if there is no state or no running
 // coordinator.
-func (x *shareFeature) stored(id kafka.TopicIDPartition) *queued.Stored {
+func (x *shareFeature) stored(id kafka.TopicIDPartition) *sharepartition.Stored {
 	state, ok := x.coordinator().stateOf(id)
 	if !ok {
 		return nil
 	}
-	s, err := queued.Decode(state.Stored)
+	s, err := sharepartition.Decode(state.Stored)
 	if err != nil {
 		x.w.find("the state of partition %d is not read: %v", id.Partition, err)
 	}

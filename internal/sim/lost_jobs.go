@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
-	dispatching "holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -24,7 +24,7 @@ type lostRecords struct {
 	seen map[kafka.Offset]bool // seen holds the offsets delivered since the share consumers were last stopped.
 }
 
-func (l *lostRecords) delivered(o *dispatching.Outcome) {
+func (l *lostRecords) delivered(o *sharepartitionsvc.Outcome) {
 	for _, d := range o.Deliveries {
 		for offset := d.First; offset < d.End; offset++ {
 			l.seen[offset] = true

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -60,9 +60,9 @@ func (m *member) later(f func()) {
 }
 
 // call sends a request to the group coordinator. `done` is not called if the consumer has stopped in the meantime.
-func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Waiter) *host.Ticket, done func(groupReply)) {
-	m.conn.request(limit, func(h *groupHost, reply func(host.Outcome)) {
-		h.call(func(w *purgatory.Waiter) *host.Ticket { return begin(h, w) }, reply)
+func (m *member) call(limit time.Duration, begin func(*groupHost, *purgatory.Waiter) *coordruntime.Ticket, done func(groupReply)) {
+	m.conn.request(limit, func(h *groupHost, reply func(coordruntime.Outcome)) {
+		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket { return begin(h, w) }, reply)
 	}, func(a groupReply) {
 		if m.runs() {
 			done(a)
@@ -108,7 +108,7 @@ func (m *member) work() {
 
 func (m *member) fetch() {
 	name, claims := m.w.load.plainName(), slices.Clone(m.assigned)
-	m.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.fetch(m.of, name, reply) }, func(a groupReply) {
+	m.conn.request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) { h.fetch(m.of, name, reply) }, func(a groupReply) {
 		for _, p := range offsetsIn(a.Outcome) {
 			if c := claims[p.Partition]; c != nil {
 				c.committed = max(kafka.Offset(p.Offset), 0)
@@ -164,7 +164,7 @@ func (m *member) commit() {
 		return
 	}
 	send := func() {
-		m.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
+		m.conn.request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
 			if m.of.check.answered(c, a.Outcome) {
 				m.w.count(commitsOf + m.of.name)
 				for _, p := range c.partitions() {

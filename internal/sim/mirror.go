@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
@@ -179,11 +179,11 @@ func (m *mirrorFeature) promote() {
 // copier is the fetch state of a mirror partition's leader in one leader epoch. It stands in for package mirrorsvc.
 type copier struct {
 	epoch      kafka.LeaderEpoch
-	progress   convert.CopyState
-	tail       convert.Tail
+	progress   mirror.CopyState
+	tail       mirror.Tail
 	connection int // connection identifies the connection to the source. -1 means that the divergence check must start again.
 	waits      bool
-	diverged   *convert.Difference
+	diverged   *mirror.Difference
 }
 
 // copy runs one fetch from the source for each mirror partition that this broker leads.
@@ -204,7 +204,7 @@ func (n *node) copy() {
 			continue
 		}
 		if r.copier == nil || r.copier.epoch != epoch {
-			r.copier = &copier{epoch: epoch, progress: convert.CopyState{DivergenceDelay: 5 * copyEvery}, connection: -1}
+			r.copier = &copier{epoch: epoch, progress: mirror.CopyState{DivergenceDelay: 5 * copyEvery}, connection: -1}
 		}
 		r.copier.fetch(r, n.w.mirroring.sources[r.id.Partition])
 	}
@@ -222,12 +222,12 @@ func (c *copier) fetch(r *replica, s *sourceLog) {
 		return
 	}
 	if c.connection < 0 || c.connection != s.connection && !w.plant.copyUnchecked {
-		c.tail, c.connection = mirror.TailOf(r.p), s.connection
+		c.tail, c.connection = mirrorsvc.TailOf(r.p), s.connection
 		c.progress.Begin(c.tail, true)
 	}
-	var copied convert.AppendBuffer
+	var copied mirror.AppendBuffer
 	skipped := c.progress.Skipped()
-	own := func() ([]byte, error) { return mirror.LastBatch(r.p, c.tail) }
+	own := func() ([]byte, error) { return mirrorsvc.LastBatch(r.p, c.tail) }
 	outcome := c.progress.HandleFetch(w.moment(), s.fetch(c.progress.From(), 1+w.r.IntN(12)), own, &copied)
 	w.result.Faults[skippedOffsets] += int(c.progress.Skipped() - skipped)
 	if c.diverged = outcome.Diverged; c.diverged != nil && !s.hasLost {
@@ -240,7 +240,7 @@ func (c *copier) fetch(r *replica, s *sourceLog) {
 	}
 }
 
-func (c *copier) append(r *replica, copied convert.AppendBuffer) bool {
+func (c *copier) append(r *replica, copied mirror.AppendBuffer) bool {
 	result := r.p.Mirror(c.epoch).Append(copied.Batches, copied.Headers, purgatory.New(1, func() { c.waits = false }))
 	c.waits = result.Waiting
 	r.n.w.note("%s copies: code %d, %+v", r, result.Code, result.Receipt)

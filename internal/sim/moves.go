@@ -8,9 +8,9 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/mover"
-	"holdfast/internal/cluster/planner"
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 )
@@ -22,8 +22,8 @@ const reassignEvery = 150 * time.Millisecond
 // Package reassignmentsvc makes the decisions.
 type reassigner struct {
 	n        *node
-	progress mover.Scheduler
-	seen     planner.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
+	progress reassignmentsvc.Scheduler
+	seen     reassignment.Input // seen is the input of the last planning round. Its Image is nil unless this broker is the controller.
 }
 
 func (n *node) beginReassigning() {
@@ -44,8 +44,8 @@ func (m *reassigner) plan() {
 	}
 	now := n.w.moment()
 	n.w.undeleter.noteDiskSpace()
-	s := mover.View{Input: m.progress.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
-	s.Disks = map[kafka.BrokerID]*planner.Disk{}
+	s := reassignmentsvc.View{Input: m.progress.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
+	s.Disks = map[kafka.BrokerID]*reassignment.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {
 			s.Disks[other.id] = other.plannerDisk()
@@ -69,22 +69,22 @@ func (m *reassigner) plan() {
 
 // listsAsStuck reports whether `cluster moves` would list the partition's reassignment as stuck.
 func (m *reassigner) listsAsStuck(p meta.Partition) bool {
-	return m.seen.Image != nil && slices.ContainsFunc(planner.Make(m.seen).Stuck, func(s planner.Stuck) bool {
+	return m.seen.Image != nil && slices.ContainsFunc(reassignment.Make(m.seen).Stuck, func(s reassignment.Stuck) bool {
 		return s.Topic.ID == p.TopicID && s.Partition == p.Index
 	})
 }
 
 // plannerDisk returns the broker's replica sizes for the reassignment planner. It includes the disk capacity only
 // if a fault has filled the disk.
-func (n *node) plannerDisk() *planner.Disk {
-	d := &planner.Disk{Applied: n.applied}
+func (n *node) plannerDisk() *reassignment.Disk {
+	d := &reassignment.Disk{Applied: n.applied}
 	if n.full {
 		d.Free, d.Total = n.dir.Space()
 		d.Full = n.dir.Full()
 	}
 	for _, r := range n.order {
 		d.Topics = append(d.Topics,
-			planner.TopicSizes{ID: r.id.TopicID, Partitions: []kafka.PartitionIndex{r.id.Partition}, Bytes: []int64{r.l.Size()}})
+			reassignment.TopicSizes{ID: r.id.TopicID, Partitions: []kafka.PartitionIndex{r.id.Partition}, Bytes: []int64{r.l.Size()}})
 	}
 	return d
 }

@@ -10,13 +10,13 @@ import (
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/fetcher"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -430,9 +430,9 @@ type replica struct {
 	inSync   []kafka.BrokerID  // as it was told last
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
-	round    *cleaner.Round
+	round    *compactionsvc.Round
 	copier   *copier
-	want     catalog.UploadTarget // of the last point
+	want     archive.UploadTarget // of the last point
 	mending  bool                 // another replica was asked
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
 )
@@ -48,7 +48,7 @@ var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")
 
 func (s storeClient) reach(name string) error {
 	slowest := s.slowest
-	if !s.w.healing && strings.HasSuffix(name, catalog.KindChunk) && s.w.chance(15) {
+	if !s.w.healing && strings.HasSuffix(name, archive.KindChunk) && s.w.chance(15) {
 		slowest = time.Second // This is long enough for two compaction rounds, a DeleteRecords or an election.
 	}
 	s.e.sleep(s.w.upTo(slowest))

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/cleaner"
+	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 )
@@ -42,7 +42,7 @@ type plant struct {
 	jobs                                                              shareFaults
 	copyUnchecked                                                     bool
 	partition                                                         partition.Faults
-	cleaner                                                           cleaner.Faults
+	cleaner                                                           compactionsvc.Faults
 	isr                                                               isr.Mutant
 	decide                                                            quorum.Decider
 }
@@ -122,17 +122,17 @@ var plants = map[string]plant{
 	"never-forgive": {text: "who was taken for dead is not believed when it answers",
 		faults: []string{shortCut}, neverForgive: true},
 	"own-horizon": {text: "a tombstone goes when its time is over, and nobody asks who has it",
-		faults: awayFromTombstones, cleaner: cleaner.Faults{OwnHorizon: true},
+		faults: awayFromTombstones, cleaner: compactionsvc.Faults{OwnHorizon: true},
 		partition: partition.Faults{ForgetReaped: true}},
 	"forget-reaped": {text: "a replica that has missed tombstones goes on",
 		faults: awayFromTombstones, partition: partition.Faults{ForgetReaped: true}},
 	"inherit-nothing": {text: "a replica forgets that its leader had removed tombstones",
 		faults: awayFromTombstones, partition: partition.Faults{InheritNothing: true}},
 	"receipt-from-map": {text: "the receipt of a round sees the keys as the round does",
-		faults: []string{compacting}, cleaner: cleaner.Faults{Collide: true, ReceiptFromMap: true}},
+		faults: []string{compacting}, cleaner: compactionsvc.Faults{Collide: true, ReceiptFromMap: true}},
 	"forget-batches": {text: "compaction removes batches that their producer may send again",
 		faults: []string{compacting}, shape: func(p *plan) { p.batchRecords, p.producers = 1, 5 },
-		cleaner: cleaner.Faults{ForgetBatches: true}},
+		cleaner: compactionsvc.Faults{ForgetBatches: true}},
 	"own-file": {text: "each broker deletes by its own file",
 		faults: []string{operating, "kill"}, ownFile: true},
 	"unconfirmed": {text: "retention deletes by the settings that its broker has, however old",

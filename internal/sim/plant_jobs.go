@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	queued "holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -62,7 +62,7 @@ func (p *sharePlant) noteResponse(request *wire.StoreQueuesRequest, response *wi
 		if answer.ErrorCode == 0 {
 			p.stored[q.Token] = q.State
 		}
-		if s, err := queued.Decode(answer.State); err == nil && p.epochOfLoad {
+		if s, err := sharepartition.Decode(answer.State); err == nil && p.epochOfLoad {
 			s.Epoch = kafka.LeaderEpoch(q.LeaderEpoch)
 			answer.State = s.Encode()
 		}

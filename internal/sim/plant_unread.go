@@ -8,14 +8,14 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/replication/unread"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/storage/datadir"
 )
 
 // groupFaults holds the state of the planted faults (deliberate bugs) that make a broker misjudge the committed
 // offsets of the groups in retention.groups.
 type groupFaults struct {
-	highest map[groupPartition]unread.GroupOffset
+	highest map[groupPartition]groupretention.GroupOffset
 	// known is the metadata in which the broker last found a coordinator. It is nil if there is none, or if that
 	// coordinator has since returned NOT_COORDINATOR.
 	known *meta.Image
@@ -61,12 +61,12 @@ func isRefusal(response *wire.FindPositionsResponse) bool {
 }
 
 // positions returns the groups' committed offsets as a leader with planted faults interprets them.
-func (x *groupFaults) positions(r *replica, answers []unread.GroupOffset) []unread.GroupOffset {
+func (x *groupFaults) positions(r *replica, answers []groupretention.GroupOffset) []groupretention.GroupOffset {
 	list, planted := slices.Clone(answers), &r.n.w.plant
 	for i, p := range list {
 		switch {
-		case planted.doubtReleases && p.Status != unread.Committed:
-			list[i] = unread.GroupOffset{Group: p.Group, Status: unread.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
+		case planted.doubtReleases && p.Status != groupretention.Committed:
+			list[i] = groupretention.GroupOffset{Group: p.Group, Status: groupretention.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
 		case planted.rememberOffset:
 			list[i] = x.remember(groupPartition{p.Group, r.id.Partition}, p)
 		}
@@ -74,9 +74,9 @@ func (x *groupFaults) positions(r *replica, answers []unread.GroupOffset) []unre
 	return list
 }
 
-func (x *groupFaults) remember(at groupPartition, p unread.GroupOffset) unread.GroupOffset {
+func (x *groupFaults) remember(at groupPartition, p groupretention.GroupOffset) groupretention.GroupOffset {
 	if x.highest == nil {
-		x.highest = map[groupPartition]unread.GroupOffset{}
+		x.highest = map[groupPartition]groupretention.GroupOffset{}
 	}
 	if p.Offset >= x.highest[at].Offset {
 		x.highest[at] = p

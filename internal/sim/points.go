@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -39,7 +39,7 @@ func (x *archiveFeature) runController(e *coroutine) {
 // claim makes this cluster the owner of the archive, as `archive init` or `archive claim` does.
 func (x *archiveFeature) claim(e *coroutine, had *meta.Archive) {
 	w, store := x.w, x.archiveFor(e)
-	take := controller.TakeArchive{Random: catalog.Random(w.r.Uint64()), At: stampOf(w.moment())}
+	take := controller.TakeArchive{Random: archive.Random(w.r.Uint64()), At: stampOf(w.moment())}
 	if had != nil {
 		take.Replaces = controller.ClaimOf(had)
 	} else if store.Begin(w.context, theCluster, 1) != nil {
@@ -47,7 +47,7 @@ func (x *archiveFeature) claim(e *coroutine, had *meta.Archive) {
 	}
 	roll, err := store.Inventory(w.context)
 	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
-	if err == nil && store.PutOwnership(w.context, catalog.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
+	if err == nil && store.PutOwnership(w.context, archive.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
 		w.count(claimed)
 	}
 }
@@ -55,7 +55,7 @@ func (x *archiveFeature) claim(e *coroutine, had *meta.Archive) {
 // owns lists the restore points and claims in the object store, and reports whether this cluster owns the archive.
 // If the listing shows that it does not, which a failed claim of this cluster can also cause, the cluster gives up
 // the archive.
-func (x *archiveFeature) owns(e *coroutine) (roll catalog.Inventory, ok bool) {
+func (x *archiveFeature) owns(e *coroutine) (roll archive.Inventory, ok bool) {
 	roll, err := x.archiveFor(e).Inventory(x.w.context)
 	image := e.n.quorum.Image()
 	if err != nil || !image.Archive().IsOwned() || !e.n.quorum.Decides() {
@@ -74,18 +74,18 @@ type pointDraft struct {
 	e *coroutine
 	// open holds the partitions that the restore point still waits for. settled holds those that are complete or
 	// never will be.
-	open    map[kafka.TopicIDPartition]*catalog.Coverage
-	settled map[kafka.TopicIDPartition]catalog.Partition
+	open    map[kafka.TopicIDPartition]*archive.Coverage
+	settled map[kafka.TopicIDPartition]archive.Partition
 }
 
-type marks map[kafka.TopicIDPartition]catalog.LeaderOffsets
+type marks map[kafka.TopicIDPartition]archive.LeaderOffsets
 
 // queryLeaders sends the partition leaders the offsets that the restore point needs, and returns the log positions
 // reported by those that are still leaders afterwards.
 func (d *pointDraft) queryLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
-		wants := map[kafka.TopicIDPartition]catalog.UploadTarget{}
+		wants := map[kafka.TopicIDPartition]archive.UploadTarget{}
 		for id, c := range d.open {
 			if p, ok := image.Partition(id); ok && p.Leader == n.id {
 				wants[id] = c.Target()
@@ -99,23 +99,23 @@ func (d *pointDraft) queryLeaders() marks {
 	if d.e.submit(controller.Confirm()) != nil {
 		return nil
 	}
-	maps.DeleteFunc(all, func(id kafka.TopicIDPartition, mark catalog.LeaderOffsets) bool {
+	maps.DeleteFunc(all, func(id kafka.TopicIDPartition, mark archive.LeaderOffsets) bool {
 		p, exists := d.e.n.quorum.Image().Partition(id)
 		return !exists || p.LeaderEpoch != mark.Epoch
 	})
 	return all
 }
 
-func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.UploadTarget) marks {
+func (n *node) mark(wants map[kafka.TopicIDPartition]archive.UploadTarget) marks {
 	image, all := n.quorum.Image(), marks{}
 	for _, r := range n.order {
 		want, isAsked := wants[r.id]
 		if l, leads := r.logOf(image); leads && isAsked {
-			mark := catalog.LeaderOffsets{Epoch: l.Epoch, Start: l.Start, High: l.High, Matches: l.Matches}
+			mark := archive.LeaderOffsets{Epoch: l.Epoch, Start: l.Start, High: l.High, Matches: l.Matches}
 			if m := image.Manifest(r.id); m != nil {
 				mark.Version = m.Version
 			}
-			r.want, all[r.id] = catalog.UploadTarget{Start: max(r.want.Start, want.Start), End: max(r.want.End, want.End)}, mark
+			r.want, all[r.id] = archive.UploadTarget{Start: max(r.want.Start, want.Start), End: max(r.want.End, want.End)}, mark
 		}
 	}
 	return all
@@ -132,7 +132,7 @@ func (d *pointDraft) await() {
 			}
 		}
 		image := d.e.n.quorum.Image()
-		maps.DeleteFunc(d.open, func(id kafka.TopicIDPartition, c *catalog.Coverage) bool {
+		maps.DeleteFunc(d.open, func(id kafka.TopicIDPartition, c *archive.Coverage) bool {
 			state, exists := image.Partition(id)
 			if !exists || isExcluded(image.TopicByID(id.TopicID)) {
 				return true
@@ -149,18 +149,18 @@ func (d *pointDraft) await() {
 func isExcluded(t *meta.Topic) bool { return t.Configs[config.ArchiveEnableKey] == "false" }
 
 // point builds the restore point from the topics that exist in both metadata images, `first` and `last`.
-func (d *pointDraft) point(first, last *meta.Image) *catalog.Point {
-	p := &catalog.Point{}
+func (d *pointDraft) point(first, last *meta.Image) *archive.Point {
+	p := &archive.Point{}
 	for _, t := range first.Topics() {
 		if isOfBrokers(t.Name) || last.TopicByID(t.ID) == nil {
 			continue
 		}
-		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil}
+		topic := archive.Topic{ID: archive.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil}
 		for _, state := range t.Partitions {
 			part, is := d.settled[idOf(state)]
 			// Record the manifest even for an excluded topic, because the deletion of old objects relies on it.
 			if m := last.Manifest(idOf(state)); !is && m != nil {
-				part = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
+				part = archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
 			}
 			topic.Partitions, topic.Excluded = append(topic.Partitions, part), topic.Excluded || !is
 		}
@@ -174,10 +174,10 @@ func (d *pointDraft) point(first, last *meta.Image) *catalog.Point {
 func (x *archiveFeature) makePoint(e *coroutine) {
 	w, first := x.w, e.n.quorum.Image()
 	a, began := first.Archive(), w.now
-	d := &pointDraft{x, e, map[kafka.TopicIDPartition]*catalog.Coverage{}, map[kafka.TopicIDPartition]catalog.Partition{}}
+	d := &pointDraft{x, e, map[kafka.TopicIDPartition]*archive.Coverage{}, map[kafka.TopicIDPartition]archive.Partition{}}
 	for _, p := range partitionsOf(first) {
 		if !isOfBrokers(first.TopicByID(p.TopicID).Name) {
-			d.open[idOf(p)] = &catalog.Coverage{Before: first.Manifest(idOf(p))}
+			d.open[idOf(p)] = &archive.Coverage{Before: first.Manifest(idOf(p))}
 		}
 	}
 	for id, mark := range d.queryLeaders() {
@@ -187,7 +187,7 @@ func (x *archiveFeature) makePoint(e *coroutine) {
 	d.await()
 	point := d.point(first, e.n.quorum.Image())
 	noted := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{Began: stampOf(epochOfWorld.Add(began)),
-		ID: meta.PointID{Generation: a.Generation, Number: a.NextPoint, Random: catalog.Random(w.r.Uint64())}}}
+		ID: meta.PointID{Generation: a.Generation, Number: a.NextPoint, Random: archive.Random(w.r.Uint64())}}}
 	if _, ok := x.owns(e); !ok || e.submit(noted) != nil {
 		return
 	}
@@ -222,7 +222,7 @@ func (x *archiveFeature) expire(e *coroutine) {
 	}
 }
 
-func (x *archiveFeature) retire(e *coroutine, s *archive.Sweep) {
+func (x *archiveFeature) retire(e *coroutine, s *archivestore.Sweep) {
 	w, command := x.w, controller.RetireTopics{Claim: controller.ClaimOf(s.Of)}
 	found, _ := s.Topics(w.context) // If the listing fails, the next round tries again.
 	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	kip848 "holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/group"
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -35,7 +35,7 @@ func (m classicProtocol) join() {
 	q := &wire.JoinGroupRequest{Group: m.of.name, MemberID: m.id, ProtocolType: "world",
 		SessionTimeoutMillis: int32(memberSession.Milliseconds()), RebalanceTimeoutMillis: int32(rebalanceLimit.Milliseconds()),
 		Protocols: []wire.JoinGroupRequestProtocol{{Name: "random"}}}
-	m.call(rebalanceLimit+requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket {
+	m.call(rebalanceLimit+requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket {
 		return h.Join(w, group.Caller{ClientID: m.name}, "", 5, q)
 	}, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.JoinGroupResponse); {
@@ -77,7 +77,7 @@ func (m classicProtocol) sync(members []wire.JoinGroupResponseMember) {
 		}
 		q.GroupAssignment = append(q.GroupAssignment, share)
 	}
-	m.call(rebalanceLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Sync(w, q) }, func(a groupReply) {
+	m.call(rebalanceLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.Sync(w, q) }, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.SyncGroupResponse); {
 		case !ok:
 			m.later(m.join)
@@ -95,7 +95,7 @@ func (m classicProtocol) sync(members []wire.JoinGroupResponseMember) {
 
 func (m classicProtocol) beat() {
 	q := &wire.HeartbeatRequest{Group: m.of.name, MemberID: m.id, Generation: m.epoch}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Heartbeat(w, q) }, func(a groupReply) {
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.Heartbeat(w, q) }, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.HeartbeatResponse); {
 		case !ok:
 			m.later(m.beat)
@@ -108,7 +108,7 @@ func (m classicProtocol) beat() {
 
 func (m classicProtocol) leave() {
 	q := &wire.LeaveGroupRequest{Group: m.of.name, MemberID: m.id}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.Leave(w, 2, q) }, func(groupReply) {})
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.Leave(w, 2, q) }, func(groupReply) {})
 }
 
 // consumerProtocol simulates a member that uses the KIP-848 protocol. It subscribes to both names that the test
@@ -172,11 +172,11 @@ func (m *consumerProtocol) beat() {
 		q.Topics = append(m.owned[:0:0], m.target...)
 	}
 	m.next = minimalHeartbeat
-	request, refusal := kip848.NewRequest(q, 1, kip848.Caller{}, nil)
+	request, refusal := groupconsumer.NewRequest(q, 1, groupconsumer.Caller{}, nil)
 	if refusal != nil {
 		m.w.find("a heartbeat of %s is refused: %s", m.name, refusal.Why)
 	}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *host.Ticket { return h.ConsumerHeartbeat(w, request) }, m.answered)
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.ConsumerHeartbeat(w, request) }, m.answered)
 }
 
 // answered handles a ConsumerGroupHeartbeat response. It sometimes drops the response, as if it had been lost.

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
-	asking "holdfast/internal/coordinator/readers"
+	"holdfast/internal/coordinator/groupquery"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/storage/permit"
 )
 
@@ -24,7 +24,7 @@ type deletionPermit struct {
 
 type release struct {
 	released permit.Released
-	least    unread.GroupOffset
+	least    groupretention.GroupOffset
 }
 
 // permitDeletion confirms the settings with the controller, fetches the committed offsets of the groups in
@@ -50,14 +50,14 @@ func (n *node) permitDeletion(at kafka.Timestamp, named []*replica, act func(del
 func (n *node) queryGroups(c deletionPermit, committed kafka.Offset, named []*replica, act func(deletionPermit)) {
 	var (
 		asked     []*replica
-		questions []unread.OffsetQuery
+		questions []groupretention.OffsetQuery
 	)
 	for _, r := range named {
 		if q, ok := r.p.OffsetQuery(); ok {
 			asked, questions = append(asked, r), append(questions, q)
 		}
 	}
-	n.findPositions(committed, questions, func(answers [][]unread.GroupOffset) {
+	n.findPositions(committed, questions, func(answers [][]groupretention.GroupOffset) {
 		for i, r := range asked {
 			released, least := r.p.Release(c.confirmed, n.misread.positions(r, answers[i]))
 			n.w.note("%s hears %+v, and the least is %+v", r, answers[i], least)
@@ -70,13 +70,13 @@ func (n *node) queryGroups(c deletionPermit, committed kafka.Offset, named []*re
 // findPositions fetches the groups' committed offsets from their coordinators. If the local metadata has not
 // reached the offset `committed`, it treats every group as unanswered, so that a deposed coordinator is never
 // asked.
-func (n *node) findPositions(committed kafka.Offset, questions []unread.OffsetQuery, done func([][]unread.GroupOffset)) {
+func (n *node) findPositions(committed kafka.Offset, questions []groupretention.OffsetQuery, done func([][]groupretention.GroupOffset)) {
 	if len(questions) == 0 || n.applied < committed {
-		done(unread.Unanswered(questions))
+		done(groupretention.Unanswered(questions))
 		return
 	}
 	image := n.misread.image(n)
-	x := asking.NewInquiry(image, questions)
+	x := groupquery.NewInquiry(image, questions)
 	open := len(x.Requests)
 	if open == 0 {
 		done(x.Answers)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/lifecycle/slow"
+	"holdfast/internal/cluster/lifecycle/slowbroker"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -42,7 +42,7 @@ func ignoreReply(controller.Reply, error) {}
 // Simulations without the demotion feature have none, so their leaders stay on full disks.
 type slowBrokerHandler struct {
 	n       *node
-	judge   slow.Detector
+	judge   slowbroker.Detector
 	starved []kafka.TopicIDPartition
 }
 
@@ -54,15 +54,15 @@ func newSlowBrokerHandler(n *node) *slowBrokerHandler {
 }
 
 // slowReport returns the disk and network latencies that the broker reports in its heartbeat.
-func (n *node) slowReport() slow.Report {
-	r := slow.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Leaving: n.dir.Full()}
+func (n *node) slowReport() slowbroker.Report {
+	r := slowbroker.Report{Epoch: n.epoch, At: n.w.moment(), Disk: max(syncMax, n.lag), Link: 2 * hopMax, Leaving: n.dir.Full()}
 	if n.slow {
 		r.Disk = slowMax
 	}
 	return r
 }
 
-func (x *slowBrokerHandler) noteReport(from kafka.BrokerID, r slow.Report) {
+func (x *slowBrokerHandler) noteReport(from kafka.BrokerID, r slowbroker.Report) {
 	if x != nil {
 		x.judge.AddReport(from, r)
 	}
@@ -71,11 +71,11 @@ func (x *slowBrokerHandler) noteReport(from kafka.BrokerID, r slow.Report) {
 func (x *slowBrokerHandler) everySecond() {
 	n := x.n
 	if !n.quorum.Decides() || n.hang.blocksMember() {
-		x.judge = slow.Detector{}
+		x.judge = slowbroker.Detector{}
 		return
 	}
 	image := n.quorum.Image()
-	m := slow.Input{Image: image, Now: n.w.moment(), Limit: slowLimit, MaxReportAge: sessionTimeout}
+	m := slowbroker.Input{Image: image, Now: n.w.moment(), Limit: slowLimit, MaxReportAge: sessionTimeout}
 	x.judge.Tick(m)
 	command := x.judge.Next(m)
 	// End the demotion directly, because the normal probation is longer than the simulation's recovery phase.

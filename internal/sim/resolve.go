@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -87,7 +87,7 @@ func (x *resolver) leading(id kafka.TopicIDPartition) *replica {
 
 // coordinatorOf returns the leader replica of the __transaction_state partition for a transactional ID, or nil.
 func (x *resolver) coordinatorOf(id string) *replica {
-	return x.leading(kafka.TopicIDPartition{TopicID: x.w.load.transactions.topic, Partition: host.PartitionOf(id, shards)})
+	return x.leading(kafka.TopicIDPartition{TopicID: x.w.load.transactions.topic, Partition: coordruntime.PartitionOf(id, shards)})
 }
 
 // isSettled reports whether every partition has a leader and has committed all records that the survivor had.
@@ -157,7 +157,7 @@ func (x *resolver) resolveID(d txn.Description) {
 		isOwn := t.work.identity == d.Transaction
 		switch {
 		case t.Doubt == "" && !d.InDoubt, w.chance(4):
-			x.inquire(t, delivery.Query, t.Number)
+			x.inquire(t, txnmarker.Query, t.Number)
 		case isOwn && storedIn(d) != undecided && !slices.Contains(x.opposed, t.work):
 			// Deferred, so that the opposite decision is first tried in all of the transaction's partitions.
 			defer func() { x.opposed = append(x.opposed, t.work) }()
@@ -167,7 +167,7 @@ func (x *resolver) resolveID(d txn.Description) {
 		case isOwn && !hasOthers:
 			x.inquire(t, actionOf(x.commits(t.work, d)), t.Number)
 		case !isOwn:
-			x.inquire(t, actionOf(x.commits(t.work, d)), delivery.AnotherNumber)
+			x.inquire(t, actionOf(x.commits(t.work, d)), txnmarker.AnotherNumber)
 		}
 	}
 	if d.InDoubt && len(open) == 0 && !isMarking {
@@ -185,11 +185,11 @@ func storedIn(d txn.Description) txnResult {
 	return undecided
 }
 
-func actionOf(commit bool) delivery.Action {
+func actionOf(commit bool) txnmarker.Action {
 	if commit {
-		return delivery.Commit
+		return txnmarker.Commit
 	}
-	return delivery.Abort
+	return txnmarker.Abort
 }
 
 // commits reports whether the operator should commit the transaction. If no outcome is known anywhere, the operator
@@ -227,15 +227,15 @@ func resolveRequest(id string, commit bool) txnRequest {
 
 // inquire sends a partition leader's query about an open transaction to the only coordinator that can know it, and
 // applies the response.
-func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64) {
-	q := delivery.Question{Partition: t.in.id, Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
+func (x *resolver) inquire(t unresolvedTxn, action txnmarker.Action, number int64) {
+	q := txnmarker.Question{Partition: t.in.id, Producer: txn.Producer{ID: t.Producer, Epoch: t.Epoch},
 		Number: number, InDoubt: t.Doubt != ""}
 	to := x.coordinatorOf(t.work.id).n
-	ask(x.w, rpc[delivery.Answer]{from: t.in.n, to: to, limit: brokerLimit,
-		handle: func(reply func(delivery.Answer)) { to.answerInquiry(t.work, action, q, reply) },
-		done: func(answer delivery.Answer, ok bool) {
+	ask(x.w, rpc[txnmarker.Answer]{from: t.in.n, to: to, limit: brokerLimit,
+		handle: func(reply func(txnmarker.Answer)) { to.answerInquiry(t.work, action, q, reply) },
+		done: func(answer txnmarker.Answer, ok bool) {
 			if ok {
-				in := delivery.NewInquiry(action, []delivery.Question{q}, 1)
+				in := txnmarker.NewInquiry(action, []txnmarker.Question{q}, 1)
 				in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Resolution(0))
 				t.apply(in.Resolution(0))
@@ -243,8 +243,8 @@ func (x *resolver) inquire(t unresolvedTxn, action delivery.Action, number int64
 		}})
 }
 
-func (n *node) answerInquiry(each *appTxn, action delivery.Action, q delivery.Question, reply func(delivery.Answer)) {
-	var ticket *host.Ticket
+func (n *node) answerInquiry(each *appTxn, action txnmarker.Action, q txnmarker.Question, reply func(txnmarker.Answer)) {
+	var ticket *coordruntime.Ticket
 	judge := func() {
 		outcome, _ := ticket.Outcome() // The waiter has fired, so the outcome is available.
 		f, ok := outcome.Value.(txn.Finding)
@@ -255,40 +255,40 @@ func (n *node) answerInquiry(each *appTxn, action delivery.Action, q delivery.Qu
 		if n.w.plant.forgetDecision && f.Outcome == txn.InDoubt {
 			f.Decision = txn.Unknown
 		}
-		answer, step := delivery.Evaluate(action, q, f)
+		answer, step := txnmarker.Evaluate(action, q, f)
 		if isOpposed && answer.Code == kafka.ErrNone {
 			n.w.find("CONTRADICTED: the log has the decision of %s, and an operator may end it the other way: %+v", each, f)
 		}
 		switch step {
-		case delivery.NoStep:
+		case txnmarker.NoStep:
 			reply(answer)
-		case delivery.ResolveStep:
-			n.coordinator.call(each.id, txn.Client{}, resolveRequest(each.id, action == delivery.Commit), func(v txnReply) {
+		case txnmarker.ResolveStep:
+			n.coordinator.call(each.id, txn.Client{}, resolveRequest(each.id, action == txnmarker.Commit), func(v txnReply) {
 				answer.Code = v.code
 				reply(answer)
 			})
 		}
 	}
-	ticket = host.Read(n.coordinator.host.ShardOf(each.id), purgatory.New(1, func() { n.after(0, judge) }),
+	ticket = coordruntime.Read(n.coordinator.host.ShardOf(each.id), purgatory.New(1, func() { n.after(0, judge) }),
 		func(m *txn.Machine) effect.Read[txn.Finding] { return m.Inquire(q.Producer) })
 }
 
 // apply carries out on the partition leader what the coordinator's response requires: nothing, marking the
 // transaction as in doubt, or ending it. The next poll sees the result.
-func (t unresolvedTxn) apply(move delivery.Resolution) {
-	if move == delivery.LeaveOpen {
+func (t unresolvedTxn) apply(move txnmarker.Resolution) {
+	if move == txnmarker.LeaveOpen {
 		return
 	}
 	n, of := t.in.n, t.in.p.Transactions()
 	of.MarkInDoubt(t.Producer, t.First, "its coordinator sends no marker")
-	if move == delivery.MarkInDoubt {
+	if move == txnmarker.MarkInDoubt {
 		return
 	}
 	n.w.count("doubts resolved")
 	if t.in.isInternal() {
-		n.groups.Resolve(purgatory.New(1, func() {}), t.in.id.Partition, t.Producer, t.First, move == delivery.CommitHere)
+		n.groups.Resolve(purgatory.New(1, func() {}), t.in.id.Partition, t.Producer, t.First, move == txnmarker.CommitHere)
 	} else {
-		of.Resolve(t.Producer, t.First, move == delivery.CommitHere, nil)
+		of.Resolve(t.Producer, t.First, move == txnmarker.CommitHere, nil)
 	}
 	n.gate.Flush()
 }

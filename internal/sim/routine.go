@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -40,14 +40,14 @@ func (w *World) unhealthy() string {
 	if at < 0 || w.load.topic.IsZero() {
 		return "no controller is known"
 	}
-	boss, c := w.nodes[at], verdict.Cluster{}
+	boss, c := w.nodes[at], healthcheck.Cluster{}
 	image := boss.quorum.Image()
 	for _, b := range image.Brokers() {
 		c.Brokers = append(c.Brokers, w.node(b.ID).status(b))
 	}
 	for _, v := range boss.quorum.Describe().Voters {
 		n, b := w.node(v.Node), image.Broker(v.Node)
-		x := verdict.Controller{ID: n.id, Up: !n.isDown() && n.dir.Identity().DirectoryID == v.Directory}
+		x := healthcheck.Controller{ID: n.id, Up: !n.isDown() && n.dir.Identity().DirectoryID == v.Directory}
 		x.Behind = x.Up && n.quorum.Image().Offset() < image.Offset()
 		if b != nil {
 			x.Address = n.String()
@@ -59,35 +59,35 @@ func (w *World) unhealthy() string {
 	for _, p := range partitionsOf(image) {
 		name := kafka.TopicPartition{Topic: image.TopicByID(p.TopicID).Name, Partition: p.Index}
 		c.Partitions = append(c.Partitions,
-			verdict.Partition{TopicPartition: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
+			healthcheck.Partition{TopicPartition: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR})
 	}
 	if w.plant.healthOfBrokers {
 		c.Partitions = nil
 	}
 	c.MarkStrandedVoters(len(slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool {
-		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x verdict.Controller) bool { return x.ID == b.ID })
+		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x healthcheck.Controller) bool { return x.ID == b.ID })
 	})))
 	if h := c.Evaluate(); !h.IsHealthy() {
-		return h.Of(verdict.Problem, verdict.Unknown)[0]
+		return h.Of(healthcheck.Problem, healthcheck.Unknown)[0]
 	}
 	return ""
 }
 
 // status returns the health status that the broker would report about itself.
-func (n *node) status(b *meta.Broker) verdict.Broker {
-	s := verdict.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
+func (n *node) status(b *meta.Broker) healthcheck.Broker {
+	s := healthcheck.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
 	if n.isDown() {
 		s.Silent = "nothing answers"
 		return s
 	}
 	s.NoController = n.quorum.Leader() == kafka.NoBroker
-	s.Checks = []verdict.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.shutdown == nil},
+	s.Checks = []healthcheck.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.shutdown == nil},
 		{Name: "logs", OK: len(n.damage) == 0}}
 	if n.dir.Full() {
-		s.Checks = append(s.Checks, verdict.Check{Name: "disk space", Cause: verdict.DiskFull})
+		s.Checks = append(s.Checks, healthcheck.Check{Name: "disk space", Cause: healthcheck.DiskFull})
 	}
 	if n.hang.isNoticed() {
-		s.Checks = []verdict.Check{verdict.HangingDisk(dataDir, n.hang.watch.Hangs())}
+		s.Checks = []healthcheck.Check{healthcheck.HangingDisk(dataDir, n.hang.watch.Hangs())}
 	}
 	return s
 }

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -83,7 +83,7 @@ func (s *seek) try() {
 		tool.assigned = append(tool.assigned, &ownedPartition{position: w.drawEarlier(w.load.partition(i), mark.processed)})
 	}
 	c := tool.newCommit()
-	tool.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
+	tool.conn.request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) { h.commit(c, reply) }, func(a groupReply) {
 		if g.check.answered(c, a.Outcome) {
 			w.happened(soughtBack, "%q, by %s", g.name, c.label)
 			return

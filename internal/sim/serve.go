@@ -7,8 +7,8 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/serving/session"
 	"holdfast/internal/storage/log"
 )
@@ -33,7 +33,7 @@ func (n *node) serve(from kafka.BrokerID, version int16, body []byte, reply func
 		n.w.find("a fetch of broker %d cannot be read: %v", from, err)
 	}
 	n.fullFollowers.Set(from, f.q.DiskFull)
-	n.fills.SetFollower(from, unread.Fill(f.q.DiskFill))
+	n.fills.SetFollower(from, groupretention.Fill(f.q.DiskFill))
 	for _, t := range f.q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}

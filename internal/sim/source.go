@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -103,15 +103,15 @@ func (s *sourceLog) losePower() {
 }
 
 // fetch returns up to `most` batches from the offset `from`, as for a read_committed Fetch.
-func (s *sourceLog) fetch(from kafka.Offset, most int) source.Fetched {
-	f := source.Fetched{Start: s.start, Stable: s.end(), End: s.end(), OutOfRange: from < s.start || from > s.end()}
+func (s *sourceLog) fetch(from kafka.Offset, most int) mirrorsource.Fetched {
+	f := mirrorsource.Fetched{Start: s.start, Stable: s.end(), End: s.end(), OutOfRange: from < s.start || from > s.end()}
 	for _, b := range s.batches {
 		if f.OutOfRange || b.End() <= from || most == 0 {
 			continue
 		}
 		f.Batches, most = append(f.Batches, b.bytes...), most-1
 		if b.hidden && !b.Attributes.Control() {
-			f.Aborted = append(f.Aborted, source.Aborted{Producer: b.ProducerID, First: b.BaseOffset})
+			f.Aborted = append(f.Aborted, mirrorsource.Aborted{Producer: b.ProducerID, First: b.BaseOffset})
 		}
 	}
 	return f

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -74,7 +74,7 @@ func (x *transactions) coordinatorBy(n *node, id string) *node {
 	if n == nil || n.hang.rejectsClients() {
 		return nil
 	}
-	p, ok := n.quorum.Image().Partition(kafka.TopicIDPartition{TopicID: x.topic, Partition: host.PartitionOf(id, shards)})
+	p, ok := n.quorum.Image().Partition(kafka.TopicIDPartition{TopicID: x.topic, Partition: coordruntime.PartitionOf(id, shards)})
 	if !ok {
 		return nil
 	}

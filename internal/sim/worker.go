@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	joining "holdfast/internal/coordinator/consumer"
-	dispatching "holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/host"
-	queued "holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/coordruntime"
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -37,7 +37,7 @@ type shareSession struct {
 	held  []heldRange
 	busy  bool
 
-	conn          dispatching.Connection
+	conn          sharepartitionsvc.Connection
 	life          int // life identifies the broker process at the other end of the connection.
 	sent, arrived int
 }
@@ -45,7 +45,7 @@ type shareSession struct {
 // heldRange is a range of records whose acquisition locks a share consumer believes it holds.
 type heldRange struct {
 	id kafka.TopicIDPartition
-	queued.Range
+	sharepartition.Range
 }
 
 const (
@@ -90,9 +90,9 @@ func (k *shareConsumer) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbe
 	} else if epoch == 0 {
 		return // The topic has been purged, so there is nothing to subscribe to.
 	}
-	k.conn.request(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
-		h.call(func(w *purgatory.Waiter) *host.Ticket {
-			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
+	k.conn.request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) {
+		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket {
+			return h.ShareHeartbeat(w, groupconsumer.Caller{ClientID: k.name}, &q)
 		}, reply)
 	}, func(a groupReply) {
 		r, _ := a.Value.(*wire.ShareGroupHeartbeatResponse) // r is nil if the request failed.
@@ -205,21 +205,21 @@ func (l *shareSession) holdsPoison() bool {
 
 // request builds a request that acknowledges or renews all records held on the session, and usually also fetches
 // more.
-func (k *shareConsumer) request(l *shareSession) dispatching.Request {
+func (k *shareConsumer) request(l *shareSession) sharepartitionsvc.Request {
 	w := k.w
-	r := dispatching.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
+	r := sharepartitionsvc.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
 		Renews: len(l.held) > 0 && !w.healing && w.chance(6)}
 	if !r.Renews && (len(l.held) == 0 || !w.chance(5)) {
-		r.Fetch = &dispatching.Fetch{Records: 20 + w.r.IntN(shareInFlight), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
+		r.Fetch = &sharepartitionsvc.Fetch{Records: 20 + w.r.IntN(shareInFlight), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
 	}
 	for i := range max(len(k.leaders), w.plan.partitions) {
-		named := dispatching.RequestPartition{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
+		named := sharepartitionsvc.RequestPartition{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
 		for _, h := range l.held {
 			if h.id == named.TopicIDPartition {
 				named.Acks = append(named.Acks, k.acknowledge(h.Range, r.Renews))
 			}
 		}
-		slices.SortFunc(named.Acks, func(a, b queued.Ack) int { return int(a.First - b.First) })
+		slices.SortFunc(named.Acks, func(a, b sharepartition.Ack) int { return int(a.First - b.First) })
 		if len(named.Acks) > 0 || r.Fetch != nil && i < len(k.leaders) && k.leaders[i] == l.to {
 			r.Partitions = append(r.Partitions, named)
 		}
@@ -233,27 +233,27 @@ func (k *shareConsumer) request(l *shareSession) dispatching.Request {
 	return r
 }
 
-func (k *shareConsumer) acknowledge(r queued.Range, renews bool) queued.Ack {
-	a := queued.Ack{First: r.First, Last: r.End - 1}
+func (k *shareConsumer) acknowledge(r sharepartition.Range, renews bool) sharepartition.Ack {
+	a := sharepartition.Ack{First: r.First, Last: r.End - 1}
 	if renews {
-		a.Types = []queued.AckType{queued.Renew}
+		a.Types = []sharepartition.AckType{sharepartition.Renew}
 		return a
 	}
 	releases := !k.w.healing && k.w.chance(4)
 	for o := r.First; o < r.End; o++ {
 		switch {
 		case isBadRecord(o), isPoison(o):
-			a.Types = append(a.Types, queued.Reject)
+			a.Types = append(a.Types, sharepartition.Reject)
 		case releases && k.w.chance(25):
-			a.Types = append(a.Types, queued.Release)
+			a.Types = append(a.Types, sharepartition.Release)
 		default:
-			a.Types = append(a.Types, queued.Accept)
+			a.Types = append(a.Types, sharepartition.Accept)
 		}
 	}
 	return a
 }
 
-func (k *shareConsumer) send(l *shareSession, r dispatching.Request) {
+func (k *shareConsumer) send(l *shareSession, r sharepartitionsvc.Request) {
 	l.sent++
 	l.busy, l.epoch = true, l.epoch+1
 	number := l.sent

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 )
 
 var forcedClaim = archivecall.Call{Kind: archivecall.Claim, Force: true}
@@ -108,7 +108,7 @@ func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
 				if len(w.stored(hidden+".point")) == 0 {
 					t.Fatal("the only point with the offsets 6 to 8 has expired")
 				}
-				if said := fmt.Sprint(backups.Findings(w.state())); !strings.Contains(said, hidden) ||
+				if said := fmt.Sprint(archivestatus.Findings(w.state())); !strings.Contains(said, hidden) ||
 					!strings.Contains(said, "archive claim --force") {
 					t.Errorf("health says %s", said)
 				}

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 )
@@ -66,7 +66,7 @@ func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 		if s := v.state(); s.Age > 10*time.Second || s.Points > 4 || len(v.storedIn(dir)) == 0 {
 			t.Fatalf("with %d objects left, the newest of %d points began %v ago", len(v.storedIn(dir)), s.Points, s.Age)
 		}
-		v.awaitTrouble(backups.Deleting, trouble.Passing)
+		v.awaitTrouble(archivestatus.Deleting, trouble.Passing)
 		left := v.deletion(archivecall.PurgedTopics).Left
 		v.boxes[0].kill(1)
 		v.startAll()
@@ -99,7 +99,7 @@ func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 		}
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("all others go", func() bool { return len(v.stored(".chunk"))+len(v.stored(".manifest")) == len(locked)-1 })
-		v.awaitTrouble(backups.Undeleted, trouble.Warning)
+		v.awaitTrouble(archivestatus.Undeleted, trouble.Warning)
 		for _, of := range []archivecall.DeletionKind{archivecall.ExpiredPoints, archivecall.PurgedTopics, archivecall.OldObjects} {
 			if d := v.deletion(of); d.Error == nil || d.Left == 0 {
 				t.Errorf("the status says of %s: %+v", of, d)
@@ -141,7 +141,7 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 		v.store.Inject(vfs.Fault{Op: vfs.OpRemove})
 		v.setForAll(config.ArchiveHistoryKey, "120000")
 		<-time.After(5 * time.Minute)
-		v.awaitTrouble(backups.Undeleted, trouble.Warning)
+		v.awaitTrouble(archivestatus.Undeleted, trouble.Warning)
 		var listings atomic.Int64
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpList && strings.HasSuffix(name, "/points") {
@@ -151,8 +151,8 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 		})
 		<-time.After(5 * time.Minute)
 		s, listed := v.state(), len(v.stored(".point"))
-		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || trouble.HasProblem(backups.Findings(s)) {
-			t.Errorf("the metadata has %d of %d points, the newest began %v ago: %v", s.Points, listed, s.Age, backups.Findings(s))
+		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || trouble.HasProblem(archivestatus.Findings(s)) {
+			t.Errorf("the metadata has %d of %d points, the newest began %v ago: %v", s.Points, listed, s.Age, archivestatus.Findings(s))
 		}
 		if perPoint := listings.Load() / 60; perPoint > 4 {
 			t.Errorf("the points are listed %d times for each", perPoint)
@@ -178,10 +178,10 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 					heal := spoil(v, names[len(names)-1])
 					v.setForAll(config.ArchiveHistoryKey, "0")
 					<-time.After(12 * time.Minute)
-					if !slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
-						return t.Cause == backups.Undeleted || t.Cause == backups.ExpiryBlocked
+					if !slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
+						return t.Cause == archivestatus.Undeleted || t.Cause == archivestatus.ExpiryBlocked
 					}) {
-						t.Errorf("health does not say that nothing is deleted: %v", backups.Findings(v.state()))
+						t.Errorf("health does not say that nothing is deleted: %v", archivestatus.Findings(v.state()))
 					}
 					heal()
 					if left := v.stored(""); slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(left, name) }) {
@@ -201,7 +201,7 @@ func TestArchive_InitReplacesAClaimThatCannotBeRead(t *testing.T) {
 		v.pointBeforeATrim()
 		v.must(v.store.Spoil(v.stored(".claim")[0], 0))
 		v.setForAll(config.ArchiveHistoryKey, "0")
-		v.awaitTrouble(backups.Undeleted, trouble.Warning)
+		v.awaitTrouble(archivestatus.Undeleted, trouble.Warning)
 		v.call(archivecall.Call{Kind: archivecall.Init})
 		v.eventually("the old chunk goes", func() bool { return len(v.stored(".chunk")) == 1 })
 		v.awaitNoTrouble()

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -45,11 +45,11 @@ func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 		land()
 		for who, x := range map[string]vault{"the owner": v, "another cluster": v.another(1)} {
 			points := x.listed()
-			if p := points[0]; p.Point != late || backups.StateText(p.Head, p.Health) != "expired" {
-				t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Health))
+			if p := points[0]; p.Point != late || archivestatus.StateText(p.Head, p.Health) != "expired" {
+				t.Errorf("%s lists %s as %s", who, p.Point, archivestatus.StateText(p.Head, p.Health))
 			}
-			if p := points[1]; backups.StateText(p.Head, p.Health) != "complete" {
-				t.Errorf("%s lists the oldest kept point as %s", who, backups.StateText(p.Head, p.Health))
+			if p := points[1]; archivestatus.StateText(p.Head, p.Health) != "complete" {
+				t.Errorf("%s lists the oldest kept point as %s", who, archivestatus.StateText(p.Head, p.Health))
 			}
 			if plan := x.call(restoreOrders).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), "has expired") || plan.Number != 0 {
 				t.Errorf("%s restores it: %+v", who, plan)
@@ -76,7 +76,7 @@ func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 				drill.startAll()
 			}
 			drill.awaitCause("expired")
-			said := fmt.Sprint(backups.Findings(drill.state()))
+			said := fmt.Sprint(archivestatus.Findings(drill.state()))
 			if !strings.Contains(said, "has expired") || !strings.Contains(said, "a later point") || strings.Contains(said, "Put the") {
 				t.Errorf("health says %s", said)
 			}

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -44,7 +44,7 @@ func (h heir) expireAdopted() {
 func (v vault) awaitSaid(texts ...string) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("health says %q", texts), func() bool {
-		return slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
+		return slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
 			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Cure, text) })
 		})
 	})
@@ -52,11 +52,11 @@ func (v vault) awaitSaid(texts ...string) {
 
 func (v vault) wantExpired(who, point string) {
 	v.t.Helper()
-	if p := v.listed()[0]; p.Point != point || backups.StateText(p.Head, p.Health) != "expired" {
-		v.t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Health))
+	if p := v.listed()[0]; p.Point != point || archivestatus.StateText(p.Head, p.Health) != "expired" {
+		v.t.Errorf("%s lists %s as %s", who, p.Point, archivestatus.StateText(p.Head, p.Health))
 	}
 	shown := v.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
-	if state := backups.StateText(*shown.Point, shown.Health); state != "expired" {
+	if state := archivestatus.StateText(*shown.Point, shown.Health); state != "expired" {
 		v.t.Errorf("%s shows %s as %s", who, point, state)
 	}
 }

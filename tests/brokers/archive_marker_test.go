@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -22,7 +22,7 @@ var (
 )
 
 // withLostMarker runs a test for each way to lose it, on an archive with one point of three records.
-func withLostMarker(t *testing.T, test func(v vault, point catalog.Head, lose func())) {
+func withLostMarker(t *testing.T, test func(v vault, point archive.Head, lose func())) {
 	for name, lose := range map[string]func(store *vfs.Mem, marker string) error{
 		"deleted":    (*vfs.Mem).Remove,
 		"emptied":    func(store *vfs.Mem, marker string) error { return vfs.WriteFile(store, marker, nil) },
@@ -62,7 +62,7 @@ func (v vault) wantBackupsToGoOn() {
 }
 
 func TestArchive_TheControllerPutsTheMarkerBack(t *testing.T) {
-	withLostMarker(t, func(v vault, _ catalog.Head, lose func()) {
+	withLostMarker(t, func(v vault, _ archive.Head, lose func()) {
 		lose()
 		v.wantFailure(checkCall, objects.NoMarker, "`holdfast archive init`")
 		<-time.After(70 * time.Second)
@@ -72,7 +72,7 @@ func TestArchive_TheControllerPutsTheMarkerBack(t *testing.T) {
 }
 
 func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
-	withLostMarker(t, func(v vault, _ catalog.Head, lose func()) {
+	withLostMarker(t, func(v vault, _ archive.Head, lose func()) {
 		v.removeAll(v.point().Point + ".point")
 		lose()
 		v.awaitTrouble(objects.NoMarker, trouble.Warning)
@@ -82,7 +82,7 @@ func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
 }
 
 func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
-	withLostMarker(t, func(v vault, point catalog.Head, lose func()) {
+	withLostMarker(t, func(v vault, point archive.Head, lose func()) {
 		want := v.records("orders")
 		v.stopAll()
 		lose()

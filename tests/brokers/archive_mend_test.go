@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/catalog"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 )
@@ -25,7 +25,7 @@ func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
 		v.topic("orders", 1)
-		for n := range 2*catalog.PageChunks + 2 {
+		for n := range 2*archive.PageChunks + 2 {
 			v.produce(v.admin, "orders", 0, n, n+1)
 			v.point()
 		}
@@ -45,7 +45,7 @@ func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 			if len(chunks) != 1 || len(pages) != c.pages || !slices.Contains(v.stored(""), c.name) {
 				t.Errorf("%s: new are %q and %q", c.what, chunks, pages)
 			}
-			if size, err := v.store.Stat(chunks[0]); err != nil || size.Size > 100*catalog.PageChunks || c.pages == 0 && size.Size > 200 {
+			if size, err := v.store.Stat(chunks[0]); err != nil || size.Size > 100*archive.PageChunks || c.pages == 0 && size.Size > 200 {
 				t.Errorf("%s: the new chunk has %d bytes, %v", c.what, size.Size, err)
 			}
 		}
@@ -72,7 +72,7 @@ func TestMend_AStoreThatLosesAllGetsFewCopies(t *testing.T) {
 		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.chunk"})
 		v.produce(v.admin, "orders", 0, 0, 3)
 		<-time.After(30 * time.Minute)
-		v.awaitTrouble(backups.Stale, trouble.Problem)
+		v.awaitTrouble(archivestatus.Stale, trouble.Problem)
 		if n := len(v.stored(".chunk")); n < 3 || n > 7 {
 			t.Errorf("the store has %d copies", n)
 		}
@@ -97,7 +97,7 @@ func TestSound_ReadingKeepsToItsBudgetAndOutlastsTheController(t *testing.T) {
 		if read, took := v.state().Brokers[0].ReadBytes, time.Since(began); float64(read) > budget*took.Seconds()+5<<20 {
 			t.Errorf("%d bytes were read in %v", read, took)
 		}
-		if listed := v.listed(); !strings.HasSuffix(backups.ReadText(listed[len(listed)-1].Health, nil), "%") {
+		if listed := v.listed(); !strings.HasSuffix(archivestatus.ReadText(listed[len(listed)-1].Health, nil), "%") {
 			t.Errorf("%+v", listed[len(listed)-1].Health)
 		}
 		v.boxes[0].kill(1)

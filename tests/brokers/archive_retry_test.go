@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -175,8 +175,8 @@ func TestArchive_AManifestWaitsForTheController(t *testing.T) {
 // plantLeftover stores a chunk as an upload does that ends with its process. Its version is that of the only manifest, and so many more.
 func (v vault) plantLeftover(ahead int64, size int) (name string) {
 	manifest := v.stored(".manifest")[0]
-	version, _ := catalog.VersionOf(path.Base(manifest))
-	name = path.Join(path.Dir(manifest), catalog.Name(version+ahead, 7, catalog.KindChunk))
+	version, _ := archive.VersionOf(path.Base(manifest))
+	name = path.Join(path.Dir(manifest), archive.Name(version+ahead, 7, archive.KindChunk))
 	v.must(vfs.WriteFile(v.store, name, make([]byte, size)))
 	return name
 }
@@ -253,7 +253,7 @@ func TestArchive_PartitionsWhosePutsFailStopNoOther(t *testing.T) {
 			v.topic(topic, partitions)
 		}
 		v.point()
-		var locked catalog.TopicID
+		var locked archive.TopicID
 		for _, x := range v.call(archivecall.Call{Kind: archivecall.Show, Topics: []string{"locked"}}).Topics {
 			locked = x.ID
 		}

@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/auth"
@@ -108,11 +108,11 @@ func (v vault) eventually(what string, done func() bool) {
 		}
 		<-time.After(250 * time.Millisecond)
 	}
-	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, backups.Findings(v.state()))
+	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, archivestatus.Findings(v.state()))
 }
 
 // anyPoint returns one that begins after now.
-func (v vault) anyPoint() catalog.Head {
+func (v vault) anyPoint() archive.Head {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
 	v.eventually("a point is made", func() bool {
@@ -123,7 +123,7 @@ func (v vault) anyPoint() catalog.Head {
 	return *answer.Point
 }
 
-func (v vault) point() catalog.Head {
+func (v vault) point() archive.Head {
 	v.t.Helper()
 	h := v.anyPoint()
 	if !h.IsComplete() {
@@ -173,7 +173,7 @@ func (v vault) wantRestored(topic, point string, want []string) {
 func (v vault) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
-		return slices.ContainsFunc(backups.Findings(v.state()), func(t backups.Finding) bool {
+		return slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
 			return t.Cause == cause && t.Severity == severity
 		})
 	})
@@ -183,7 +183,7 @@ func (v vault) awaitNoTrouble() {
 	v.t.Helper()
 	v.eventually("all troubles end", func() bool {
 		s := v.state()
-		return s.Watch != nil && len(backups.Findings(s)) == 0
+		return s.Watch != nil && len(archivestatus.Findings(s)) == 0
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -65,7 +65,7 @@ func (v vault) awaitVerdicts(want string) {
 		}
 		<-time.After(250 * time.Millisecond)
 	}
-	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, backups.Findings(v.state()))
+	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, archivestatus.Findings(v.state()))
 }
 
 // threeLots leaves the points 1 to 4, which have 0 to 3 chunks of orders.
@@ -90,7 +90,7 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 					v := startVault(t, 1, config.ArchiveScrubKey, "60000")
 					v.threeLots()
 					spoil(v, v.stored(c.kind)[c.which])
-					v.awaitTrouble(backups.Damaged, trouble.Warning)
+					v.awaitTrouble(archivestatus.Damaged, trouble.Warning)
 					v.wantRestored("orders", v.soundPoint(), v.records("orders"))
 					v.awaitVerdicts(c.want)
 				})
@@ -123,7 +123,7 @@ func TestSound_AListingComparesSizes(t *testing.T) {
 			name := v.stored(kind)[1]
 			content, err := vfs.ReadFile(v.store, name, 1<<20)
 			v.must(errors.Join(err, vfs.WritePrivateFile(v.store, name, content[:len(content)-1])))
-			v.awaitTrouble(backups.Damaged, trouble.Warning)
+			v.awaitTrouble(archivestatus.Damaged, trouble.Warning)
 		})
 	}
 }
@@ -296,7 +296,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		v.setForAll(config.ArchiveIntervalKey, "5000")
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(2 * time.Minute)
-		v.awaitTrouble(backups.ExpiryBlocked, trouble.Warning)
+		v.awaitTrouble(archivestatus.ExpiryBlocked, trouble.Warning)
 		if oldest := v.listed()[0]; v.reading().Verified != oldest.Point || oldest.Health.Verdict != archivecall.VerdictVerified {
 			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/ops/trouble"
@@ -104,24 +104,24 @@ func TestArchive_ProbesDoNotPileUp(t *testing.T) {
 		v := startVault(t, 1)
 		v.topic("orders", 1)
 		allow, heal := v.store.Inject(keepsProbes), v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
-		v.leaveProbes(archive.RetryProbesMax - 3)
+		v.leaveProbes(archivestore.RetryProbesMax - 3)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.call(archivecall.Call{Kind: archivecall.Point})
 		<-time.After(10 * time.Minute)
-		if n := v.probes(); n != archive.RetryProbesMax {
+		if n := v.probes(); n != archivestore.RetryProbesMax {
 			t.Errorf("the retries have left %d probes", n)
 		}
 		heal()
 		v.point()
-		v.leaveProbes(archive.CommandProbesMax)
+		v.leaveProbes(archivestore.CommandProbesMax)
 		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "writing was not tried")
 		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "the same store was not tried")
-		if n := v.probes(); n != archive.CommandProbesMax {
+		if n := v.probes(); n != archivestore.CommandProbesMax {
 			t.Errorf("the checks have left %d probes", n)
 		}
 		allow()
 		v.call(archivecall.Call{Kind: archivecall.Check})
-		if n := v.probes(); n > archive.RetryProbesMax {
+		if n := v.probes(); n > archivestore.RetryProbesMax {
 			t.Errorf("%d probes stay although the store deletes again", n)
 		}
 	})

@@ -16,7 +16,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -152,7 +152,7 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 			t.Fatalf("%+v", h)
 		}
 		v.awaitTrouble(archivecall.Incomplete, trouble.Warning)
-		v.awaitTrouble(backups.Stale, trouble.Problem)
+		v.awaitTrouble(archivestatus.Stale, trouble.Problem)
 		call := restoreAs("orders", "part", h.Point)
 		if plan := v.call(call).Plan; len(plan.Obstacles) != 1 || len(plan.Topics[0].Incomplete) != 1 {
 			t.Fatalf("%+v", plan)
@@ -219,7 +219,7 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 					t.Errorf("a producer has waited %v", slowest)
 				}
 				v.awaitTrouble(cause, trouble.Warning)
-				v.awaitTrouble(backups.Stale, trouble.Problem)
+				v.awaitTrouble(archivestatus.Stale, trouble.Problem)
 				v.wantFailure(archivecall.Call{Kind: archivecall.Check}, cause, "broker 1")
 				v.stopAll()
 				v.startAll()
@@ -241,7 +241,7 @@ func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 		v.boxes[1].extra = []config.Setting{setting("archive.url", "/own")}
 		v.begin()
 		v.wantFailure(archivecall.Call{Kind: archivecall.Init}, objects.NoStore, "cannot use the store")
-		v.awaitTrouble(backups.NotBegun, trouble.Warning)
+		v.awaitTrouble(archivestatus.NotBegun, trouble.Warning)
 		v.must(v.boxes[1].stop())
 		v.boxes[1].extra = nil
 		v.startAll()
@@ -305,7 +305,7 @@ func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
 		v.must(v.store.Remove(v.stored(".chunk")[0]))
-		v.awaitTrouble(backups.Damaged, trouble.Warning)
+		v.awaitTrouble(archivestatus.Damaged, trouble.Warning)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
 	})
 }
@@ -410,14 +410,14 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				w.begin()
 				w.setForAll(config.DeletionPausedKey, "false")
 				w.setForAll(config.ArchiveHistoryKey, "0")
-				w.awaitTrouble(backups.NotOwner, trouble.Problem)
+				w.awaitTrouble(archivestatus.NotOwner, trouble.Problem)
 				<-time.After(time.Minute)
 				if got := w.state().Ownership; got != ownership {
 					t.Errorf("the copy is %s", got)
 				}
 				w.wantFailure(archivecall.Call{Kind: archivecall.Point}, archivecall.Refused, "archive claim")
 				if ownership == "conflict" {
-					v.awaitTrouble(backups.NotOwner, trouble.Problem)
+					v.awaitTrouble(archivestatus.NotOwner, trouble.Problem)
 					v.wantFailure(restoreAs("orders", "copy", ""), archivecall.Refused, "--point")
 					v.call(archivecall.Call{Kind: archivecall.Claim})
 				}
@@ -543,7 +543,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		p.open("open", "orders")
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
-		v.awaitTrouble(backups.ExpiryBlocked, trouble.Warning)
+		v.awaitTrouble(archivestatus.ExpiryBlocked, trouble.Warning)
 		points := v.call(archivecall.Call{Kind: archivecall.List}).Points
 		if len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 )
@@ -39,7 +39,7 @@ func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
 			if <-time.After(time.Minute); v.reading().Unread == 0 {
 				t.Fatal("a point is read back beside the restore")
 			}
-			v.awaitTrouble(backups.Yielding, trouble.Passing)
+			v.awaitTrouble(archivestatus.Yielding, trouble.Passing)
 			v.eventually("the point is read back", func() bool { return v.reading().Unread == 0 })
 			<-time.After(time.Minute)
 		}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 )
 
 // startChain has the group billing, which has read four of ten records in a, and writes to invoices. Both have mirrors.
@@ -32,7 +32,7 @@ func (s sites) only(topics string, groups ...string) cutover.Promotion {
 	return cutover.Promotion{Topics: choice, Groups: groups, Idle: time.Second}
 }
 
-func (s sites) wantRefusedFor(r cutover.Promotion, cause source.Cause) *cutover.PromotionPlan {
+func (s sites) wantRefusedFor(r cutover.Promotion, cause mirrorsource.Cause) *cutover.PromotionPlan {
 	s.t.Helper()
 	p := s.carryOut(r, s.plan(r))
 	if p.Promoted || !slices.ContainsFunc(p.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == cause }) {
@@ -72,13 +72,13 @@ func TestBorder_ANamedGroupMovesWithItsResultsOrNothingDoes(t *testing.T) {
 		job.commit("first", "invoices")
 		job.open("note", "rates")
 		job.commitOffset(2, "billing", 7)
-		s.wantRefusedFor(r, mirrored.OpenTransaction)
+		s.wantRefusedFor(r, mirrorstatus.OpenTransaction)
 		job.mustEnd(kgo.TryCommit)
 
 		upstream := s.there.producer("shop", kgo.TransactionTimeout(10*time.Minute))
 		upstream.open("read before it is committed", "a")
 		s.there.seek("billing", "a", 11)
-		s.wantRefusedFor(r, mirrored.OpenTransaction)
+		s.wantRefusedFor(r, mirrorstatus.OpenTransaction)
 		s.wantPosition("billing", "a", -1)
 		upstream.mustEnd(kgo.TryCommit)
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/protocol/kafka"
 )
@@ -80,7 +80,7 @@ func TestHistory_AGroupMovesNoFurtherThanBothSidesAgree(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			s, lose := startTwenty(t)
 			lose(start)
-			s.awaitTrouble("orders", source.Diverged)
+			s.awaitTrouble("orders", mirrorsource.Diverged)
 			s.there.seek("billing", "orders", 15)
 			s.wantPromoted(forced)
 			wantParted(t, s.moveGroup("billing"), 15, want)

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 )
 
@@ -137,7 +137,7 @@ func TestSteps_CopyingAnewSetsNoGroupBack(t *testing.T) {
 		s.here.seek("billing", "orders", 9)
 		member := s.here.member("billing", "orders")
 		s.deleteMirror("orders")
-		if err := createMirrors(t.Context(), s.link()); source.ErrorOf(err) == nil || s.mirrorOf("orders").Name != "" {
+		if err := createMirrors(t.Context(), s.link()); mirrorsource.ErrorOf(err) == nil || s.mirrorOf("orders").Name != "" {
 			t.Fatalf("a running group would read the new copy from its start: %v", err)
 		}
 		member.Close()
@@ -180,7 +180,7 @@ func TestSteps_ANewCopyOfOtherRecordsIsReadFromWhereTheyPart(t *testing.T) {
 		s.there.startAll()
 		s.write("orders", 100, 105)
 		s.here.startAll()
-		s.awaitTrouble("orders", source.Diverged)
+		s.awaitTrouble("orders", mirrorsource.Diverged)
 		<-time.After(5 * time.Second) // until the leader has had that stored
 		s.deleteMirror("orders")
 		plan, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -54,7 +54,7 @@ func (s sites) wantPromoted(r cutover.Promotion) *cutover.PromotionPlan {
 }
 
 // wantRefused demands that a plan, when it is carried out, meets an obstacle and leaves the mirrors as they are.
-func (s sites) wantRefused(p *cutover.PromotionPlan, cause source.Cause) {
+func (s sites) wantRefused(p *cutover.PromotionPlan, cause mirrorsource.Cause) {
 	s.t.Helper()
 	s.carryOut(planned, p)
 	if !slices.ContainsFunc(p.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == cause }) ||
@@ -142,7 +142,7 @@ func TestCutover_RefusesASourceThatIsNotAtRest(t *testing.T) {
 
 		open := s.there.producer("shop", kgo.TransactionTimeout(10*time.Minute))
 		open.open("late", "orders")
-		s.wantRefused(s.plan(planned), mirrored.OpenTransaction)
+		s.wantRefused(s.plan(planned), mirrorstatus.OpenTransaction)
 		open.mustEnd(kgo.TryAbort)
 		s.wantEqual("orders", 12)
 
@@ -170,7 +170,7 @@ func TestCutover_WaitsForPartitionsSettingsAndRoom(t *testing.T) {
 		if p, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{}); err != nil || !p.Room.IsShort() {
 			t.Errorf("on a full disk: %+v, %v", p.Room, err)
 		}
-		s.wantRefused(s.plan(planned), source.Refused)
+		s.wantRefused(s.plan(planned), mirrorsource.Refused)
 		disk.SetCapacity(total)
 		s.awaitEnd("orders", 12)
 
@@ -192,7 +192,7 @@ func TestCutover_MovesAGroupOnceAndNeverBack(t *testing.T) {
 		s := startOrders(t, 1)
 		for _, f := range []*txnFlock{s.there, s.here} {
 			member := f.member("billing", "orders")
-			if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != source.HasMembers {
+			if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != mirrorsource.HasMembers {
 				t.Errorf("with a member: %+v", m)
 			}
 			member.Close()
@@ -269,12 +269,12 @@ func TestCutover_KeepsADivergedCopyOnlyByForce(t *testing.T) {
 		s.there.startAll()
 		s.write("orders", 100, 105)
 		s.here.startAll()
-		s.awaitTrouble("orders", source.Diverged)
+		s.awaitTrouble("orders", mirrorsource.Diverged)
 		if c := s.verify()[0]; c.Records != 10 || c.Differences != 2 || c.First[0].Offset != 10 {
 			t.Errorf("%+v", c)
 		}
-		s.wantRefused(s.plan(planned), source.Diverged)
-		if p := s.wantPromoted(cutover.Promotion{Force: true, Skip: 20}); len(p.Missing) != 1 || p.Missing[0].Cause != source.Diverged {
+		s.wantRefused(s.plan(planned), mirrorsource.Diverged)
+		if p := s.wantPromoted(cutover.Promotion{Force: true, Skip: 20}); len(p.Missing) != 1 || p.Missing[0].Cause != mirrorsource.Diverged {
 			t.Errorf("missing: %v", p.Missing)
 		}
 		s.wantNextOffset("orders", 32)
@@ -289,13 +289,13 @@ func TestCutover_RefusesAnotherCluster(t *testing.T) {
 		b.kill(1)
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
-		s.awaitTrouble("orders", source.OtherCluster)
+		s.awaitTrouble("orders", mirrorsource.OtherCluster)
 		_, copied := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 		_, verified := s.link().Verify(t.Context(), cutover.TopicSelector{})
 		_, moved := s.link().PlanGroups(t.Context(), []string{"billing"})
 		_, promoted := s.link().PlanPromotion(t.Context(), planned)
 		for i, err := range []error{copied, verified, moved, promoted} {
-			if err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
+			if err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.OtherCluster {
 				t.Errorf("command %d: %v", i, err)
 			}
 		}
@@ -365,8 +365,8 @@ func TestCutover_APlannedChangeOfSiteLosesNothing(t *testing.T) {
 		s.there.seek("billing", "orders", 8)
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
 		s.awaitRounds()
-		s.wantRefused(s.plan(planned), source.NameTaken)
-		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != source.Refused {
+		s.wantRefused(s.plan(planned), mirrorsource.NameTaken)
+		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != mirrorsource.Refused {
 			t.Errorf("a group of a standby: %+v", m)
 		}
 		if _, err := kadm.NewClient(s.here.admin).DeleteTopic(t.Context(), "taken"); err != nil {
@@ -406,7 +406,7 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 		if r, err := s.link().Check(t.Context(), cutover.TopicSelector{}); err != nil || r.Count(cutover.Problem) != 1 {
 			t.Errorf("the check of a silent source: %+v, %v", r, err)
 		}
-		if _, err := s.link().PlanPromotion(t.Context(), planned); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
+		if _, err := s.link().PlanPromotion(t.Context(), planned); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
 			t.Errorf("without force: %v", err)
 		}
 		if p := s.plan(forced); p.Window < 10*time.Second {

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -22,7 +22,7 @@ func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 		y.cut()
 		h := y.hire("worker")
 		h.gets(100, "0-49x1")
-		h.says(queue.Accept, 0, 49, kafka.ErrNone)
+		h.says(sharepartition.Accept, 0, 49, kafka.ErrNone)
 		h.close()
 		y.gaps.must(y.boxes[1].stop())
 		y.gaps.must(y.boxes[2].start(y.t.Context()))
@@ -212,7 +212,7 @@ func restartBehind(t *testing.T, isPromoted bool) {
 		s.mirror("jobs")
 		s.wantValues("jobs", numbers(0, 2))
 		s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
-			Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "jobs", Offset: 60, Share: true}}}}})
+			Commits: []mirrorsource.Group{{Name: "work", Commits: []mirrorsource.Commit{{Topic: "jobs", Offset: 60, Share: true}}}}})
 		s.here.seek("g", "jobs", 70)
 		s.here.stopAll()
 		s.here.startAll()

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// groupsMax is what the members of all groups may hold, see package coord.
+// groupsMax is what the members of all groups may hold, see package groupsvc.
 const groupsMax = 128 << 20
 
 func heapNow() int64 {

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -36,13 +36,13 @@ func growing(t *testing.T, seed uint64, brokers int, test func(grower), settings
 		defer f.stopAll()
 		g := grower{f, f.client(kgo.ProducerBatchCompression(kgo.NoCompression()))}
 		defer g.c.Close()
-		g.awaitPlan("all brokers", func(s planner.Status) bool { return upIn(s) == brokers })
+		g.awaitPlan("all brokers", func(s reassignment.Status) bool { return upIn(s) == brokers })
 		test(g)
 	})
 }
 
-func upIn(s planner.Status) int {
-	return len(slices.DeleteFunc(slices.Clone(s.Brokers), func(b planner.BrokerStatus) bool { return b.State != "up" }))
+func upIn(s reassignment.Status) int {
+	return len(slices.DeleteFunc(slices.Clone(s.Brokers), func(b reassignment.BrokerStatus) bool { return b.State != "up" }))
 }
 
 func (g grower) intend(intent int8, brokers ...kafka.BrokerID) error {
@@ -66,11 +66,11 @@ func (g grower) mustIntend(intent int8, brokers ...kafka.BrokerID) {
 	}
 }
 
-func (g grower) awaitPlan(what string, ok func(planner.Status) bool) (s planner.Status) {
+func (g grower) awaitPlan(what string, ok func(reassignment.Status) bool) (s reassignment.Status) {
 	g.t.Helper()
 	for range 600 {
 		body, err := reportOf(g.t, g.c, kafka.NoBroker, admin.MovesRoute)
-		if s = (planner.Status{}); err == nil && json.Unmarshal(body, &s) == nil && ok(s) {
+		if s = (reassignment.Status{}); err == nil && json.Unmarshal(body, &s) == nil && ok(s) {
 			return s
 		}
 		<-time.After(100 * time.Millisecond)
@@ -94,8 +94,8 @@ func (g grower) wantWarning(words string) {
 	}
 }
 
-func isEmptied(id kafka.BrokerID) func(planner.Status) bool {
-	return func(s planner.Status) bool { return s.Brokers[id-1].Now.Replicas == 0 }
+func isEmptied(id kafka.BrokerID) func(reassignment.Status) bool {
+	return func(s reassignment.Status) bool { return s.Brokers[id-1].Now.Replicas == 0 }
 }
 
 // fill writes so many records of 100 kB to partition 0.
@@ -158,7 +158,7 @@ func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
 		<-time.After(15 * time.Second)
 		g.wantWarning("the replicas of broker 5 are not replaced while several brokers are down")
 		g.mustIntend(wire.IntentDecommission, 4, 5)
-		g.awaitPlan("their removal", func(s planner.Status) bool { return len(s.Brokers) == 3 && s.Brokers[0].Now.Replicas == 5 })
+		g.awaitPlan("their removal", func(s reassignment.Status) bool { return len(s.Brokers) == 3 && s.Brokers[0].Now.Replicas == 5 })
 	}, "broker.replace.after.ms", "5000")
 }
 
@@ -168,9 +168,9 @@ func TestGrowth_ADrainIsTakenBack(t *testing.T) {
 		g.fill("orders", 0, 10)
 		before, from := g.replicas(kadm.NewClient(g.c), "orders"), g.follower("orders")
 		g.mustIntend(wire.IntentDrain, from.id)
-		g.awaitPlan("the move", func(s planner.Status) bool { return s.RunningCount == 1 && s.BytesLeft > 0 && s.SecondsLeft > 0 })
+		g.awaitPlan("the move", func(s reassignment.Status) bool { return s.RunningCount == 1 && s.BytesLeft > 0 && s.SecondsLeft > 0 })
 		g.mustIntend(wire.IntentCancelDrain, from.id)
-		g.awaitPlan("the cancel", func(s planner.Status) bool { return s.RunningCount == 0 })
+		g.awaitPlan("the cancel", func(s reassignment.Status) bool { return s.RunningCount == 0 })
 		<-time.After(time.Second)
 		if got := g.replicas(kadm.NewClient(g.c), "orders"); !slices.Equal(slices.Sorted(slices.Values(got)),
 			slices.Sorted(slices.Values(before))) {
@@ -194,14 +194,14 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 		if err := gone.stop(); err != nil {
 			g.t.Fatal(err)
 		}
-		g.awaitPlan("its removal", func(s planner.Status) bool { return len(s.Brokers) == 3 && slices.Contains(s.Retired, gone.id) })
+		g.awaitPlan("its removal", func(s reassignment.Status) bool { return len(s.Brokers) == 3 && slices.Contains(s.Retired, gone.id) })
 		if err := gone.start(context.Background()); err == nil || !strings.Contains(err.Error(), "was decommissioned") {
 			g.t.Fatalf("it starts again with: %v", err)
 		}
 		g.mustIntend(wire.IntentCancelDrain, gone.id)
 		g.startAll()
 		g.mustIntend(wire.IntentBalance)
-		g.awaitPlan("its share", func(s planner.Status) bool {
+		g.awaitPlan("its share", func(s reassignment.Status) bool {
 			return !s.Balancing && upIn(s) == 4 && s.Brokers[gone.id-1].Now.Replicas == 3
 		})
 		wantValues(g.t, g.readAll("orders", 0, 10), numbers(0, 10))
@@ -226,7 +226,7 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 			b.ground.Disk.SetCapacity((total - free) * 100 / 82)
 		}
 		refused(kerr.PolicyViolation, "no broker has room", 1)
-		g.awaitPlan("nothing to move", func(s planner.Status) bool {
+		g.awaitPlan("nothing to move", func(s reassignment.Status) bool {
 			return s.Brokers[0].Stage == meta.Staying.String() &&
 				s.RunningCount == 0
 		})
@@ -235,7 +235,7 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 
 func (g grower) deletedNames() (names []string) {
 	g.t.Helper()
-	var d planner.Deletions
+	var d reassignment.Deletions
 	body, err := reportOf(g.t, g.c, kafka.NoBroker, admin.DeletedRoute)
 	if err = errors.Join(err, json.Unmarshal(body, &d)); err != nil {
 		g.t.Fatal(err)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -25,11 +25,11 @@ func TestLevel12_Opens(t *testing.T) {
 		if m, err := metadata(c); err != nil || len(m.Topics) != 2 {
 			t.Errorf("topics %v, %v", m.Topics.Names(), err)
 		}
-		brokers := reportAs[planner.Status](t, c, 1, admin.MovesRoute).Brokers
+		brokers := reportAs[reassignment.Status](t, c, 1, admin.MovesRoute).Brokers
 		if len(brokers) != 2 || brokers[0].Stage != "staying" || brokers[1].Stage != "draining" {
 			t.Errorf("brokers %+v", brokers)
 		}
-		deleted := reportAs[planner.Deletions](t, c, 1, admin.DeletedRoute).Topics
+		deleted := reportAs[reassignment.Deletions](t, c, 1, admin.DeletedRoute).Topics
 		if len(deleted) != 1 || deleted[0].Topic != "orders" || !deleted[0].Reused {
 			t.Fatalf("deleted topics %+v", deleted)
 		}

@@ -3,7 +3,7 @@ package brokers_test
 import (
 	"testing"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // TestLevel16_Opens: a directory of feature level 16 opens with a standby, its group, and a topic that was promoted by force.
@@ -14,7 +14,7 @@ func TestLevel16_Opens(t *testing.T) {
 		unpackKept(t, s.here.boxes[0].ground.Disk, "testdata/level16/level16.tar.gz")
 		s.there.begin()
 		s.here.begin()
-		s.awaitTrouble("orders", source.OtherCluster)
+		s.awaitTrouble("orders", mirrorsource.OtherCluster)
 		if got := s.here.readAll("orders", 0, 3); got[0].Offset != 3 || s.status().Pattern != "orders" {
 			t.Errorf("the standby is %+v, and its first record %+v", s.status(), got[0])
 		}

@@ -3,7 +3,7 @@ package brokers_test
 import (
 	"testing"
 
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -21,7 +21,7 @@ func TestLevel18_Opens(t *testing.T) {
 		}
 		a := y.hire("a")
 		a.gets(10, "5-9x1")
-		a.says(queue.Reject, 5, 5, kafka.ErrNone)
+		a.says(sharepartition.Reject, 5, 5, kafka.ErrNone)
 		wantValues(t, y.readAll("dlq.work", 0, 1), []string{"5"})
 	})
 }

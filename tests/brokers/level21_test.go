@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // TestLevel21_Opens: a directory of feature level 21 opens with what its link has lost, left out and returned.
@@ -15,7 +15,7 @@ func TestLevel21_Opens(t *testing.T) {
 		unpackKept(t, s.here.boxes[0].ground.Disk, "testdata/level21/level21.tar.gz")
 		s.there.begin()
 		s.here.begin()
-		s.awaitTrouble("orders", source.OtherCluster)
+		s.awaitTrouble("orders", mirrorsource.OtherCluster)
 		s.awaitLosses("late-0 late 3 to 3 saved", "late-0 late 4 to 4 open", "orders-0 skipped 3 to 4 open",
 			"orders-0 unchecked 0 to 2 open")
 		s.wantValues("orders", []string{"0", "1", "2", "5"})

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
@@ -227,7 +227,7 @@ func (m *mesh) wantStop(through, stopped *box, refusal string) {
 			return err
 		}
 		v, replace := seen.CanStop(ids), seen.CanReplace(stopped.id)
-		if (v.Worst() == verdict.Warning) != (refusal == "") || !strings.Contains(fmt.Sprint(replace.Reasons), refusal) {
+		if (v.Worst() == healthcheck.Warning) != (refusal == "") || !strings.Contains(fmt.Sprint(replace.Reasons), refusal) {
 			m.t.Errorf("the stop of broker %d: %+v\nwant the refusal %q", stopped.id, v.Obstacles, refusal)
 		}
 		return nil

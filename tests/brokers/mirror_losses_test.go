@@ -13,7 +13,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -28,7 +28,7 @@ func (s sites) losses() []mirrorcall.Loss {
 
 func lossTexts(list []mirrorcall.Loss) (texts []string) {
 	for _, x := range list {
-		texts = append(texts, fmt.Sprintf("%s %s %s %s", mirrored.PartitionOf(x), x.Cause, mirrored.Offsets(x), x.State))
+		texts = append(texts, fmt.Sprintf("%s %s %s %s", mirrorstatus.PartitionOf(x), x.Cause, mirrorstatus.Offsets(x), x.State))
 	}
 	return texts
 }
@@ -146,7 +146,7 @@ func TestMirror_KeepsWhatItCouldNotCheck(t *testing.T) {
 		if c := s.verify()[0]; c.Unfinished == nil {
 			t.Errorf("it is called equal: %+v", c)
 		}
-		s.wantRefused(s.plan(planned), mirrored.UncheckedRecords)
+		s.wantRefused(s.plan(planned), mirrorstatus.UncheckedRecords)
 		if s.promote(mirrorcall.Promotion{}) == nil {
 			t.Error("the controller has promoted it")
 		}
@@ -265,7 +265,7 @@ func TestMirror_NamesLateWritesOfEveryPartition(t *testing.T) {
 		s.there.stopAll()
 		s.restartHere()
 		s.here.within(time.Minute, "all are named without the source", func() bool {
-			return len(mirrored.Summarize(s.status()).Late) == partitions
+			return len(mirrorstatus.Summarize(s.status()).Late) == partitions
 		})
 		if got := s.ledger(); !slices.Equal(got, []string{"mirror-late"}) {
 			t.Errorf("the ledger has %q", got)

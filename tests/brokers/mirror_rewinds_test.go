@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/returns"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/failback"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 )
 
@@ -69,7 +69,7 @@ func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
 				s.write("orders", 103, 100+taken)
 			})
 			s.unthrottle()
-			s.awaitTrouble("orders", source.Diverged)
+			s.awaitTrouble("orders", mirrorsource.Diverged)
 			<-time.After(5 * time.Second)
 			s.copyAnew("orders", 0)
 			s.wantPosition("billing", "orders", 4) // its offset at the source
@@ -216,7 +216,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	bubble(t, func(t *testing.T) { // its records are not taken for ours
 		s := start(t)
 		s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
-		s.wantKept(s.way("orders"), returns.Written, "orders-0")
+		s.wantKept(s.way("orders"), failback.Written, "orders-0")
 		s.giveUp(s.way("orders"), false)
 		if done := s.save(); len(done) != 1 || done[0].Saved != 5 {
 			t.Errorf("%+v", done)

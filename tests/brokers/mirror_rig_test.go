@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
@@ -126,7 +126,7 @@ func (s sites) awaitEnd(topic string, end kafka.Offset) mirrorcall.Progress {
 	})
 }
 
-func (s sites) awaitTrouble(topic string, cause source.Cause) mirrorcall.Progress {
+func (s sites) awaitTrouble(topic string, cause mirrorsource.Cause) mirrorcall.Progress {
 	s.t.Helper()
 	return s.await(topic, "has the trouble "+string(cause), func(p mirrorcall.Progress) bool {
 		return p.Problem != nil && p.Problem.Cause == cause

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -51,10 +51,10 @@ func (s schemaSites) standBy() mirrorcall.Status {
 }
 
 // wantSchemaTrouble takes no cause for a link without any trouble.
-func (s schemaSites) wantSchemaTrouble(cause source.Cause) {
+func (s schemaSites) wantSchemaTrouble(cause mirrorsource.Cause) {
 	s.t.Helper()
-	all := mirrored.Summarize(s.status()).Troubles
-	if !slices.ContainsFunc(all, func(x mirrored.Problem) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
+	all := mirrorstatus.Summarize(s.status()).Troubles
+	if !slices.ContainsFunc(all, func(x mirrorstatus.Problem) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
 		s.t.Errorf("want the trouble %q: %+v", cause, all)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -116,7 +116,7 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 				s.there.startAll()
 				test.writes(s)
 				s.here.startAll()
-				trouble := s.awaitTrouble("orders", source.Diverged).Problem
+				trouble := s.awaitTrouble("orders", mirrorsource.Diverged).Problem
 				if want := fmt.Sprintf("at offset %d:", test.at); trouble.Text[:len(want)] != want {
 					t.Errorf("%v, want it %s", trouble, want)
 				}
@@ -151,7 +151,7 @@ func (s sites) wantItStaysDiverged(copied []string) {
 	s.here.boxes[0].kill(2)
 	s.here.startAll()
 	<-time.After(30 * time.Second)
-	s.awaitTrouble("orders", source.Diverged)
+	s.awaitTrouble("orders", mirrorsource.Diverged)
 	if s.promote(mirrorcall.Promotion{}) == nil {
 		s.t.Error("it was promoted without force")
 	}
@@ -171,21 +171,21 @@ func TestMirror_KeepsItsLogWhenTheSourceIsGoneOrAnother(t *testing.T) {
 		if _, err := kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "orders"); err != nil {
 			t.Fatal(err)
 		}
-		s.awaitTrouble("orders", source.Missing)
+		s.awaitTrouble("orders", mirrorsource.Missing)
 		s.topic("orders", 1)
 		s.there.admin.PurgeTopicsFromClient("orders")
 		s.write("orders", 100, 110)
 		s.there.mustTrim("orders", 8)
-		s.awaitTrouble("orders", source.Recreated)
+		s.awaitTrouble("orders", mirrorsource.Recreated)
 
 		b := s.there.boxes[0]
 		b.kill(1)
-		s.awaitTrouble("orders", source.Unreachable)
+		s.awaitTrouble("orders", mirrorsource.Unreachable)
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
-		s.awaitTrouble("orders", source.OtherCluster)
+		s.awaitTrouble("orders", mirrorsource.OtherCluster)
 		_, err := s.try(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
-		if err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
+		if err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.OtherCluster {
 			t.Errorf("a standby of another cluster: %v", err)
 		}
 		wantValues(t, s.here.readAll("orders", 0, 3), numbers(0, 3))
@@ -318,7 +318,7 @@ func TestMirror_AFullDiskOnlyPauses(t *testing.T) {
 		disk.SetCapacity(total - free + 1<<20)
 		<-time.After(30 * time.Second)
 		s.write("orders", 3, 6)
-		s.awaitTrouble("orders", source.Refused)
+		s.awaitTrouble("orders", mirrorsource.Refused)
 		disk.SetCapacity(total)
 		s.wantEqual("orders", 6)
 	})
@@ -399,8 +399,8 @@ func TestMirror_ASilentSource(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)
-		s.awaitTrouble("orders", source.Unreachable)
-		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.GetTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
+		s.awaitTrouble("orders", mirrorsource.Unreachable)
+		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.GetTopics}); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
 			t.Errorf("a question: %v", err)
 		}
 		if err := mute.Close(); err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 )
 
 // awaitTroubles waits until the link has just these, as "SEVERITY CAUSE".
@@ -17,7 +17,7 @@ func (s sites) awaitTroubles(want ...string) {
 	var got []string
 	for range 100 {
 		got = nil
-		for _, x := range mirrored.Summarize(s.status()).Troubles {
+		for _, x := range mirrorstatus.Summarize(s.status()).Troubles {
 			got = append(got, fmt.Sprint(x.Severity, " ", x.Cause))
 		}
 		if fmt.Sprint(got) == fmt.Sprint(want) {
@@ -25,7 +25,7 @@ func (s sites) awaitTroubles(want ...string) {
 		}
 		<-time.After(2 * time.Second)
 	}
-	s.t.Fatalf("the troubles are %q, want %q: %+v", got, want, mirrored.Summarize(s.status()).Troubles)
+	s.t.Fatalf("the troubles are %q, want %q: %+v", got, want, mirrorstatus.Summarize(s.status()).Troubles)
 }
 
 func (s sites) wantMetrics(lines ...string) {

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/record"
 )
@@ -78,9 +78,9 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	<-time.After(90 * time.Second)
 
 	var wrong []error
-	summary := mirrored.Summarize(s.status())
-	if summary.State != mirrored.Copying || summary.Lag != 5 ||
-		!slices.ContainsFunc(summary.Troubles, func(x mirrored.Problem) bool { return x.Cause == mirrored.Withheld }) {
+	summary := mirrorstatus.Summarize(s.status())
+	if summary.State != mirrorstatus.Copying || summary.Lag != 5 ||
+		!slices.ContainsFunc(summary.Troubles, func(x mirrorstatus.Problem) bool { return x.Cause == mirrorstatus.Withheld }) {
 		wrong = append(wrong, fmt.Errorf("status: %s with the lag %d, and %v", summary.State, summary.Lag, summary.Troubles))
 	}
 	if summary.Window < 90*time.Second {
@@ -93,10 +93,10 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	if err := errors.Join(err, unplanned); err != nil {
 		t.Fatal(err)
 	}
-	if c := v.Partitions[0]; c.Differences > 0 || c.Unfinished == nil || c.Unfinished.Cause != mirrored.Withheld {
+	if c := v.Partitions[0]; c.Differences > 0 || c.Unfinished == nil || c.Unfinished.Cause != mirrorstatus.Withheld {
 		wrong = append(wrong, fmt.Errorf("verify: %+v", c))
 	}
-	if !slices.ContainsFunc(plan.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == mirrored.Withheld }) {
+	if !slices.ContainsFunc(plan.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == mirrorstatus.Withheld }) {
 		wrong = append(wrong, fmt.Errorf("promotion: its obstacles are %v", plan.Obstacles))
 	}
 
@@ -124,7 +124,7 @@ func TestMirror_WhatTheSourceWithholdsIsNotCompared(t *testing.T) {
 		s.mirror("orders")
 		s.awaitEnd("orders", 5)
 		withholds.Store(true)
-		if c := s.verify()[0]; c.Differences > 0 || c.Unfinished == nil || c.Unfinished.Cause != mirrored.Withheld {
+		if c := s.verify()[0]; c.Differences > 0 || c.Unfinished == nil || c.Unfinished.Cause != mirrorstatus.Withheld {
 			t.Errorf("%+v", c)
 		}
 		s.here.stopAll()

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/copying/returns"
-	"holdfast/internal/copying/source"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/copying/failback"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -30,8 +30,8 @@ func startRewound(t *testing.T) sites {
 func (s sites) wantLostThere(want bool) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
-	troubles := mirrored.Summarize(s.status()).Troubles
-	if got := slices.ContainsFunc(troubles, func(x mirrored.Problem) bool { return x.Cause == "lost-at-source" }); got != want {
+	troubles := mirrorstatus.Summarize(s.status()).Troubles
+	if got := slices.ContainsFunc(troubles, func(x mirrorstatus.Problem) bool { return x.Cause == "lost-at-source" }); got != want {
 		s.t.Errorf("want a loss at the source: %t; the troubles are %v", want, troubles)
 	}
 }
@@ -66,7 +66,7 @@ func TestMoveBack_SavesAllThatARewoundSourceHasTaken(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			s := startRewound(t)
 			s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 108))
-			s.wantKept(s.way("orders"), returns.Written, "orders-0")
+			s.wantKept(s.way("orders"), failback.Written, "orders-0")
 			if isNoticed {
 				s.wantLostThere(true)
 			}
@@ -93,7 +93,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		whole := s.there.boxes[0].copyDisk()
 		s.rewind(older)
 		s.write("orders", 100, 105)
-		s.wantKept(s.way("orders"), returns.Diverged, "orders-0")
+		s.wantKept(s.way("orders"), failback.Diverged, "orders-0")
 		s.wantLostThere(true)
 
 		s.rewind(whole)
@@ -101,7 +101,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		s.there.mustTrim("orders", 10)
 		s.wantLostThere(false)
 		s.recreate("orders")
-		s.wantKept(s.way("orders"), source.Recreated, "orders")
+		s.wantKept(s.way("orders"), mirrorsource.Recreated, "orders")
 		s.wantLostThere(true)
 	})
 }
@@ -158,7 +158,7 @@ func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 				t.Errorf("group %s is at %d, want %d", g, got, want)
 			}
 		}
-		if !slices.ContainsFunc(plan.Groups, func(m returns.GroupReset) bool { return m.Group == "went-on" && len(m.Further) == 1 }) {
+		if !slices.ContainsFunc(plan.Groups, func(m failback.GroupReset) bool { return m.Group == "went-on" && len(m.Further) == 1 }) {
 			t.Errorf("the plan does not say so: %+v", plan.Groups)
 		}
 	})
@@ -177,7 +177,7 @@ func TestMoveBack_NamesAGroupWhoseInputWasMadeAnew(t *testing.T) {
 		s.recreate("in")
 		w := s.way("out")
 		w.Groups = []string{"app"}
-		s.wantKept(w, returns.GroupUnfit, "group app")
+		s.wantKept(w, failback.GroupUnfit, "group app")
 		if plan := s.wantBack(s.way("out")); len(plan.Groups) != 1 || s.there.position("app", "in") >= 0 {
 			t.Errorf("the group is not named, or has got an offset: %+v", plan.Groups)
 		}

@@ -17,20 +17,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/returns"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
-	"holdfast/internal/ops/moveback"
+	"holdfast/internal/ops/failbacksteps"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
 
 // way has a client of the source for itself, as a run of the command has.
-func (s sites) way(topics string, opts ...kgo.Opt) moveback.Failback {
+func (s sites) way(topics string, opts ...kgo.Opt) failbacksteps.Failback {
 	s.t.Helper()
-	w := moveback.Failback{Link: s.link(), Source: s.there.client(opts...)}
+	w := failbacksteps.Failback{Link: s.link(), Source: s.there.client(opts...)}
 	s.t.Cleanup(w.Source.Close)
 	var err error
 	if w.Topics, err = cutover.ParseSelector(topics); err != nil {
@@ -39,7 +39,7 @@ func (s sites) way(topics string, opts ...kgo.Opt) moveback.Failback {
 	return w
 }
 
-func goBack(ctx context.Context, w moveback.Failback) (moveback.Plan, error) {
+func goBack(ctx context.Context, w failbacksteps.Failback) (failbacksteps.Plan, error) {
 	p, err := w.Plan(ctx)
 	if err == nil {
 		err = w.Execute(ctx, &p)
@@ -47,7 +47,7 @@ func goBack(ctx context.Context, w moveback.Failback) (moveback.Plan, error) {
 	return p, err
 }
 
-func (s sites) wantBack(w moveback.Failback) moveback.Plan {
+func (s sites) wantBack(w failbacksteps.Failback) failbacksteps.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
 	if err != nil || !p.Returned {
@@ -57,17 +57,17 @@ func (s sites) wantBack(w moveback.Failback) moveback.Plan {
 }
 
 // wantKept demands a refusal that names a place.
-func (s sites) wantKept(w moveback.Failback, cause source.Cause, place string) moveback.Plan {
+func (s sites) wantKept(w failbacksteps.Failback, cause mirrorsource.Cause, place string) failbacksteps.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
-	isWanted := func(o returns.Obstacle) bool { return o.Cause == cause && o.Resource == place }
+	isWanted := func(o failback.Obstacle) bool { return o.Cause == cause && o.Resource == place }
 	if err != nil || p.Returned || !slices.ContainsFunc(p.Obstacles, isWanted) {
 		s.t.Fatalf("want a refusal for %q of %q: %v, %v", cause, place, p.Obstacles, err)
 	}
 	return p
 }
 
-func (s sites) giveUp(w moveback.Failback, force bool) {
+func (s sites) giveUp(w failbacksteps.Failback, force bool) {
 	s.t.Helper()
 	o, err := w.PlanAbort(s.t.Context(), force)
 	if err == nil {
@@ -331,15 +331,15 @@ func TestMoveBack_RefusesBeforeItCloses(t *testing.T) {
 		w := s.way("orders")
 		for _, c := range []struct {
 			key, bad, good string
-			cause          source.Cause
+			cause          mirrorsource.Cause
 		}{
-			{"retention.ms", "7300000", "-1", returns.Expires},
-			{"retention.bytes", "100", "-1", returns.Expires},
-			{"message.timestamp.type", "LogAppendTime", "CreateTime", returns.Unfit},
-			{"message.timestamp.before.max.ms", "3600000", "86400000", returns.Unfit},
-			{"max.message.bytes", "100", "3000", returns.Unfit},
-			{"compression.type", "uncompressed", "producer", returns.Unfit}, // the large record fits only with its codec
-			{"cleanup.policy", "compact", "delete", returns.Unfit},
+			{"retention.ms", "7300000", "-1", failback.Expires},
+			{"retention.bytes", "100", "-1", failback.Expires},
+			{"message.timestamp.type", "LogAppendTime", "CreateTime", failback.Unfit},
+			{"message.timestamp.before.max.ms", "3600000", "86400000", failback.Unfit},
+			{"max.message.bytes", "100", "3000", failback.Unfit},
+			{"compression.type", "uncompressed", "producer", failback.Unfit}, // the large record fits only with its codec
+			{"cleanup.policy", "compact", "delete", failback.Unfit},
 		} {
 			s.there.setTopic("orders", c.key, c.bad)
 			s.wantKept(w, c.cause, "orders-0")
@@ -348,32 +348,32 @@ func TestMoveBack_RefusesBeforeItCloses(t *testing.T) {
 
 		for _, side := range []*txnFlock{s.here, s.there} {
 			member := side.member("billing", "orders")
-			s.wantKept(w, source.HasMembers, "group billing")
+			s.wantKept(w, mirrorsource.HasMembers, "group billing")
 			member.Close()
 		}
 		s.here.seek("slow", "orders", 2)
 		s.there.mustTrim("orders", 5)
-		s.wantKept(w, returns.Unread, "group slow")
+		s.wantKept(w, failback.Unread, "group slow")
 		s.here.seek("slow", "orders", 5)
 
 		other := w
 		other.Source = s.here.admin
-		s.wantKept(other, source.OtherCluster, "")
+		s.wantKept(other, mirrorsource.OtherCluster, "")
 		other.Source, other.Groups = w.Source, []string{"misspelt"}
-		s.wantKept(other, returns.GroupUnfit, "group misspelt")
+		s.wantKept(other, failback.GroupUnfit, "group misspelt")
 		if p, err := w.Plan(t.Context()); err != nil || len(p.Obstacles) > 0 {
 			t.Fatal(p.Obstacles, err)
 		}
 
 		s.here.mustTrim("orders", 11)
-		s.wantKept(w, returns.Removed, "orders-0")
+		s.wantKept(w, failback.Removed, "orders-0")
 		s.write("orders", 10, 11)
-		s.wantKept(w, returns.Written, "orders-0")
+		s.wantKept(w, failback.Written, "orders-0")
 		if _, err := kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "orders"); err != nil {
 			t.Fatal(err)
 		}
 		s.topic("orders", 1)
-		s.wantKept(w, source.Recreated, "orders")
+		s.wantKept(w, mirrorsource.Recreated, "orders")
 		s.wantNextOffset("orders", 20)
 	})
 }
@@ -393,7 +393,7 @@ func TestMoveBack_RefusesWhatIsCompactedHere(t *testing.T) {
 		<-time.After(5 * time.Second)
 		s.here.writeKeyed("orders", 20, 21, 2)
 		s.here.awaitFewer("orders", 15)
-		s.wantKept(s.way("orders"), returns.Removed, "orders-0")
+		s.wantKept(s.way("orders"), failback.Removed, "orders-0")
 	})
 }
 
@@ -413,7 +413,7 @@ func TestMoveBack_HoldsHereWhileTheSourceCompacts(t *testing.T) {
 		s.here.setTopic("orders", "retention.bytes", "1")
 		s.there.awaitFewer("orders", 18)
 		<-time.After(15 * time.Minute)
-		if troubles := mirrored.Summarize(s.status()).Troubles; len(troubles) != 1 || troubles[0].Cause != mirrored.Closed {
+		if troubles := mirrorstatus.Summarize(s.status()).Troubles; len(troubles) != 1 || troubles[0].Cause != mirrorstatus.Closed {
 			t.Errorf("the troubles are %v", troubles)
 		}
 		want := s.here.records("orders")
@@ -460,7 +460,7 @@ func TestMoveBack_StopsAtAStrangersWrite(t *testing.T) {
 			<-time.After(time.Second)
 			s.write("orders", 0, 1)
 		}))
-		if p := s.wantKept(w, returns.Written, "orders-0"); !p.Closed || s.there.position("billing", "orders") >= 0 {
+		if p := s.wantKept(w, failback.Written, "orders-0"); !p.Closed || s.there.position("billing", "orders") >= 0 {
 			t.Errorf("the topic is open, or the group has moved: %+v", p)
 		}
 		s.giveUp(w, false)
@@ -564,7 +564,7 @@ func TestMoveBack_GivesUpOnAnOpenTransaction(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.producer("writer", kgo.TransactionTimeout(10*time.Minute)).open("open", "orders")
 		s.here.writeKeyed("orders", 10, 12, 12)
-		if p := s.wantKept(s.way("orders"), returns.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
+		if p := s.wantKept(s.way("orders"), failback.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
 			t.Errorf("the plan is %+v", p)
 		}
 		<-time.After(10 * time.Minute)

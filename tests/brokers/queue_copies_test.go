@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -54,7 +54,7 @@ func TestQueue_MovesOnceItsWorkersHaveStopped(t *testing.T) {
 		s.topic("jobs", 1)
 		a := yardOf(s.there).workSome()
 		s.mirror("jobs")
-		if m := s.moveGroup("work"); m.Error == nil || m.Error.Cause != source.HasMembers {
+		if m := s.moveGroup("work"); m.Error == nil || m.Error.Cause != mirrorsource.HasMembers {
 			t.Errorf("with a member: %+v", m)
 		}
 		a.beat(-1)
@@ -140,8 +140,8 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		}
 		b := here.hire("b")
 		b.gets(2, "2-3x1")
-		b.says(queue.Reject, 2, 2, kafka.ErrNone)
-		b.says(queue.Release, 3, 3, kafka.ErrNone)
+		b.says(sharepartition.Reject, 2, 2, kafka.ErrNone)
+		b.says(sharepartition.Release, 3, 3, kafka.ErrNone)
 		b.gets(2, "4-5x1")
 		here.wantFigures("start 3, waiting 5, in flight 2, letters 1")
 	})
@@ -200,7 +200,7 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 			s.topic("other", 1)
 			s.mirror("other")
 			s.call(mirrorcall.Call{Kind: mirrorcall.MigrateGroups,
-				Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "other", Share: true}}}}})
+				Commits: []mirrorsource.Group{{Name: "work", Commits: []mirrorsource.Commit{{Topic: "other", Share: true}}}}})
 			home := map[bool]*txnFlock{false: s.here, true: s.there}[isMirrored]
 			home.createTopic(home.admin, "jobs", 1, 1)
 			home.produce(home.admin, "jobs", 0, 0, 2)

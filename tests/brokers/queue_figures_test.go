@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
@@ -65,7 +65,7 @@ func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
 		y.fill(1)
 		a := y.hire("a")
 		a.gets(1, "0-0x1")
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		y.wantMetrics(y.boxes[0], map[string]float64{"waiting_records": 1, "expired_locks_total": -1, "paused_records": -1})
 	})
 }

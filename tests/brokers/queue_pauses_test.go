@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -34,7 +34,7 @@ func TestPauses_GrowUpToTheirLimit(t *testing.T) {
 		a := y.hire("a")
 		a.gets(1, "0-0x1")
 		for i, pause := range []time.Duration{10 * time.Second, 20 * time.Second, 30 * time.Second, 30 * time.Second} {
-			a.says(queue.Release, 0, 0, kafka.ErrNone)
+			a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 			if took := a.waitsFor("0-0x" + string(rune('2'+i))); took < pause-100*time.Millisecond || took > pause+time.Second {
 				y.t.Errorf("pause %d takes %v, want %v", i+1, took, pause)
 			}
@@ -49,7 +49,7 @@ func TestPauses_OtherJobsGoOnUpToTheLimitOfLocks(t *testing.T) {
 		y.fill(500)
 		a := y.hire("a")
 		a.gets(60, "0-59x1")
-		a.says(queue.Release, 0, 59, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 59, kafka.ErrNone)
 		a.gets(60, "60-99x1")
 		a.accepts(60, 99)
 		a.gets(60, "100-139x1")
@@ -68,7 +68,7 @@ func TestPauses_NoneEndsEarlyOrNeverWhenLeadersAndWorkersChange(t *testing.T) {
 		a := y.hire("a")
 		a.gets(1, "0-0x1")
 		began := time.Now()
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		for _, replicas := range [][]int32{{2, 3}, {3, 1}} {
 			<-time.After(time.Minute)
 			y.move(y.adm, "jobs", replicas...)
@@ -115,7 +115,7 @@ func (w wide) dies() {
 // closes ends the session as franz-go does, with a release of what the program has not seen.
 func (h *hand) closes(first, last int64) {
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
-		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{queue.Release}}}
+		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{sharepartition.Release}}}
 	ask[*kmsg.ShareAcknowledgeResponse](h.line, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: new("work"), MemberID: &h.id,
 		ShareSessionEpoch: -1, Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
 			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{Partition: h.partition, AcknowledgementBatches: batches}}}}})
@@ -132,7 +132,7 @@ func TestAttempts_ALastOneBesideAnotherJobIsNotUsedUp(t *testing.T) {
 				y.produce(y.admin, "jobs", 1, 0, 1)
 				w := hire("a")
 				w.here.gets(1, "0-0x1")
-				w.here.says(queue.Release, 0, 0, kafka.ErrNone)
+				w.here.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 				w.there.gets(1, "0-0x1")
 				w.here.gets(1, "0-0x2")
 				ends(w)
@@ -253,7 +253,7 @@ func TestPace_AWorkerWhoseLocksExpireGetsLess(t *testing.T) {
 		a := y.hire("a")
 		a.gets(10, "0-9x1")
 		<-time.After(40 * time.Second)
-		a.says(queue.Accept, 0, 9, kafka.ErrInvalidRecordState)
+		a.says(sharepartition.Accept, 0, 9, kafka.ErrInvalidRecordState)
 		a.gets(10, "0-4x2")
 		a.gets(10, "") // nor does it fetch ahead
 		<-time.After(18 * time.Second)
@@ -334,13 +334,13 @@ func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
 			began := time.Now()
 			for got := "it"; time.Since(began) < seconds*time.Second || got == ""; got = a.fetch(1) {
 				if got != "" {
-					a.says(queue.Release, 0, 0, kafka.ErrNone)
+					a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 				}
 				if time.Since(began) > 5*time.Minute {
 					y.t.Fatalf("after %d crashes the job has not outlasted the outage", crashes)
 				}
 			}
-			a.says(queue.Release, 0, 0, kafka.ErrNone) // its attempts still end
+			a.says(sharepartition.Release, 0, 0, kafka.ErrNone) // its attempts still end
 			y.wantFigures("start 1, given up 1")
 		})
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -213,13 +213,13 @@ func (h *hand) gets(records int32, want string) {
 	}
 }
 
-func (h *hand) says(verdict queue.AckType, first, last int64, want kafka.ErrorCode) {
+func (h *hand) says(verdict sharepartition.AckType, first, last int64, want kafka.ErrorCode) {
 	h.yard.t.Helper()
 	h.epoch++
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
 		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{verdict}}}
 	answer := ask[*kmsg.ShareAcknowledgeResponse](h.line, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: new("work"), MemberID: &h.id,
-		ShareSessionEpoch: h.epoch - 1, IsRenewAck: verdict == queue.Renew, Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
+		ShareSessionEpoch: h.epoch - 1, IsRenewAck: verdict == sharepartition.Renew, Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
 			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{Partition: h.partition, AcknowledgementBatches: batches}}}}})
 	code := answer.ErrorCode
 	if code == 0 {
@@ -232,7 +232,7 @@ func (h *hand) says(verdict queue.AckType, first, last int64, want kafka.ErrorCo
 
 func (h *hand) accepts(first, last int64) {
 	h.yard.t.Helper()
-	h.says(queue.Accept, first, last, kafka.ErrNone)
+	h.says(sharepartition.Accept, first, last, kafka.ErrNone)
 }
 
 // crash ends its connection, and comes back.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -133,10 +133,10 @@ var staleCases = map[string]struct {
 		y.fill(1)
 		a := y.hireAtOnce()
 		a.gets(1, "0-0x1")
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		a.gets(1, "0-0x2")
 		y.setUnheard(config.ShareDeliveryLimitKey, "5")
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		return a.fetch(1)
 	}},
 	"letters get their bodies": {confirmed: "0", stale: "", run: func(y staleYard) string {
@@ -148,7 +148,7 @@ var staleCases = map[string]struct {
 		a := y.hireAtOnce()
 		a.gets(1, "0-0x1")
 		y.setUnheard(config.DeadLetterCopyKey, "true")
-		a.says(queue.Reject, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Reject, 0, 0, kafka.ErrNone)
 		return string(y.readAll("dlq.work", 0, 1)[0].Value)
 	}},
 	"a job is rejected": {confirmed: "a letter", stale: "given up", run: func(y staleYard) string {
@@ -158,7 +158,7 @@ var staleCases = map[string]struct {
 		a := y.hireAtOnce()
 		a.gets(1, "0-0x1")
 		y.setUnheard(config.DeadLetterTopicKey, "dlq.work")
-		a.says(queue.Reject, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Reject, 0, 0, kafka.ErrNone)
 		f := y.figures(0)
 		return strings.Repeat("a letter", int(f.DeadLetters)) + strings.Repeat("given up", int(f.GivenUp))
 	}},
@@ -207,7 +207,7 @@ func TestQueue_ARejectWaitsForAControllerAndSaysSo(t *testing.T) {
 		a := y.hireAtOnce()
 		a.gets(2, "0-1x1")
 		heal := y.withoutControllers()
-		a.says(queue.Reject, 0, 0, kafka.ErrRequestTimedOut)
+		a.says(sharepartition.Reject, 0, 0, kafka.ErrRequestTimedOut)
 		a.accepts(1, 1)
 		<-time.After(10 * time.Second)
 		if f := y.figures(0); f.Archiving != 1 || wire.QueueProblem(f.Trouble) == wire.NoProblem || !strings.Contains(f.Why, "controller") {

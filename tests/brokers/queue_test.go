@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -27,8 +27,8 @@ func TestQueue_AConfirmedAcceptanceOutlivesAPowerCutOfAll(t *testing.T) {
 		a, b := y.hire("a"), y.hire("b")
 		a.gets(4, "0-3x1")
 		b.gets(4, "4-7x1")
-		b.says(queue.Accept, 3, 4, kafka.ErrInvalidRecordState)
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		b.says(sharepartition.Accept, 3, 4, kafka.ErrInvalidRecordState)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		y.wantFigures("start 0, waiting 3, in flight 7")
 		b.accepts(4, 6)
 		for i, box := range y.boxes {
@@ -56,7 +56,7 @@ func TestQueue_LocksOutliveTheCoordinatorButNotTheLeader(t *testing.T) {
 		a.accepts(0, 1)
 		y.move(y.adm, "jobs", 2, 3)
 		<-time.After(3 * time.Second)
-		a.says(queue.Accept, 2, 3, kafka.ErrNotLeaderOrFollower)
+		a.says(sharepartition.Accept, 2, 3, kafka.ErrNotLeaderOrFollower)
 		a.connect()
 		a.gets(10, "2-5x1")
 	})
@@ -68,11 +68,11 @@ func TestQueue_ALockEndsUnlessItIsRenewed(t *testing.T) {
 		a, b := y.hire("a"), y.hire("b")
 		a.gets(2, "0-1x1")
 		<-time.After(20 * time.Second)
-		a.says(queue.Renew, 1, 1, kafka.ErrNone)
+		a.says(sharepartition.Renew, 1, 1, kafka.ErrNone)
 		b.gets(2, "")
 		<-time.After(7 * time.Second)
 		b.gets(2, "0-0x2") // while it waits
-		a.says(queue.Accept, 0, 1, kafka.ErrInvalidRecordState)
+		a.says(sharepartition.Accept, 0, 1, kafka.ErrInvalidRecordState)
 		a.accepts(1, 1)
 	})
 }
@@ -114,7 +114,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 		y.fill(3)
 		a := y.hire("a")
 		a.gets(3, "0-2x1")
-		a.says(queue.Reject, 0, 0, kafka.ErrRequestTimedOut)
+		a.says(sharepartition.Reject, 0, 0, kafka.ErrRequestTimedOut)
 		a.accepts(1, 1)
 		wantWhy := func(why string) {
 			y.wantFigures("start 0, in flight 1, archiving 1, accepted 1")
@@ -130,7 +130,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 		wantWhy("compacted")
 		y.setTopic("dlq.work", "cleanup.policy", "delete")
 		y.wantFigures("start 2, in flight 1, accepted 1, letters 1")
-		a.says(queue.Reject, 2, 2, kafka.ErrNone)
+		a.says(sharepartition.Reject, 2, 2, kafka.ErrNone)
 		y.boxes[0].powerCut(1)
 		y.startAll()
 		wantValues(y.t, y.readAll("dlq.work", 0, 2), []string{"0", "2"})
@@ -148,7 +148,7 @@ func TestQueue_SlowDisksRepeatNoLetter(t *testing.T) {
 		for _, b := range y.boxes {
 			b.ground.Disk.SetLatency(y.world.Clock, flushesTake(400*time.Millisecond))
 		}
-		a.says(queue.Reject, 0, 2, kafka.ErrNone)
+		a.says(sharepartition.Reject, 0, 2, kafka.ErrNone)
 		if _, high := y.ends("dlq.work"); high != 3 {
 			y.t.Errorf("three rejects have left %d letters", high)
 		}
@@ -160,7 +160,7 @@ func TestQueue_WithoutADeadLetterTopicARejectIsCountedAndLogged(t *testing.T) {
 		y.fill(5)
 		a := y.hire("a")
 		a.gets(5, "0-4x1")
-		a.says(queue.Reject, 1, 3, kafka.ErrNone)
+		a.says(sharepartition.Reject, 1, 3, kafka.ErrNone)
 		y.wantFigures("start 0, in flight 2, given up 3")
 		if said := y.boxes[0].said.String(); !strings.Contains(said, "offsets=1-3") {
 			y.t.Errorf("the log has no line about them:\n%s", said)
@@ -278,7 +278,7 @@ func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
 		y.fill(10)
 		a := y.hire("a")
 		a.gets(4, "0-3x1")
-		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
 		if err := y.trim(6); err != nil {
 			y.t.Fatal(err)
 		}
@@ -326,7 +326,7 @@ func TestQueue_AnOutageUsesUpNoAttempt(t *testing.T) {
 		a.gets(2, "0-1x1")
 		y.boxes[0].leaveFree(8)
 		<-time.After(2 * time.Second)
-		a.says(queue.Accept, 0, 0, kafka.ErrRequestTimedOut)
+		a.says(sharepartition.Accept, 0, 0, kafka.ErrRequestTimedOut)
 		a.gets(2, "")
 		<-time.After(40 * time.Second)
 		if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.StateUnavailable {
@@ -465,7 +465,7 @@ func TestQueue_WhatCompactionRemovesIsFinishedUnseen(t *testing.T) {
 		y.fill(6)
 		a := y.hire("a")
 		a.gets(3, "0-2x1")
-		a.says(queue.Release, 0, 2, kafka.ErrNone)
+		a.says(sharepartition.Release, 0, 2, kafka.ErrNone)
 		for _, key := range []string{"k1", "k4", "end"} {
 			<-time.After(2 * time.Second)
 			newer := &kgo.Record{Topic: "jobs", Key: []byte(key), Value: []byte("new")}

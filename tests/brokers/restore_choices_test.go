@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -124,13 +124,13 @@ func TestClaim_CountsNoMirrorThatHasOnlyWhatAnIncompletePointHas(t *testing.T) {
 
 // addPointWithoutLeaders stores the successor of a point as a cluster does whose partitions are all offline.
 func (v vault) addPointWithoutLeaders(after string) {
-	a := archive.Archive{Store: objects.Directory{FS: v.store, Root: storeDir}, ID: path.Base(path.Dir(v.stored(objects.Marker)[0]))}
-	id, _ := catalog.ParsePointID(after)
+	a := archivestore.Archive{Store: objects.Directory{FS: v.store, Root: storeDir}, ID: path.Base(path.Dir(v.stored(objects.Marker)[0]))}
+	id, _ := archive.ParsePointID(after)
 	p, err := a.Point(v.t.Context(), id)
 	v.must(err)
 	for _, t := range p.Body.Topics {
 		for i := range t.Partitions {
-			t.Partitions[i] = catalog.Partition{Lacks: "it has no leader"}
+			t.Partitions[i] = archive.Partition{Lacks: "it has no leader"}
 		}
 	}
 	id.Number++

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 )
@@ -254,13 +254,13 @@ func TestRestoreSchemas_AClientsTopicOfThatNameStaysATopic(t *testing.T) {
 		v, _ := schemaVault(t)
 		v.topic("other", 1)
 		name := v.stored(v.point().Point + ".point")[0]
-		content, err := vfs.ReadFile(v.store, name, catalog.BodyBytesMax)
+		content, err := vfs.ReadFile(v.store, name, archive.BodyBytesMax)
 		v.must(err)
-		head, at, err := catalog.ParseHead(content)
+		head, at, err := archive.ParseHead(content)
 		v.must(err)
-		point, err := catalog.ParseBody(head, content[at:])
+		point, err := archive.ParseBody(head, content[at:])
 		v.must(err)
-		i := slices.IndexFunc(point.Body.Topics, func(t catalog.Topic) bool { return t.Name == "orders" })
+		i := slices.IndexFunc(point.Body.Topics, func(t archive.Topic) bool { return t.Name == "orders" })
 		point.Body.Topics[i].Name = kafka.SchemasTopic // only earlier versions let a client have that name
 		content, err = point.Encode()
 		v.must(err)

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -158,7 +158,7 @@ func TestReusedOffsets_AQueueDeliversTheNewJobs(t *testing.T) {
 	inCutYard(t, func(y cutYard) {
 		h := y.hire("worker")
 		h.gets(100, "0-39x1")
-		h.says(queue.Accept, 0, 39, kafka.ErrNone)
+		h.says(sharepartition.Accept, 0, 39, kafka.ErrNone)
 		h.close()
 		y.cut()
 		y.hire("next").gets(100, "20-49x1")

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/doctor"
 	"holdfast/internal/platform/vfs"
@@ -191,18 +191,18 @@ func (x *riskTrial) ask() risk.Report {
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	var seen verdict.Cluster
+	var seen healthcheck.Cluster
 	for i, b := range x.boxes {
-		seen.Brokers = append(seen.Brokers, verdict.Broker{ID: b.id, Peer: b.address(), Rack: x.plan.racks[i], Fenced: b.node == nil,
+		seen.Brokers = append(seen.Brokers, healthcheck.Broker{ID: b.id, Peer: b.address(), Rack: x.plan.racks[i], Fenced: b.node == nil,
 			OnlyController: b.role == "controller"})
 	}
 	for _, voter := range x.voters(x.c) {
 		b := x.boxes[voter.ReplicaID-1]
-		seen.Controllers = append(seen.Controllers, verdict.Controller{ID: b.id, Up: b.node != nil})
+		seen.Controllers = append(seen.Controllers, healthcheck.Controller{ID: b.id, Up: b.node != nil})
 	}
 	for _, topic := range x.plan.topics {
 		p := m.Topics[topic.name].Partitions[0]
-		seen.Partitions = append(seen.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: topic.name},
+		seen.Partitions = append(seen.Partitions, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: topic.name},
 			Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: topic.minISR})
 	}
 	return risk.Assess(doctor.Gather(x.t.Context(), x.c, &seen, m))

@@ -14,9 +14,9 @@ import (
 	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/vnet"
-	"holdfast/internal/protocol/formats"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/schemaformats"
 )
 
 func TestSchemas_EveryBrokerAnswers(t *testing.T) {
@@ -177,7 +177,7 @@ func TestSchemas_ExportAndMergeInPieces(t *testing.T) {
 			t.Errorf("the revision has changed: %v", err)
 		}
 	})
-	if sealed, obstacles := formats.Seal(all.Bundle); len(obstacles) > 0 || !reflect.DeepEqual(sealed, all.Bundle) {
+	if sealed, obstacles := schemaformats.Seal(all.Bundle); len(obstacles) > 0 || !reflect.DeepEqual(sealed, all.Bundle) {
 		t.Errorf("sealing changes an export: %v", obstacles)
 	}
 	withSchemas(t, 1, func(t *testing.T, f *flock) {

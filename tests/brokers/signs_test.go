@@ -19,8 +19,8 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/bookkeeper"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropsvc"
 	"holdfast/internal/serving/telemetry/pushtest"
 )
 
@@ -43,7 +43,7 @@ func withSigns(t *testing.T, test func(signed)) {
 	})
 }
 
-func signsInWords(r signs.Report) string {
+func signsInWords(r drop.Report) string {
 	var words []string
 	for _, p := range r.Producers {
 		for _, s := range p.Signs {
@@ -65,7 +65,7 @@ func signsInWords(r signs.Report) string {
 func wantSigns(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 	t.Helper()
 	<-time.After(after)
-	var r signs.Report
+	var r drop.Report
 	body, err := reportOf(t, c, kafka.NoBroker, admin.ProducersRoute)
 	if err != nil || json.Unmarshal(body, &r) != nil || signsInWords(r) != want {
 		t.Fatalf("the report has %q, not %q: %v\n%s", signsInWords(r), want, err, body)
@@ -74,7 +74,7 @@ func wantSigns(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 
 func (s signed) wantAccepted(want string) {
 	s.t.Helper()
-	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, signs.Filter{}); err != nil || signsInWords(r) != want {
+	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, drop.Filter{}); err != nil || signsInWords(r) != want {
 		s.t.Fatalf("accepted are %q, not %q: %v", signsInWords(r), want, err)
 	}
 }
@@ -134,13 +134,13 @@ func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
 func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
 	withSigns(t, func(s signed) {
 		b := s.boxes[0]
-		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*" + bookkeeper.FileName + "*"})
+		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*" + dropsvc.FileName + "*"})
 		s.sendTooLarge()
 		s.produce(s.c, "orders", 0, 0, 1)
 		wantSigns(s.t, s.c, 0, "orders/shop: 1 refused, 1 unsaved")
 		heal()
 		wantSigns(s.t, s.c, 3*time.Second, "orders/shop: 1 refused")
-		if err := b.ground.Disk.FlipBit(path.Join(dataDir, bookkeeper.FileName), 50); err != nil {
+		if err := b.ground.Disk.FlipBit(path.Join(dataDir, dropsvc.FileName), 50); err != nil {
 			s.t.Fatal(err)
 		}
 		for seed := range uint64(2) {
@@ -159,7 +159,7 @@ func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
 func TestSigns_ARestartOnAFullDiskLeavesAGap(t *testing.T) {
 	withSigns(t, func(s signed) {
 		b := s.boxes[0]
-		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: bookkeeper.FileName + ".tmp", Err: vfs.ErrNoSpace})
+		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: dropsvc.FileName + ".tmp", Err: vfs.ErrNoSpace})
 		s.sendTooLarge()
 		_ = b.stop()
 		heal()
@@ -178,8 +178,8 @@ func TestSigns_TelemetryIsOfferedOnlyToWhoCanTakeIt(t *testing.T) {
 			r := newRig(t, 92, config.TelemetryKey, fmt.Sprint(enabled))
 			r.mustStart()
 			defer func() { _ = r.stop() }()
-			for software, want := range map[[2]string]bool{{signs.Java, "4.1.0"}: true, {signs.Java, "8.0.0-ccs"}: true,
-				{signs.Java, "3.7.0"}: false, {signs.Java, "7.7.0-ccs"}: false, {"librdkafka", "4.1.0"}: false} {
+			for software, want := range map[[2]string]bool{{drop.Java, "4.1.0"}: true, {drop.Java, "8.0.0-ccs"}: true,
+				{drop.Java, "3.7.0"}: false, {drop.Java, "7.7.0-ccs"}: false, {"librdkafka", "4.1.0"}: false} {
 				c := r.client(kgo.SoftwareNameAndVersion(software[0], software[1]))
 				keys := request[*kmsg.ApiVersionsResponse](t, c, kmsg.NewPtrApiVersionsRequest()).ApiKeys
 				c.Close()
@@ -198,7 +198,7 @@ func TestSigns_AUserWithoutRightsIsMarkedAndAcceptsNothing(t *testing.T) {
 			"admin.listen", adminAddress)
 		r.mustStart()
 		defer func() { _ = r.stop() }()
-		java := kgo.SoftwareNameAndVersion(signs.Java, "4.1.0")
+		java := kgo.SoftwareNameAndVersion(drop.Java, "4.1.0")
 		root := r.client(java, kgo.ClientID("root"))
 		defer root.Close()
 		r.createTopic(root, "orders", 1)
@@ -225,7 +225,7 @@ func TestSigns_AUserWithoutRightsIsMarkedAndAcceptsNothing(t *testing.T) {
 				}
 			}
 		}
-		if _, err := ops.AcceptDrops(t.Context(), &ops.Conn{Client: ann}, signs.Filter{}); !strings.Contains(fmt.Sprint(err), "ALTER") {
+		if _, err := ops.AcceptDrops(t.Context(), &ops.Conn{Client: ann}, drop.Filter{}); !strings.Contains(fmt.Sprint(err), "ALTER") {
 			t.Errorf("accepting ends with %v", err)
 		}
 		wantSigns(t, ann, 0, "/root: 4 reported, /a?n: 4 reported, without the right, orders/root: 3 reported, "+

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
 )
@@ -22,7 +22,7 @@ func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 		l, h := y.lineToGroups(), y.hire("worker")
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "g", "jobs", 25)), kafka.ErrNone)
 		h.gets(100, "0-49x1")
-		h.says(queue.Accept, 0, 49, kafka.ErrNone)
+		h.says(sharepartition.Accept, 0, 49, kafka.ErrNone)
 		h.close()
 		y.gaps.must(y.boxes[1].stop())
 		y.gaps.must(y.boxes[2].start(y.t.Context()))

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/wire"
@@ -238,12 +238,12 @@ func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
 		}
 		g.move(kadm.NewClient(g.c), "orders", 1, 2)
 		g.mustIntend(wire.IntentDecommission, 4)
-		g.awaitPlan("the spare", func(s planner.Status) bool {
+		g.awaitPlan("the spare", func(s reassignment.Status) bool {
 			return s.Brokers[3].Now.Replicas == 0 && s.Brokers[3].RetainedReplicas == 1
 		})
 		g.wantWarning("broker 4 is decommissioned, but keeps")
 		g.setForAll(g.c, config.MoveRateKey, "100000000")
-		g.awaitPlan("its end", func(s planner.Status) bool { return s.Brokers[3].RetainedReplicas == 0 })
+		g.awaitPlan("its end", func(s reassignment.Status) bool { return s.Brokers[3].RetainedReplicas == 0 })
 		g.wantWarning("broker 4 is decommissioned and empty")
 	})
 }

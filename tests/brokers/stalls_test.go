@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -47,7 +47,7 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 		if r, err := adm.AlterPartitionAssignments(context.Background(), move); err != nil || r.Error() != nil {
 			g.t.Fatal(err, r)
 		}
-		<-time.After(planner.IdleTimeout + 2*time.Second)
+		<-time.After(reassignment.IdleTimeout + 2*time.Second)
 		g.wantWarning("1 partition(s) cannot move, such as orders/0")
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 func (s sites) wantPosition(group, topic string, want int64) {
@@ -28,7 +28,7 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 		}
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: `shop\..*`})
 		status := s.awaitRounds()
-		if listed := status.Controller.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != source.NameTaken {
+		if listed := status.Controller.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != mirrorsource.NameTaken {
 			t.Errorf("the standby is %+v, and lists %+v", status, listed)
 		}
 		s.wantPosition("billing", "shop.orders", 8)
@@ -97,7 +97,7 @@ func TestStandby_ListsAGroupThatReadsHere(t *testing.T) {
 		c := s.here.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		c.PollFetches(t.Context())
 		s.there.seek("billing", "orders", 4)
-		if status := s.awaitRounds(); status.Listed != 1 || status.Controller.Listed[0].Cause != source.HasMembers {
+		if status := s.awaitRounds(); status.Listed != 1 || status.Controller.Listed[0].Cause != mirrorsource.HasMembers {
 			t.Errorf("the round lists %+v", status.Controller.Listed)
 		}
 		// What the reader here commits must not outlast it: it would stand in the place of the source's offset.

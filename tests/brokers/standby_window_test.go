@@ -13,9 +13,9 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 )
 
@@ -51,7 +51,7 @@ func (s sites) loseSourceAndRestart() {
 }
 
 // wantNoWindow demands that status, metric and the plan of a fail-over state none, and name the place.
-func (s sites) wantNoWindow(place string, cause source.Cause) {
+func (s sites) wantNoWindow(place string, cause mirrorsource.Cause) {
 	s.t.Helper()
 	status, plan := s.status(), s.plan(forced)
 	if status.Window != mirrorcall.Never || plan.Window != mirrorcall.Never {
@@ -74,7 +74,7 @@ func TestWindow_IsUnknownForWhatIsOutsideTheLastRound(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(sites)
 		place  string
-		cause  source.Cause
+		cause  mirrorsource.Cause
 	}{
 		"deleted here": {deleteHere, "orders", mirrorcall.DeletedHere},
 		"copied anew": {func(s sites) {
@@ -87,18 +87,18 @@ func TestWindow_IsUnknownForWhatIsOutsideTheLastRound(t *testing.T) {
 			s.awaitRounds()
 			s.topic("orders", 1)
 			s.awaitRounds()
-		}, "orders", source.Recreated},
+		}, "orders", mirrorsource.Recreated},
 		"name taken": {func(s sites) {
 			s.here.createTopic(s.here.admin, "taken", 1, 1)
 			s.topic("taken", 1)
 			s.awaitRounds()
-		}, "taken", source.NameTaken},
+		}, "taken", mirrorsource.NameTaken},
 		"a group has members here": {func(s sites) {
 			member := s.here.member("billing", "orders")
 			s.there.seek("billing", "orders", 6)
 			s.awaitRounds()
 			member.Close()
-		}, "group billing", source.HasMembers},
+		}, "group billing", mirrorsource.HasMembers},
 		"a group is deleted here": {func(s sites) {
 			s.mustAdmin(kadm.NewClient(s.here.admin).DeleteGroup(s.t.Context(), "billing"))
 		}, "group billing", mirrorcall.DeletedHere},
@@ -149,15 +149,15 @@ func TestWindow_HealthFailsWithoutACopy(t *testing.T) {
 		s := startSites(t, 1, 1).guardOrders()
 		s.mustAdmin(kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "orders"))
 		s.topic("orders", 1)
-		fails := func() bool { return trouble.HasProblem(mirrored.Summarize(s.status()).Troubles) }
+		fails := func() bool { return trouble.HasProblem(mirrorstatus.Summarize(s.status()).Troubles) }
 		if <-time.After(4 * time.Minute); fails() {
-			t.Errorf("health fails within the limit: %v", mirrored.Summarize(s.status()).Troubles)
+			t.Errorf("health fails within the limit: %v", mirrorstatus.Summarize(s.status()).Troubles)
 		}
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"}) // neither this nor a restart begins the time anew
 		s.here.boxes[0].kill(1)
 		s.here.startAll()
 		if <-time.After(90 * time.Second); !fails() || s.status().Exposure() < 5*time.Minute {
-			t.Errorf("after %v without a copy: %v", s.status().Exposure(), mirrored.Summarize(s.status()).Troubles)
+			t.Errorf("after %v without a copy: %v", s.status().Exposure(), mirrorstatus.Summarize(s.status()).Troubles)
 		}
 	})
 }
@@ -234,6 +234,6 @@ func TestWindow_IsUnknownForAHiddenTopic(t *testing.T) {
 		s.there.boxes[0].extra = nil
 		s.there.startAll()
 		<-time.After(time.Minute)
-		s.wantNoWindow("orders", source.Forbidden)
+		s.wantNoWindow("orders", mirrorsource.Forbidden)
 	})
 }

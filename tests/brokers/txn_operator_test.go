@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -207,7 +207,7 @@ func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
 		p.open("3", "a", "b")
 		lose.happens()
 		<-time.After(3 * time.Second) // the coordinator loads
-		f.wantRefusal(f.sendMarker(f.leader(f.admin, "a", 0), d, "a", true, delivery.CoordinatorOnly), "")
+		f.wantRefusal(f.sendMarker(f.leader(f.admin, "a", 0), d, "a", true, txnmarker.CoordinatorOnly), "")
 		f.wantOpen("a")
 		for _, topic := range []string{"a", "b"} {
 			f.wantRefusal(f.operatorEnds(f.leader(f.admin, topic, 0), d, topic, false), "")

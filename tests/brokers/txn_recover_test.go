@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cluster/rescue"
-	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -72,9 +72,9 @@ func TestTransactions_AStaleSurvivorKeepsItsDecision(t *testing.T) {
 		left := f.recoverFromFirst(2, true)
 		<-time.After(3 * time.Second)
 		f.wantRefusal(f.operatorEnds(left, d, "c", false), "its commit is decided")
-		f.wantRefusal(f.sendMarker(left, d, "c", false, delivery.CoordinatorOnly), "its commit is decided")
-		f.wantRefusal(f.sendMarker(left, d, "d", false, delivery.PartitionOnly), "")
-		f.wantRefusal(f.sendMarker(left, d, "c", true, delivery.CoordinatorOnly), "")
+		f.wantRefusal(f.sendMarker(left, d, "c", false, txnmarker.CoordinatorOnly), "its commit is decided")
+		f.wantRefusal(f.sendMarker(left, d, "d", false, txnmarker.PartitionOnly), "")
+		f.wantRefusal(f.sendMarker(left, d, "c", true, txnmarker.CoordinatorOnly), "")
 		f.wantRefusal(f.operatorEnds(left, d, "c", false), "its commit is decided")
 		f.wantRefusal(f.operatorEnds(left, d, "c", true), "")
 		f.wantCommitted([]string{"1", "2"}, "a", "c")

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
@@ -150,7 +150,7 @@ func sideBySide(t *testing.T, programs []*careless, do func(*careless) error) {
 
 // sighting is what a cluster has seen of one client id.
 type sighting struct {
-	signs            map[signs.Kind]int64
+	signs            map[drop.Kind]int64
 	waiting, unknown int64
 	retried          int64
 }
@@ -159,7 +159,7 @@ type sighting struct {
 func awaitSightings(t *testing.T, c *cluster.Cluster, enough func(map[string]sighting) bool) (seen map[string]sighting) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
-		var r signs.Report
+		var r drop.Report
 		body, err := c.Nodes[0].Get(t.Context(), "/v1/producers")
 		must(t, err)
 		must(t, json.Unmarshal(body, &r))
@@ -172,12 +172,12 @@ func awaitSightings(t *testing.T, c *cluster.Cluster, enough func(map[string]sig
 	}
 }
 
-func sightingsOf(r signs.Report) map[string]sighting {
+func sightingsOf(r drop.Report) map[string]sighting {
 	seen := map[string]sighting{}
 	for _, p := range r.Producers {
 		s := seen[p.ClientID]
 		if s.signs == nil {
-			s.signs = map[signs.Kind]int64{}
+			s.signs = map[drop.Kind]int64{}
 		}
 		for _, sign := range p.Signs {
 			s.signs[sign.Kind] += sign.Records

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/telemetry"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
@@ -39,9 +39,9 @@ func TestSignsThatJavaReports(t *testing.T) {
 	t.Log(figures)
 	for _, p := range programs {
 		topic := "lives." + p.version
-		awaitSightings(t, c, func(seen map[string]sighting) bool { return seen[topic].signs[signs.Reported] > 0 })
+		awaitSightings(t, c, func(seen map[string]sighting) bool { return seen[topic].signs[drop.Reported] > 0 })
 		must(t, p.close(topic)) // its last push must not count them again
-		reported, missing := awaitSightings(t, c, anySightings)[topic].signs[signs.Reported], p.missing(t, c.Addr(), topic)
+		reported, missing := awaitSightings(t, c, anySightings)[topic].signs[drop.Reported], p.missing(t, c.Addr(), topic)
 		if reported != missing {
 			t.Errorf("%s: %d records are reported, and %d are missing", topic, reported, missing)
 		}
@@ -68,7 +68,7 @@ func reportsOnClose(t *testing.T, c *cluster.Cluster, p *careless, underWay int)
 		must(t, p.do(request{Verb: "close", Topic: topic, First: p.handed[topic], Count: underWay}))
 		p.handed[topic] += underWay
 		missing := p.missing(t, c.Addr(), topic)
-		if reported := awaitSightings(t, c, anySightings)[topic].signs[signs.Reported]; reported == missing {
+		if reported := awaitSightings(t, c, anySightings)[topic].signs[drop.Reported]; reported == missing {
 			arrived++
 		} else if reported > 0 {
 			t.Errorf("%s: %d records are reported, and %d are missing", topic, reported, missing)

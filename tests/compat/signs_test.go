@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
@@ -168,10 +168,10 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 // judge returns a cell of the table.
 func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 	var words []string
-	for _, kind := range signs.Kinds() {
+	for _, kind := range drop.Kinds() {
 		n := seen.signs[kind]
-		isTooHigh := n > missing && (kind != signs.Reported || !d.mishap.isOutage) // see signsPage
-		if isTooHigh || n == 0 && kind == d.dueSign() || n > 0 && kind == signs.Lost && d.mode != withoutAcks {
+		isTooHigh := n > missing && (kind != drop.Reported || !d.mishap.isOutage) // see signsPage
+		if isTooHigh || n == 0 && kind == d.dueSign() || n > 0 && kind == drop.Lost && d.mode != withoutAcks {
 			t.Errorf("%s: %d records are missing, and %d are %s", d.topic(), missing, n, kind.Words())
 		}
 		if n > 0 {
@@ -192,7 +192,7 @@ func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 }
 
 // dueSign is what brokers must see by themselves; empty: they cannot know.
-func (d dropCase) dueSign() signs.Kind {
+func (d dropCase) dueSign() drop.Kind {
 	isIdempotent := d.mode == withIdempotence || d.name == "Java" || d.name == "franz-go" || d.name == "kafka-python"
 	switch {
 	case d.mishap == tooLargeForClient && d.name != "KafkaJS": // which has no limit
@@ -200,11 +200,11 @@ func (d dropCase) dueSign() signs.Kind {
 	case d.mode == withoutAcks && d.mishap.isOutage: // the leader takes them
 		return ""
 	case d.mode == withoutAcks:
-		return signs.Lost
+		return drop.Lost
 	case !d.mishap.isOutage:
-		return signs.Refused
+		return drop.Refused
 	case isIdempotent && d.name != "KafkaJS" && d.mishap == outageThenEnd: // one that writes on begins a new epoch
-		return signs.NotRetried
+		return drop.NotRetried
 	default:
 		return ""
 	}

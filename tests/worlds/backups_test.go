@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/protocol/kafka"
@@ -31,12 +31,12 @@ func beginBackups(w *world) func() {
 		return err
 	})
 	count := 0
-	tryPoint := func(point catalog.Head, dice *rand.Rand) {
+	tryPoint := func(point archive.Head, dice *rand.Rand) {
 		count++
 		w.tryPoint(point, oneOf(dice, w.lastingStreams()...), fmt.Sprint("copy", count), dice)
 	}
 	w.repeat("backups", 10*time.Second, func(dice *rand.Rand) {
-		points := []catalog.Head{w.makePoint(dice)}
+		points := []archive.Head{w.makePoint(dice)}
 		if dice.IntN(2) == 0 {
 			points = append(points, w.listPoints(dice)...)
 		}
@@ -74,7 +74,7 @@ func (w *world) setHistory(history time.Duration) {
 }
 
 // makePoint returns one that began after the command. The operator claims the archive where the status asks for that.
-func (w *world) makePoint(dice *rand.Rand) (point catalog.Head) {
+func (w *world) makePoint(dice *rand.Rand) (point archive.Head) {
 	asked := time.Now().Truncate(time.Millisecond)
 	call := archivecall.Call{Kind: archivecall.Point}
 	w.main.operate("archive point", dice, func(ctx context.Context, c *ops.Conn) error {
@@ -97,7 +97,7 @@ func (w *world) makePoint(dice *rand.Rand) (point catalog.Head) {
 	return point
 }
 
-func (w *world) makeCompletePoint(dice *rand.Rand) (point catalog.Head) {
+func (w *world) makeCompletePoint(dice *rand.Rand) (point archive.Head) {
 	w.insist("a point is complete", func(context.Context) error {
 		if point = w.makePoint(dice); !point.IsComplete() {
 			return fmt.Errorf("it lacks %d partitions and %d coordinators", point.Incomplete, point.Silent)
@@ -124,7 +124,7 @@ func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
 }
 
 // listPoints has those that are called complete.
-func (w *world) listPoints(dice *rand.Rand) (points []catalog.Head) {
+func (w *world) listPoints(dice *rand.Rand) (points []archive.Head) {
 	w.main.run("archive list", dice, func(ctx context.Context, c *ops.Conn) (err error) {
 		points, err = w.completePoints(ctx, c)
 		return err
@@ -132,7 +132,7 @@ func (w *world) listPoints(dice *rand.Rand) (points []catalog.Head) {
 	return points
 }
 
-func (w *world) completePoints(ctx context.Context, c *ops.Conn) (points []catalog.Head, _ error) {
+func (w *world) completePoints(ctx context.Context, c *ops.Conn) (points []archive.Head, _ error) {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 	for _, p := range answer.Points {
 		switch {
@@ -146,12 +146,12 @@ func (w *world) completePoints(ctx context.Context, c *ops.Conn) (points []catal
 }
 
 // hasExpired fails the world if a complete point is gone before its history has passed, unless the store has lost it.
-func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point catalog.Head) bool {
+func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point archive.Head) bool {
 	if w.store.hasSpoilt(point.Point + ".point") {
 		return true
 	}
 	kept, err := w.completePoints(ctx, c)
-	if err != nil || slices.ContainsFunc(kept, func(p catalog.Head) bool { return p.Point == point.Point }) {
+	if err != nil || slices.ContainsFunc(kept, func(p archive.Head) bool { return p.Point == point.Point }) {
 		return false
 	}
 	if age := time.Since(timeOf(point.Finished)); !w.mayHaveExpired(timeOf(point.Finished)) || len(kept) == 0 {
@@ -161,7 +161,7 @@ func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point catalog.Head)
 	return true
 }
 
-func (w *world) verifyPoint(point catalog.Head, dice *rand.Rand) {
+func (w *world) verifyPoint(point archive.Head, dice *rand.Rand) {
 	w.main.run("archive verify "+point.Point, dice, func(ctx context.Context, c *ops.Conn) error {
 		v, err := restore.Verify(ctx, w.archiveAt(c), archivecall.Choice{Point: point.Point}, nil, func(restore.Verification) {})
 		switch {

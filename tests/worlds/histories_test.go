@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/ops"
 )
 
@@ -62,7 +62,7 @@ func (w *world) mayHaveExpired(finished time.Time) bool {
 
 // beginHistories changes the history up and down, and looks after each change whether a point has gone too early.
 func beginHistories(w *world) func() {
-	var known []catalog.Head
+	var known []archive.Head
 	judge := func(dice *rand.Rand) {
 		kept := w.listPoints(dice)
 		for _, point := range known {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 )
 
 const (
@@ -79,10 +79,10 @@ func (m *copying) tryStatus(ctx context.Context, c *ops.Conn) error {
 	if err != nil || len(status.Topics) == 0 || !status.Topics[0].IsCopying() {
 		return err
 	}
-	summary, progress := mirrored.Summarize(status), status.Topics[0].Partitions
+	summary, progress := mirrorstatus.Summarize(status), status.Topics[0].Partitions
 	m.w.note("operator: link %s is %s, with the window %v: %+v", m.link, summary.State, status.Window, progress)
 	ends := func(partition int32) int64 { return int64(progress[partition].End) }
-	if summary.State == mirrored.CaughtUp {
+	if summary.State == mirrorstatus.CaughtUp {
 		oldest := slices.MaxFunc(progress, func(a, b mirrorcall.Progress) int { return int(a.LastFetchAge - b.LastFetchAge) })
 		m.checkCopy(claim{what: "a copy that has caught up", since: asked.Add(-oldest.LastFetchAge)}, ends)
 		m.w.tried("caught up")

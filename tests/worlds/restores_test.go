@@ -7,14 +7,14 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/restore"
 )
 
 // tryPoint restores a topic under another name, and judges the copy.
-func (w *world) tryPoint(point catalog.Head, s *stream, as string, dice *rand.Rand) {
+func (w *world) tryPoint(point archive.Head, s *stream, as string, dice *rand.Rand) {
 	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 { // the topic may be younger than the point
 		return
 	}
@@ -36,7 +36,7 @@ func (w *world) tryPoint(point catalog.Head, s *stream, as string, dice *rand.Ra
 }
 
 // restoreElsewhere brings everything back in a new cluster of one broker, which has only the store.
-func (w *world) restoreElsewhere(point catalog.Head, dice *rand.Rand) {
+func (w *world) restoreElsewhere(point archive.Head, dice *rand.Rand) {
 	w.setHistory(time.Hour) // a restore in another cluster does not keep its point
 	spare := w.newSite("spare", 1, "archive.url", storeDir)
 	spare.start()

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/vnet"
 	"holdfast/tests/harness/flock"
 )
@@ -344,7 +344,7 @@ func (x *retries) awaitFinished() {
 		if err := errors.Join(err, ends.Error()); err != nil {
 			return err
 		}
-		starts := shares.Offsets(ctx, x.w.main.admin, retriesGroup)[retriesGroup]
+		starts := sharesettings.Offsets(ctx, x.w.main.admin, retriesGroup)[retriesGroup]
 		for topic, partitions := range partitionsOf {
 			for partition := range partitions {
 				start, isKnown := starts.Offsets[topic][partition]

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // patientID is the client id of the producers that never give a record up.
@@ -16,7 +16,7 @@ func (w *world) judgeSigns() {
 	dice := w.dice("signs")
 	w.insist("no producer is said to drop records", func(ctx context.Context) error {
 		return w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
-			r, err := ops.Producers(ctx, c, signs.Filter{ClientID: new(patientID)})
+			r, err := ops.Producers(ctx, c, drop.Filter{ClientID: new(patientID)})
 			if err != nil || len(r.Flaws) > 0 {
 				return fmt.Errorf("the report is incomplete: %v, %v", r.Flaws, err)
 			}

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
@@ -141,7 +141,7 @@ func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, hold
 func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 	for _, p := range answer.Points[max(0, len(answer.Points)-pointsTried):] {
-		if err == nil && p.Error == nil && backups.StateText(p.Head, p.Health) == "complete" {
+		if err == nil && p.Error == nil && archivestatus.StateText(p.Head, p.Health) == "complete" {
 			err = w.readAlone(ctx, p.Point)
 		}
 	}
@@ -152,9 +152,9 @@ func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 const pointsTried = 6
 
 func (w *world) readAlone(ctx context.Context, point string) error {
-	objects, err := archive.OpenStore(config.Store{Directory: storeDir}, env.Env{FS: w.store.Mem, Clock: clock.Real{}})
+	objects, err := archivestore.OpenStore(config.Store{Directory: storeDir}, env.Env{FS: w.store.Mem, Clock: clock.Real{}})
 	w.must(err)
-	reader := archive.Reader{Store: objects, Clock: clock.Real{}}
+	reader := archivestore.Reader{Store: objects, Clock: clock.Real{}}
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		a := reader.Handle(ctx, call, "")
 		switch call.Position = a.Verified.Next; {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
-	copysource "holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 )
@@ -154,7 +154,7 @@ func (u *upheavals) repair() {
 	status := u.status()
 	for _, t := range status.Topics {
 		isSpoilt := func(o mirrorcall.Omitted) bool {
-			return o.Topic == t.Name && (o.Cause == copysource.Diverged || o.Cause == copysource.Recreated)
+			return o.Topic == t.Name && (o.Cause == mirrorsource.Diverged || o.Cause == mirrorsource.Recreated)
 		}
 		if slices.ContainsFunc(status.Omitted, isSpoilt) {
 			u.deleteCopy(t.Name)

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/kafka"
@@ -84,7 +84,7 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 		if err != nil {
 			return err
 		}
-		if v := seen.CanStop(ids); v.Worst() != verdict.Warning {
+		if v := seen.CanStop(ids); v.Worst() != healthcheck.Warning {
 			return fmt.Errorf("%v", v.Obstacles)
 		}
 		return nil

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/moveback"
+	"holdfast/internal/ops/failbacksteps"
 )
 
 const homeLink = "home"
@@ -45,7 +45,7 @@ func beginWayBack(w *world) func() {
 func (m *copying) moveBack(dice *rand.Rand) {
 	m.w.main.operate("mirror move-back", dice, func(ctx context.Context, here *ops.Conn) error {
 		return m.w.source.runOnce(ctx, dice, func(ctx context.Context, there *ops.Conn) error {
-			way := moveback.Failback{Link: m.through(here), Source: there.Client}
+			way := failbacksteps.Failback{Link: m.through(here), Source: there.Client}
 			plan, err := way.Plan(ctx)
 			if err == nil {
 				err = way.Execute(ctx, &plan)

@@ -16,15 +16,15 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, by default `http://127.0.0.1:9644/metrics`. " +
@@ -74,16 +74,16 @@ func oneOfEverything() admin.View {
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },
-		Signs:        admin.DropStats{Totals: []signs.Entry{{}}},
+		Signs:        admin.DropStats{Totals: []drop.Entry{{}}},
 		Moves:        &admin.Reassignments{},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Controller: &mirrorcall.ControllerStatus{}},
 			Names: map[kafka.TopicID]string{{}: "orders"},
-			Work:  mirrorcall.BrokerStatus{Partitions: []mirrorcall.Progress{{Problem: &source.Error{}}}}}},
+			Work:  mirrorcall.BrokerStatus{Partitions: []mirrorcall.Progress{{Problem: &mirrorsource.Error{}}}}}},
 		Archive:      &archivecall.Summary{Archive: "0123456789abcdef", Reading: &archivecall.ReadBackStatus{}},
 		Risks:        func() risk.Tally { return risk.Tally{} },
-		Transactions: &verdict.Transactions{},
+		Transactions: &healthcheck.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/records"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/catalog"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
@@ -92,7 +92,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	return display.CmpOr(store.Explain(err), out.Flush())
 }
 
-func (o *cat) decodeTopic(ctx context.Context, c *archive.ChosenPoint, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
+func (o *cat) decodeTopic(ctx context.Context, c *archivestore.ChosenPoint, t *archive.Topic, span position.OffsetRange, out *records.Printer) error {
 	switch kept := c.Registry(); {
 	case kept == nil:
 		return failure.WithFix(fmt.Errorf("point %s has no schemas: the cluster's own registry had none", c.ID),
@@ -104,7 +104,7 @@ func (o *cat) decodeTopic(ctx context.Context, c *archive.ChosenPoint, t *catalo
 	if err != nil {
 		return err
 	}
-	each, end := out.Decoding(ctx, o.App, registry.NewStatic("point "+c.ID.String(), all.Schemas))
+	each, end := out.Decoding(ctx, o.App, schemalookup.NewStatic("point "+c.ID.String(), all.Schemas))
 	defer end()
 	return o.printTopic(ctx, c, t, span, each)
 }
@@ -113,7 +113,7 @@ type printer func(*kgo.Record) error
 
 var errLimitReached = errors.New("so many records are printed")
 
-func (o *cat) printTopic(ctx context.Context, c *archive.ChosenPoint, t *catalog.Topic, span position.OffsetRange, out printer) error {
+func (o *cat) printTopic(ctx context.Context, c *archivestore.ChosenPoint, t *archive.Topic, span position.OffsetRange, out printer) error {
 	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
 		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
 	}
@@ -159,7 +159,7 @@ func (o *cat) printTopic(ctx context.Context, c *archive.ChosenPoint, t *catalog
 	return nil
 }
 
-func isOutside(p position.Point, part catalog.Partition) bool {
+func isOutside(p position.Point, part archive.Partition) bool {
 	return p.Kind == position.PointExact && (p.N < int64(part.From) || p.N > int64(part.To))
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
@@ -83,7 +83,7 @@ func (r *run) ago(at kafka.Timestamp) string {
 }
 
 // pointText describes a restore point, for example "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
-func (r *run) pointText(h catalog.Head) string {
+func (r *run) pointText(h archive.Head) string {
 	return fmt.Sprintf("%s of %s (%s ago)", h.Point, timeText(h.Began), r.ago(h.Began))
 }
 
@@ -132,7 +132,7 @@ func writeNotes(p *page, label string, notes []archivecall.PartitionError, all b
 
 // writeStaleOffsets writes a warning if the restore point could not fetch the committed offsets of some
 // __consumer_offsets partitions.
-func writeStaleOffsets(p *page, h catalog.Head) {
+func writeStaleOffsets(p *page, h archive.Head) {
 	if h.Silent > 0 {
 		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
 			count(h.Silent, "partition"))

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/storage/objects"
@@ -185,7 +185,7 @@ func writeChecks(p *page, checks []archivecall.CheckResult) {
 	for _, c := range checks {
 		if c.Error != nil && !slices.Contains(causes, c.Error.Cause) {
 			causes = append(causes, c.Error.Cause)
-			p.Line("%s: %s", c.Error.Cause, backups.Fix(c.Error.Cause))
+			p.Line("%s: %s", c.Error.Cause, archivestatus.Fix(c.Error.Cause))
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/protocol/kafka"
@@ -29,7 +29,7 @@ func listCommand(a *connect.App) *cobra.Command {
 		Args: command.ArgRange(0, 0),
 		Example: "  holdfast archive list\n  holdfast archive list --point latest\n  holdfast archive list --time -2h\n" +
 			"  holdfast archive list --url /mnt/backups"}
-	all := cmd.Flags().Bool("all", false, fmt.Sprintf("list every point, and not only the newest %d", archive.ListedMax))
+	all := cmd.Flags().Bool("all", false, fmt.Sprintf("list every point, and not only the newest %d", archivestore.ListedMax))
 	return o.setSourceHandler(cmd, func(ctx context.Context, from restore.Source) error {
 		if cmd.Flags().Changed("point") || cmd.Flags().Changed("time") {
 			return o.listTopics(ctx, from)
@@ -47,10 +47,10 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 		Archive  string                  `json:"archive,omitzero"`
 		Conflict bool                    `json:"conflict,omitzero"`
 		Points   []archivecall.PointInfo `json:"points"`
-		Archives []catalog.Marker        `json:"archives"`
+		Archives []archive.Marker        `json:"archives"`
 		Earlier  int                     `json:"earlier,omitzero"`
 	}{a.Archive, a.Conflict, append([]archivecall.PointInfo{}, a.Points...),
-		append([]catalog.Marker{}, a.Archives...), a.Earlier}, func(p *page, wide bool) {
+		append([]archive.Marker{}, a.Archives...), a.Earlier}, func(p *page, wide bool) {
 		if a.Archive != "" {
 			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points)+a.Earlier, "restore point"))
 		}
@@ -75,7 +75,7 @@ func (r *run) writePoints(p *page, points []archivecall.PointInfo, withCluster b
 		// Round up to a full second, so that the printed time selects this point when passed to --time.
 		finished := timeText(x.Finished + 999)
 		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
-			backups.StateText(x.Head, x.Health), backups.ReadText(x.Health, r.ago), x.Cluster}
+			archivestatus.StateText(x.Head, x.Health), archivestatus.ReadText(x.Health, r.ago), x.Cluster}
 		if x.Error != nil {
 			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?", "?"}
 		}
@@ -83,14 +83,14 @@ func (r *run) writePoints(p *page, points []archivecall.PointInfo, withCluster b
 	}
 	p.Grid(header, rows)
 	if i := slices.IndexFunc(points, func(x archivecall.PointInfo) bool { return x.Error != nil }); i >= 0 {
-		p.Line("warning: %s. %s", points[i].Error, backups.Fix(points[i].Error.Cause))
+		p.Line("warning: %s. %s", points[i].Error, archivestatus.Fix(points[i].Error.Cause))
 	}
 	isDamaged := func(x archivecall.PointInfo) bool {
 		return x.Error == nil && x.Health != nil && len(x.Health.Damage) > 0
 	}
 	if i := slices.IndexFunc(points, isDamaged); i >= 0 {
 		p.Line("warning: %s. `holdfast archive list --point POINT` names the damage of each point.",
-			backups.DamageText(points[i].Health.Damage, points[i].Health.DamageCount))
+			archivestatus.DamageText(points[i].Health.Damage, points[i].Health.DamageCount))
 	}
 }
 
@@ -140,11 +140,11 @@ func (r *readOnlyRun) listTopics(ctx context.Context, from restore.Source) error
 }
 
 func (r *run) writeReadBack(p *page, proof *archivecall.PointHealth) {
-	if p.Line("Read back: %s.", backups.ReadText(proof, r.ago)); proof == nil {
+	if p.Line("Read back: %s.", archivestatus.ReadText(proof, r.ago)); proof == nil {
 		return
 	}
 	for i := range proof.Damage {
-		p.Line("damaged: %s", backups.DamageText(proof.Damage[i:], 1))
+		p.Line("damaged: %s", archivestatus.DamageText(proof.Damage[i:], 1))
 	}
 	if more := proof.DamageCount - len(proof.Damage); more > 0 {
 		p.Line("damaged: %d more; `holdfast archive verify` names all", more)
@@ -168,7 +168,7 @@ func writeTopics(p *page, c restore.Contents, withIDs bool) {
 	p.Grid(header, rows)
 }
 
-func topicRow(t catalog.Topic, proof *archivecall.PointHealth) []any {
+func topicRow(t archive.Topic, proof *archivecall.PointHealth) []any {
 	if t.IsCancelled() {
 		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: a copy that was deleted before it was complete"}
 	}
@@ -205,7 +205,7 @@ func topicRow(t catalog.Topic, proof *archivecall.PointHealth) []any {
 	return []any{t.Name, fmt.Sprint(len(t.Partitions)), fmt.Sprint(offsets), display.BytesText(bytes), state}
 }
 
-func writePartitions(p *page, topics []catalog.Topic) {
+func writePartitions(p *page, topics []archive.Topic) {
 	var rows [][]any
 	for _, t := range topics {
 		for i, x := range t.Partitions {

@@ -9,9 +9,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
@@ -33,7 +33,7 @@ type pointRun struct {
 	timeout time.Duration
 
 	after kafka.Timestamp // after is the cluster's time at the first request for a restore point.
-	made  *catalog.Head
+	made  *archive.Head
 }
 
 func pointCommand(a *connect.App) *cobra.Command {
@@ -56,7 +56,7 @@ func (o *pointRun) make(ctx context.Context, c restore.Cluster) error {
 		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
 	}
 	result := struct {
-		Point      catalog.Head                 `json:"point"`
+		Point      archive.Head                 `json:"point"`
 		Incomplete []archivecall.PartitionError `json:"incomplete,omitzero"`
 	}{Point: *o.made}
 	if o.made.Incomplete > 0 {
@@ -93,7 +93,7 @@ func pointProgress(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {
 		if backlog += w.Backlog; w.StoreError != nil {
-			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.StoreError, backups.Fix(w.StoreError.Cause))
+			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.StoreError, archivestatus.Fix(w.StoreError.Cause))
 		}
 	}
 	w := s.Watch
@@ -101,7 +101,7 @@ func pointProgress(s archivecall.Status) connect.Progress {
 		return progress
 	}
 	if w.PointError != nil {
-		progress.Waits = fmt.Sprintf("%s. %s", w.PointError, backups.Fix(w.PointError.Cause))
+		progress.Waits = fmt.Sprintf("%s. %s", w.PointError, archivestatus.Fix(w.PointError.Cause))
 	}
 	if len(w.WaitsFor) > 0 {
 		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),
@@ -110,7 +110,7 @@ func pointProgress(s archivecall.Status) connect.Progress {
 	return progress
 }
 
-func writeNewPoint(p *page, h catalog.Head, incomplete []archivecall.PartitionError, wide bool) {
+func writeNewPoint(p *page, h archive.Head, incomplete []archivecall.PartitionError, wide bool) {
 	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
 	if h.IsComplete() {
 		p.Line("Point %s is complete: %s.", h.Point, what)
@@ -119,5 +119,5 @@ func writeNewPoint(p *page, h catalog.Head, incomplete []archivecall.PartitionEr
 	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
 	writeNotes(p, "incomplete", incomplete, wide)
 	writeStaleOffsets(p, h)
-	p.Line("%s", backups.Fix(archivecall.Incomplete))
+	p.Line("%s", archivestatus.Fix(archivecall.Incomplete))
 }

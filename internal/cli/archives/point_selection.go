@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/restore"
@@ -51,13 +51,13 @@ func (c *pointSelector) idFlag(cmd *cobra.Command) {
 }
 
 // parseID parses a topic id, either in the format of Kafka's tools or in the format used in the object store.
-func parseID(text string) (id catalog.TopicID, _ error) {
+func parseID(text string) (id archive.TopicID, _ error) {
 	if uuid, err := kafka.ParseUUID(text); err == nil {
-		id = catalog.TopicID(uuid)
+		id = archive.TopicID(uuid)
 	} else if id.UnmarshalText([]byte(text)) != nil {
-		id = catalog.TopicID{}
+		id = archive.TopicID{}
 	}
-	if id == (catalog.TopicID{}) {
+	if id == (archive.TopicID{}) {
 		return id, failure.Usagef("--id %q: expected an id that `holdfast archive list --point POINT -O wide` shows", text)
 	}
 	return id, nil
@@ -97,7 +97,7 @@ func (c *pointSelector) parseSelection(cmd *cobra.Command, s command.Streams) (e
 	if c.choice.Point == latest {
 		c.choice.Point = ""
 	}
-	if _, ok := catalog.ParsePointID(c.choice.Point); !ok && c.choice.Point != "" {
+	if _, ok := archive.ParsePointID(c.choice.Point); !ok && c.choice.Point != "" {
 		return failure.Usagef("--point %q: expected a name that `holdfast archive list` shows; --time takes a time", c.choice.Point)
 	}
 	if c.time == "" {
@@ -164,11 +164,11 @@ func (r *readOnlyRun) open() (restore.Store, error) {
 	}
 	e := env.NewReal()
 	e.Clock = r.Streams.Clock
-	store, err := archive.OpenStore(where, e)
+	store, err := archivestore.OpenStore(where, e)
 	if err != nil {
 		return restore.Store{}, restore.Store{}.Explain(fmt.Errorf("open %s: %w", where, err))
 	}
-	return restore.Store{Reader: &archive.Reader{Store: store, Clock: e.Clock}}, nil
+	return restore.Store{Reader: &archivestore.Reader{Store: store, Clock: e.Clock}}, nil
 }
 
 func (r *readOnlyRun) sources() (s config.Sources, err error) {

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
@@ -72,7 +72,7 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 	for _, t := range restore.Errors(f.seen) {
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
 		if t.Cause != archivecall.Retriable || f.seen.Stopped >= ops.WaitNoticeDelay {
-			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Fix(t.Cause))
+			progress.Waits = fmt.Sprintf("%s. %s", t.Text, archivestatus.Fix(t.Cause))
 			break
 		}
 	}
@@ -83,8 +83,8 @@ func (f *restoreWait) failure() error {
 	n := f.plan.Number
 	switch f.stage {
 	case restore.Damaged:
-		if why := backups.ExpiryOf(f.seen); why != nil {
-			return failure.WithFix(fmt.Errorf("restore %d cannot end: %s", n, display.Clean(why.Text)), "%s", backups.ExpiryFix(n))
+		if why := archivestatus.ExpiryOf(f.seen); why != nil {
+			return failure.WithFix(fmt.Errorf("restore %d cannot end: %s", n, display.Clean(why.Text)), "%s", archivestatus.ExpiryFix(n))
 		}
 		var lines []string
 		for _, e := range restore.Damage(f.seen) {

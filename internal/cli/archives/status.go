@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/trouble"
 )
@@ -43,10 +43,10 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	troubles := append([]backups.Finding{}, backups.Findings(s)...)
+	troubles := append([]archivestatus.Finding{}, archivestatus.Findings(s)...)
 	err = r.Show(struct {
 		archivecall.Status
-		Troubles []backups.Finding `json:"troubles"`
+		Troubles []archivestatus.Finding `json:"troubles"`
 	}{s, troubles}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
 		r.writeRestores(p, s.Restores, wide)
@@ -60,7 +60,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	return err
 }
 
-func writeProblem(p *page, t backups.Finding) {
+func writeProblem(p *page, t archivestatus.Finding) {
 	label := string(t.Severity)
 	if t.Severity == trouble.Passing {
 		label = "note"
@@ -122,7 +122,7 @@ func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	}
 	// Only -O wide lists the damaged objects here. A warning further down names the first one.
 	for i := 0; wide && i < len(r.Damage); i++ {
-		p.Line("damaged: %s", backups.DamageText(r.Damage[i:], 1))
+		p.Line("damaged: %s", archivestatus.DamageText(r.Damage[i:], 1))
 	}
 }
 

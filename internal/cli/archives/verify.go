@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
@@ -96,9 +96,9 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 	isSame := func(x, y archivecall.PartitionError) bool { return x.Compare(y) == 0 }
 	switch partitions := len(slices.CompactFunc(slices.Clone(v.Damaged), isSame)); {
 	case partitions > 0:
-		p.Line("%s cannot be restored from this point. %s", count(partitions, "partition"), backups.Fix(v.Damaged[0].Cause))
+		p.Line("%s cannot be restored from this point. %s", count(partitions, "partition"), archivestatus.Fix(v.Damaged[0].Cause))
 	case len(v.Unreadable) > 0:
-		p.Line("This point can be restored. %s", backups.Fix(v.Unreadable[0].Error.Cause))
+		p.Line("This point can be restored. %s", archivestatus.Fix(v.Unreadable[0].Error.Cause))
 	default:
 		p.Line("Nothing is damaged.")
 	}

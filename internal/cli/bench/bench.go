@@ -9,13 +9,13 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // app holds the flags of `holdfast bench` and runs the command.
 type app struct {
 	*connect.App
-	plan          load.Plan
+	plan          benchload.Plan
 	topic         command.LoadTopic
 	keep          bool
 	partitions    int32
@@ -89,8 +89,8 @@ func (a *app) checkTopicFlags(given func(string) bool) error {
 		return err
 	}
 	switch {
-	case a.partitions < 1 || a.partitions > load.PartitionsMax:
-		return failure.Usagef("--partitions %d: expected 1 to %d", a.partitions, load.PartitionsMax)
+	case a.partitions < 1 || a.partitions > benchload.PartitionsMax:
+		return failure.Usagef("--partitions %d: expected 1 to %d", a.partitions, benchload.PartitionsMax)
 	case a.replicas < -1:
 		return failure.Usagef("--replicas %d: expected a number such as 3, or -1 for the cluster's default", a.replicas)
 	}

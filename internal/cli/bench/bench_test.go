@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // stage is a fake cluster of three brokers with the topic orders.
@@ -192,7 +192,7 @@ func TestFailedWritesAreCounted(t *testing.T) {
 }
 
 func TestWritesWithoutAnAnswerFail(t *testing.T) {
-	r := result{Figures: load.Figures{Failed: 2, Unanswered: 2}}
+	r := result{Figures: benchload.Figures{Failed: 2, Unanswered: 2}}
 	if statusOf[r.Outcome()] != command.ExitBad || !strings.Contains(r.text(), "FAILED: 2 writes were not acknowledged") {
 		t.Errorf("status %d\n%s", statusOf[r.Outcome()], r.text())
 	}
@@ -204,7 +204,7 @@ func TestASecondCtrlCBlamesNobody(t *testing.T) {
 	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
 		s.DropControl()
 		go func() {
-			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(load.PollInterval) {
+			for ; s.t.Context().Err() == nil; (clock.Real{}).Sleep(benchload.PollInterval) {
 				select {
 				case s.interrupts <- os.Interrupt:
 				default:

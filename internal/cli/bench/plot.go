@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // plotLines is the height of a chart in lines of text. Each line can show eight bar heights.
@@ -15,7 +15,7 @@ var eighths = []rune(" ▁▂▃▄▅▆▇█")
 
 // plot draws a bar chart with one bar for each point, on an axis that starts at 0. Every value above 0 gets a
 // visible bar, so that only a complete pause shows as a gap.
-func plot(title string, points []load.Point, value func(load.Point) float64) string {
+func plot(title string, points []benchload.Point, value func(benchload.Point) float64) string {
 	top := 0.0
 	for _, p := range points {
 		top = max(top, value(p))
@@ -25,7 +25,7 @@ func plot(title string, points []load.Point, value func(load.Point) float64) str
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s\n", title)
-	for line, label := plotLines-1, load.Number(top); line >= 0; line, label = line-1, "" {
+	for line, label := plotLines-1, benchload.Number(top); line >= 0; line, label = line-1, "" {
 		var bars []rune
 		for _, p := range points {
 			height := int(math.Ceil(value(p) / top * plotLines * 8))

@@ -7,16 +7,16 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // result is the benchmark result, as printed by -O json.
 type result struct {
-	Load    description       `json:"load"`
-	Meaning load.AckGuarantee `json:"acknowledgement"`
+	Load    description            `json:"load"`
+	Meaning benchload.AckGuarantee `json:"acknowledgement"`
 	// Interrupted is true if Ctrl-C ended the measurement early.
 	Interrupted bool `json:"interrupted"`
-	load.Figures
+	benchload.Figures
 }
 
 type description struct {
@@ -35,9 +35,9 @@ type description struct {
 	WarmUp      float64 `json:"warm_up_seconds"`
 }
 
-func describe(p load.Plan, t *topic) description {
+func describe(p benchload.Plan, t *topic) description {
 	return description{Topic: t.name, Partitions: len(t.ends), Replicas: t.replicas, Producers: p.Producers, Pending: p.Window(),
-		Rate: p.Rate, RecordSize: p.Size, BatchSize: p.Batch, Linger: load.Rounded(p.Linger.Seconds() * 1000), Acks: p.Acks,
+		Rate: p.Rate, RecordSize: p.Size, BatchSize: p.Batch, Linger: benchload.Rounded(p.Linger.Seconds() * 1000), Acks: p.Acks,
 		Idempotent: p.Idempotent, Compression: p.Compression, WarmUp: p.WarmUp.Seconds()}
 }
 
@@ -67,7 +67,7 @@ func (r result) text() string {
 	if !l.Idempotent {
 		idempotent = "not idempotent"
 	}
-	row("rate", "%s records/s, %s MB/s", load.Number(r.Rate), load.Number(r.Megabytes))
+	row("rate", "%s records/s, %s MB/s", benchload.Number(r.Rate), benchload.Number(r.Megabytes))
 	row("records", "%d of %s in %g s; %d failed", r.Records, display.BytesText(int64(l.RecordSize)), r.Seconds, r.Failed)
 	row("producers", "%d; batches of %s, linger %g ms, acks=%s, %s, compression %s",
 		l.Producers, display.BytesText(int64(l.BatchSize)), l.Linger, l.Acks, idempotent, l.Compression)
@@ -80,8 +80,8 @@ func (r result) text() string {
 		}
 		b.WriteString("\n" + command.GridText([]any{"LATENCY, MS", "P50", "P90", "P99", "P99.9", "MAX"}, rows))
 	}
-	b.WriteString(plot("records/s", r.Timeline, func(p load.Point) float64 { return p.Rate }))
-	b.WriteString(plot("p99, ms", r.Timeline, func(p load.Point) float64 { return p.P99 }))
+	b.WriteString(plot("records/s", r.Timeline, func(p benchload.Point) float64 { return p.Rate }))
+	b.WriteString(plot("p99, ms", r.Timeline, func(p benchload.Point) float64 { return p.P99 }))
 	if notes := r.notes(); len(notes) > 0 {
 		b.WriteString("\n" + strings.Join(notes, "\n") + "\n")
 	}
@@ -110,4 +110,4 @@ func (r result) notes() (notes []string) {
 	return notes
 }
 
-var statusOf = map[load.Outcome]int{load.Complete: command.ExitOK, load.Failed: command.ExitBad, load.Incomplete: command.ExitUnknown}
+var statusOf = map[benchload.Outcome]int{benchload.Complete: command.ExitOK, benchload.Failed: command.ExitBad, benchload.Incomplete: command.ExitUnknown}

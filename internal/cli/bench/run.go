@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // These are the intervals between progress updates. On a terminal one line is redrawn often; in a log a new line is
@@ -44,8 +44,8 @@ func (a *app) run(ctx context.Context) (err error) {
 	if err := t.awaitLeaders(running); err != nil {
 		return connect.Explain(c.Brokers, err)
 	}
-	meaning := load.AckGuaranteeOf(t.settings(running), a.plan.Acks, t.replicas)
-	l, err := load.StartLoad(ctx, a.plan, a.Streams.Clock, c.Options(), load.Topic{Name: t.name, Ends: t.ends})
+	meaning := benchload.AckGuaranteeOf(t.settings(running), a.plan.Acks, t.replicas)
+	l, err := benchload.StartLoad(ctx, a.plan, a.Streams.Clock, c.Options(), benchload.Topic{Name: t.name, Ends: t.ends})
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func explainRefusal(err error) error {
 
 // watch shows the progress until the run's duration has passed, the user presses Ctrl-C, or the cluster rejects the
 // load.
-func (a *app) watch(ctx context.Context, t *load.Tally) {
+func (a *app) watch(ctx context.Context, t *benchload.Tally) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
 		show, every = a.draw, drawEvery

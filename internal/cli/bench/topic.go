@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/trial/load"
+	"holdfast/internal/trial/benchload"
 )
 
 // topic is the topic that a benchmark run writes to.
@@ -122,7 +122,7 @@ func (t *topic) settings(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 	defer cancel()
 	values := map[string]string{}
-	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, load.GuaranteeKeys...) {
+	for _, said := range ops.TopicSettings(ctx, t.app.Client, []string{t.name}, benchload.GuaranteeKeys...) {
 		for _, c := range said.Configs {
 			values[c.Key] = c.MaybeValue()
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -105,7 +105,7 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.NonMembers)),
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
-			if over || seen.Foreign || v.Worst() == verdict.Warning {
+			if over || seen.Foreign || v.Worst() == healthcheck.Warning {
 				return q.report(v)
 			}
 		}
@@ -115,17 +115,17 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 	}
 }
 
-func (q stopCheck) report(v verdict.StopResult) error {
+func (q stopCheck) report(v healthcheck.StopResult) error {
 	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {
-	case verdict.Warning:
+	case healthcheck.Warning:
 		out.CanStop, out.Answer, out.Headroom, out.Tightest, status = true, "yes", &v.Headroom, v.Tightest, nil
-	case verdict.Unknown:
+	case healthcheck.Unknown:
 		out.Answer, status = "unknown", command.Exit(command.ExitUnknown)
 	}
 	for _, o := range v.Obstacles {
-		if o.Severity == verdict.Warning {
+		if o.Severity == healthcheck.Warning {
 			out.Warnings = append(out.Warnings, stopObstacle{o.Text, o.Advice})
 		} else {
 			out.Obstacles = append(out.Obstacles, stopObstacle{o.Text, o.Advice})

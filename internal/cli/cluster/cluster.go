@@ -16,8 +16,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -161,7 +161,7 @@ func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 }
 
 // count adds the topics. It asks for the arrivals only if a replica is not in sync.
-func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arrivals func() ops.Reassignments) {
+func (info *clusterInfo) count(all kadm.TopicDetails, absent healthcheck.Absent, arrivals func() ops.Reassignments) {
 	for _, t := range all {
 		info.Topics++
 		for _, p := range t.Partitions {
@@ -169,8 +169,8 @@ func (info *clusterInfo) count(all kadm.TopicDetails, absent verdict.Absent, arr
 			if p.Leader < 0 {
 				info.Leaderless++
 			}
-			if inSync := verdict.InSync(p.ISR, absent); len(inSync) < len(p.Replicas) &&
-				verdict.IsUnderReplicated(p.Replicas, inSync, arrivals().Adding(t.Topic, p.Partition, p.Replicas)) {
+			if inSync := healthcheck.InSync(p.ISR, absent); len(inSync) < len(p.Replicas) &&
+				healthcheck.IsUnderReplicated(p.Replicas, inSync, arrivals().Adding(t.Topic, p.Partition, p.Replicas)) {
 				info.UnderReplicated++
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -118,13 +118,13 @@ func (o *balance) poll(ctx context.Context) (connect.Progress, error) {
 	case s.Balancing:
 		return progressOf(s, "the brokers are being balanced"), nil
 	}
-	o.Talk("the balance has ended on %s:\n%s", o.Target, brokerTableText(planner.Status{Brokers: s.Brokers}))
+	o.Talk("the balance has ended on %s:\n%s", o.Target, brokerTableText(reassignment.Status{Brokers: s.Brokers}))
 	o.warnOfFullDisks(s)
 	return connect.Progress{}, nil
 }
 
 // warnOfFullDisks warns about each broker whose disk is still too full and that no reassignment can relieve.
-func (o *balance) warnOfFullDisks(s planner.Status) {
+func (o *balance) warnOfFullDisks(s reassignment.Status) {
 	for _, b := range s.Brokers {
 		if !b.Crowded {
 			continue

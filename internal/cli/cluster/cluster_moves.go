@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 )
 
@@ -25,7 +25,7 @@ const electionMax = 15 * time.Second
 func movesCommand(a *app) *cobra.Command {
 	var watch bool
 	show := func(ctx context.Context, _ *kadm.Client) error {
-		var s planner.Status
+		var s reassignment.Status
 		ask := func(ctx context.Context) (err error) {
 			s, err = ops.ReassignStatus(ctx, a.Conn, "")
 			return err

@@ -16,9 +16,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -379,12 +379,12 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 			}
 		}
 		if slices.ContainsFunc(plan.Partitions, holdsOffsets) {
-			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLossNotice)
+			fmt.Fprintf(&b, "\n%s\n", healthcheck.OffsetsLossNotice)
 		}
 		if slices.ContainsFunc(plan.Partitions, holdsSchemas) {
-			fmt.Fprintf(&b, "\n%s\n", verdict.SchemasLossNotice)
+			fmt.Fprintf(&b, "\n%s\n", healthcheck.SchemasLossNotice)
 		}
-		fmt.Fprintf(&b, "\n%s\n", verdict.PositionsAfterLoss)
+		fmt.Fprintf(&b, "\n%s\n", healthcheck.PositionsAfterLoss)
 		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
 		_, err := a.Streams.Out.Write([]byte(b.String()))

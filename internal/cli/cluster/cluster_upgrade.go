@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 )
 
 const clusterUpgradeLong = `Finalise an upgrade: let the cluster use features that need the new version on every broker.
@@ -89,7 +89,7 @@ func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
 	}
 	for _, b := range s.Brokers {
 		for _, c := range b.Checks {
-			if c.Cause == verdict.SlowBeforeUpgrade {
+			if c.Cause == healthcheck.SlowBeforeUpgrade {
 				a.Talk("%s.", c.Reason)
 			}
 		}
@@ -100,7 +100,7 @@ func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
 func featuresBetween(from, to int) []string {
 	all := []string{}
 	for level := from + 1; level <= to; level++ {
-		all = append(all, verdict.LevelFeatures(level)...)
+		all = append(all, healthcheck.LevelFeatures(level)...)
 	}
 	return all
 }

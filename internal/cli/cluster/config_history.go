@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 )
 
@@ -40,7 +40,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 	if !setsInterval {
 		interval = s.Interval
 	}
-	if t, is := backups.SettingsFinding(interval, history); is && interval > 0 {
+	if t, is := archivestatus.SettingsFinding(interval, history); is && interval > 0 {
 		a.Talk("warning: %s. %s", t.Text, t.Cure)
 	}
 	if s.Archive == "" || history >= s.History {

@@ -6,15 +6,15 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/serving/admin"
 )
 
 // decommissionView is the result of one poll of a cluster whose controller carries out decommissions. Its methods
 // do no I/O.
 type decommissionView struct {
-	status  planner.Status // status comes from the controller. It omits members that hold no partitions.
-	members []admin.Member // members comes from any broker, and may be stale.
+	status  reassignment.Status // status comes from the controller. It omits members that hold no partitions.
+	members []admin.Member      // members comes from any broker, and may be stale.
 	voters  []int32
 	named   []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -15,7 +15,7 @@ func fiveBrokers() decommissionView {
 	l := decommissionView{voters: []int32{1, 2, 5}}
 	for id := kafka.BrokerID(1); id <= 5; id++ {
 		l.members = append(l.members, admin.Member{ID: id, MayVote: true})
-		l.status.Brokers = append(l.status.Brokers, planner.BrokerStatus{ID: id, Stage: "staying"})
+		l.status.Brokers = append(l.status.Brokers, reassignment.BrokerStatus{ID: id, Stage: "staying"})
 	}
 	l.status.Brokers[4].Stage = "leaving"
 	return l

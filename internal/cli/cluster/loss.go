@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/rescue/survivor"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -81,10 +81,10 @@ func (a *app) lossListCommand() *cobra.Command {
 // topic. The user may not have seen that warning, if no Holdfast command caused the entry.
 func warnOfStaleOffsets(a *app, entries []admin.Incident) {
 	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Loss }) {
-		a.Talk("%s", verdict.PositionsAfterLoss)
+		a.Talk("%s", healthcheck.PositionsAfterLoss)
 	}
 	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Cause == meta.TopicDeleted.String() }) {
-		a.Talk("%s", verdict.PositionsAfterDeletion)
+		a.Talk("%s", healthcheck.PositionsAfterDeletion)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -22,14 +22,14 @@ import (
 // stateUp is the State that the controller reports for a live broker.
 const stateUp = "up"
 
-func isStaying(b planner.BrokerStatus) bool { return b.Stage == meta.Staying.String() }
+func isStaying(b reassignment.BrokerStatus) bool { return b.Stage == meta.Staying.String() }
 
 // printMoves prints the cluster's current reassignments or, if isPlan is set, the proposed ones.
-func printMoves(a *app, s planner.Status, isPlan bool) error {
+func printMoves(a *app, s reassignment.Status, isPlan bool) error {
 	return a.Print(command.Listing{Value: s, Text: func(wide bool) error {
 		shown := display.SomeShown
 		if wide {
-			shown = planner.ListedMax
+			shown = reassignment.ListedMax
 		}
 		parts := []string{brokerTableText(s), movesText(s, shown), stuckText(s, shown), summaryText(s, isPlan)}
 		_, err := io.WriteString(a.Streams.Out, strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n\n")+"\n")
@@ -39,7 +39,7 @@ func printMoves(a *app, s planner.Status, isPlan bool) error {
 
 // brokerTableText formats a table with each broker's replicas, leaders and bytes. A value that the reassignments
 // change is shown as "now -> after".
-func brokerTableText(s planner.Status) string {
+func brokerTableText(s reassignment.Status) string {
 	change := func(now, after any) string {
 		if now == after || s.RunningCount+s.PlannedCount == 0 {
 			return fmt.Sprint(now)
@@ -69,11 +69,11 @@ func brokerTableText(s planner.Status) string {
 
 // movesText formats the running and planned reassignments, the largest first, so that empty partitions of internal
 // topics do not crowd out the others.
-func movesText(s planner.Status, shown int) string {
+func movesText(s reassignment.Status, shown int) string {
 	var grid [][]any
-	add := func(moves []planner.MoveStatus, state string) {
+	add := func(moves []reassignment.MoveStatus, state string) {
 		moves = slices.Clone(moves)
-		slices.SortStableFunc(moves, func(x, y planner.MoveStatus) int { return cmp.Compare(y.BytesLeft, x.BytesLeft) })
+		slices.SortStableFunc(moves, func(x, y reassignment.MoveStatus) int { return cmp.Compare(y.BytesLeft, x.BytesLeft) })
 		for _, m := range moves[:min(len(moves), shown)] {
 			is := state
 			if m.Waits != "" {
@@ -89,14 +89,14 @@ func movesText(s planner.Status, shown int) string {
 
 // copyText formats the bytes that a reassignment still has to copy, or "leader only" if it only reorders the
 // replicas.
-func copyText(m planner.MoveStatus) string {
+func copyText(m reassignment.MoveStatus) string {
 	if m.Cause != "cancel" && slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To))) {
 		return "leader only"
 	}
 	return display.BytesText(m.BytesLeft)
 }
 
-func stuckText(s planner.Status, shown int) string {
+func stuckText(s reassignment.Status, shown int) string {
 	var grid [][]any
 	for _, x := range s.Stuck[:min(len(s.Stuck), shown)] {
 		grid = append(grid, []any{x.String(), x.Reason})
@@ -112,7 +112,7 @@ func gridText(header []any, rows [][]any, of int) string {
 	}
 	text := strings.TrimSuffix(command.GridText(header, rows), "\n")
 	if of > len(rows) {
-		text += fmt.Sprintf("\nand %d more; -O wide lists up to %d", of-len(rows), planner.ListedMax)
+		text += fmt.Sprintf("\nand %d more; -O wide lists up to %d", of-len(rows), reassignment.ListedMax)
 	}
 	return text
 }
@@ -125,7 +125,7 @@ func idsText(ids []kafka.BrokerID) string {
 	return topics.IDs(list)
 }
 
-func summaryText(s planner.Status, isPlan bool) string {
+func summaryText(s reassignment.Status, isPlan bool) string {
 	lines := []string{"No replica moves."}
 	if s.RunningCount+s.PlannedCount > 0 {
 		left := ops.TimeLeft(s)
@@ -151,7 +151,7 @@ func summaryText(s planner.Status, isPlan bool) string {
 
 // policyLines describes whether the cluster replaces the replicas of dead brokers automatically, and lists the
 // decommissioned brokers.
-func policyLines(s planner.Status) (lines []string) {
+func policyLines(s reassignment.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
 	case !s.Available:
 		lines = append(lines, fmt.Sprintf("No moves are planned below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))
@@ -168,13 +168,13 @@ func policyLines(s planner.Status) (lines []string) {
 
 // progressOf summarises the remaining reassignments under the heading `what`, with the first reason why any of them
 // is blocked.
-func progressOf(s planner.Status, what string) connect.Progress {
+func progressOf(s reassignment.Status, what string) connect.Progress {
 	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
 		display.BytesText(s.BytesLeft), ops.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}
-	switch at := slices.IndexFunc(s.Running, func(m planner.MoveStatus) bool { return m.Waits != "" }); {
+	switch at := slices.IndexFunc(s.Running, func(m reassignment.MoveStatus) bool { return m.Waits != "" }); {
 	case len(s.Stuck) > 0:
 		p.Waits += fmt.Sprintf("; %d partition(s) cannot move, such as %s: %s", s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason)
 	case s.Waits != "":
@@ -187,7 +187,7 @@ func progressOf(s planner.Status, what string) connect.Progress {
 
 // drainProgress returns the progress of moving all replicas off the given brokers. It returns the zero Progress
 // once they hold none.
-func drainProgress(s planner.Status, ids []int32) connect.Progress {
+func drainProgress(s reassignment.Status, ids []int32) connect.Progress {
 	holding := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool {
 		b := brokerIn(s, id)
 		return b == nil || b.Now.Replicas == 0

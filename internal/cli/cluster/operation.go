@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -138,7 +138,7 @@ func (o *operation) requirePlanner(ctx context.Context) error {
 
 // status fetches the current reassignments. With a query such as "?drain=4", it fetches the plan for that operation
 // instead.
-func (o *operation) status(ctx context.Context, query string) (s planner.Status, err error) {
+func (o *operation) status(ctx context.Context, query string) (s reassignment.Status, err error) {
 	err = o.retry(ctx, func(ctx context.Context) (err error) {
 		s, err = ops.ReassignStatus(ctx, o.Conn, query)
 		return err
@@ -148,7 +148,7 @@ func (o *operation) status(ctx context.Context, query string) (s planner.Status,
 
 // preview fetches and prints the reassignment plan for `query`. It returns an error if the controller would refuse
 // the operation.
-func (o *operation) preview(ctx context.Context, query string) (planner.Status, error) {
+func (o *operation) preview(ctx context.Context, query string) (reassignment.Status, error) {
 	s, err := o.status(ctx, query)
 	if err != nil {
 		return s, err
@@ -274,14 +274,14 @@ func (m *cancelDetector) check(id int32, isMarked bool) (waits string, err error
 
 // brokerIn returns the status of broker `id`, or nil if the status does not list it, as for a member that holds no
 // partitions.
-func brokerIn(s planner.Status, id int32) *planner.BrokerStatus {
-	if at := slices.IndexFunc(s.Brokers, func(b planner.BrokerStatus) bool { return int32(b.ID) == id }); at >= 0 {
+func brokerIn(s reassignment.Status, id int32) *reassignment.BrokerStatus {
+	if at := slices.IndexFunc(s.Brokers, func(b reassignment.BrokerStatus) bool { return int32(b.ID) == id }); at >= 0 {
 		return &s.Brokers[at]
 	}
 	return nil
 }
 
-func isRetired(s planner.Status, id int32) bool {
+func isRetired(s reassignment.Status, id int32) bool {
 	return slices.Contains(s.Retired, kafka.BrokerID(id))
 }
 

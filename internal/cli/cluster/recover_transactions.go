@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
-	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -59,7 +59,7 @@ func planTransactions(d *rescue.Directory, plan *survivor.Plan) *plannedTransact
 			continue
 		}
 		m := txn.New(txn.Settings{TruncatedAt: p.Forced.LostAt(), RecoveredAt: p.Forced.RecoveredAt()})
-		replay := func(batch []byte, h record.Header) error { return host.EachOf(batch, h, m.Replay) }
+		replay := func(batch []byte, h record.Header) error { return coordruntime.EachOf(batch, h, m.Replay) }
 		if err := d.Batches(kafka.TopicIDPartition{TopicID: topic.ID, Partition: p.Index}, replay); err != nil {
 			v.Unread = append(v.Unread, fmt.Sprintf("%s-%d: %v", p.Topic, p.Index, err))
 			continue
@@ -96,13 +96,13 @@ func (v *plannedTransactions) text() string {
 	v.list(&b, "producer", "are open, and hold readers back until their producers or their timeouts end them")
 	v.list(&b, "operator", "may be in doubt, and hold readers back until `holdfast txn resolve`")
 	if len(v.Unread) > 0 {
-		fmt.Fprintf(&b, "\nSome transactions cannot be listed: %s\n", display.Clean(verdict.ListNames(v.Unread)))
+		fmt.Fprintf(&b, "\nSome transactions cannot be listed: %s\n", display.Clean(healthcheck.ListNames(v.Unread)))
 	}
 	if len(v.Doubted) > 0 {
-		fmt.Fprintf(&b, "\n%s\nThis goes for %s.\n", verdict.PartitionLossNotice, display.Clean(verdict.ListNames(v.Doubted)))
+		fmt.Fprintf(&b, "\n%s\nThis goes for %s.\n", healthcheck.PartitionLossNotice, display.Clean(healthcheck.ListNames(v.Doubted)))
 	}
 	if v.coordinatorsTruncated > 0 {
-		fmt.Fprintf(&b, "\n%s\n", verdict.CoordinatorLossNotice)
+		fmt.Fprintf(&b, "\n%s\n", healthcheck.CoordinatorLossNotice)
 	}
 	if v.assumedComplete > 0 {
 		b.WriteString("\nTransactions go by the logs here. If the other brokers went on without this one, add --stale: otherwise a\n" +
@@ -117,7 +117,7 @@ func (v *plannedTransactions) list(b *strings.Builder, waitsFor, heading string)
 		fmt.Fprintf(b, "\n%d transactions %s:\n", len(some), heading)
 	}
 	for _, t := range some[:min(len(some), listedMost)] {
-		fmt.Fprintf(b, "  %.200s (%s) in %s\n", display.Clean(t.ID), t.State, display.Clean(verdict.ListNames(t.Partitions)))
+		fmt.Fprintf(b, "  %.200s (%s) in %s\n", display.Clean(t.ID), t.State, display.Clean(healthcheck.ListNames(t.Partitions)))
 	}
 	if len(some) > listedMost {
 		fmt.Fprintf(b, "  and %d more; -O json lists all\n", len(some)-listedMost)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/topics"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
 )
@@ -33,7 +33,7 @@ type pendingCompaction struct {
 // findPendingCompaction finds the topics that finalising the newest feature level begins to compact. Internal
 // topics are left out, because compaction removes nothing from them that is still read.
 func (a *app) findPendingCompaction(ctx context.Context, adm *kadm.Client, l featureLevels) (s pendingCompaction) {
-	if !verdict.EnablesCompaction(l.finalized, l.newest) {
+	if !healthcheck.EnablesCompaction(l.finalized, l.newest) {
 		return s
 	}
 	details, err := adm.ListTopics(ctx)
@@ -82,7 +82,7 @@ func (s pendingCompaction) text(short bool) string {
 	}
 	list, then := "\n  - "+strings.Join(names, "\n  - "), "\n"
 	if short {
-		list, then = " "+verdict.ListNames(names), ". "
+		list, then = " "+healthcheck.ListNames(names), ". "
 	}
 	return "Once the upgrade is finalised, these topics keep only the newest record of each key:" + list + then +
 		"To keep the history of one, first run `holdfast topic alter NAME --set cleanup.policy=delete --set retention.ms=-1 " +

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
@@ -29,14 +29,14 @@ func Secure(s client.Settings) (ops.Secured, error) {
 // describedProperties returns the client properties that other packages define: those for broker connections and
 // those for a schema registry.
 func describedProperties() []client.Property {
-	return slices.Concat(client.Properties(), registry.Properties())
+	return slices.Concat(client.Properties(), schemalookup.Properties())
 }
 
 func findDescribed(name string) (client.Property, bool) {
 	if p, ok := client.Find(name); ok {
 		return p, true
 	}
-	return registry.Find(name)
+	return schemalookup.Find(name)
 }
 
 // clientEnv is the prefix of environment variables that set client properties. For example,
@@ -93,7 +93,7 @@ func WithFullPaths(options []string) ([]string, error) {
 // redactOptions returns the options with their secret values hidden, for printing.
 func redactOptions(options []string) (shown []string) {
 	for _, o := range options {
-		shown = append(shown, registry.Show(client.Show(o)))
+		shown = append(shown, schemalookup.Show(client.Show(o)))
 	}
 	return shown
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -36,7 +36,7 @@ const (
 // Condition is what cluster health knows of the brokers; nothing where all is well, or nobody can be asked.
 type Condition struct {
 	Troubles []string
-	Absent   verdict.Absent
+	Absent   healthcheck.Absent
 }
 
 // Troubles are those of the Condition.
@@ -66,11 +66,11 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	}
 	seen := asks.Members(ctx, adm, m, silent)
 	h := seen.Health()
-	list := h.Of(verdict.Problem)
+	list := h.Of(healthcheck.Problem)
 	if more := len(list) - troublesShown; more > 0 {
 		list = append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.Called()))
 	}
-	return Condition{Troubles: list, Absent: verdict.AbsentOf(seen.Brokers)}
+	return Condition{Troubles: list, Absent: healthcheck.AbsentOf(seen.Brokers)}
 }
 
 // TellTroubles ends a listing with what is wrong with the brokers. Where a program reads

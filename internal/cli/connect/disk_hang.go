@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vnet"
@@ -31,10 +31,10 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
-	var seen verdict.Cluster
+	var seen healthcheck.Cluster
 	for _, seed := range cl.SeedBrokers() {
 		var s admin.BrokerStatus
-		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.BrokerOfStatus(s).Has(verdict.DiskHangs) {
+		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.BrokerOfStatus(s).Has(healthcheck.DiskHangs) {
 			seen.Brokers = append(seen.Brokers, ops.BrokerOfStatus(s))
 		}
 	}
@@ -42,5 +42,5 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 		return nil
 	}
 	h := seen.Health()
-	return failure.WithFix(&HangingError{h.Of(verdict.Problem)}, "Name another broker with -b.")
+	return failure.WithFix(&HangingError{h.Of(healthcheck.Problem)}, "Name another broker with -b.")
 }

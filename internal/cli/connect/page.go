@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 )
 
@@ -39,7 +39,7 @@ func (a *App) addTargetFlags(text string) string {
 	if len(a.Brokers) > 0 {
 		flags = append(flags, "-b", shell.Word(strings.Join(a.Brokers, ",")))
 	}
-	return mirrored.WithTargetFlags(text, strings.Join(flags, " "))
+	return mirrorstatus.WithTargetFlags(text, strings.Join(flags, " "))
 }
 
 // RetargetFix adds this command's --profile and -b flags to the commands suggested in an error's fix, so that they

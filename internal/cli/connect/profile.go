@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 )
@@ -36,7 +36,7 @@ type Profile struct {
 // Redacted returns a copy of the profile with its secrets hidden, for printing.
 func (p Profile) Redacted() Profile {
 	p.Options = redactOptions(p.Options)
-	p.SchemaRegistry = registry.ShowURL(p.SchemaRegistry)
+	p.SchemaRegistry = schemalookup.ShowURL(p.SchemaRegistry)
 	return p
 }
 

@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
 )
 
 // RegistryClient returns a client for the configured schema registry, or nil if none is configured.
-func (a *App) RegistryClient() (*registry.Client, error) {
+func (a *App) RegistryClient() (*schemalookup.Client, error) {
 	c, err := a.ClientConfig()
 	if err != nil {
 		return nil, err
@@ -20,16 +20,16 @@ func (a *App) RegistryClient() (*registry.Client, error) {
 	if err != nil || s.URL == "" {
 		return nil, err
 	}
-	return registry.New(s, vfs.OS{})
+	return schemalookup.New(s, vfs.OS{})
 }
 
 // RegistryAt returns the credentials and TLS settings for the schema registry at `url`, as if --schema-registry had
 // named it.
-func (a *App) RegistryAt(url string) (registry.Settings, error) {
+func (a *App) RegistryAt(url string) (schemalookup.Settings, error) {
 	a.SchemaRegistry = url
 	c, err := a.ClientConfig()
 	if err != nil {
-		return registry.Settings{}, err
+		return schemalookup.Settings{}, err
 	}
 	return registrySettings(c.SchemaRegistry)
 }
@@ -40,11 +40,11 @@ func (p Profile) CheckRegistry() error {
 	return err
 }
 
-func registrySettings(options []string) (s registry.Settings, err error) {
+func registrySettings(options []string) (s schemalookup.Settings, err error) {
 	for _, o := range options {
 		name, value, _ := strings.Cut(o, "=")
 		if s, err = s.With(name, value); err != nil {
-			return s, failure.Usagef("%s: %v", registry.Show(o), err)
+			return s, failure.Usagef("%s: %v", schemalookup.Show(o), err)
 		}
 	}
 	return s, nil
@@ -81,20 +81,20 @@ func (l *configLayers) registryOptions(p Profile, c ops.ClientConfig) []string {
 func pickRegistryOptions(options []string, url string) []string {
 	picked := slices.DeleteFunc(slices.Clone(options), func(o string) bool { return !isRegistryOption(o) })
 	if url != "" {
-		picked = append(picked, registry.URLProperty+"="+url)
+		picked = append(picked, schemalookup.URLProperty+"="+url)
 	}
 	return picked
 }
 
 func isRegistryOption(option string) bool {
 	name, _, _ := strings.Cut(option, "=")
-	_, ok := registry.Find(name)
+	_, ok := schemalookup.Find(name)
 	return ok
 }
 
 func lastURL(options []string) (url string) {
 	for _, o := range options {
-		if value, ok := strings.CutPrefix(o, registry.URLProperty+"="); ok {
+		if value, ok := strings.CutPrefix(o, schemalookup.URLProperty+"="); ok {
 			url = strings.TrimSuffix(value, "/")
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 )
 
 // These limit the length of the report, unless -O wide or --topic asks for all of it.
@@ -106,7 +106,7 @@ func writeFailures(out *strings.Builder, t risk.TopicReport) {
 }
 
 func writeFinding(out *strings.Builder, f risk.SharedFinding, whole bool) {
-	about := "topics " + verdict.ListNames(f.Topics)
+	about := "topics " + healthcheck.ListNames(f.Topics)
 	switch {
 	case f.OfCluster:
 		about, f.Fixes = "the cluster", [][]string{f.Commands}
@@ -149,7 +149,7 @@ func writeUnknown(out *strings.Builder, r *risk.Report, whole bool) {
 	}
 	lines := slices.Clone(r.Unknown)
 	for _, why := range slices.Sorted(maps.Keys(topics)) {
-		lines = append(lines, fmt.Sprintf("%s: %s", verdict.ListNames(topics[why]), why))
+		lines = append(lines, fmt.Sprintf("%s: %s", healthcheck.ListNames(topics[why]), why))
 	}
 	if len(lines) > 0 {
 		out.WriteString("\nUNKNOWN, and so not counted as safe:\n")

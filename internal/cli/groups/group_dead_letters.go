@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
 
@@ -26,7 +26,7 @@ func (a *app) warnOfDeadLetterTopic(ctx context.Context, adm *kadm.Client, group
 		return
 	}
 	faults, unknown := faultsOfSettings(ctx, adm, topic)
-	if len(shares.Committed(shares.Offsets(ctx, adm, group)[group].Offsets)[topic]) > 0 {
+	if len(sharesettings.Committed(sharesettings.Offsets(ctx, adm, group)[group].Offsets)[topic]) > 0 {
 		faults = append(faults, "the group reads that topic, and its jobs from there would go round for ever: choose another one")
 	}
 	for _, p := range topics[topic].Partitions.Sorted() {

@@ -15,7 +15,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/trial/stage"
+	"holdfast/internal/trial/labserver"
 )
 
 const (
@@ -70,8 +70,8 @@ func (a *app) serve(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	c := stage.NewRunner(a.Streams.Clock, a.Version)
-	handler, err := stage.Routes(c)
+	c := labserver.NewRunner(a.Streams.Clock, a.Version)
+	handler, err := labserver.Routes(c)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/trial/stage"
+	"holdfast/internal/trial/labserver"
 )
 
 const runLong = `Play scenarios of the lab without a browser, each on a new cluster. Without a name, all are played.
@@ -19,7 +19,7 @@ exit status is 0 if each has ended as it should, 10 if one has not, and 11 if on
 or could not go on.`
 
 func scenarioNames() (names []string) {
-	for _, sc := range stage.Scenarios {
+	for _, sc := range labserver.Scenarios {
 		names = append(names, sc.Name)
 	}
 	return names
@@ -32,18 +32,18 @@ func (a *app) listCommand() *cobra.Command {
 	c.RunE = command.Run(func(*cobra.Command, []string) error {
 		var rows []any
 		var grid [][]any
-		for _, sc := range stage.Scenarios {
+		for _, sc := range labserver.Scenarios {
 			rows = append(rows, sc)
 			grid = append(grid, []any{sc.Name, sc.Title, sc.Setup.Said, lossText(sc)})
 		}
-		return a.Print(command.Listing{Value: stage.Scenarios, Rows: rows, Text: func(bool) error {
+		return a.Print(command.Listing{Value: labserver.Scenarios, Rows: rows, Text: func(bool) error {
 			return a.Grid([]any{"SCENARIO", "TITLE", "SETTINGS", "LOSES"}, grid)
 		}})
 	})
 	return c
 }
 
-func lossText(sc stage.Scenario) string {
+func lossText(sc labserver.Scenario) string {
 	switch {
 	case sc.Loses:
 		return "records"
@@ -62,9 +62,9 @@ func (a *app) runCommand() *cobra.Command {
 		if len(names) == 0 {
 			names = scenarioNames()
 		}
-		var chosen []stage.Scenario
+		var chosen []labserver.Scenario
 		for _, name := range names {
-			sc, ok := stage.ScenarioNamed(name)
+			sc, ok := labserver.ScenarioNamed(name)
 			if !ok {
 				return failure.Usagef("there is no scenario %q; choose from: %s", name, strings.Join(scenarioNames(), ", "))
 			}
@@ -75,22 +75,22 @@ func (a *app) runCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) run(ctx context.Context, chosen []stage.Scenario) error {
+func (a *app) run(ctx context.Context, chosen []labserver.Scenario) error {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
-	text := &stage.Transcript{To: io.Discard}
+	text := &labserver.Transcript{To: io.Discard}
 	if a.Format == command.FormatText || a.Format == command.FormatWide {
 		text.To = a.Streams.Out
 	}
 	var all []any
 	status := command.ExitOK
 	for i := 0; i < len(chosen) && ctx.Err() == nil && text.Err == nil; i++ {
-		p := stage.PlayUnattended(ctx, a.Streams.Clock, a.Version, chosen[i], text)
+		p := labserver.PlayUnattended(ctx, a.Streams.Clock, a.Version, chosen[i], text)
 		all = append(all, p)
 		switch {
-		case p.Result == stage.Unexpected:
+		case p.Result == labserver.Unexpected:
 			status = command.ExitBad
-		case p.Result == stage.Undecided && status == command.ExitOK:
+		case p.Result == labserver.Undecided && status == command.ExitOK:
 			status = command.ExitUnknown
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/trial/stage"
+	"holdfast/internal/trial/labserver"
 )
 
 // A test in a bubble also fails where a goroutine is left at its end.
@@ -25,9 +25,9 @@ func newApp(out io.Writer, format string) *app {
 	return &app{&command.App{Program: command.Program{Streams: streams, Version: "test"}, Format: format}}
 }
 
-func mustFind(t *testing.T, name string) stage.Scenario {
+func mustFind(t *testing.T, name string) labserver.Scenario {
 	t.Helper()
-	sc, ok := stage.ScenarioNamed(name)
+	sc, ok := labserver.ScenarioNamed(name)
 	if !ok {
 		t.Fatalf("there is no scenario %q", name)
 	}
@@ -38,14 +38,14 @@ func mustFind(t *testing.T, name string) stage.Scenario {
 func TestRun_ASafeScenarioThatLosesExitsWith10(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sc := mustFind(t, "defaults")
-		sc.Setup = stage.WithWeakAcks
+		sc.Setup = labserver.WithWeakAcks
 		var out bytes.Buffer
 		a := newApp(&out, command.FormatJSON)
-		if status := command.Report(a.Streams, a.run(t.Context(), []stage.Scenario{sc})); status != command.ExitBad {
+		if status := command.Report(a.Streams, a.run(t.Context(), []labserver.Scenario{sc})); status != command.ExitBad {
 			t.Errorf("exit status %d", status)
 		}
-		var got []stage.ScenarioReport
-		if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[0].Result != stage.Unexpected || !slices.Equal(got[0].Lost, []int{4}) {
+		var got []labserver.ScenarioReport
+		if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[0].Result != labserver.Unexpected || !slices.Equal(got[0].Lost, []int{4}) {
 			t.Errorf("%v: %s", err, &out)
 		}
 	})
@@ -57,7 +57,7 @@ func TestRun_AnInterruptedScenarioExitsWith11(t *testing.T) {
 		defer cancel()
 		var out bytes.Buffer
 		a := newApp(&out, command.FormatText)
-		status := command.Report(a.Streams, a.run(ctx, stage.Scenarios))
+		status := command.Report(a.Streams, a.run(ctx, labserver.Scenarios))
 		if status != command.ExitUnknown || !strings.HasSuffix(out.String(), "accident: undecided: interrupted\n\n") {
 			t.Errorf("exit status %d:\n%s", status, &out)
 		}

@@ -9,13 +9,13 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/returns"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/failback"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failbacksteps"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/moveback"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -77,7 +77,7 @@ func (o *failbackRun) prepare([]string) error {
 }
 
 func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
-	way := moveback.Failback{Link: l, Topics: o.topics, Groups: o.groups}
+	way := failbacksteps.Failback{Link: l, Topics: o.topics, Groups: o.groups}
 	if o.config != nil {
 		if way.Source, err = o.source.Connect(ctx, o.App, *o.config); err != nil {
 			return err
@@ -90,7 +90,7 @@ func (o *failbackRun) work(ctx context.Context, l cutover.Link) (err error) {
 	return o.failBack(ctx, way)
 }
 
-func (o *failbackRun) failBack(ctx context.Context, way moveback.Failback) error {
+func (o *failbackRun) failBack(ctx context.Context, way failbacksteps.Failback) error {
 	plan, err := way.Plan(ctx)
 	if err != nil {
 		return err
@@ -150,20 +150,20 @@ func (o *failbackRun) failBack(ctx context.Context, way moveback.Failback) error
 	})
 }
 
-func isSameMove(a, b returns.GroupReset) bool {
+func isSameMove(a, b failback.GroupReset) bool {
 	return a.Group == b.Group && slices.Equal(a.Offsets, b.Offsets)
 }
 
 const staysClosed = "The topics stay closed here, with all their records. Run the command again, or with --give-up to open them."
 
-func (o *failbackRun) refuse(plan moveback.Plan) error {
+func (o *failbackRun) refuse(plan failbacksteps.Plan) error {
 	var list []cutover.Obstacle
 	for _, x := range plan.Obstacles {
 		list = append(list, cutover.Obstacle{Cause: x.Cause, Resource: x.Resource, Text: x.Text})
 	}
 	err := o.Show(plan, func(p *page, wide bool) {
 		writeLost(p, plan)
-		writeObstacles(p, list, wide, func(c source.Cause) string { return moveback.Fix(o.name, c) })
+		writeObstacles(p, list, wide, func(c mirrorsource.Cause) string { return failbacksteps.Fix(o.name, c) })
 	})
 	fix := "No topic was closed."
 	if plan.Closed {
@@ -176,7 +176,7 @@ func (o *failbackRun) refuse(plan moveback.Plan) error {
 	return display.CmpOr(err, failure.WithFix(refusal, "%s", fix))
 }
 
-func writeLost(p *page, plan moveback.Plan) {
+func writeLost(p *page, plan failbacksteps.Plan) {
 	if len(plan.Lost) > 0 {
 		p.Line("warning: the source has lost records since these went back, so this cluster may have the only copy: %s",
 			display.SomeNames(plan.Lost))
@@ -187,7 +187,7 @@ func writeLost(p *page, plan moveback.Plan) {
 	}
 }
 
-func writeFailbackPlan(p *page, plan moveback.Plan, wide bool) {
+func writeFailbackPlan(p *page, plan failbacksteps.Plan, wide bool) {
 	writeLost(p, plan)
 	if len(plan.Before) > 0 {
 		p.Line("Moved back before: %s", display.SomeNames(plan.Before))
@@ -224,9 +224,9 @@ func writeFailbackPlan(p *page, plan moveback.Plan, wide bool) {
 // spansShown is the number of partitions that a failback plan lists without -O wide.
 const spansShown = 12
 
-func writeSpans(p *page, plan moveback.Plan, rows [][]any, wide bool) {
-	differs := slices.ContainsFunc(plan.Topics, func(t moveback.Topic) bool {
-		return slices.ContainsFunc(t.Partitions, moveback.Span.Differs)
+func writeSpans(p *page, plan failbacksteps.Plan, rows [][]any, wide bool) {
+	differs := slices.ContainsFunc(plan.Topics, func(t failbacksteps.Topic) bool {
+		return slices.ContainsFunc(t.Partitions, failbacksteps.Span.Differs)
 	})
 	switch {
 	case differs:
@@ -251,7 +251,7 @@ func offsetsText(from, to kafka.Offset) string {
 	return fmt.Sprintf("%d to %d", from, to-1)
 }
 
-func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
+func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 	var rows, offsets [][]any
 	for _, m := range plan.Groups {
 		rows = append(rows, []any{m.Group, fmt.Sprint(len(m.Offsets)), fmt.Sprint(len(m.Due()))})
@@ -268,7 +268,7 @@ func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 		p.Grid([]any{"GROUP", "TOPIC", "PARTITION", "HERE", "AT THE SOURCE", "BECOMES"}, offsets)
 	}
 	for _, m := range plan.Groups {
-		lowered := slices.DeleteFunc(m.Due(), func(x returns.Offset) bool { return x.There > x.Was })
+		lowered := slices.DeleteFunc(m.Due(), func(x failback.Offset) bool { return x.There > x.Was })
 		if len(lowered) > 0 {
 			p.Line("group %s is set back at the source, to where it is here: %s", m.Group, groupOffsetsText(lowered))
 		}
@@ -305,7 +305,7 @@ func writeFailbackGroups(p *page, plan moveback.Plan, wide bool) {
 	}
 }
 
-func groupOffsetsText(offsets []returns.Offset) string {
+func groupOffsetsText(offsets []failback.Offset) string {
 	var list []string
 	for _, x := range offsets {
 		list = append(list, fmt.Sprintf("%s-%d at %d, and %d by this cluster", x.Topic, x.Partition, x.Was, x.There))
@@ -313,7 +313,7 @@ func groupOffsetsText(offsets []returns.Offset) string {
 	return display.SomeNames(list)
 }
 
-func (o *failbackRun) reopen(ctx context.Context, way moveback.Failback) error {
+func (o *failbackRun) reopen(ctx context.Context, way failbacksteps.Failback) error {
 	plan, err := way.PlanAbort(ctx, o.force)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 )
 
 const lossesLong = `List the offsets that the mirrors of a link lack, or may lack: all of them, for every partition. They are
@@ -50,7 +50,7 @@ func writeLosses(p *page, list []mirrorcall.Loss) {
 	var rows [][]any
 	var causes []mirrorcall.LossCause
 	for _, x := range list {
-		rows = append(rows, []any{x.Topic, fmt.Sprint(x.Partition), mirrored.Offsets(x), fmt.Sprint(x.Offsets), string(x.Cause),
+		rows = append(rows, []any{x.Topic, fmt.Sprint(x.Partition), mirrorstatus.Offsets(x), fmt.Sprint(x.Offsets), string(x.Cause),
 			string(x.State),
 			time.UnixMilli(int64(x.At)).UTC().Format(time.RFC3339)})
 		if !slices.Contains(causes, x.Cause) {
@@ -63,7 +63,7 @@ func writeLosses(p *page, list []mirrorcall.Loss) {
 		if cause.IsAtSource() && !isOpen {
 			p.Line("%s: the source had records there which the promotion did not bring; none is left to save.", cause)
 		} else {
-			p.Line("%s: %s.", cause, mirrored.Meaning(cause))
+			p.Line("%s: %s.", cause, mirrorstatus.Meaning(cause))
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -137,7 +137,7 @@ func unskippedError(plan cutover.PromotionPlan) error {
 
 // suggestForce adds a hint about --force to err if the source cluster is unreachable.
 func (o *promoteRun) suggestForce(err error) error {
-	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
+	if why, is := errors.AsType[*mirrorsource.Error](err); is && why.Cause == mirrorsource.Unreachable {
 		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
 			cutover.Fix(o.name, why.Cause))
 	}
@@ -157,7 +157,7 @@ func (o *promoteRun) question(plan cutover.PromotionPlan) string {
 
 func (o *promoteRun) refuse(plan cutover.PromotionPlan) error {
 	err := o.Show(plan, func(p *page, wide bool) {
-		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Fix(o.name, c) })
+		writeObstacles(p, plan.Obstacles, wide, func(c mirrorsource.Cause) string { return cutover.Fix(o.name, c) })
 		if plan.WouldStarve() {
 			p.Line("%s.", readersFirst)
 		}
@@ -168,8 +168,8 @@ func (o *promoteRun) refuse(plan cutover.PromotionPlan) error {
 
 // writeObstacles lists the obstacles grouped by cause, with the suggested fix for each cause if `fix` is not nil.
 // Unless `all` is set, it lists only the first few of each cause.
-func writeObstacles(p *page, list []cutover.Obstacle, all bool, fix func(source.Cause) string) {
-	var causes []source.Cause
+func writeObstacles(p *page, list []cutover.Obstacle, all bool, fix func(mirrorsource.Cause) string) {
+	var causes []mirrorsource.Cause
 	for _, x := range list {
 		if !slices.Contains(causes, x.Cause) {
 			causes = append(causes, x.Cause)

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/protocol/kafka"
 )
 
 func TestPlan_ShowsEveryRangeAndLoweredOffset(t *testing.T) {
 	plan := cutover.PromotionPlan{Topics: []cutover.PromotedTopic{{Topic: "orders"}},
-		Limited: []mirrorcall.Note{{Group: "billing", Topic: "orders", Error: source.Error{Text: "it is lowered"}}}}
+		Limited: []mirrorcall.Note{{Group: "billing", Topic: "orders", Error: mirrorsource.Error{Text: "it is lowered"}}}}
 	want := []string{"group billing, orders-0: it is lowered"}
 	for i := range kafka.Offset(150) {
 		plan.Losses = append(plan.Losses, mirrorcall.Loss{Topic: "orders", Cause: mirrorcall.Unchecked, From: 10 * i, To: 10*i + 5})

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 )
 
@@ -81,7 +81,7 @@ func writeSalvagePlan(p *page, plan []cutover.Salvage) {
 		case s.Compacted:
 			step = "save, but for keys that were written here since"
 		}
-		rows = append(rows, []any{s.Topic, fmt.Sprint(s.Partition), mirrored.Offsets(s.Loss), step})
+		rows = append(rows, []any{s.Topic, fmt.Sprint(s.Partition), mirrorstatus.Offsets(s.Loss), step})
 	}
 	p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS", "PLAN"}, rows)
 }
@@ -89,7 +89,7 @@ func writeSalvagePlan(p *page, plan []cutover.Salvage) {
 func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 	saved := 0
 	for _, s := range done {
-		place := mirrored.PartitionOf(s.Loss)
+		place := mirrorstatus.PartitionOf(s.Loss)
 		if saved += s.Saved; s.Present > 0 {
 			p.Line("%s: %s here already", place, count(s.Present, "record"))
 		}
@@ -104,7 +104,7 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 				count(s.Uncertain, "offset"))
 		}
 		if s.Gone > 0 {
-			p.Line("%s: the source no longer has %s of %s", place, count(s.Gone, "offset"), mirrored.Offsets(s.Loss))
+			p.Line("%s: the source no longer has %s of %s", place, count(s.Gone, "offset"), mirrorstatus.Offsets(s.Loss))
 		}
 		if s.Error != nil {
 			p.Line("%s: not saved to its end: %s", place, s.Error.Text)
@@ -121,13 +121,13 @@ func unsavedError(link string, list []cutover.Salvage) error {
 	case i < 0:
 		return nil
 	case list[i].Error == nil && list[i].Gone == 0:
-		return failure.WithFix(fmt.Errorf("%s: some late records may be new, and were not saved", mirrored.PartitionOf(list[i].Loss)),
+		return failure.WithFix(fmt.Errorf("%s: some late records may be new, and were not saved", mirrorstatus.PartitionOf(list[i].Loss)),
 			"`%s` lists them as uncertain. Read them at the source, and copy what is new.", shell.Holdfast("mirror losses", link))
 	case list[i].Error == nil:
-		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrored.PartitionOf(list[i].Loss)),
+		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrorstatus.PartitionOf(list[i].Loss)),
 			"Tell their producers. `%s` then ends the warning.", shell.Holdfast("mirror accept", link).With("--cause",
 				string(list[i].Cause)))
 	}
-	return failure.WithFix(fmt.Errorf("%s: %s", mirrored.PartitionOf(list[i].Loss), display.Clean(list[i].Error.Text)),
+	return failure.WithFix(fmt.Errorf("%s: %s", mirrorstatus.PartitionOf(list[i].Loss), display.Clean(list[i].Error.Text)),
 		"%s. The command can be run again.", cutover.Fix(link, list[i].Error.Cause))
 }

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/moveback"
+	"holdfast/internal/ops/failbacksteps"
 )
 
 // writeSchemas writes the state of schema copying for a link. It writes nothing if the source has no schemas.
@@ -40,7 +40,7 @@ func (o *promoteRun) warnOfMissingSchemas(p *page, plan cutover.PromotionPlan) {
 	}
 }
 
-func writeSchemasLeft(p *page, s moveback.Schemas) {
+func writeSchemasLeft(p *page, s failbacksteps.Schemas) {
 	for _, text := range s.Left {
 		p.Line("warning: %s", text)
 	}

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 )
@@ -28,8 +28,8 @@ Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 
 // statusResult is the JSON or YAML output of `mirror status`.
 type statusResult struct {
-	Links  []mirrored.Link `json:"links"`
-	Unused []string        `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
+	Links  []mirrorstatus.Link `json:"links"`
+	Unused []string            `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
 }
 
 func statusCommand(a *connect.App) *cobra.Command {
@@ -68,9 +68,9 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	if err != nil {
 		return err
 	}
-	all, verdict := statusResult{Links: []mirrored.Link{}, Unused: told.Unused}, error(nil)
+	all, verdict := statusResult{Links: []mirrorstatus.Link{}, Unused: told.Unused}, error(nil)
 	for _, s := range told.Links {
-		l := mirrored.Summarize(s)
+		l := mirrorstatus.Summarize(s)
 		if trouble.HasProblem(l.Troubles) {
 			verdict = command.Exit(command.ExitBad)
 		}
@@ -101,7 +101,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	}), verdict)
 }
 
-func writeLink(p *page, l mirrored.Link, asked time.Time) {
+func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 	p.Line("Link %s, from cluster %s: %s", l.Name, display.Dash(l.Source), progressText(l))
 	if l.Throttle > 0 {
 		p.Line("Throttle: %s", command.RateText(l.Throttle))
@@ -124,9 +124,9 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	for _, t := range l.Topics {
 		row := []any{t.Name, string(t.State), fmt.Sprint(t.Partitions), lagText(t.Totals), sizeText(t.Bytes), sizeText(t.BytesLeft)}
 		if t.IsStopped() && t.Lag == 0 {
-			row[len(row)-1] = sizeText(mirrored.NotKnown)
+			row[len(row)-1] = sizeText(mirrorstatus.NotKnown)
 		}
-		if t.State == mirrored.Promoted {
+		if t.State == mirrorstatus.Promoted {
 			row = []any{t.Name, t.Phase, fmt.Sprint(t.Partitions), "-", "-", "-"}
 		}
 		if t.Failback == mirrorcall.FailingBack || t.Failback == mirrorcall.FailedBack {
@@ -159,7 +159,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 // a screen.
 const omittedShown = 20
 
-func writeOmitted(p *page, l mirrored.Link, wide bool) {
+func writeOmitted(p *page, l mirrorstatus.Link, wide bool) {
 	// Before a standby's first round of copying, every topic and group would be listed.
 	if len(l.Omitted) == 0 || l.Pattern != "" && l.PartialWindow == 0 && !wide {
 		return
@@ -185,11 +185,11 @@ func writeOmitted(p *page, l mirrored.Link, wide bool) {
 	}
 }
 
-func progressText(l mirrored.Link) string {
+func progressText(l mirrorstatus.Link) string {
 	switch {
 	case len(l.Topics) == 0:
 		return "no topics"
-	case l.State == mirrored.Promoted, l.State == mirrored.CaughtUp:
+	case l.State == mirrorstatus.Promoted, l.State == mirrorstatus.CaughtUp:
 		return string(l.State)
 	}
 	text := fmt.Sprintf("%s, %s offsets behind", l.State, lagText(l.Totals))
@@ -205,7 +205,7 @@ func progressText(l mirrored.Link) string {
 	return text
 }
 
-func lagText(t mirrored.Totals) string {
+func lagText(t mirrorstatus.Totals) string {
 	switch {
 	case t.KnowsLag():
 		return fmt.Sprint(t.Lag)

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
@@ -45,7 +45,7 @@ const (
 func resultOf(all []cutover.Comparison) string {
 	switch {
 	case slices.ContainsFunc(all, func(c cutover.Comparison) bool {
-		return c.Differences > 0 || c.Unfinished != nil && c.Unfinished.Cause == source.Diverged
+		return c.Differences > 0 || c.Unfinished != nil && c.Unfinished.Cause == mirrorsource.Diverged
 	}):
 		return different
 	case slices.ContainsFunc(all, func(c cutover.Comparison) bool { return c.Unfinished != nil }):

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 const acceptLong = `End the signs of dropped records, and with them the warning and the alert. No record comes back.
@@ -27,15 +27,15 @@ func (a *app) acceptCommand() *cobra.Command {
 		Long: acceptLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast producer accept checkout --topic orders\n  holdfast producer accept --all"}
 	all := cmd.Flags().Bool("all", false, "the signs of every producer")
-	return a.withFilter(cmd, func(f signs.Filter) error {
-		if *all != (f == signs.Filter{}) {
+	return a.withFilter(cmd, func(f drop.Filter) error {
+		if *all != (f == drop.Filter{}) {
 			return failure.Usagef("choose the producers with a client id, --topic or --user, or give only --all")
 		}
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.accept(ctx, f) })
 	})
 }
 
-func (a *app) accept(ctx context.Context, f signs.Filter) error {
+func (a *app) accept(ctx context.Context, f drop.Filter) error {
 	accepted, err := ops.AcceptDrops(ctx, a.Conn, f)
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (a *app) accept(ctx context.Context, f signs.Filter) error {
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(r.Gaps, func(f signs.ReportProblem) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }):
+	case slices.ContainsFunc(r.Gaps, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }):
 		return failure.WithFix(errors.New("not every broker has accepted and saved this, so signs may come back"),
 			"Start or repair the brokers that are named above, and run the command again.")
 	case len(r.Producers) == 0:

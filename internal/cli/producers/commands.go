@@ -5,9 +5,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // app runs the commands of this package.
@@ -35,13 +35,13 @@ func Commands(with *connect.App) []*cobra.Command {
 
 // withFilter adds the flags shared by list, describe and accept to cmd. It makes cmd call `run` with the filter
 // built from --topic, --user and the client id argument.
-func (a *app) withFilter(cmd *cobra.Command, run func(signs.Filter) error) *cobra.Command {
+func (a *app) withFilter(cmd *cobra.Command, run func(drop.Filter) error) *cobra.Command {
 	topic := cmd.Flags().StringP("topic", "t", "", "only the producers of this topic; '' is for signs whose topic is unknown")
 	user := cmd.Flags().String("user", "", "only the producers of this user")
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
-		var f signs.Filter
+		var f drop.Filter
 		if len(args) > 0 {
 			f.ClientID = &args[0]
 		}
@@ -49,7 +49,7 @@ func (a *app) withFilter(cmd *cobra.Command, run func(signs.Filter) error) *cobr
 			f.Topic = topic
 		}
 		if cmd.Flags().Changed("user") {
-			principals, err := rights.Principals([]string{*user})
+			principals, err := accessadmin.Principals([]string{*user})
 			if err != nil || *user == "*" {
 				return failure.Usagef("--user %q: expected the name of one user", *user)
 			}

@@ -13,9 +13,9 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/drops"
+	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 const describeLong = `Show the signs and risks of a client id in each topic, with the settings of its client library
@@ -27,7 +27,7 @@ Describe on the cluster.`
 func (a *app) describeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show what a producer has dropped or may drop, and the cure",
 		Long: describeLong, Args: command.ArgRange(1, 1), Example: "  holdfast producer describe checkout"}
-	return a.withFilter(cmd, func(f signs.Filter) error {
+	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			seen, err := ops.Producers(ctx, a.Conn, f)
 			if err != nil {
@@ -50,7 +50,7 @@ func (a *app) describeCommand() *cobra.Command {
 	})
 }
 
-func description(p drops.Producer) string {
+func description(p dropadvice.Producer) string {
 	var out strings.Builder
 	say := func(label, text string) { fmt.Fprintf(&out, "%-11s%s\n", label, text) }
 	say("Producer:", p.Who())

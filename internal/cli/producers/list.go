@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/drops"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/serving/drop"
 )
 
 const listLong = `List the producers of the last day, and all that have signs of dropped records: one row for each
@@ -24,7 +24,7 @@ func (a *app) listCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List producers, and what they have dropped", Long: listLong,
 		Args: command.ArgRange(0, 0), Example: "  holdfast producer list --dropped\n  holdfast producer list --topic orders -O wide"}
 	onlyDropped := cmd.Flags().Bool("dropped", false, "only the producers with signs of dropped records")
-	return a.withFilter(cmd, func(f signs.Filter) error {
+	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			seen, err := ops.Producers(ctx, a.Conn, f)
 			if err != nil {
@@ -32,14 +32,14 @@ func (a *app) listCommand() *cobra.Command {
 			}
 			r := reportOf(seen)
 			if *onlyDropped {
-				r.Producers = drops.WithEvidence(r.Producers)
+				r.Producers = dropadvice.WithEvidence(r.Producers)
 			}
 			return a.printListing(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
 		})
 	})
 }
 
-func (a *app) printTable(all []drops.Producer, wide bool) error {
+func (a *app) printTable(all []dropadvice.Producer, wide bool) error {
 	header := []any{"TOPIC", "USER", "CLIENT-ID", "SOFTWARE", "DELIVERY", "WRITTEN", "DROPPED"}
 	if wide {
 		header = append(header, "RETRIED", "WAITING", "UNKNOWN", "HOST", "LAST-SEEN")

@@ -3,21 +3,21 @@ package producers
 import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/drops"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/serving/drop"
 )
 
 // report is the cluster's report on its producers, with a suggested fix for each problem.
 type report struct {
-	Producers []drops.Producer `json:"producers"`
+	Producers []dropadvice.Producer `json:"producers"`
 	// Complete is true if every broker has reported all its evidence of dropped records.
-	Complete bool                  `json:"complete"`
-	Gaps     []signs.ReportProblem `json:"flaws,omitempty"`
-	Limits   []string              `json:"limits,omitempty"`
+	Complete bool                 `json:"complete"`
+	Gaps     []drop.ReportProblem `json:"flaws,omitempty"`
+	Limits   []string             `json:"limits,omitempty"`
 }
 
-func reportOf(r signs.Report) report {
-	return report{Producers: drops.Explain(r.Producers), Complete: len(r.Flaws) == 0, Gaps: r.Flaws, Limits: drops.Limits(r)}
+func reportOf(r drop.Report) report {
+	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.Flaws) == 0, Gaps: r.Flaws, Limits: dropadvice.Limits(r)}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is
@@ -46,8 +46,8 @@ func (a *app) printListing(r report, text func(wide bool) error) error {
 	if !r.Complete {
 		return command.Exit(command.ExitUnknown)
 	}
-	if len(drops.WithEvidence(r.Producers)) == 0 {
-		a.Talk("Brokers have no unaccepted sign of dropped records. %s", drops.Caveat)
+	if len(dropadvice.WithEvidence(r.Producers)) == 0 {
+		a.Talk("Brokers have no unaccepted sign of dropped records. %s", dropadvice.Caveat)
 	}
 	return nil
 }

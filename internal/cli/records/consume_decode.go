@@ -11,7 +11,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/schemainfo"
@@ -20,7 +20,7 @@ import (
 // recordDecoder decodes the keys and values of one run of consume.
 type recordDecoder struct {
 	app      *app
-	registry *registry.Client // registry is nil if no schema registry is configured.
+	registry *schemalookup.Client // registry is nil if no schema registry is configured.
 	decoder  *decode.Decoder
 	reader   *decode.Reader
 	// keys and values are true if the output format prints that part. Only printed parts are decoded.
@@ -113,12 +113,12 @@ func registryUnavailable(ctx context.Context, r *kgo.Record, part string, got de
 		return ctx.Err()
 	}
 	fix := "Run the command again when the registry answers."
-	if e, ok := errors.AsType[*registry.UnavailableError](got.Err); ok {
+	if e, ok := errors.AsType[*schemalookup.UnavailableError](got.Err); ok {
 		switch e.Kind {
-		case registry.Refused:
-			fix = "Set the login with -X " + registry.LoginProperty + "=USER:PASSWORD, or -X " + registry.TokenProperty + "=TOKEN."
-		case registry.Untrusted:
-			fix = "Name the registry's certificate authority with -X " + registry.CAProperty + "=FILE."
+		case schemalookup.Refused:
+			fix = "Set the login with -X " + schemalookup.LoginProperty + "=USER:PASSWORD, or -X " + schemalookup.TokenProperty + "=TOKEN."
+		case schemalookup.Untrusted:
+			fix = "Name the registry's certificate authority with -X " + schemalookup.CAProperty + "=FILE."
 		}
 	}
 	return failure.WithFix(fmt.Errorf("decode the %s of topic %s partition %d offset %d with schema %s: %s",

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -54,7 +54,7 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 	if err != nil {
 		return err
 	}
-	settings := shares.SettingsOf(ctx, c.app.Client, s.Group)[s.Group]
+	settings := sharesettings.SettingsOf(ctx, c.app.Client, s.Group)[s.Group]
 	c.forbidsRenewal = settings.ForbidsRenewal
 	if err := c.checkIsolation(settings); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 
 // checkIsolation rejects --read-committed unless the group has share.isolation.level=read_committed, because the
 // group's config applies to all its members. Without the flag, it adopts the group's level.
-func (c *consuming) checkIsolation(s shares.Settings) error {
+func (c *consuming) checkIsolation(s sharesettings.Settings) error {
 	switch {
 	case !c.o.committed:
 		c.o.committed = s.ReadsCommitted

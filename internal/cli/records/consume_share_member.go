@@ -13,7 +13,7 @@ import (
 
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
 
@@ -215,7 +215,7 @@ func (w *shareConsumer) lockAdvice(ctx context.Context, refusal error) string {
 		return ""
 	}
 	group := w.o.shareGroup
-	if s := shares.SettingsOf(ctx, w.client, group)[group]; s.Err == nil {
+	if s := sharesettings.SettingsOf(ctx, w.client, group)[group]; s.Err == nil {
 		w.forbidsRenewal = s.ForbidsRenewal
 	}
 	if !w.forbidsRenewal {

@@ -19,8 +19,8 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/protocol/formats"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/schemaformats"
 )
 
 const importLong = `Copy schemas with their ids, versions and settings from a registry with Confluent's API, or from
@@ -132,7 +132,7 @@ func (t *transfer) runImport(ctx context.Context) error {
 			"Name a file of `holdfast schema export`, or the URL and the login that serializers use, such as http://registry:8081.")
 	}
 	// Recompute the schemas' checksums, because those from outside are not trusted.
-	bundle, unsealed := formats.Seal(there.Bundle)
+	bundle, unsealed := schemaformats.Seal(there.Bundle)
 	merge := func(isDry bool) error {
 		merged, err := t.registry().Merge(ctx, schema.Merge{Bundle: bundle, Mode: schema.MergeImport, IsDryRun: isDry})
 		t.IDs, t.Subjects = merged.Schemas, merged.Subjects

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -21,7 +21,7 @@ func (a *App) aclCommand() *cobra.Command {
 const aclNamesHelp = `A name is one topic or group; orders-* is every name that begins with orders-, and
 * is every name.`
 
-func (a *App) aclNameFlags(cmd *cobra.Command, n *rights.ACLNames) {
+func (a *App) aclNameFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 	cmd.Flags().StringArrayVarP(&n.Topics, "topic", "t", nil, "topic; may be repeated")
 	cmd.Flags().StringArrayVarP(&n.Groups, "group", "g", nil, "consumer group; may be repeated")
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
@@ -30,15 +30,15 @@ func (a *App) aclNameFlags(cmd *cobra.Command, n *rights.ACLNames) {
 	a.CompleteFlag(cmd, "transactional-id", cobra.NoFileCompletions)
 }
 
-func (a *App) aclResourceFlags(cmd *cobra.Command, n *rights.ACLNames) {
+func (a *App) aclResourceFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 	a.aclNameFlags(cmd, n)
 	cmd.Flags().BoolVar(&n.Cluster, "cluster", false, "the cluster itself: its settings, rules and brokers")
 }
 
 // aclTable builds the table of ACLs. ACLs that differ only in their operation share one row.
-func aclTable(rows []rights.ACLRow) (header []any, grid [][]any) {
+func aclTable(rows []accessadmin.ACLRow) (header []any, grid [][]any) {
 	header = []any{"USER", "MAY", "RESOURCE", "NAME", "FROM"}
-	order, operations := rights.JoinRows(rows)
+	order, operations := accessadmin.JoinRows(rows)
 	for _, r := range order {
 		may := strings.Join(operations[r], ", ")
 		if r.Permission == "deny" {
@@ -58,9 +58,9 @@ func aclTable(rows []rights.ACLRow) (header []any, grid [][]any) {
 
 // printACLs prints the ACLs to stdout, and the errors of failed ones to stderr. It returns a failure status if any
 // failed.
-func (a *App) printACLs(list []rights.ACLRow) error {
+func (a *App) printACLs(list []accessadmin.ACLRow) error {
 	rows := make([]any, len(list))
-	var done []rights.ACLRow
+	var done []accessadmin.ACLRow
 	for i, r := range list {
 		rows[i] = r
 		if r.Error == "" {
@@ -88,14 +88,14 @@ const aclListLong = `List access rules. With a topic or group: the rules that ap
 prefixes and for every name. With a user: the rules for that user and for everybody.`
 
 func (a *App) aclListCommand() *cobra.Command {
-	var n rights.ACLNames
+	var n accessadmin.ACLNames
 	cmd := &cobra.Command{Use: "list [USER...]", Aliases: []string{"ls"}, Short: "List access rules", Long: aclListLong,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl list\n" +
 			"  holdfast acl list ann\n" +
 			"  holdfast acl list --topic orders           everybody who may do something with it",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			who, err := rights.Principals(args)
+			who, err := accessadmin.Principals(args)
 			if err != nil {
 				return err
 			}
@@ -111,8 +111,8 @@ func (a *App) aclListCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []rights.ACLResource) error {
-	rules, err := rights.MatchingACLs(ctx, a.Client, who, places)
+func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []accessadmin.ACLResource) error {
+	rules, err := accessadmin.MatchingACLs(ctx, a.Client, who, places)
 	if err != nil {
 		return err
 	}
@@ -121,5 +121,5 @@ func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []righ
 			a.Talk("warning: the rule that %s can match no request: %s", r, why)
 		}
 	}
-	return a.printACLs(rights.ACLRows(rules, ""))
+	return a.printACLs(accessadmin.ACLRows(rules, ""))
 }

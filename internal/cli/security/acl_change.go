@@ -12,15 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
 
 // aclFlags holds the flags with which a command describes a set of ACLs.
 type aclFlags struct {
-	names       rights.ACLNames
+	names       accessadmin.ACLNames
 	allow, deny []string
 	hosts       []string
 	dryRun, yes bool
@@ -46,8 +46,8 @@ func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclFlags) {
 
 func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list []string, _ cobra.ShellCompDirective) {
 	for op := access.All; op <= access.TwoPhaseCommit; op++ {
-		if strings.HasPrefix(rights.ACLWord(op), toComplete) {
-			list = append(list, rights.ACLWord(op))
+		if strings.HasPrefix(accessadmin.ACLWord(op), toComplete) {
+			list = append(list, accessadmin.ACLWord(op))
 		}
 	}
 	return list, cobra.ShellCompDirectiveNoFileComp
@@ -96,7 +96,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 				if o.dryRun {
-					return a.printACLs(rights.ACLRows(rules, "would-create"))
+					return a.printACLs(accessadmin.ACLRows(rules, "would-create"))
 				}
 				return a.CreateACLs(ctx, rules)
 			})
@@ -107,7 +107,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 
 // rules returns one ACL for each combination of the given users and the flags' resources, operations and hosts.
 func (o aclFlags) rules(users []string) (rules []access.Rule, err error) {
-	who, err := rights.Principals(users)
+	who, err := accessadmin.Principals(users)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (a *App) CreateACLs(ctx context.Context, rules []access.Rule) error {
 	if err != nil {
 		return err
 	}
-	list := rights.ACLRows(rules, "created")
+	list := accessadmin.ACLRows(rules, "created")
 	noteRefused(list, refusals)
 	return a.printACLs(list)
 }
@@ -178,7 +178,7 @@ func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return rights.ACLError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
@@ -192,7 +192,7 @@ func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(
 }
 
 // noteRefused marks the rows of the ACLs that the broker refused to create or delete as failed.
-func noteRefused(list []rights.ACLRow, refusals []error) {
+func noteRefused(list []accessadmin.ACLRow, refusals []error) {
 	for i, err := range refusals {
 		if err != nil {
 			list[i].Result, list[i].Error = "failed", err.Error()
@@ -214,7 +214,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 			"  holdfast acl delete --topic orders --allow write\n" +
 			"  holdfast acl delete --all --dry-run",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			who, err := rights.Principals(args)
+			who, err := accessadmin.Principals(args)
 			if err != nil {
 				return err
 			}
@@ -226,7 +226,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return failure.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
-				rules, err := rights.FindACLs(ctx, a.Client, filtersFor(who)...)
+				rules, err := accessadmin.FindACLs(ctx, a.Client, filtersFor(who)...)
 				if err != nil {
 					return err
 				}
@@ -268,7 +268,7 @@ func (o aclFlags) matcher(who []kafka.Principal) (func(access.Rule) bool, error)
 	}
 	return func(r access.Rule) bool {
 		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
-			(len(places) == 0 || slices.Contains(places, rights.ACLResource{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
+			(len(places) == 0 || slices.Contains(places, accessadmin.ACLResource{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
 			(len(operations) == 0 || slices.Contains(operations, aclAction{r.Operation, r.Permission}))
 	}, nil
 }
@@ -279,7 +279,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) e
 		if len(rules) == 0 {
 			a.Talk("no rule is like that; `holdfast acl list` shows what exists")
 		}
-		return a.printACLs(rights.ACLRows(rules, "would-delete"))
+		return a.printACLs(accessadmin.ACLRows(rules, "would-delete"))
 	}
 	if !o.yes {
 		if err := a.showACLs(rules); err != nil {
@@ -289,7 +289,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) e
 	if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
 		return err
 	}
-	list := rights.ACLRows(rules, "deleted")
+	list := accessadmin.ACLRows(rules, "deleted")
 	for first := 0; first < len(rules); first += deletionsMax {
 		last := min(first+deletionsMax, len(rules))
 		refusals, err := deleteRules(ctx, a.Client, rules[first:last])
@@ -323,7 +323,7 @@ func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return rights.ACLError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 // showACLs prints a table of ACLs to stderr, ahead of a confirmation prompt.
@@ -331,5 +331,5 @@ func (a *App) showACLs(rules []access.Rule) error {
 	out := a.Streams.Out
 	a.Streams.Out = a.Streams.Err
 	defer func() { a.Streams.Out = out }()
-	return a.Grid(aclTable(rights.ACLRows(rules, "")))
+	return a.Grid(aclTable(accessadmin.ACLRows(rules, "")))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -31,16 +31,16 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
-		there, err := rights.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
+		there, err := accessadmin.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
 		missing := slices.DeleteFunc(slices.Clone(rules), func(r access.Rule) bool { return slices.Contains(there, r) })
 		switch {
 		case len(missing) == 0:
-			return a.printACLs(rights.ACLRows(rules, "exists"))
+			return a.printACLs(accessadmin.ACLRows(rules, "exists"))
 		case o.dryRun:
-			return a.printACLs(rights.ACLRows(missing, "would-create"))
+			return a.printACLs(accessadmin.ACLRows(missing, "would-create"))
 		}
 		if !o.yes {
 			if err := a.showACLs(missing); err != nil {
@@ -60,7 +60,7 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
-		there, err := rights.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
+		there, err := accessadmin.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 	cmd.Args = command.ArgRange(2, 2)
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) (list []string, _ cobra.ShellCompDirective) {
 		if len(args) == 0 {
-			list = rights.RoleNames()
+			list = accessadmin.RoleNames()
 		}
 		return list, cobra.ShellCompDirectiveNoFileComp
 	}

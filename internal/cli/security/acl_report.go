@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -48,15 +48,15 @@ func (a *App) aclReportCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (rights.AccessReport, error) {
+func (a *App) accessReport(ctx context.Context, adm *kadm.Client) (accessadmin.AccessReport, error) {
 	m, err := a.Metadata(ctx, adm)
 	if err != nil {
-		return rights.AccessReport{}, err
+		return accessadmin.AccessReport{}, err
 	}
-	return rights.Report(ctx, m, ops.WithUnlisted(a.Doors(ctx, adm, m.Brokers)))
+	return accessadmin.Report(ctx, m, ops.WithUnlisted(a.Doors(ctx, adm, m.Brokers)))
 }
 
-func (a *App) printAccessReport(r rights.AccessReport) error {
+func (a *App) printAccessReport(r accessadmin.AccessReport) error {
 	for id, why := range r.Unasked {
 		a.Talk("warning: what broker %d has seen is unknown: %s", id, display.Clean(why))
 	}

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -25,7 +25,7 @@ type applier struct {
 
 func (x applier) read(ctx context.Context) (currentState, error) {
 	has := currentState{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
-	rules, err := rights.FindACLs(ctx, x.cl, access.Everything())
+	rules, err := accessadmin.FindACLs(ctx, x.cl, access.Everything())
 	if err != nil {
 		return has, fmt.Errorf("read the access rules: %w", err)
 	}

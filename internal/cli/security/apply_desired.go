@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -254,12 +254,12 @@ func operationsAt(n *command.Node, key string) (list []access.Operation, err err
 
 // ruleText describes an ACL without its principal, such as "allow read on topic orders".
 func ruleText(r access.Rule) string {
-	place := fmt.Sprintf("%s %s", rights.ACLWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
+	place := fmt.Sprintf("%s %s", accessadmin.ACLWord(r.Resource), access.Name{Pattern: r.Pattern, Text: r.Name})
 	if r.Resource == access.Cluster {
 		place = "the cluster"
 	}
 	if r.Host != access.Wildcard {
 		place += " from " + r.Host
 	}
-	return fmt.Sprintf("%s %s on %s", rights.ACLWord(r.Permission), rights.ACLWord(r.Operation), place)
+	return fmt.Sprintf("%s %s on %s", accessadmin.ACLWord(r.Permission), accessadmin.ACLWord(r.Operation), place)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
 )
@@ -104,7 +104,7 @@ func (w *desiredState) readRules(s *subject, n *command.Node) error {
 	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
 		return err
 	}
-	names, read := rights.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.explicitRules
+	names, read := accessadmin.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.explicitRules
 	if n.Get("role") != nil {
 		read = s.roleRules
 	}
@@ -125,7 +125,7 @@ func (w *desiredState) readRules(s *subject, n *command.Node) error {
 	return nil
 }
 
-func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Rule, error) {
+func (s *subject) roleRules(n *command.Node, names accessadmin.ACLNames) ([]access.Rule, error) {
 	if n.Get("allow") != nil || n.Get("deny") != nil || n.Get("cluster") != nil {
 		return nil, n.Errorf("a role cannot be combined with allow, deny or cluster: give those an entry of their own")
 	}
@@ -140,7 +140,7 @@ func (s *subject) roleRules(n *command.Node, names rights.ACLNames) ([]access.Ru
 	return rules, nil
 }
 
-func (s *subject) explicitRules(n *command.Node, names rights.ACLNames) (rules []access.Rule, err error) {
+func (s *subject) explicitRules(n *command.Node, names accessadmin.ACLNames) (rules []access.Rule, err error) {
 	allowed, err1 := operationsAt(n, "allow")
 	denied, err2 := operationsAt(n, "deny")
 	places, err3 := names.Resources()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -131,11 +131,11 @@ func (p *planner) planQuotas(s *subject) {
 		case old == want:
 			continue
 		case want == 0:
-			c.stage, c.verb, c.text = removeQuota, "delete", key+" "+rights.AmountText(key, old)
+			c.stage, c.verb, c.text = removeQuota, "delete", key+" "+accessadmin.AmountText(key, old)
 		case old == 0:
-			c.verb, c.text = "create", key+" "+rights.AmountText(key, want)
+			c.verb, c.text = "create", key+" "+accessadmin.AmountText(key, want)
 		default:
-			c.verb, c.text = "alter", fmt.Sprintf("%s %s -> %s", key, rights.AmountText(key, old), rights.AmountText(key, want))
+			c.verb, c.text = "alter", fmt.Sprintf("%s %s -> %s", key, accessadmin.AmountText(key, old), accessadmin.AmountText(key, want))
 		}
 		p.add(c)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/security/quota"
 )
 
@@ -128,7 +128,7 @@ func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 		if op.Remove {
 			a.Talk("%s of %s: removed on %s", op.Key, entityText(e), a.Target)
 		} else {
-			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), rights.AmountText(op.Key, op.Value), a.Target)
+			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), accessadmin.AmountText(op.Key, op.Value), a.Target)
 		}
 	}
 	return nil
@@ -245,7 +245,7 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 		}
 		list, rows = append(list, row), append(rows, row)
 	}
-	for _, l := range rights.QuotaLines(all) {
+	for _, l := range accessadmin.QuotaLines(all) {
 		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), display.Dash(l.Address), l.Quota, l.Value})
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {

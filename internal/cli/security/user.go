@@ -13,9 +13,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -299,17 +299,17 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 // warnOfRules warns if ACLs remain for the deleted users, because a future user with the same name would get the
 // same permissions.
 func (a *App) warnOfRules(ctx context.Context, names []string) {
-	who, err := rights.Principals(names)
+	who, err := accessadmin.Principals(names)
 	if err != nil {
 		return
 	}
-	rules, err := rights.FindACLs(ctx, a.Client, filtersFor(who)...)
+	rules, err := accessadmin.FindACLs(ctx, a.Client, filtersFor(who)...)
 	if err != nil || len(rules) == 0 {
 		return // Stay silent on an error, because the caller may not be allowed to list ACLs.
 	}
 	var users []string
 	for _, r := range rules {
-		users = append(users, rights.UserArgument(r.Principal))
+		users = append(users, accessadmin.UserArgument(r.Principal))
 	}
 	a.Talk("warning: %d access rule(s) for deleted users remain, and apply to the next users with these names; "+
 		"`%s` deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/console"
 	"holdfast/internal/console/pages"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/serving/admin"
@@ -29,8 +29,8 @@ func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 
 // schemaRegistryOf returns a client for the external schema registry in the broker's settings, or nil if none is
 // set or the console is off. It reads the files that the settings name, but does not connect.
-func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *registry.Client, err error) {
-	var settings registry.Settings
+func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *schemalookup.Client, err error) {
+	var settings schemalookup.Settings
 	for _, s := range b.SchemaRegistry() {
 		if settings, err = settings.With(s.Key, s.Value); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.Key, err)
@@ -39,7 +39,7 @@ func schemaRegistryOf(b *config.Broker, fs vfs.FS) (_ *registry.Client, err erro
 	if settings.URL == "" || b.AdminListen == "" || b.AdminConsole == "off" {
 		return nil, nil
 	}
-	return registry.New(settings, fs)
+	return schemalookup.New(settings, fs)
 }
 
 // consoleText returns the URL at which a local browser reaches the console on the admin listener `address`, or

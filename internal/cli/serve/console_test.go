@@ -11,16 +11,16 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops/decode/decodetest"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/vfs"
 )
 
-func registryOf(t *testing.T, lines ...string) (*registry.Client, error) {
+func registryOf(t *testing.T, lines ...string) (*schemalookup.Client, error) {
 	t.Helper()
 	var flags []config.Setting
 	for _, line := range lines {
 		key, value, _ := strings.Cut(line, "=")
-		flags = append(flags, config.Setting{Key: registry.Prefix + key, Value: value})
+		flags = append(flags, config.Setting{Key: schemalookup.Prefix + key, Value: value})
 	}
 	b, _, err := config.Load(config.Sources{Flags: flags, Hostname: "broker"})
 	if err != nil {
@@ -43,7 +43,7 @@ func TestSchemaRegistry_WithALoginAndTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if _, err := client.Fetch(t.Context(), registry.ID{Number: decodetest.Samples()[0].ID}); err != nil {
+	if _, err := client.Fetch(t.Context(), schemalookup.ID{Number: decodetest.Samples()[0].ID}); err != nil {
 		t.Error(err)
 	}
 	if client, err := registryOf(t); client != nil || err != nil {
@@ -63,7 +63,7 @@ func TestSchemaRegistry_EverySettingIsAPropertyOfTheClient(t *testing.T) {
 		if k.Name == config.SchemasListenKey { // of the broker's own registry
 			continue
 		}
-		if p, known := registry.Find(k.Name); strings.HasPrefix(k.Name, registry.Prefix) && (!known || p.Secret != k.Sensitive) {
+		if p, known := schemalookup.Find(k.Name); strings.HasPrefix(k.Name, schemalookup.Prefix) && (!known || p.Secret != k.Sensitive) {
 			t.Errorf("%s: known %t, secret %t and %t", k.Name, known, p.Secret, k.Sensitive)
 		}
 	}

@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
@@ -288,7 +288,7 @@ func (d *devCluster) giveArguments(o serverOptions) {
 		}
 		words := []string{shell.Word(d.a.Called())}
 		for _, w := range b.args {
-			words = append(words, shell.Word(registry.Show(w))) // the registry's login stays out of logs
+			words = append(words, shell.Word(schemalookup.Show(w))) // the registry's login stays out of logs
 		}
 		b.Command = strings.Join(words, " ")
 	}

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node/machine"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 // The dev process itself listens on the schema registry's usual port and relays connections to a running broker.
@@ -51,9 +51,9 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 	switch {
 	case badSet != nil || badDefault != nil, asSet.Schemas.Listen != "", asDefault.Schemas.Listen == "":
 		return r // An invalid setting is not reported here, because the caller runs into it too.
-	case slices.ContainsFunc(asSet.SchemaRegistry(), func(s config.Setting) bool { return s.Key == registry.URLProperty && s.Value != "" }):
+	case slices.ContainsFunc(asSet.SchemaRegistry(), func(s config.Setting) bool { return s.Key == schemalookup.URLProperty && s.Value != "" }):
 		// Leave the port free: the external registry starts after the brokers, and may need it.
-		return devRegistry{whyOff: registry.URLProperty + " names another one"}
+		return devRegistry{whyOff: schemalookup.URLProperty + " names another one"}
 	}
 	front, err := listenExclusive(devRegistryAddress)
 	switch {

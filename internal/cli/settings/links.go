@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/remote"
+	"holdfast/internal/copying/mirrorclient"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 )
@@ -15,7 +15,7 @@ import (
 // errors. It opens no connection.
 func checkLinks(b *config.Broker, settings []config.Setting) (found []config.Finding) {
 	for _, name := range b.Links() {
-		source, err := remote.Open(b.Link(name), env.Env{FS: vfs.OS{}})
+		source, err := mirrorclient.Open(b.Link(name), env.Env{FS: vfs.OS{}})
 		if err == nil {
 			source.Close()
 			continue

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -308,7 +308,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			return err
 		}
 	}
-	var absent verdict.Absent
+	var absent healthcheck.Absent
 	if a.Format != command.FormatText { // which does not say what is in sync
 		absent = connect.AskCondition(ctx, a.App).Absent
 	}
@@ -329,7 +329,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			firstErr = display.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
-			if verdict.IsUnderReplicated(p.Replicas, verdict.InSync(p.ISR, absent), arrivals.Adding(d.Topic, p.Partition, p.Replicas)) {
+			if healthcheck.IsUnderReplicated(p.Replicas, healthcheck.InSync(p.ISR, absent), arrivals.Adding(d.Topic, p.Partition, p.Replicas)) {
 				t.UnderReplicated++
 			}
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/planner"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -91,7 +91,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if err != nil {
 		return err
 	}
-	var kept []planner.DeletedTopic
+	var kept []reassignment.DeletedTopic
 	if unknown == nil {
 		limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
 		defer cancel()
@@ -104,9 +104,9 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 
 // stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
 // nearly full disk and so may be purged at once.
-func stillKept(after planner.Deletions, topics []plan.TopicDeletion) []planner.DeletedTopic {
+func stillKept(after reassignment.Deletions, topics []plan.TopicDeletion) []reassignment.DeletedTopic {
 	isCrowded := func(id int32) bool { return slices.Contains(after.Crowded, kafka.BrokerID(id)) }
-	return slices.DeleteFunc(slices.Clone(after.Topics), func(d planner.DeletedTopic) bool {
+	return slices.DeleteFunc(slices.Clone(after.Topics), func(d reassignment.DeletedTopic) bool {
 		return slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool {
 			return t.Topic == d.Topic && slices.ContainsFunc(t.Brokers, isCrowded)
 		})
@@ -118,7 +118,7 @@ const undoImpossible, undoUncertain = "cannot be undone", "may be final"
 
 // undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
 // an optional line that gives the reason.
-func undoOutcome(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
+func undoOutcome(keeping reassignment.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
 		return undoImpossible, ""
@@ -202,7 +202,7 @@ const groupsAfterPurge = "After the purge its groups may be forgotten, stopped o
 var errUnanswered = errors.New("the broker's answer leaves it out")
 
 // printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
-func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []planner.DeletedTopic) error {
+func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []reassignment.DeletedTopic) error {
 	var list []topicResult
 	var firstErr error
 	var back []shell.Command
@@ -218,21 +218,21 @@ func (o *topicDelete) printResults(names []string, answers map[string]kmsg.Delet
 			continue
 		}
 		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
-		if at := slices.IndexFunc(kept, func(d planner.DeletedTopic) bool { return d.ID == id }); at >= 0 {
+		if at := slices.IndexFunc(kept, func(d reassignment.DeletedTopic) bool { return d.ID == id }); at >= 0 {
 			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+timeText(kept[at].KeptUntil)
 			line := commandHere(o.App, "topic undelete", name)
-			if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name && d.ID != id }) {
+			if slices.ContainsFunc(kept, func(d reassignment.DeletedTopic) bool { return d.Topic == name && d.ID != id }) {
 				line = line.With("--id", id)
 			}
 			back = append(back, line)
-		} else if slices.ContainsFunc(kept, func(d planner.DeletedTopic) bool { return d.Topic == name }) {
+		} else if slices.ContainsFunc(kept, func(d reassignment.DeletedTopic) bool { return d.Topic == name }) {
 			earlier = append(earlier, name)
 		}
 		list = append(list, r)
 	}
 	err := o.resultsHere(list, firstErr)
 	if slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
-		o.Talk("%s", verdict.PositionsAfterDeletion)
+		o.Talk("%s", healthcheck.PositionsAfterDeletion)
 		o.Talk("%s", groupsAfterPurge)
 	}
 	for _, line := range back[:min(len(back), display.SomeShown)] {

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/kafka"
 )
 
 func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
-	keeping := planner.Deletions{KeptForMs: 5_400_000, Crowded: []kafka.BrokerID{4}}
+	keeping := reassignment.Deletions{KeptForMs: 5_400_000, Crowded: []kafka.BrokerID{4}}
 	for _, c := range []struct {
 		on            int32
 		verdict, note string
@@ -23,7 +23,7 @@ func TestOutlook_ACrowdedDiskCountsIfTheTopicIsOnIt(t *testing.T) {
 }
 
 func TestLasting_PromisesNothingOnACrowdedDisk(t *testing.T) {
-	after := planner.Deletions{Crowded: []kafka.BrokerID{4}, Topics: []planner.DeletedTopic{{Topic: "a"}, {Topic: "b"}}}
+	after := reassignment.Deletions{Crowded: []kafka.BrokerID{4}, Topics: []reassignment.DeletedTopic{{Topic: "a"}, {Topic: "b"}}}
 	kept := stillKept(after, []plan.TopicDeletion{{Topic: "a", Brokers: []int32{1, 4}}, {Topic: "b", Brokers: []int32{1, 3}}})
 	if len(kept) != 1 || kept[0].Topic != "b" {
 		t.Errorf("kept: %v", kept)

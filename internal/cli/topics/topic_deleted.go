@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -22,7 +22,7 @@ import (
 // topics, noneKept says why.
 type deletedTopics struct {
 	*App
-	all      []planner.DeletedTopic
+	all      []reassignment.DeletedTopic
 	noneKept string
 }
 
@@ -43,16 +43,16 @@ func fetchDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 
 // matching returns the deleted topics that match the names and globs, or all of them if `names` is empty. A plain
 // name without a match is an error, but a glob without a match is not.
-func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) {
+func (d deletedTopics) matching(names []string) ([]reassignment.DeletedTopic, error) {
 	for _, name := range names {
 		if _, err := path.Match(name, ""); err != nil && command.IsPattern(name) {
 			return nil, failure.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
 		}
-		if !command.IsPattern(name) && !slices.ContainsFunc(d.all, func(t planner.DeletedTopic) bool { return t.Topic == name }) {
+		if !command.IsPattern(name) && !slices.ContainsFunc(d.all, func(t reassignment.DeletedTopic) bool { return t.Topic == name }) {
 			return nil, d.notKept("is called " + display.Clean(name))
 		}
 	}
-	list := []planner.DeletedTopic{}
+	list := []reassignment.DeletedTopic{}
 	for _, t := range d.all {
 		chooses := func(name string) bool {
 			is, _ := path.Match(name, t.Topic) // The pattern was validated above.
@@ -67,14 +67,14 @@ func (d deletedTopics) matching(names []string) ([]planner.DeletedTopic, error) 
 
 // chosen returns the deleted topics that match `names` and, if it is not empty, the topic id `id`. It fails if
 // there are none.
-func (d deletedTopics) chosen(names []string, id string) ([]planner.DeletedTopic, error) {
+func (d deletedTopics) chosen(names []string, id string) ([]reassignment.DeletedTopic, error) {
 	list, err := d.matching(names)
 	if err != nil {
 		return nil, err
 	}
 	what := "matches " + display.Clean(display.SomeNames(names))
 	if id != "" {
-		list = slices.DeleteFunc(list, func(t planner.DeletedTopic) bool { return t.ID != id })
+		list = slices.DeleteFunc(list, func(t reassignment.DeletedTopic) bool { return t.ID != id })
 		what += " and has the id " + id
 	}
 	if len(list) == 0 {
@@ -95,7 +95,7 @@ func (d deletedTopics) notKept(what string) error {
 // idFlag adds --id, which selects a deleted topic by its topic id, with shell completion.
 func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
 	cmd.Flags().StringVar(id, "id", "", usage)
-	a.CompleteFlag(cmd, "id", completeDeleted(a, func(t planner.DeletedTopic, named []string) string {
+	a.CompleteFlag(cmd, "id", completeDeleted(a, func(t reassignment.DeletedTopic, named []string) string {
 		if len(named) > 0 && !slices.Contains(named, t.Topic) {
 			return ""
 		}
@@ -113,12 +113,12 @@ func checkID(cmd *cobra.Command, id string) error {
 }
 
 func completeDeletedNames(a *App) cobra.CompletionFunc {
-	return completeDeleted(a, func(t planner.DeletedTopic, _ []string) string { return t.Topic })
+	return completeDeleted(a, func(t reassignment.DeletedTopic, _ []string) string { return t.Topic })
 }
 
 // completeDeleted returns a shell completion that offers the result of `word` for each deleted topic, skipping
 // empty results.
-func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) string) cobra.CompletionFunc {
+func completeDeleted(a *App, word func(t reassignment.DeletedTopic, named []string) string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		return a.Complete(cmd, toComplete, func(ctx context.Context, _ *kadm.Client) (words []string, err error) {
 			deletions, err := ops.Deletions(ctx, a.Conn)
@@ -133,7 +133,7 @@ func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) s
 	}
 }
 
-func partialText(t planner.DeletedTopic) string {
+func partialText(t reassignment.DeletedTopic) string {
 	return fmt.Sprintf("%s with the id %s is a partial copy: it may lack records of its original", display.Clean(t.Topic), t.ID)
 }
 

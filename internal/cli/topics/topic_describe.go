@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -232,11 +232,11 @@ func (a *App) printTopics(list []DescribedTopic, short bool) error {
 // knownFromBefore says why brokers may name leaders that are gone; empty: they do not.
 func knownFromBefore(ctx context.Context, open []ops.Door) string {
 	statuses, _ := ops.BrokerStatuses(ctx, open)
-	var brokers []verdict.Broker
+	var brokers []healthcheck.Broker
 	for _, s := range statuses {
 		brokers = append(brokers, ops.BrokerOfStatus(s))
 	}
-	return verdict.NoController(brokers)
+	return healthcheck.NoController(brokers)
 }
 
 // withOffsets describes the topics with the first and the last offset of every partition, and the rate of the last minute.

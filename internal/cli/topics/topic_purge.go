@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -93,7 +93,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 
 // send purges the topics and returns the responses by topic id. The broker refuses to purge a topic that has been
 // undeleted in the meantime.
-func (o *topicPurge) send(ctx context.Context, topics []planner.DeletedTopic) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
+func (o *topicPurge) send(ctx context.Context, topics []reassignment.DeletedTopic) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	for _, t := range topics {
 		id, err := kafka.ParseUUID(t.ID)

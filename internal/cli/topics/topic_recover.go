@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -176,7 +176,7 @@ func (r recovery) sharedEndOf(broker int32) int64 {
 // lossOfTransactions says what it means for transactions if a topic loses records, unless the cluster has never had one.
 func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) string {
 	if topic == kafka.TransactionsTopic {
-		return verdict.CoordinatorLossNotice
+		return healthcheck.CoordinatorLossNotice
 	}
 	if topic == kafka.SchemasTopic { // no transaction writes there
 		return ""
@@ -185,12 +185,12 @@ func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) str
 	if err == nil && errors.Is(found[kafka.TransactionsTopic].Err, kerr.UnknownTopicOrPartition) {
 		return ""
 	}
-	return verdict.PartitionLossNotice
+	return healthcheck.PartitionLossNotice
 }
 
 func lossOfSchemas(topic string) string {
 	if topic == kafka.SchemasTopic {
-		return verdict.SchemasLossNotice
+		return healthcheck.SchemasLossNotice
 	}
 	return ""
 }
@@ -199,7 +199,7 @@ func lossOfSchemas(topic string) string {
 func recoveryOf(topic string, p *describedPartition) recovery {
 	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...), Schemas: lossOfSchemas(topic)}
 	if topic == kafka.OffsetsTopic {
-		r.Groups = verdict.OffsetsLossNotice
+		r.Groups = healthcheck.OffsetsLossNotice
 	}
 	known := int64(0) // committed for sure
 	for _, s := range p.States {
@@ -294,7 +294,7 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 			}
 		}
 		if r.From != nil && !kafka.IsInternalTopic(r.Topic) {
-			fmt.Fprintf(out, "\n%s\n", verdict.PositionsAfterLoss)
+			fmt.Fprintf(out, "\n%s\n", healthcheck.PositionsAfterLoss)
 			fmt.Fprintf(out, "\n%s\n", noGapForTheLost)
 		}
 		if r.Backup != "" {

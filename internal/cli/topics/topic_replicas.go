@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -184,11 +184,11 @@ func (p *describedPartition) addSilence(live []int32, silent map[int32]string) {
 }
 
 // judged is what a verdict over the partition goes by.
-func (p *describedPartition) judged() *verdict.Partition {
-	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: p.MinISR,
+func (p *describedPartition) judged() *healthcheck.Partition {
+	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: p.MinISR,
 		Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
 	for _, r := range p.States {
-		x := verdict.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: display.Clean(r.Unknown),
+		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: display.Clean(r.Unknown),
 			Fault: display.Clean(r.Fault)}
 		if r.Lag != nil {
 			x.Lacks = *r.Lag

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -90,7 +90,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
 			len(all), display.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
 	}
-	if o.as != "" && o.as != name && slices.ContainsFunc(deleted.all, func(d planner.DeletedTopic) bool { return d.Topic == o.as }) {
+	if o.as != "" && o.as != name && slices.ContainsFunc(deleted.all, func(d reassignment.DeletedTopic) bool { return d.Topic == o.as }) {
 		o.Say("warning: a deleted topic was called %s, too. Restart its consumers: one that keeps its position may skip records here.",
 			display.Clean(o.as))
 	}
@@ -124,7 +124,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 
 // lastIsPartial returns an error that lists the deleted topics of one name, when the newest is a partial copy. The
 // user has to choose, because the copy may contain writes that the original lacks.
-func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
+func (o *topicUndelete) lastIsPartial(all []reassignment.DeletedTopic) error {
 	var choices strings.Builder
 	for _, t := range all {
 		undelete, what := commandHere(o.App, "topic undelete", t.Topic).With("--id="+t.ID), "The topic"
@@ -145,7 +145,7 @@ func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
 
 // nameInUse returns the error for an undelete whose name is taken, with commands that resolve it. The commands use
 // --id, because once the other topic is deleted too, the name alone would select that topic.
-func (o *topicUndelete) nameInUse(t planner.DeletedTopic) error {
+func (o *topicUndelete) nameInUse(t reassignment.DeletedTopic) error {
 	undelete := func() shell.Command { return commandHere(o.App, "topic undelete", t.Topic).With("--id", t.ID) }
 	return failure.WithFix(errNotUndeleted,
 		"To have both topics:\n  %s\nTo put it in the place of the other one, stop that topic's clients, and then:\n  %s\n  %s",

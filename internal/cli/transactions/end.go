@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/coordinator/delivery"
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -189,11 +189,11 @@ func (a *app) selectTransaction(ctx context.Context, adm *kadm.Client, o endOpti
 func (a *app) writeDecision(ctx context.Context, t *txns.Transaction, o endOptions) error {
 	commit, scope := o.commit, int32(-1)
 	if len(o.other) > 0 {
-		scope = delivery.PartitionOnly
+		scope = txnmarker.PartitionOnly
 	}
 	if t.Coordinator >= 0 {
 		joined := max(0, slices.IndexFunc(t.Partitions, func(p *txns.Partition) bool { return p.Joined }))
-		if err := a.writeMarker(ctx, t.Coordinator, t.Marker(t.Partitions[joined], commit, delivery.CoordinatorOnly)); err != nil {
+		if err := a.writeMarker(ctx, t.Coordinator, t.Marker(t.Partitions[joined], commit, txnmarker.CoordinatorOnly)); err != nil {
 			return err
 		}
 	}

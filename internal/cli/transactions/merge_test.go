@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/txns"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -17,21 +17,21 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	ongoing := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, ProducerID: 7, ProducerEpoch: 3, StartTimestamp: 999_000,
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	inDoubt := []verdict.Transaction{{ID: "a", Producer: 7, Epoch: 3, Version: 2, InDoubt: true}}
-	open := func(age int64, doubt string) []verdict.OpenTransaction {
-		return []verdict.OpenTransaction{{Topic: "t", Producer: 7, Epoch: 3, First: 40, AgeMs: age, Doubt: doubt, Weak: true}}
+	inDoubt := []healthcheck.Transaction{{ID: "a", Producer: 7, Epoch: 3, Version: 2, InDoubt: true}}
+	open := func(age int64, doubt string) []healthcheck.OpenTransaction {
+		return []healthcheck.OpenTransaction{{Topic: "t", Producer: 7, Epoch: 3, First: 40, AgeMs: age, Doubt: doubt, Weak: true}}
 	}
 	for name, c := range map[string]struct {
 		described []kadm.DescribedTransaction
-		report    verdict.Transactions
+		report    healthcheck.Transactions
 		want      string // the oldest first
 	}{
-		"both sides of one":               {ongoing, verdict.Transactions{Open: open(500, "")}, "a Ongoing, weak t-0 t-1; "},
-		"ended between the two questions": {nil, verdict.Transactions{Open: open(500, "")}, ""},
-		"no coordinator names it":         {nil, verdict.Transactions{Open: open(20_000, "")}, "(producer 7) Unknown, weak t-0; "},
-		"in doubt on both sides": {ongoing, verdict.Transactions{Unfinished: inDoubt, Open: open(500, "lost")},
+		"both sides of one":               {ongoing, healthcheck.Transactions{Open: open(500, "")}, "a Ongoing, weak t-0 t-1; "},
+		"ended between the two questions": {nil, healthcheck.Transactions{Open: open(500, "")}, ""},
+		"no coordinator names it":         {nil, healthcheck.Transactions{Open: open(20_000, "")}, "(producer 7) Unknown, weak t-0; "},
+		"in doubt on both sides": {ongoing, healthcheck.Transactions{Unfinished: inDoubt, Open: open(500, "lost")},
 			"a InDoubt, weak t-0 t-1; "},
-		"version 1: an earlier one of the same epoch is in doubt": {ongoing, verdict.Transactions{Open: open(9_000, "lost")},
+		"version 1: an earlier one of the same epoch is in doubt": {ongoing, healthcheck.Transactions{Open: open(9_000, "lost")},
 			"(producer 7) InDoubt, weak t-0; a Ongoing t-1; "},
 	} {
 		f, got := txns.Findings{IsHoldfast: true}, ""
@@ -54,20 +54,20 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
 	for name, c := range map[string]struct {
 		version int8
-		open    verdict.OpenTransaction
+		open    healthcheck.OpenTransaction
 		want    string
 		warns   bool // of the coordinator's
 	}{
-		"the same number":          {1, verdict.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
-		"a later number":           {1, verdict.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},
-		"a later number, in doubt": {1, verdict.OpenTransaction{Partition: 1, Number: 3, Doubt: "x"}, "a t-1; (producer 7) t-1; ", false},
-		"no number":                {1, verdict.OpenTransaction{Partition: 1}, "a t-1; ", true},
-		"no number, not joined":    {1, verdict.OpenTransaction{Doubt: "x"}, "a t-1; (producer 7) t-0; ", false},
-		"version 2 needs none":     {2, verdict.OpenTransaction{}, "a t-0 t-1; ", false},
+		"the same number":          {1, healthcheck.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
+		"a later number":           {1, healthcheck.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},
+		"a later number, in doubt": {1, healthcheck.OpenTransaction{Partition: 1, Number: 3, Doubt: "x"}, "a t-1; (producer 7) t-1; ", false},
+		"no number":                {1, healthcheck.OpenTransaction{Partition: 1}, "a t-1; ", true},
+		"no number, not joined":    {1, healthcheck.OpenTransaction{Doubt: "x"}, "a t-1; (producer 7) t-0; ", false},
+		"version 2 needs none":     {2, healthcheck.OpenTransaction{}, "a t-0 t-1; ", false},
 	} {
 		c.open.Topic, c.open.Producer, c.open.First = "t", 7, 40
-		report := verdict.Transactions{Open: []verdict.OpenTransaction{c.open},
-			Unfinished: []verdict.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
+		report := healthcheck.Transactions{Open: []healthcheck.OpenTransaction{c.open},
+			Unfinished: []healthcheck.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
 		list, got := txns.Merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
 		for _, x := range list {
 			got += x.Name() + " " + x.Where() + "; "
@@ -88,7 +88,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 
 func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
 	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	report := verdict.Transactions{Unfinished: []verdict.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
+	report := healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
 	list := txns.Merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
 	if text := tableOf(list[0]); !strings.Contains(text, "cannot commit") {
 		t.Error(text)

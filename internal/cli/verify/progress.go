@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 )
 
 // These are the intervals between progress updates. On a terminal one line is redrawn often; in a log a new line is
@@ -17,19 +17,19 @@ const (
 	logEvery  = 10 * time.Second
 )
 
-func writingLine(p witness.Progress) string {
+func writingLine(p verifier.Progress) string {
 	return fmt.Sprintf("acknowledged %d, present %d, lost %d, longest pause %s",
 		p.Acknowledged, p.Present, p.Displaced, p.LongestPause.Round(time.Millisecond))
 }
 
-func stoppingLine(witness.Progress) string { return "waiting for the last answers" }
+func stoppingLine(verifier.Progress) string { return "waiting for the last answers" }
 
-func readingLine(p witness.Progress) string {
+func readingLine(p verifier.Progress) string {
 	return fmt.Sprintf("read %d of %d", min(p.Checked, p.Acknowledged), p.Acknowledged)
 }
 
 // showProgress prints the run's progress in the background until the returned function is called.
-func (a *app) showProgress(w *witness.Verifier, line func(witness.Progress) string) (end func()) {
+func (a *app) showProgress(w *verifier.Verifier, line func(verifier.Progress) string) (end func()) {
 	show, every := func(text string) { a.Talk("%s", text) }, logEvery
 	if a.Streams.ErrTTY {
 		show, every = a.draw, drawEvery

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 )
 
 const timeLayout = "2006-01-02 15:04:05 UTC"
@@ -20,24 +20,24 @@ const rangesShown = 30
 
 // report prints the verdict and returns the exit status as an error. A bad or undecided verdict sets the status
 // even when printing fails, for example on a closed pipe.
-func (a *app) report(v witness.Verdict) error {
+func (a *app) report(v verifier.Verdict) error {
 	err := a.Print(command.Listing{Value: v, Text: func(wide bool) error {
 		_, err := io.WriteString(a.Streams.Out, verdictText(v, wide))
 		return err
 	}})
-	if v.Result == witness.OK {
+	if v.Result == verifier.OK {
 		return err
 	}
 	if err != nil && !command.IsBrokenPipe(err) {
 		a.Talk("error: print the verdict: %v", err)
 	}
-	if v.Result == witness.Broken {
+	if v.Result == verifier.Broken {
 		return command.Exit(command.ExitBad)
 	}
 	return command.Exit(command.ExitUnknown)
 }
 
-func verdictText(v witness.Verdict, wide bool) string {
+func verdictText(v verifier.Verdict, wide bool) string {
 	var b strings.Builder
 	row := func(name string, value any) { fmt.Fprintf(&b, "%-18s %v\n", name, value) }
 	fmt.Fprintf(&b, "%s\n\n", headline(v))
@@ -71,26 +71,26 @@ func verdictText(v witness.Verdict, wide bool) string {
 	return b.String()
 }
 
-func headline(v witness.Verdict) string {
+func headline(v verifier.Verdict) string {
 	switch {
 	case v.Lost > 0:
 		return fmt.Sprintf("LOST: %d of %d acknowledged records are gone", v.Lost, v.Acknowledged)
-	case v.Result == witness.Broken:
+	case v.Result == verifier.Broken:
 		return "BROKEN: the log is not what writers and readers were told"
-	case v.Result == witness.Undecided:
+	case v.Result == verifier.Undecided:
 		return "UNDECIDED: no loss was found, but not everything could be checked"
 	}
 	return fmt.Sprintf("OK: all %d acknowledged records are there", v.Acknowledged)
 }
 
-func pauseText(p witness.Pause) string {
+func pauseText(p verifier.Pause) string {
 	if p.Millis == 0 {
 		return "0s"
 	}
 	return fmt.Sprintf("%s, in partition %d, until %s", time.Duration(p.Millis)*time.Millisecond, p.Partition, p.Ended.Format(timeLayout))
 }
 
-func offsetsText(ranges []witness.Range, wide bool) string {
+func offsetsText(ranges []verifier.Range, wide bool) string {
 	var rows [][]any
 	for _, r := range ranges {
 		if len(rows) == rangesShown && !wide {

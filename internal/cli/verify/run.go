@@ -20,14 +20,14 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/trial/ackfile"
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 )
 
 // settleTime is long enough for a newly elected leader to receive a fetch from each live follower.
 const settleTime = 5 * time.Second
 
-func (a *app) verifierOptions(c ops.ClientConfig) witness.Options {
-	return witness.Options{Client: c.Options(), Clock: a.Streams.Clock, Timeout: a.wait, Settle: settleTime}
+func (a *app) verifierOptions(c ops.ClientConfig) verifier.Options {
+	return verifier.Options{Client: c.Options(), Clock: a.Streams.Clock, Timeout: a.wait, Settle: settleTime}
 }
 
 // run writes records and then reads them back. Each Ctrl-C ends only the current step.
@@ -41,7 +41,7 @@ func (a *app) run(ctx context.Context) error {
 		return err
 	}
 	run := fmt.Sprintf("%s-%06x", a.Streams.Clock.Now().UTC().Format("20060102-150405"), rand.IntN(1<<24))
-	load := witness.Load{Run: run, Topic: cmp.Or(a.topic.Existing, a.topic.New, "holdfast-verify-"+run),
+	load := verifier.Load{Run: run, Topic: cmp.Or(a.topic.Existing, a.topic.New, "holdfast-verify-"+run),
 		AcksOne: acksOne, Idempotent: !acksOne && !a.noIdempotence, Rate: a.rate, Size: a.size}
 	name := cmp.Or(a.file, "holdfast-verify-"+run+".acks")
 	file, err := createFile(name) // Create the file before the topic, so that a full disk leaves no topic behind.
@@ -101,7 +101,7 @@ func explainRefusal(err error) error {
 }
 
 // start finds or creates the topic, and starts producing to it.
-func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*witness.Verifier, error) {
+func (a *app) start(ctx context.Context, load verifier.Load, file *os.File) (*verifier.Verifier, error) {
 	adm, c, err := a.Admin(ctx)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (a *app) start(ctx context.Context, load witness.Load, file *os.File) (*wit
 	}
 	load.Partitions = len(topic.Partitions)
 	load.BatchBytes = a.batchLimit(ctx, load.Topic)
-	w, err := witness.Start(ctx, a.verifierOptions(c), load, file)
+	w, err := verifier.Start(ctx, a.verifierOptions(c), load, file)
 	if err != nil {
 		return nil, connect.Explain(c.Brokers, err)
 	}
@@ -132,7 +132,7 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 
 // write waits while records are being produced: until --duration has passed, the user presses Ctrl-C, or the run
 // cannot continue.
-func (a *app) write(ctx context.Context, w *witness.Verifier) {
+func (a *app) write(ctx context.Context, w *verifier.Verifier) {
 	defer a.showProgress(w, writingLine)()
 	var over <-chan time.Time
 	if a.duration > 0 {
@@ -147,14 +147,14 @@ func (a *app) write(ctx context.Context, w *witness.Verifier) {
 	}
 }
 
-func (a *app) stop(ctx context.Context, w *witness.Verifier) error {
+func (a *app) stop(ctx context.Context, w *verifier.Verifier) error {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	defer a.showProgress(w, stoppingLine)()
 	return w.Stop(ctx)
 }
 
-func (a *app) readBack(ctx context.Context, w *witness.Verifier) witness.Verdict {
+func (a *app) readBack(ctx context.Context, w *verifier.Verifier) verifier.Verdict {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	a.Talk("reading everything back")
@@ -172,7 +172,7 @@ func (a *app) checkAgain(ctx context.Context) error {
 	return a.report(a.readBack(ctx, w))
 }
 
-func (a *app) loadAckFile(ctx context.Context) (*witness.Verifier, error) {
+func (a *app) loadAckFile(ctx context.Context) (*verifier.Verifier, error) {
 	ctx, cancel := a.Interruptible(ctx)
 	defer cancel()
 	file, err := os.Open(a.check)
@@ -191,7 +191,7 @@ func (a *app) loadAckFile(ctx context.Context) (*witness.Verifier, error) {
 	}
 	adm.Close()
 	a.Talk("checking the run of %s in %s on %s", acks.Header.Began.UTC().Format(timeLayout), display.Clean(acks.Header.Topic), a.Target)
-	w, err := witness.FromFile(ctx, a.verifierOptions(c), acks)
+	w, err := verifier.FromFile(ctx, a.verifierOptions(c), acks)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", a.check, err)
 	}

@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 )
 
 // stage is a fake cluster of three brokers with the topic orders, and the name of a file.
@@ -87,7 +87,7 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 	s := newStage(t)
 	s.interruptWhenWritten("mine")
 	out := s.verify("--duration 0 --rate 100 --topic mine --file FILE -O json", 0, "verify --check "+s.file, "topic delete mine")
-	var v witness.Verdict
+	var v verifier.Verdict
 	if err := json.Unmarshal([]byte(out), &v); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -96,7 +96,7 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 		stored += p.HighWatermark
 		leaders[p.Leader] = true
 	}
-	if v.Result != witness.OK || v.Present != stored || v.Acknowledged != stored || !v.Idempotent || len(leaders) != 3 {
+	if v.Result != verifier.OK || v.Present != stored || v.Acknowledged != stored || !v.Idempotent || len(leaders) != 3 {
 		t.Errorf("%d records are stored, with the leaders %v: %+v", stored, leaders, v)
 	}
 	s.verify("--check FILE", 0, fmt.Sprintf("OK: all %d acknowledged records are there", stored))
@@ -176,10 +176,10 @@ func TestAddedPartitionsSpanRacks(t *testing.T) {
 	}
 }
 
-var aLoss = witness.Verdict{Result: witness.Broken, Topic: "holdfast-verify-20270115-080000-5eed01", Acks: "all", Idempotent: true,
+var aLoss = verifier.Verdict{Result: verifier.Broken, Topic: "holdfast-verify-20270115-080000-5eed01", Acks: "all", Idempotent: true,
 	Acknowledged: 52_310, Present: 52_273, Lost: 37,
-	Offsets:      []witness.Range{{What: "lost", First: 6120, Last: 6155}, {What: "lost", Partition: 2, First: 6131, Last: 6131}},
-	LongestPause: witness.Pause{Millis: 7690, Partition: 2, Ended: time.Date(2027, 1, 15, 8, 0, 26, 0, time.UTC)}}
+	Offsets:      []verifier.Range{{What: "lost", First: 6120, Last: 6155}, {What: "lost", Partition: 2, First: 6131, Last: 6131}},
+	LongestPause: verifier.Pause{Millis: 7690, Partition: 2, Ended: time.Date(2027, 1, 15, 8, 0, 26, 0, time.UTC)}}
 
 func TestTheGuideShowsAVerdictAsItIsPrinted(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/guide/verify.md")

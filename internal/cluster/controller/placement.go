@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/placementring"
 	"holdfast/internal/cluster/reach"
-	"holdfast/internal/cluster/ring"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -24,7 +24,7 @@ type load struct {
 type brokerLoad struct {
 	id         kafka.BrokerID
 	rack       string
-	place      ring.Position
+	place      placementring.Position
 	live       bool
 	draining   bool
 	demoted    bool
@@ -57,7 +57,7 @@ func (d *decision) placement() *load {
 func newLoad(image *meta.Image) *load {
 	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenPeerLinks()}, image.Hosts()
 	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
-	partners := ring.Of(image)
+	partners := placementring.Of(image)
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
 		has := image.LoadOf(b.ID)
@@ -233,7 +233,7 @@ func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
 	if len(taken) > 0 {
 		from = l.at[taken[0]]
 	}
-	places := make([]ring.Position, len(taken))
+	places := make([]placementring.Position, len(taken))
 	for n, id := range taken {
 		places[n] = l.broker(id).place
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/lifecycle/detour"
+	"holdfast/internal/cluster/lifecycle/unreachable"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -24,7 +24,7 @@ type BrokenLinkHandler struct {
 	l  *Lifecycle
 	mu struct {
 		sync.Mutex
-		judge detour.Evaluator
+		judge unreachable.Evaluator
 		// answers holds this broker's replies to requests to give up leadership. Every heartbeat repeats the
 		// replies until a controller has accepted one.
 		answers []wire.Leadership
@@ -32,9 +32,9 @@ type BrokenLinkHandler struct {
 }
 
 // with calls f with the evaluator of broken links while holding the lock. f must not block.
-func (d *BrokenLinkHandler) with(f func(*detour.Evaluator, detour.Input)) {
+func (d *BrokenLinkHandler) with(f func(*unreachable.Evaluator, unreachable.Input)) {
 	o := &d.l.o
-	m := detour.Input{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), MaxReportAge: Mute(o.Settings().HeartbeatInterval)}
+	m := unreachable.Input{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), MaxReportAge: Mute(o.Settings().HeartbeatInterval)}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f(&d.mu.judge, m)
@@ -42,13 +42,13 @@ func (d *BrokenLinkHandler) with(f func(*detour.Evaluator, detour.Input)) {
 
 // YieldRefusals returns the leaders that reach too few replicas but refuse to give up leadership. The list is empty
 // except on the active controller.
-func (d *BrokenLinkHandler) YieldRefusals() (list []detour.YieldRefusal) {
-	d.with(func(j *detour.Evaluator, _ detour.Input) { list = j.Yields.Refusals() })
+func (d *BrokenLinkHandler) YieldRefusals() (list []unreachable.YieldRefusal) {
+	d.with(func(j *unreachable.Evaluator, _ unreachable.Input) { list = j.Yields.Refusals() })
 	return list
 }
 
 func (d *BrokenLinkHandler) cutOff() (ids []kafka.BrokerID) {
-	d.with(func(j *detour.Evaluator, m detour.Input) { ids = j.CutOff(m) })
+	d.with(func(j *unreachable.Evaluator, m unreachable.Input) { ids = j.CutOff(m) })
 	return ids
 }
 
@@ -56,7 +56,7 @@ func (d *BrokenLinkHandler) cutOff() (ids []kafka.BrokerID) {
 // keep the controller role.
 func (d *BrokenLinkHandler) isBestConnected() (is bool) {
 	voters := d.voters()
-	d.with(func(j *detour.Evaluator, m detour.Input) { is = j.IsBestConnected(m, d.l.self, voters) })
+	d.with(func(j *unreachable.Evaluator, m unreachable.Input) { is = j.IsBestConnected(m, d.l.self, voters) })
 	return is
 }
 
@@ -84,15 +84,15 @@ func (d *BrokenLinkHandler) recordReport(q *wire.ReportHeartbeatRequest) (asked 
 		return nil
 	}
 	id := kafka.BrokerID(q.BrokerID)
-	answers := make([]detour.YieldReply, len(q.Answers))
+	answers := make([]unreachable.YieldReply, len(q.Answers))
 	for i, a := range q.Answers {
-		answers[i] = detour.YieldReply{Leadership: leadershipOf(a), Refused: a.Holds}
+		answers[i] = unreachable.YieldReply{Leadership: leadershipOf(a), Refused: a.Holds}
 	}
-	d.with(func(j *detour.Evaluator, m detour.Input) {
+	d.with(func(j *unreachable.Evaluator, m unreachable.Input) {
 		if b := m.Image.Broker(id); b == nil || b.Epoch != kafka.BrokerEpoch(q.BrokerEpoch) {
 			return // Consent given by another incarnation of the broker does not bind the registered incarnation.
 		}
-		j.AddReport(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
+		j.AddReport(id, unreachable.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
 		j.Yields.RecordReplies(m.Image, id, answers)
 		for _, l := range j.Yields.NextRequests(id) {
 			asked = append(asked, wire.Leadership{TopicID: l.ID.TopicID, Partition: int32(l.ID.Partition), LeaderEpoch: int32(l.Epoch)})
@@ -123,7 +123,7 @@ func (d *BrokenLinkHandler) handleYieldRequests(asked []wire.Leadership) {
 func (d *BrokenLinkHandler) reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.judge = detour.Evaluator{}
+	d.mu.judge = unreachable.Evaluator{}
 }
 
 // act hands the controller role to a better connected voter if that is due. Otherwise it updates the broken links
@@ -133,7 +133,7 @@ func (d *BrokenLinkHandler) act(ctx context.Context) {
 	var heirs []kafka.BrokerID
 	voters := d.voters()
 	var note, move controller.Command
-	d.with(func(j *detour.Evaluator, m detour.Input) {
+	d.with(func(j *unreachable.Evaluator, m unreachable.Input) {
 		j.Yields.Refresh(m)
 		note, move, heirs = j.MetadataUpdate(m), j.Yields.MoveCommand(m.Image), j.Successors(m, d.l.self, voters)
 	})

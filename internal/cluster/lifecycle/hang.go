@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/storage/probe/stall"
+	"holdfast/internal/storage/diskstall"
 )
 
 // diskHangs reports whether this broker's disk is hung.
@@ -20,14 +20,14 @@ type hungDisk struct{ *Lifecycle }
 // disconnected until the disk works and the metadata has caught up. If most voters hang, no broker is fenced and
 // clients can continue to read.
 func (l hungDisk) run(ctx context.Context) {
-	for l.pause(ctx, l.toNext(stall.Tick), nil) {
+	for l.pause(ctx, l.toNext(diskstall.Tick), nil) {
 		if !l.awaitFencing(ctx) {
 			continue
 		}
 		l.o.TurnAway(true)
 		l.o.Log.Warn("this broker is fenced because its disk hangs: its clients are disconnected, and go to the other brokers")
 		for l.diskHangs() || !l.catchUp(ctx) {
-			if !l.pause(ctx, stall.Tick, nil) {
+			if !l.pause(ctx, diskstall.Tick, nil) {
 				return
 			}
 		}
@@ -45,7 +45,7 @@ func (l hungDisk) awaitFencing(ctx context.Context) bool {
 				return true
 			}
 		}
-		if !l.pause(ctx, stall.Tick, nil) {
+		if !l.pause(ctx, diskstall.Tick, nil) {
 			break
 		}
 	}
@@ -95,7 +95,7 @@ func (l hungDisk) catchUp(ctx context.Context) bool {
 // needed as the best connected voter. If the local quorum member is itself blocked on the disk, it sends nothing,
 // and the other voters elect a new controller on their own.
 func (l *Lifecycle) runResignation(ctx context.Context) {
-	for l.pauseAsController(ctx, stall.Tick) {
+	for l.pauseAsController(ctx, diskstall.Tick) {
 		if unfit := l.diskHangs() || l.o.Quorum.Image().IsDemoted(l.self) && !l.Detours.isBestConnected(); !unfit || !l.sessions.leads() {
 			continue
 		}

@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/storage/probe"
+	"holdfast/internal/storage/diskstallsvc"
 )
 
 // Quorum is the metadata quorum; *quorum.Quorum is the real one.
@@ -69,7 +69,7 @@ type Options struct {
 	// DiskFull reports whether this broker refuses writes for want of space.
 	DiskFull func() bool
 	// Disk is how fast the disk here is. It never waits.
-	Disk func() probe.Reading
+	Disk func() diskstallsvc.Reading
 	// TurnAway hears when clients are to leave this broker, and when they may come again.
 	TurnAway func(bool)
 	// Stopped reports whether its directory has stopped: what it had goes to others, as when

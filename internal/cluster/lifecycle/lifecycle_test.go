@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
-	"holdfast/internal/storage/probe"
+	"holdfast/internal/storage/diskstallsvc"
 )
 
 // team is a cluster whose quorum is a value: whoever is named leads it, and a command
@@ -90,7 +90,7 @@ func (m *team) add(id kafka.BrokerID) {
 		Applied:  func() kafka.Offset { return v.Image().Offset() },
 		DiskFull: func() bool { m.mu.Lock(); defer m.mu.Unlock(); return m.full[id] },
 		Stopped:  func() bool { return false },
-		Disk:     func() probe.Reading { return probe.Reading{} },
+		Disk:     func() diskstallsvc.Reading { return diskstallsvc.Reading{} },
 		Isolated: func(is bool) { m.mu.Lock(); m.cutOff[id] = is; m.mu.Unlock() },
 		Logs: func(*wire.ReplicaLogsRequest) *wire.ReplicaLogsResponse {
 			return &wire.ReplicaLogsResponse{ErrorCode: 1}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/lifecycle/slow"
+	"holdfast/internal/cluster/lifecycle/slowbroker"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -26,7 +26,7 @@ type SlowBrokerMonitor struct {
 	hanging  sync.Map // hanging maps a kafka.BrokerID to the time at which that broker last reported a hung disk.
 	mu       struct {
 		sync.Mutex
-		judge slow.Detector
+		judge slowbroker.Detector
 	}
 }
 
@@ -50,16 +50,16 @@ func (d *SlowBrokerMonitor) DiskHangs(id kafka.BrokerID) bool {
 }
 
 // Findings returns the brokers that are slow but not demoted. The list is empty except on the active controller.
-func (d *SlowBrokerMonitor) Findings() (list []slow.Finding) {
-	d.with(func(j *slow.Detector, m slow.Input) { list = j.Findings(m) })
+func (d *SlowBrokerMonitor) Findings() (list []slowbroker.Finding) {
+	d.with(func(j *slowbroker.Detector, m slowbroker.Input) { list = j.Findings(m) })
 	return list
 }
 
 // with calls f with the slow broker detector while holding the lock. f must not block.
-func (d *SlowBrokerMonitor) with(f func(*slow.Detector, slow.Input)) {
+func (d *SlowBrokerMonitor) with(f func(*slowbroker.Detector, slowbroker.Input)) {
 	o := &d.l.o
 	s := o.Settings()
-	m := slow.Input{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Limit: s.SlowBroker, MaxReportAge: Mute(s.HeartbeatInterval)}
+	m := slowbroker.Input{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Limit: s.SlowBroker, MaxReportAge: Mute(s.HeartbeatInterval)}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f(&d.mu.judge, m)
@@ -82,8 +82,8 @@ func (d *SlowBrokerMonitor) recordReport(q *wire.ReportHeartbeatRequest) {
 	if q.DiskMicros < 0 || q.WantFence {
 		return
 	}
-	d.with(func(j *slow.Detector, m slow.Input) {
-		j.AddReport(kafka.BrokerID(q.BrokerID), slow.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Rate: q.DiskRate,
+	d.with(func(j *slowbroker.Detector, m slowbroker.Input) {
+		j.AddReport(kafka.BrokerID(q.BrokerID), slowbroker.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Rate: q.DiskRate,
 			Disk: time.Duration(q.DiskMicros) * time.Microsecond, Link: time.Duration(q.LinkMicros) * time.Microsecond,
 			Leaving: q.Stopping || q.DiskFull})
 	})
@@ -100,7 +100,7 @@ func (d *SlowBrokerMonitor) run(ctx context.Context) {
 		d.l.Detours.act(ctx)
 		cutOff := d.l.Detours.cutOff()
 		var next controller.Command
-		d.with(func(j *slow.Detector, m slow.Input) {
+		d.with(func(j *slowbroker.Detector, m slowbroker.Input) {
 			if look%evaluationsPerSecond == 0 {
 				m.CutOff = cutOff
 				j.Tick(m)
@@ -115,7 +115,7 @@ func (d *SlowBrokerMonitor) run(ctx context.Context) {
 
 func (d *SlowBrokerMonitor) reset() {
 	d.l.Detours.reset()
-	d.with(func(j *slow.Detector, _ slow.Input) { *j = slow.Detector{} })
+	d.with(func(j *slowbroker.Detector, _ slowbroker.Input) { *j = slowbroker.Detector{} })
 }
 
 func (d *SlowBrokerMonitor) submit(ctx context.Context, command controller.Command) {

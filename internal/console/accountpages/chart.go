@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/ops/account"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // fills maps each record outcome that is drawn as part of a bar to its CSS fill class. The kinds of dropped records
@@ -59,7 +59,7 @@ func stageBarOf(stage account.Stage) stageBar {
 	s := stageBar{Stage: stage}
 	for _, f := range stage.Figures {
 		p := part{Figure: f, Fill: fills[f.Fate]}
-		isDropped := stage.Kind == account.Producers && slices.Contains(signs.Kinds(), signs.Kind(f.Fate))
+		isDropped := stage.Kind == account.Producers && slices.Contains(drop.Kinds(), drop.Kind(f.Fate))
 		p.IsAlarm = f.Count != nil && *f.Count > 0 && (isDropped || p.Fill == "bad" || f.Fate == account.Losses)
 		if p.Fill != "" {
 			s.HasBar, s.IsUnknown = true, s.IsUnknown || f.Count == nil || f.Bound == account.AtLeast

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/serving/admin"
 )
@@ -13,24 +13,24 @@ import (
 const deletedEvery = 5 * time.Second
 
 type deletedPage struct {
-	report[planner.Deletions]
+	report[reassignment.Deletions]
 	Topics []deleted
 	Pager  console.Pager
 }
 
 type deleted struct {
-	planner.DeletedTopic
+	reassignment.DeletedTopic
 	UndeleteURL string
 }
 
 func showDeleted(r *console.Request) error {
-	got, err := reportOf[planner.Deletions](r, admin.DeletedRoute, deletedEvery)
+	got, err := reportOf[reassignment.Deletions](r, admin.DeletedRoute, deletedEvery)
 	if err != nil {
 		return err
 	}
 	page := deletedPage{report: got}
 	if got.Value != nil {
-		var all []planner.DeletedTopic
+		var all []reassignment.DeletedTopic
 		for _, t := range slices.Backward(got.Value.Topics) {
 			if r.Matches(t.Topic) {
 				all = append(all, t)
@@ -48,7 +48,7 @@ func showDeleted(r *console.Request) error {
 // undeleteURL returns the URL of the plan that undeletes a topic. The URL uses the topic id, because several
 // deleted topics can share a name. If the name has been reused, the URL opens the form instead, with a different
 // name filled in.
-func undeleteURL(t planner.DeletedTopic) string {
+func undeleteURL(t reassignment.DeletedTopic) string {
 	const nameMax, suffix = 249, "-restored"
 	query := url.Values{"id": {t.ID}}
 	if t.Reused {

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
@@ -20,14 +20,14 @@ const mirrorsEvery = 5 * time.Second
 
 type mirrorsPage struct {
 	report[mirrorcall.Links]
-	Links  []mirrored.Link
+	Links  []mirrorstatus.Link
 	Topics []mirror
 	Pager  console.Pager
 	Here   string // Here is the -b flag that points a suggested command at this cluster.
 }
 
 // Aimed returns the suggested fix `cure` with this cluster's bootstrap addresses added to its commands.
-func (p mirrorsPage) Aimed(cure string) string { return mirrored.WithTargetFlags(cure, p.Here) }
+func (p mirrorsPage) Aimed(cure string) string { return mirrorstatus.WithTargetFlags(cure, p.Here) }
 
 // addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.
 const addressesShown = 3
@@ -45,7 +45,7 @@ func bootstrapFlag(r *console.Request) string {
 }
 
 type mirror struct {
-	mirrored.Topic
+	mirrorstatus.Topic
 	Link string
 }
 
@@ -56,7 +56,7 @@ func showMirrors(r *console.Request) error {
 	}
 	page := mirrorsPage{report: got, Here: bootstrapFlag(r)}
 	if got.Value != nil {
-		page.Links = mirrored.All(*got.Value)
+		page.Links = mirrorstatus.All(*got.Value)
 	}
 	var all []mirror
 	for _, l := range page.Links {
@@ -72,7 +72,7 @@ func showMirrors(r *console.Request) error {
 }
 
 var (
-	stateTones = map[mirrored.State]string{mirrored.CaughtUp: "ok", mirrored.Copying: "info", mirrored.Checking: "info",
-		mirrored.Unknown: "warn", mirrored.Paused: "warn", mirrored.Diverged: "bad"}
+	stateTones = map[mirrorstatus.State]string{mirrorstatus.CaughtUp: "ok", mirrorstatus.Copying: "info", mirrorstatus.Checking: "info",
+		mirrorstatus.Unknown: "warn", mirrorstatus.Paused: "warn", mirrorstatus.Diverged: "bad"}
 	severityTones = map[trouble.Severity]string{trouble.Problem: "bad", trouble.Warning: "warn", trouble.Passing: "info"}
 )

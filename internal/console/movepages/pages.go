@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/protocol/kafka"
 )
@@ -24,7 +24,7 @@ func Pages() console.PageSet {
 		Templates: templates,
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-			"stateTone":    func(s mirrored.State) string { return stateTones[s] },
+			"stateTone":    func(s mirrorstatus.State) string { return stateTones[s] },
 			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
 		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -18,10 +18,10 @@ const (
 )
 
 type reassignmentsPage struct {
-	report[planner.Status]
+	report[reassignment.Status]
 	Moves []reassignmentRow
 	Pager console.Pager
-	Stuck []planner.StuckStatus
+	Stuck []reassignment.StuckStatus
 	// MoreMoves and MoreStuck count the reassignments and stuck partitions that the lists omit.
 	MoreMoves, MoreStuck int
 	// IsMoving is true if any reassignment is running or planned.
@@ -29,7 +29,7 @@ type reassignmentsPage struct {
 }
 
 type reassignmentRow struct {
-	planner.MoveStatus
+	reassignment.MoveStatus
 	IsRunning bool
 }
 
@@ -39,7 +39,7 @@ func (m reassignmentRow) Leaves(id kafka.BrokerID) bool { return !slices.Contain
 func (m reassignmentRow) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
 
 func showReassignments(r *console.Request) error {
-	got, err := reportOf[planner.Status](r, admin.MovesRoute, reassignmentsEvery)
+	got, err := reportOf[reassignment.Status](r, admin.MovesRoute, reassignmentsEvery)
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,10 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/web"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -37,10 +37,10 @@ type pointRow struct {
 }
 
 func rowOf(p archivecall.PointInfo, ago func(kafka.Timestamp) string) pointRow {
-	row := pointRow{PointInfo: p, State: backups.StateText(p.Head, p.Health), Tone: "ok", Read: backups.ReadText(p.Health, ago)}
+	row := pointRow{PointInfo: p, State: archivestatus.StateText(p.Head, p.Health), Tone: "ok", Read: archivestatus.ReadText(p.Health, ago)}
 	switch {
 	case p.Health != nil && len(p.Health.Damage) > 0:
-		row.Tone, row.Damage = "bad", backups.DamageText(p.Health.Damage, p.Health.DamageCount)
+		row.Tone, row.Damage = "bad", archivestatus.DamageText(p.Health.Damage, p.Health.DamageCount)
 	case !p.IsComplete(), p.Health != nil && (p.Health.Verdict == archivecall.VerdictSuspect || p.Health.Verdict == archivecall.VerdictExpired):
 		row.Tone = "warn"
 	}
@@ -49,7 +49,7 @@ func rowOf(p archivecall.PointInfo, ago func(kafka.Timestamp) string) pointRow {
 
 func showPoints(r *console.Request) error {
 	before := r.URL.Query().Get("before")
-	if _, isPoint := catalog.ParsePointID(before); before != "" && !isPoint {
+	if _, isPoint := archive.ParsePointID(before); before != "" && !isPoint {
 		return console.NotFound("%.60q is not the name of a restore point", before)
 	}
 	call := archivecall.Call{Kind: archivecall.List, Page: archivecall.Page{Before: before, Most: pointsShown}}

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/serving/admin"
 )
 
@@ -17,7 +17,7 @@ const linksEvery = 10 * time.Second
 // linkLine is the overview's summary line for one mirror link.
 type linkLine struct {
 	Name    string
-	State   mirrored.State
+	State   mirrorstatus.State
 	Standby bool
 	Window  time.Duration
 }
@@ -27,7 +27,7 @@ type linkLine struct {
 func linksNow(r *console.Request) []linkLine {
 	lines, err := console.CachedIfReady(r, "", linksEvery, func(ctx context.Context) (lines []linkLine, _ error) {
 		all, err := console.ControllerReport[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
-		for _, l := range mirrored.All(all) {
+		for _, l := range mirrorstatus.All(all) {
 			lines = append(lines, linkLine{l.Name, l.State, l.Pattern != "", l.Window})
 		}
 		return lines, err

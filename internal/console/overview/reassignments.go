@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/serving/admin"
@@ -31,7 +31,7 @@ func currentReassignments(r *console.Request) *reassignSummary {
 		if err != nil || len(list.Topics) == 0 {
 			return nil, err
 		}
-		s, err := console.ControllerReport[planner.Status](ctx, r, admin.MovesRoute)
+		s, err := console.ControllerReport[reassignment.Status](ctx, r, admin.MovesRoute)
 		if err != nil || s.RunningCount+s.PlannedCount == 0 {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/console/topicpages"
 	"holdfast/internal/console/txnpages"
 	"holdfast/internal/console/userpages"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 // All returns all page sets of the console. Records are decoded with the cluster's own schema registry.
@@ -22,7 +22,7 @@ func All() []console.PageSet { return With(nil) }
 
 // With returns all page sets of the console, decoding records with the external schema registry `schemas`. If
 // `schemas` is nil, the cluster's own registry is used.
-func With(schemas *registry.Client) []console.PageSet {
+func With(schemas *schemalookup.Client) []console.PageSet {
 	return []console.PageSet{
 		topicpages.Pages(),
 		grouppages.Pages(),

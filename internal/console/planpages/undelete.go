@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -23,7 +23,7 @@ const deletedURL = "/deleted"
 
 // undeletion is the template data of both the form and the plan for undeleting a topic.
 type undeletion struct {
-	planner.DeletedTopic
+	reassignment.DeletedTopic
 	As    string
 	Force bool
 }
@@ -39,21 +39,21 @@ func (u undeletion) IsRenamed() bool { return u.As != u.Topic }
 func (u undeletion) IsForced() bool { return u.Force && u.Reused && !u.IsRenamed() }
 
 // deletedTopicOf returns the current state of the deleted topic whose id is in the URL query.
-func deletedTopicOf(r *console.Request) (planner.DeletedTopic, error) {
+func deletedTopicOf(r *console.Request) (reassignment.DeletedTopic, error) {
 	id := r.URL.Query().Get("id")
 	if id == "" {
-		return planner.DeletedTopic{}, failure.Usagef("the address names no deleted topic")
+		return reassignment.DeletedTopic{}, failure.Usagef("the address names no deleted topic")
 	}
 	if err := r.MustSeeCluster(); err != nil {
-		return planner.DeletedTopic{}, err
+		return reassignment.DeletedTopic{}, err
 	}
-	kept, err := console.ControllerReport[planner.Deletions](r.Context(), r, admin.DeletedRoute)
+	kept, err := console.ControllerReport[reassignment.Deletions](r.Context(), r, admin.DeletedRoute)
 	if err != nil && !errors.Is(err, ops.ErrNoSuchReport) {
-		return planner.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
+		return reassignment.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
 	}
-	at := slices.IndexFunc(kept.Topics, func(t planner.DeletedTopic) bool { return t.ID == id })
+	at := slices.IndexFunc(kept.Topics, func(t reassignment.DeletedTopic) bool { return t.ID == id })
 	if at < 0 {
-		return planner.DeletedTopic{}, console.NotFound("No deleted topic has the id %s: it was purged, or is back already.",
+		return reassignment.DeletedTopic{}, console.NotFound("No deleted topic has the id %s: it was purged, or is back already.",
 			display.Clean(id))
 	}
 	return kept.Topics[at], nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/plan"
@@ -29,9 +29,9 @@ func undeleteWindowOf(r *console.Request, d plan.TopicDeletion) undeleteWindow {
 	if err == nil && !sees {
 		return undeleteWindow{Unknown: "that takes the right to describe the cluster"}
 	}
-	var kept planner.Deletions
+	var kept reassignment.Deletions
 	if err == nil {
-		kept, err = console.ControllerReport[planner.Deletions](r.Context(), r, admin.DeletedRoute+"?topics=0")
+		kept, err = console.ControllerReport[reassignment.Deletions](r.Context(), r, admin.DeletedRoute+"?topics=0")
 	}
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport), err == nil && kept.KeptForMs <= 0:

@@ -10,9 +10,9 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/drops"
+	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 //go:embed *.html
@@ -37,14 +37,14 @@ func Pages() console.PageSet {
 	}
 }
 
-func urlOf(p drops.Producer) string {
-	return "/brokers/producer?" + signs.Filter{User: &p.User, ClientID: &p.ClientID}.Query().Encode()
+func urlOf(p dropadvice.Producer) string {
+	return "/brokers/producer?" + drop.Filter{User: &p.User, ClientID: &p.ClientID}.Query().Encode()
 }
 
 // producerReport holds the producers that the brokers report. It is cached and shared between requests.
 type producerReport struct {
-	all    []drops.Producer // all lists the producers, those with the worst problems first.
-	Flaws  []signs.ReportProblem
+	all    []dropadvice.Producer // all lists the producers, those with the worst problems first.
+	Flaws  []drop.ReportProblem
 	Limits []string
 }
 
@@ -52,21 +52,21 @@ type page struct {
 	producerReport
 	Older   bool
 	Problem *console.Problem
-	List    []drops.Producer
+	List    []dropadvice.Producer
 	Pager   console.Pager
 	Topic   string
 }
 
 func loadReport(r *console.Request) (producerReport, error) {
-	route := admin.ProducersRoute + "?" + signs.FilterOf(r.URL.Query()).Query().Encode()
+	route := admin.ProducersRoute + "?" + drop.FilterOf(r.URL.Query()).Query().Encode()
 	return console.Cached(r, route, refreshInterval, func(ctx context.Context) (producerReport, error) {
-		report, err := console.ControllerReport[signs.Report](ctx, r, route)
+		report, err := console.ControllerReport[drop.Report](ctx, r, route)
 		if err != nil {
 			return producerReport{}, err
 		}
-		all := drops.Explain(report.Producers)
-		slices.SortStableFunc(all, drops.WorstFirst)
-		return producerReport{all, report.Flaws, drops.Limits(report)}, nil
+		all := dropadvice.Explain(report.Producers)
+		slices.SortStableFunc(all, dropadvice.WorstFirst)
+		return producerReport{all, report.Flaws, dropadvice.Limits(report)}, nil
 	})
 }
 
@@ -79,9 +79,9 @@ func show(r *console.Request, title, name string) error {
 	if err != nil { // Show the error within the page, so that the page keeps refreshing.
 		data.Problem = new(console.Explain(err))
 	}
-	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(got.all), func(p drops.Producer) bool {
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(got.all), func(p dropadvice.Producer) bool {
 		return !r.Matches(p.ClientID) && !r.Matches(p.Topic) && !r.Matches(p.UserName())
 	}))
 	return r.Render(console.Page{Title: title, Section: listURL, Template: name, Data: data, Live: refreshInterval,
-		Lead: "Who writes where, and the signs of dropped records. " + drops.Caveat})
+		Lead: "Who writes where, and the signs of dropped records. " + dropadvice.Caveat})
 }

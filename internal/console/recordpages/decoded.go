@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/ops/schemainfo"
@@ -87,7 +87,7 @@ func origin(f scan.Field) string {
 	}
 	d := f.Decoded
 	parts := []string{string(d.Format)}
-	if d.ID != (registry.ID{}) {
+	if d.ID != (schemalookup.ID{}) {
 		parts = append(parts, "schema "+d.ID.String())
 	}
 	if d.Message != "" {
@@ -132,7 +132,7 @@ func (r row) KeyGuess() *keyGuess {
 // schema has the id 0.
 func (r row) HasSmallKey() bool {
 	d := r.Key.Decoded
-	return r.KeyGuess() != nil && d != nil && d.ID == (registry.ID{}) && (d.Cause == decode.UnknownID || d.Cause == decode.NoRegistry)
+	return r.KeyGuess() != nil && d != nil && d.ID == (schemalookup.ID{}) && (d.Cause == decode.UnknownID || d.Cause == decode.NoRegistry)
 }
 
 // HasDecoded reports whether the record's key or value was decoded.
@@ -143,7 +143,7 @@ func (r row) HasDecoded() bool { return isDecoded(r.Key) || isDecoded(r.Value) }
 func undecodedNotice(rows []row) *scan.Field {
 	for _, r := range rows {
 		d := r.Value.Decoded
-		if d == nil || d.ID == (registry.ID{}) { // No schema has the id 0, so this value merely begins with zero bytes.
+		if d == nil || d.ID == (schemalookup.ID{}) { // No schema has the id 0, so this value merely begins with zero bytes.
 			continue
 		}
 		if d.Outcome == decode.Unavailable || d.Cause == decode.NoRegistry {

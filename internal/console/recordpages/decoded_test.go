@@ -14,13 +14,13 @@ import (
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/decodetest"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 const orders = "/topics/orders/records"
 
 // withSamples has a record of each format in the topic orders. Their keys are the longs 0, 1 and 2.
-func withSamples(t *testing.T, schemas *registry.Client) fixture {
+func withSamples(t *testing.T, schemas *schemalookup.Client) fixture {
 	pace := Timing{First: time.Hour, Stream: time.Hour, PollInterval: 10 * time.Millisecond, TailMax: time.Hour}
 	c := consoletest.Start(t, consoletest.Options{}, newPageSet(pace, schemas))
 	f := fixture{c, t, c.Browser()}

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
 )
@@ -21,7 +21,7 @@ var style string
 type pages struct {
 	scanner *scan.Scanner
 	decoder *decode.Decoder
-	schemas *registry.Client // schemas is the external schema registry, or nil to use the cluster's own.
+	schemas *schemalookup.Client // schemas is the external schema registry, or nil to use the cluster's own.
 	timing  Timing
 	// downloads is a semaphore with one element for each download in progress.
 	downloads chan struct{}
@@ -31,13 +31,13 @@ type pages struct {
 func Pages() console.PageSet { return WithTiming(defaultTiming) }
 
 // With is like Pages, but uses the external schema registry `schemas` if that is not nil.
-func With(schemas *registry.Client) console.PageSet { return newPageSet(defaultTiming, schemas) }
+func With(schemas *schemalookup.Client) console.PageSet { return newPageSet(defaultTiming, schemas) }
 
 // WithTiming is like Pages, but with other time limits. Tests use it to make a search take many rounds with few
 // records.
 func WithTiming(at Timing) console.PageSet { return newPageSet(at, nil) }
 
-func newPageSet(at Timing, schemas *registry.Client) console.PageSet {
+func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, timing: at, downloads: make(chan struct{}, 2),
 		decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
 	return console.PageSet{

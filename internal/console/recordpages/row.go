@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/shell"
 )
@@ -128,7 +128,7 @@ func (r row) Command() string { return r.command(nil) }
 
 // command builds the `holdfast consume` command for the record. If `schemas` is not nil, the command includes that
 // registry's address, without credentials.
-func (r row) command(schemas *registry.Client) string {
+func (r row) command(schemas *schemalookup.Client) string {
 	if r.Kind == scan.Marker || r.Kind == scan.Lost {
 		return ""
 	}

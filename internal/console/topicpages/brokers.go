@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
@@ -123,16 +123,16 @@ func stageOf(id int32, statuses brokerResults[admin.BrokerStatus]) string {
 // State returns the node's health as a status label.
 func (m member) State() statusLabel {
 	switch {
-	case m.checkReason(verdict.DiskHangs) != "":
-		return statusLabel{bad, "disk hangs", m.checkReason(verdict.DiskHangs)}
+	case m.checkReason(healthcheck.DiskHangs) != "":
+		return statusLabel{bad, "disk hangs", m.checkReason(healthcheck.DiskHangs)}
 	case m.Fenced:
 		return statusLabel{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
 	case m.Silent != "":
 		return unresponsiveLabel(m.Silent)
 	case m.Status == nil:
 		return statusLabel{Word: "registered"}
-	case m.checkReason(verdict.Demoted) != "" && m.Status.Fitness() != verdict.Unwritable:
-		return statusLabel{bad, "demoted", m.checkReason(verdict.Demoted)}
+	case m.checkReason(healthcheck.Demoted) != "" && m.Status.Fitness() != healthcheck.Unwritable:
+		return statusLabel{bad, "demoted", m.checkReason(healthcheck.Demoted)}
 	}
 	if checks := m.Checks(); len(checks) > 0 && checks[0].Tone != good {
 		return statusLabel{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
@@ -142,7 +142,7 @@ func (m member) State() statusLabel {
 
 // checkReason returns the message of the node's own health check with the given cause, or "" if the node reports no
 // such check.
-func (m member) checkReason(cause verdict.Cause) string {
+func (m member) checkReason(cause healthcheck.Cause) string {
 	if m.Status == nil {
 		return ""
 	}

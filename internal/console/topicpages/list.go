@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
@@ -131,7 +131,7 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 }
 
 func (t topic) isUnhealthy(p kmsg.MetadataResponseTopicPartition) bool {
-	return p.Leader < 0 || verdict.IsUnderReplicated(p.Replicas, t.liveness.inSync(p), t.addingReplicas(p))
+	return p.Leader < 0 || healthcheck.IsUnderReplicated(p.Replicas, t.liveness.inSync(p), t.addingReplicas(p))
 }
 
 // addingReplicas returns the replicas that a reassignment is adding to replace others. They may not be in sync yet.

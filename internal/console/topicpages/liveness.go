@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
@@ -15,14 +15,14 @@ import (
 // brokerLiveness lists the brokers that are down, unresponsive or unable to write. Pages use it to correct the ISR
 // in the metadata, which may still include those brokers.
 type brokerLiveness struct {
-	absent verdict.Absent
+	absent healthcheck.Absent
 	late   []int32 // late lists brokers that timed out but may only be busy.
 }
 
 func livenessOf(members []member) (p brokerLiveness) {
 	for _, m := range members {
 		switch {
-		case m.Fenced, m.Silent == verdict.Paused, m.Status != nil && m.Status.Fitness() == verdict.Unwritable:
+		case m.Fenced, m.Silent == healthcheck.Paused, m.Status != nil && m.Status.Fitness() == healthcheck.Unwritable:
 			p.absent = append(p.absent, kafka.BrokerID(m.ID))
 		case m.Silent == ops.Late:
 			p.late = append(p.late, m.ID)
@@ -32,7 +32,7 @@ func livenessOf(members []member) (p brokerLiveness) {
 }
 
 func (p brokerLiveness) inSync(of kmsg.MetadataResponseTopicPartition) []int32 {
-	return verdict.InSync(of.ISR, p.absent)
+	return healthcheck.InSync(of.ISR, p.absent)
 }
 
 // isUnconfirmed reports whether a member of the partition's ISR has not responded in time.

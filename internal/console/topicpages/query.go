@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
@@ -166,7 +166,7 @@ func failureReason(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return ops.Late
 	}
-	return verdict.Paused
+	return healthcheck.Paused
 }
 
 // allMembers is the nil broker list, which makes queryRoute query every cluster member, including members that are
@@ -176,7 +176,7 @@ var allMembers []int32
 // queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
 // permission on the cluster.
 func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) brokerResults[T] {
-	a, why := newBrokerResults[T](), verdict.Paused
+	a, why := newBrokerResults[T](), healthcheck.Paused
 	endpoints, err := r.AdminEndpoints()
 	if err != nil {
 		why = "it cannot be asked: " + err.Error()
@@ -194,7 +194,7 @@ func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32,
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
-		if why == verdict.Paused && !d.IsShut() && ctx.Err() != nil {
+		if why == healthcheck.Paused && !d.IsShut() && ctx.Err() != nil {
 			why = ops.Late
 		}
 		var report T

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -68,9 +68,9 @@ func TestWrites(t *testing.T) {
 			"offset 100 waits for brokers 1 and 3 to write it to disk"},
 		{"no disk is waited for in page-cache mode", func(s *scene) { s.write(); s.own(1).Durable, s.own(1).PageCache = 0, true }, busy,
 			"offset 100 waits for broker 3 to copy it"},
-		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, verdict.Paused) }, warning,
+		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, healthcheck.Paused) }, warning,
 			"offset 100 waits for broker 3, from which"},
-		{"frozen at rest", func(s *scene) { s.silence(3, verdict.Paused) }, warning, "the next write waits for broker 3"},
+		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.Paused) }, warning, "the next write waits for broker 3"},
 		{"an old follower is not gone", func(s *scene) { s.silence(3, "it runs an older version") }, good, "brokers 1, 2 and 3"},
 		{"nobody waits for who is out", func(s *scene) { s.follower(3).InSync = false }, good, "on disk at brokers 1 and 2"},
 		{"but for who joins", func(s *scene) { s.write(); s.follower(3).InSync, s.follower(3).Joining = false, true }, busy,
@@ -83,10 +83,10 @@ func TestWrites(t *testing.T) {
 		}, bad, "the disk of broker 1 is full"},
 		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
 		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
-		{"a silent leader", func(s *scene) { s.silence(1, verdict.Paused) }, warning, "broker 1 is the leader, but it does not answer"},
+		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.Paused) }, warning, "broker 1 is the leader, but it does not answer"},
 		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
 			"broker 2 is the leader, but it has not begun"},
-		{"no leader", func(s *scene) { s.silence(1, verdict.Paused); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad, "wait for broker 1"},
+		{"no leader", func(s *scene) { s.silence(1, healthcheck.Paused); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad, "wait for broker 1"},
 	} {
 		s := newScene()
 		c.change(s)
@@ -101,7 +101,7 @@ func TestWrites(t *testing.T) {
 func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	s := newScene()
 	s.own(2).Durable, s.own(2).LogEnd = 90, 90
-	s.silence(3, verdict.Paused)
+	s.silence(3, healthcheck.Paused)
 	for _, x := range newPartition(s.m, s.told).Replicas {
 		if x.Durable != 100 {
 			t.Errorf("broker %d has the durable end %d", x.Broker, x.Durable)
@@ -112,7 +112,7 @@ func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 // Without the leader the high watermark is not known, and what the followers know to be committed still is.
 func TestPicture_WithoutTheLeader(t *testing.T) {
 	s := newScene()
-	s.silence(1, verdict.Paused)
+	s.silence(1, healthcheck.Paused)
 	s.own(2).HighWatermark, s.own(3).Durable, s.own(3).LogEnd = 98, 102, 102
 	p := newPartition(s.m, s.told)
 	v := p.Picture()
@@ -163,7 +163,7 @@ func TestWeakWriters_AreAddedUp(t *testing.T) {
 			{Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}
 	told.byBroker[2] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 2}},
 		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 2}}}
-	told.failed[3] = verdict.Paused
+	told.failed[3] = healthcheck.Paused
 	w := newWeakWriters("t", "allow", told)
 	if len(w.Rows) != 1 || w.Rows[0].Batches != 7 || w.Rows[0].Outcome.Tone != bad || w.Others != 4 || len(w.Missing) != 1 {
 		t.Errorf("got %+v", w)
@@ -183,7 +183,7 @@ func TestALateAnswerIsNoSilence(t *testing.T) {
 func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 	for want, third := range map[string]member{
 		"in sync":     {ID: 3, Status: &admin.BrokerStatus{}},
-		"not in sync": {ID: 3, Status: &admin.BrokerStatus{Checks: []admin.CheckStatus{{Cause: verdict.DiskFull}}}},
+		"not in sync": {ID: 3, Status: &admin.BrokerStatus{Checks: []admin.CheckStatus{{Cause: healthcheck.DiskFull}}}},
 		"unknown":     {ID: 3, Silent: ops.Late},
 	} {
 		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, liveness: livenessOf([]member{third})}

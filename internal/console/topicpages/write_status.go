@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -34,8 +34,8 @@ func (p *partition) Writes() statusLabel {
 
 // forHealthCheck converts the partition into the form that the health check uses to decide whether writes are
 // refused. Writes that are merely delayed are explained by pendingLabel.
-func (p *partition) forHealthCheck() *verdict.Partition {
-	v := &verdict.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
+func (p *partition) forHealthCheck() *healthcheck.Partition {
+	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
 		Suspended: p.Lead != nil && p.Lead.Suspended}
 	if p.Lead != nil {
 		v.RefusesFor = p.Lead.RefusesFor
@@ -48,7 +48,7 @@ func (p *partition) forHealthCheck() *verdict.Partition {
 		if x.diskFull && x.Role != leads { // A leader with a full disk reports the refusal itself.
 			x.Fault = cmp.Or(x.Fault, "its disk is full")
 		}
-		v.States = append(v.States, verdict.Replica{Broker: id, InSync: member, Lacks: p.lagOf(x), Down: x.Down, Silent: x.Silent,
+		v.States = append(v.States, healthcheck.Replica{Broker: id, InSync: member, Lacks: p.lagOf(x), Down: x.Down, Silent: x.Silent,
 			Fault: x.Fault})
 	}
 	return v
@@ -119,4 +119,4 @@ func (p *partition) idleLabel() statusLabel {
 
 // isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely
 // cannot send a report, such as an older version.
-func (x replica) isAbsent() bool { return x.Down || x.Silent == verdict.Paused }
+func (x replica) isAbsent() bool { return x.Down || x.Silent == healthcheck.Paused }

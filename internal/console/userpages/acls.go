@@ -9,21 +9,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/console"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 )
 
 type rulesPage struct {
 	Mode aclMode
 	// Choice describes the active ACL filter in words. It is empty if all ACLs are listed.
 	Choice string
-	List   []rights.ACLLine
+	List   []accessadmin.ACLLine
 	Pager  console.Pager
 	Total  int
 }
 
 // aclFilterOf builds an ACL filter from the query parameters, as `holdfast acl list` does from its arguments. It
 // also returns a description of the filter.
-func aclFilterOf(r *console.Request) (c rights.ACLFilter, words string) {
+func aclFilterOf(r *console.Request) (c accessadmin.ACLFilter, words string) {
 	var parts []string
 	for _, part := range []struct {
 		parameter, prefix string
@@ -38,14 +38,14 @@ func aclFilterOf(r *console.Request) (c rights.ACLFilter, words string) {
 
 func rules(r *console.Request) error {
 	choice, words := aclFilterOf(r)
-	all, err := console.Cached(r, fmt.Sprintf("rules %q", choice), cacheTTL, func(ctx context.Context) ([]rights.ACLLine, error) {
-		return rights.ACLLines(ctx, r.Conn.Client, choice)
+	all, err := console.Cached(r, fmt.Sprintf("rules %q", choice), cacheTTL, func(ctx context.Context) ([]accessadmin.ACLLine, error) {
+		return accessadmin.ACLLines(ctx, r.Conn.Client, choice)
 	})
 	if err != nil {
 		return fmt.Errorf("list the access rules: %w", err)
 	}
 	data := rulesPage{Mode: modeOf(r), Choice: words, Total: len(all)}
-	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l rights.ACLLine) bool {
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.ACLLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
 	}))
 	return render(r, "Access rules", "rules", data)
@@ -55,7 +55,7 @@ func rules(r *console.Request) error {
 // has the steps that grant the permissions.
 type neededPermission struct {
 	User string
-	rights.MissingPermission
+	accessadmin.MissingPermission
 	Steps []string
 }
 

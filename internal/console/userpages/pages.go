@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 )
 
 //go:embed *.html
@@ -37,27 +37,27 @@ func render(r *console.Request, title, template string, data any) error {
 }
 
 // report returns the access report, which says whether ACLs are enforced and which principals they would deny.
-func report(r *console.Request) (rights.AccessReport, error) {
-	return console.Cached(r, "access report", cacheTTL, func(ctx context.Context) (rights.AccessReport, error) {
+func report(r *console.Request) (accessadmin.AccessReport, error) {
+	return console.Cached(r, "access report", cacheTTL, func(ctx context.Context) (accessadmin.AccessReport, error) {
 		m, err := r.Admin.BrokerMetadata(ctx) // Only the cluster id is used; the broker list may be minutes old.
 		if err == nil {
 			m.Brokers, err = r.Brokers()
 		}
 		if err != nil {
-			return rights.AccessReport{}, err
+			return accessadmin.AccessReport{}, err
 		}
 		doors, err := r.AdminEndpoints()
 		if err != nil {
-			return rights.AccessReport{}, err
+			return accessadmin.AccessReport{}, err
 		}
-		return rights.Report(ctx, m, doors)
+		return accessadmin.Report(ctx, m, doors)
 	})
 }
 
 // aclMode is the data of the notice above the user and ACL lists, which says whether ACLs are enforced. The lists
 // would be misleading without that fact.
 type aclMode struct {
-	rights.AccessReport
+	accessadmin.AccessReport
 	// Unknown, if not empty, is the reason why the ACL mode could not be determined.
 	Unknown string
 }

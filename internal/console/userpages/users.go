@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/rights"
+	"holdfast/internal/ops/accessadmin"
 )
 
 // user is a principal that has SCRAM credentials, ACLs or both. Users who authenticate with a certificate or a
@@ -42,7 +42,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the users: %w", err)
 	}
-	lines, err := rights.ACLLines(ctx, r.Conn.Client, rights.ACLFilter{})
+	lines, err := accessadmin.ACLLines(ctx, r.Conn.Client, accessadmin.ACLFilter{})
 	if err != nil {
 		return nil, fmt.Errorf("list the access rules: %w", err)
 	}
@@ -67,21 +67,21 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 }
 
 type quotasPage struct {
-	List  []rights.QuotaLine
+	List  []accessadmin.QuotaLine
 	Pager console.Pager
 	Total int
 }
 
 func quotas(r *console.Request) error {
-	all, err := console.Cached(r, "quotas", cacheTTL, func(ctx context.Context) ([]rights.QuotaLine, error) {
+	all, err := console.Cached(r, "quotas", cacheTTL, func(ctx context.Context) ([]accessadmin.QuotaLine, error) {
 		described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
-		return rights.QuotaLines(described), err
+		return accessadmin.QuotaLines(described), err
 	})
 	if err != nil {
 		return fmt.Errorf("list the quotas: %w", err)
 	}
 	data := quotasPage{Total: len(all)}
-	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l rights.QuotaLine) bool {
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.QuotaLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
 	}))
 	return render(r, "Quotas", "quotas", data)

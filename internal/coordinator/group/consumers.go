@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -16,7 +16,7 @@ import (
 type Surroundings interface {
 	// Moment returns the time and the log's writability for the call that is in progress.
 	Moment() effect.Moment
-	Metadata() consumer.Metadata
+	Metadata() groupconsumer.Metadata
 	// Timing returns the session timeout and the heartbeat interval of a group.
 	Timing(group string) (session, interval time.Duration)
 }
@@ -25,17 +25,17 @@ type Surroundings interface {
 // manages their members. Offsets, expiry and deletion work as for classic groups.
 type Consumers struct {
 	m      *Machine
-	replay consumer.Replay
-	jobs   []*consumer.Job
+	replay groupconsumer.Replay
+	jobs   []*groupconsumer.Job
 }
 
 // Consumers returns the part of the machine that handles groups of the consumer protocol.
 func (m *Machine) Consumers() *Consumers { return &m.consumers }
 
 // step builds the input for one call into package groupconsumer for the named group.
-func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
+func (c *Consumers) step(name string, now kafka.Timestamp) *groupconsumer.Step {
 	m := c.m
-	s := &consumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, FreeMemory: m.limitFor(name).Members - m.weight.Members}
+	s := &groupconsumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, FreeMemory: m.limitFor(name).Members - m.weight.Members}
 	s.EpochFloor = m.settings.GenerationFloor
 	if around := m.settings.Surroundings; around != nil {
 		session, interval := around.Timing(name)
@@ -50,7 +50,7 @@ func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
 type consumerCall struct {
 	o    *operation
 	g    *group
-	step *consumer.Step
+	step *groupconsumer.Step
 }
 
 func (o *operation) beginConsumerCall(g *group) consumerCall {
@@ -84,10 +84,10 @@ func (d consumerCall) end() {
 
 // Heartbeat handles a ConsumerGroupHeartbeat request. It creates the group if necessary, and upgrades a classic
 // group to the consumer protocol.
-func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Request) Effects {
+func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *groupconsumer.Request) Effects {
 	o := c.m.begin(now)
 	if o.shares.owns(r.Group()) {
-		o.reply(call, RefusedHeartbeat(&consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notConsumer(r.Group())}))
+		o.reply(call, RefusedHeartbeat(&groupconsumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notConsumer(r.Group())}))
 		return o.finish()
 	}
 	g := o.groups[r.Group()]
@@ -113,11 +113,11 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Requ
 }
 
 // RefusedHeartbeat returns the ConsumerGroupHeartbeat error response for the refusal `no`.
-func RefusedHeartbeat(no *consumer.Refusal) *wire.ConsumerGroupHeartbeatResponse {
+func RefusedHeartbeat(no *groupconsumer.Refusal) *wire.ConsumerGroupHeartbeatResponse {
 	return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
 }
 
-func (d consumerCall) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *consumer.Refusal) {
+func (d consumerCall) heartbeat(r *groupconsumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *groupconsumer.Refusal) {
 	if d.g.consumer != nil {
 		defer d.end()
 		return d.g.consumer.Heartbeat(d.step, r)
@@ -151,14 +151,14 @@ func (d consumerCall) tick() {
 
 // TakeJobs removes and returns the queued jobs that compute target assignments. The caller runs each job without
 // holding the shard's lock, and passes the result to Adopt.
-func (c *Consumers) TakeJobs() []*consumer.Job {
+func (c *Consumers) TakeJobs() []*groupconsumer.Job {
 	jobs := c.jobs
 	c.jobs = nil
 	return jobs
 }
 
 // Adopt installs the target assignment that a job has computed.
-func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects {
+func (c *Consumers) Adopt(now kafka.Timestamp, result *groupconsumer.Result) Effects {
 	o := c.m.begin(now)
 	if g := o.groups[result.Group()]; g != nil && g.consumer != nil {
 		d := o.beginConsumerCall(g)
@@ -228,7 +228,7 @@ func (c *Consumers) load(o *operation) {
 		d.g.consumer, d.g.leaderless = c.replay.Load(d.step, name), false
 		d.end()
 	}
-	c.replay = consumer.Replay{}
+	c.replay = groupconsumer.Replay{}
 }
 
 // commitHasMemberEpoch is the first version of OffsetCommit whose generation field may hold a member epoch. All
@@ -238,7 +238,7 @@ const commitHasMemberEpoch = 9
 // checkCommit returns ErrNone if the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit
 // offsets for the partitions in `topics`.
 func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
-	commit := consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
+	commit := groupconsumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
 	code := g.consumer.CheckCommit(commit)
 	if code == kafka.ErrStaleMemberEpoch && r.Version < commitHasMemberEpoch {
 		return kafka.ErrIllegalGeneration

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -19,17 +19,17 @@ import (
 type oneTopic struct{ moment effect.Moment }
 
 func (c *oneTopic) Moment() effect.Moment                         { return c.moment }
-func (c *oneTopic) Metadata() consumer.Metadata                   { return c }
+func (c *oneTopic) Metadata() groupconsumer.Metadata              { return c }
 func (*oneTopic) Timing(string) (session, interval time.Duration) { return time.Minute, time.Second }
 func (*oneTopic) Name(kafka.TopicID) string                       { return "t" }
 func (*oneTopic) Names() iter.Seq[string]                         { return slices.Values([]string{"t"}) }
 func (*oneTopic) Racks(string) [][]string                         { return nil }
-func (*oneTopic) MayDescribe(consumer.Caller, string) bool        { return true }
+func (*oneTopic) MayDescribe(groupconsumer.Caller, string) bool   { return true }
 func (*oneTopic) Topic(string) (kafka.TopicID, int)               { return kafka.TopicID{1}, 2 }
 
 func consumerSettings() (Settings, *oneTopic) {
 	s, cluster := testSettings(), &oneTopic{effect.Moment{Current: true}}
-	s.Consumer = consumer.Settings{MaxSize: 10, Assignors: []string{"uniform"}, Upgrade: true, Downgrade: true}
+	s.Consumer = groupconsumer.Settings{MaxSize: 10, Assignors: []string{"uniform"}, Upgrade: true, Downgrade: true}
 	s.Surroundings = cluster
 	return s, cluster
 }
@@ -41,7 +41,7 @@ func (r *rig) beat(id string, epoch int32) *wire.ConsumerGroupHeartbeatResponse 
 		Group: "g", MemberID: id, MemberEpoch: epoch, RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"t"},
 		Topics: []wire.ConsumerGroupHeartbeatRequestTopic{},
 	}
-	asked, no := consumer.NewRequest(q, 1, consumer.Caller{}, nil)
+	asked, no := groupconsumer.NewRequest(q, 1, groupconsumer.Caller{}, nil)
 	if no != nil {
 		r.t.Fatal(no)
 	}

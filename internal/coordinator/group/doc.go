@@ -1,13 +1,13 @@
 // Package group decides everything about consumer groups: who is a member, which
 // generation runs, which offsets are committed. One Machine is the state of one
 // partition of __consumer_offsets. It is pure: no file, clock, lock, goroutine or
-// randomness; package coord feeds it requests and the time, and executes the
+// randomness; package groupsvc feeds it requests and the time, and executes the
 // Effects that it returns.
 //
 // What it is not: it does not choose which broker or partition a group lives on
 // (coord does), it does not assign partitions to members (the leading member
 // does), and it knows nothing of topics except their names and ids. The members of a
-// group of the consumer protocol (KIP-848) are package consumer's; what follows about
+// group of the consumer protocol (KIP-848) are package groupconsumer's; what follows about
 // members and generations is about classic groups.
 //
 // # Writing, and what "after" means

@@ -3,8 +3,8 @@ package group
 import (
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
@@ -30,7 +30,7 @@ type Settings struct {
 	Logs func() Logs
 
 	// These two are for groups of the consumer protocol.
-	Consumer     consumer.Settings
+	Consumer     groupconsumer.Settings
 	Surroundings Surroundings
 	// Share gives the settings of a share group, which needs Surroundings too.
 	Share func(group string) ShareSettings

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -15,29 +15,29 @@ import (
 
 // upgraded returns a consumer-protocol group built from the classic or newly created group d.g. It changes only
 // d.step, so the caller can still discard the result.
-func (d consumerCall) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Refusal) {
+func (d consumerCall) upgraded(r *groupconsumer.Request) (*groupconsumer.Group, *groupconsumer.Refusal) {
 	g := d.g
 	d.step.Room -= len(encodeGroupKey(g.name)) + recordOverhead
 	switch {
 	case !r.Joins():
 		// Return UNKNOWN_MEMBER_ID, after which clients rejoin. GROUP_ID_NOT_FOUND would be fatal for them.
-		return nil, &consumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
+		return nil, &groupconsumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
 	case g.phase == empty:
-		return consumer.New(g.name, g.generation), nil
+		return groupconsumer.New(g.name, g.generation), nil
 	case g.protocolType != consumerProtocol:
-		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
+		return nil, &groupconsumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
 	case g.phase != stable && (d.step.Upgrade || len(g.members) == 0):
 		// Postpone the upgrade, because the owner of each partition is known only between two rebalances.
-		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "try again after the group's rebalance"}
+		return nil, &groupconsumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "try again after the group's rebalance"}
 	}
-	from := consumer.Classic{Generation: g.generation}
+	from := groupconsumer.Classic{Generation: g.generation}
 	for m := g.first; m != nil; m = m.next {
-		from.Members = append(from.Members, consumer.ClassicMember{
-			ID: m.id, Instance: m.instance, Caller: consumer.Caller{ClientID: m.caller.ClientID, Host: m.caller.Host},
+		from.Members = append(from.Members, groupconsumer.ClassicMember{
+			ID: m.id, Instance: m.instance, Caller: groupconsumer.Caller{ClientID: m.caller.ClientID, Host: m.caller.Host},
 			SessionTimeout: m.sessionTimeout, RebalanceTimeout: m.rebalanceTimeout, Protocols: m.protocols, Assignment: m.assignment,
 		})
 	}
-	return consumer.FromClassic(d.step, g.name, from)
+	return groupconsumer.FromClassic(d.step, g.name, from)
 }
 
 // endClassic removes the classic members, pending member ids and classic record of a group that is being upgraded.
@@ -129,9 +129,9 @@ func (d consumerCall) join(call CallID, r *JoinRequest) (answered bool) {
 }
 
 func (d consumerCall) joinMember(call CallID, r *JoinRequest) {
-	m := consumer.ClassicMember{
+	m := groupconsumer.ClassicMember{
 		ID: r.MemberID, Instance: r.InstanceID,
-		Caller:         consumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
+		Caller:         groupconsumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal},
 		SessionTimeout: r.SessionTimeoutMillis, RebalanceTimeout: rebalanceTimeoutOf(r), Protocols: cloneProtocols(r.Protocols),
 	}
 	if m.ID == "" {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -319,7 +319,7 @@ func TestPlace_MovesKeepTheLimit(t *testing.T) {
 type behind struct{}
 
 func (behind) Moment() effect.Moment              { return effect.Moment{} }
-func (behind) Metadata() consumer.Metadata        { return nil }
+func (behind) Metadata() groupconsumer.Metadata   { return nil }
 func (behind) Timing(string) (_, _ time.Duration) { return 0, 0 }
 
 func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -278,7 +278,7 @@ func (m *Machine) DeleteGroup(now kafka.Timestamp, call CallID, name string) Eff
 	if g := m.groups[name]; g != nil {
 		code = o.deleteGroup(g)
 	} else if m.shares.owns(name) {
-		m.shares.run(o, o.limit, func(s *share.Step) { code = m.shares.table.Delete(s, name) })
+		m.shares.run(o, o.limit, func(s *sharegroup.Step) { code = m.shares.table.Delete(s, name) })
 	}
 	code = o.deleteMissed(name, code)
 	response := wire.NewDeleteGroupsResponse()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -63,9 +63,9 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 		}
 	}
 	for _, g := range m.shares.table.Summaries() {
-		if types(share.Kind) && states(g.State) {
+		if types(sharegroup.Kind) && states(g.State) {
 			groups = append(groups,
-				wire.ListGroupsResponseGroup{Group: g.Group, ProtocolType: share.Kind, GroupState: g.State, GroupType: share.Kind})
+				wire.ListGroupsResponseGroup{Group: g.Group, ProtocolType: sharegroup.Kind, GroupState: g.State, GroupType: sharegroup.Kind})
 		}
 	}
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}

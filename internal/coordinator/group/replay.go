@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -59,10 +59,10 @@ func (m *Machine) replayPending(r effect.Stored) error {
 // the log gives the same state.
 func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 	invariant.Check(!m.loaded, "group: replay after Loaded")
-	if consumer.HandlesKey(key) {
+	if groupconsumer.HandlesKey(key) {
 		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
 	}
-	if share.OwnsKey(key) {
+	if sharegroup.OwnsKey(key) {
 		return m.shares.apply(Record{Key: key, Value: value})
 	}
 	if isMissedKey(key) {

@@ -3,9 +3,9 @@ package group
 import (
 	"fmt"
 
-	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -21,7 +21,7 @@ type ShareSettings struct {
 // ids.
 type Shares struct {
 	m     *Machine
-	table share.Table
+	table sharegroup.Table
 }
 
 // Shares returns the part of the machine that handles share groups.
@@ -34,8 +34,8 @@ func (c *Shares) isMirror(id kafka.TopicID) bool {
 
 // run makes one call into package sharegroup, and adds the resulting records, removed offsets and memory use to the
 // operation o.
-func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
-	s := &share.Step{Step: *o.consumers.step("", o.now), FreeStateBytes: limit.Offsets - o.weight.Offsets}
+func (c *Shares) run(o *operation, limit Weight, call func(s *sharegroup.Step)) {
+	s := &sharegroup.Step{Step: *o.consumers.step("", o.now), FreeStateBytes: limit.Offsets - o.weight.Offsets}
 	s.FreeMemory = limit.Members - o.weight.Members
 	s.IsMirror = c.isMirror
 	s.Room = o.settings.MaxBatchBytes - o.bytes
@@ -55,10 +55,10 @@ func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
 	}
 }
 
-var shareCauses = map[share.Cause]Cause{share.WasReset: OffsetsReset, share.StatesDeleted: OffsetsDeleted,
-	share.GroupDeleted: GroupDeleted, share.TopicDeleted: TopicDeleted}
+var shareCauses = map[sharegroup.Cause]Cause{sharegroup.WasReset: OffsetsReset, sharegroup.StatesDeleted: OffsetsDeleted,
+	sharegroup.GroupDeleted: GroupDeleted, sharegroup.TopicDeleted: TopicDeleted}
 
-func (c *Shares) reweigh(before share.Weight) {
+func (c *Shares) reweigh(before sharegroup.Weight) {
 	c.m.weight.Members += c.table.Weight().Members - before.Members
 	c.m.weight.Offsets += c.table.Weight().States - before.States
 }
@@ -99,15 +99,15 @@ func (o *operation) replyAfter(after Seq, call CallID, response any) Effects {
 }
 
 // Heartbeat handles a validated ShareGroupHeartbeat request. The reply is a *wire.ShareGroupHeartbeatResponse.
-func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) Effects {
+func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who groupconsumer.Caller, q *wire.ShareGroupHeartbeatRequest) Effects {
 	o := c.m.begin(now)
 	var (
 		response *wire.ShareGroupHeartbeatResponse
 		after    Seq
-		no       = &share.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notShare(q.GroupID)}
+		no       = &sharegroup.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notShare(q.GroupID)}
 	)
 	if !c.isForeign(q.GroupID) {
-		c.run(o, o.limitFor(q.GroupID), func(s *share.Step) {
+		c.run(o, o.limitFor(q.GroupID), func(s *sharegroup.Step) {
 			settings := o.settings.Share(q.GroupID)
 			s.Session, s.Interval, s.MaxSize = settings.Session, settings.Interval, settings.MaxSize
 			response, after, no = c.table.Heartbeat(s, who, q)
@@ -128,27 +128,27 @@ func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller
 // ownership token that was never used before. The reply is a wire.StoreQueuesResponseQueue.
 func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequestQueue, fresh int64) Effects {
 	o := c.m.begin(now)
-	var stored share.StoreResult
-	c.run(o, o.limit, func(s *share.Step) { stored = c.table.Store(s, q, fresh) })
+	var stored sharegroup.StoreResult
+	c.run(o, o.limit, func(s *sharegroup.Step) { stored = c.table.Store(s, q, fresh) })
 	return o.replyAfter(stored.After, call, stored.Value)
 }
 
 // Reset handles an AlterShareGroupOffsets request. The reply is a kafka.ErrorCode.
-func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.ResetTarget) Effects {
-	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
+func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []sharegroup.ResetTarget) Effects {
+	return c.change(now, call, name, func(s *sharegroup.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
 }
 
 // Inherit stores the topic subscriptions that a share group has in another cluster. The reply is a kafka.ErrorCode.
 func (c *Shares) Inherit(now kafka.Timestamp, call CallID, name string, topics []string) Effects {
-	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Inherit(s, name, topics) })
+	return c.change(now, call, name, func(s *sharegroup.Step) kafka.ErrorCode { return c.table.Inherit(s, name, topics) })
 }
 
 // DeleteStates handles a DeleteShareGroupOffsets request. The reply is a kafka.ErrorCode.
 func (c *Shares) DeleteStates(now kafka.Timestamp, call CallID, name string, topics map[kafka.TopicID]string) Effects {
-	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.DeleteStates(s, name, topics) })
+	return c.change(now, call, name, func(s *sharegroup.Step) kafka.ErrorCode { return c.table.DeleteStates(s, name, topics) })
 }
 
-func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*share.Step) kafka.ErrorCode) Effects {
+func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*sharegroup.Step) kafka.ErrorCode) Effects {
 	o := c.m.begin(now)
 	code := kafka.ErrNone
 	switch {
@@ -157,7 +157,7 @@ func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*
 	case c.isForeign(name):
 		code = kafka.ErrGroupIDNotFound
 	default:
-		c.run(o, o.limitFor(name), func(s *share.Step) { code = do(s) })
+		c.run(o, o.limitFor(name), func(s *sharegroup.Step) { code = do(s) })
 	}
 	o.reply(call, code)
 	return o.finish()
@@ -186,9 +186,9 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 
 // States returns the stored share-partitions of a group, including those of deleted topics, followed by the
 // share-partitions that have no stored state yet.
-func (c *Shares) States(name string) Read[[]share.State] {
+func (c *Shares) States(name string) Read[[]sharegroup.State] {
 	unbegun := c.table.UninitializedOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
-	return Read[[]share.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
+	return Read[[]sharegroup.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
 }
 
 // Subscriptions returns the names of the topics that a share group subscribes to, whether or not the topics exist.
@@ -197,19 +197,19 @@ func (c *Shares) Subscriptions(name string) Read[[]string] {
 }
 
 // AllStates returns the stored share-partition states of all share groups.
-func (c *Shares) AllStates() Read[[]share.State] {
-	return Read[[]share.State]{After: c.m.seq, Value: c.table.AllStates()}
+func (c *Shares) AllStates() Read[[]sharegroup.State] {
+	return Read[[]sharegroup.State]{After: c.m.seq, Value: c.table.AllStates()}
 }
 
 // Uninitialized returns the partitions that share groups subscribe to and that have no stored share-partition state
 // yet.
-func (c *Shares) Uninitialized() []share.State {
+func (c *Shares) Uninitialized() []sharegroup.State {
 	return c.table.Uninitialized(c.m.settings.Surroundings.Metadata(), c.isMirror)
 }
 
 // Unverified returns the share-partitions whose log may have been truncated since their state was stored. A
 // share-partition is verified only when the partition's leader loads its state.
-func (c *Shares) Unverified() (list []share.State) {
+func (c *Shares) Unverified() (list []sharegroup.State) {
 	logs := c.m.logs()
 	if logs == nil {
 		return nil
@@ -217,7 +217,7 @@ func (c *Shares) Unverified() (list []share.State) {
 	for name, id := range c.table.Partitions() {
 		if log, _ := logs.Log(id); log.MayBeTruncated() && log.HasLeader {
 			if x, found := c.table.State(name, id); found && log.shareNeedsCheck(x.Epoch) {
-				list = append(list, share.State{Group: name, StartOffset: share.StartOffset{TopicIDPartition: id}})
+				list = append(list, sharegroup.State{Group: name, StartOffset: sharegroup.StartOffset{TopicIDPartition: id}})
 			}
 		}
 	}

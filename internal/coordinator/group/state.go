@@ -3,7 +3,7 @@ package group
 import (
 	"slices"
 
-	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -48,7 +48,7 @@ type group struct {
 	name  string
 	phase phase
 	// consumer is set for a group of the consumer protocol. Of the fields for classic members, such a group uses only deadline.
-	consumer *consumer.Group
+	consumer *groupconsumer.Group
 	// initial is set while the members of a group that was empty gather.
 	initial    bool
 	joinedMore bool            // a member came during the initial delay

@@ -1,7 +1,7 @@
 package group
 
 import (
-	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -51,7 +51,7 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 // IsQuiet reports whether no group of this partition is between two generations, or moving partitions.
 func (m *Machine) IsQuiet() bool {
 	for _, g := range m.groups {
-		if g.phase == preparing || g.phase == completing || g.phase == delegated && g.consumer.State() != consumer.Stable {
+		if g.phase == preparing || g.phase == completing || g.phase == delegated && g.consumer.State() != groupconsumer.Stable {
 			return false
 		}
 	}

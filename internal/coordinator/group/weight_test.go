@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/sizetest"
@@ -336,7 +336,7 @@ func TestWeight_TheLimitOfNewGroupsHoldsForEveryProtocol(t *testing.T) {
 	r := newRig(t, s)
 	work := func(name, member string) kafka.ErrorCode {
 		q, call := wire.ShareGroupHeartbeatRequest{GroupID: name, MemberID: member, SubscribedTopicNames: []string{"t"}}, r.call()
-		r.take(r.m.Shares().Heartbeat(r.now, call, consumer.Caller{}, &q))
+		r.take(r.m.Shares().Heartbeat(r.now, call, groupconsumer.Caller{}, &q))
 		return kafka.ErrorCode(answer[*wire.ShareGroupHeartbeatResponse](r, call).ErrorCode)
 	}
 	r.want("the first worker", work("old", "a"), kafka.ErrNone)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/coordinator/clientregex"
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/coordinator/pattern"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -112,7 +112,7 @@ func NewFilter(q *wire.ListTransactionsRequest) (f Filter, unknownStates []strin
 	}
 	if q.TransactionalIDPattern != nil && *q.TransactionalIDPattern != "" {
 		var err error
-		if f.pattern, err = pattern.Compile(*q.TransactionalIDPattern); err != nil {
+		if f.pattern, err = clientregex.Compile(*q.TransactionalIDPattern); err != nil {
 			return Filter{}, nil, kafka.ErrInvalidRegularExpression
 		}
 	}

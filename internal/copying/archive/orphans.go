@@ -1,49 +1,71 @@
 package archive
 
 import (
-	"context"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 )
 
-// NamesOf returns the names of all objects in a partition's directory.
-func (a Archive) NamesOf(ctx context.Context, id kafka.TopicIDPartition) ([]string, error) {
-	return a.names(ctx, catalog.Dir(id))
+// Orphans are objects that failed uploads have left in a partition's directory. They are not in any manifest that
+// this cluster has accepted or may still accept.
+type Orphans struct {
+	ID    kafka.TopicIDPartition
+	Names []string
+	// Until is the number of the first restore point created after the objects were listed. It is 0 if this process
+	// wrote the objects itself.
+	Until int64
 }
 
-// NamesOfVersion returns a set of object names that includes the manifest `m` and every listed object that was
-// uploaded for the version of `m`. Pages of earlier versions are not read, because they cannot list such objects.
-func (a Archive) NamesOfVersion(ctx context.Context, m *meta.Manifest) (map[string]bool, error) {
-	dir, manifest := catalog.Dir(m.ID), catalog.ObjectOf(m)
-	if manifest.Name == "" {
-		return nil, nil
-	}
-	l, err := a.readManifest(ctx, dir, manifest)
-	if err != nil {
-		return nil, err
-	}
-	all := slices.Concat(l.Pages, l.Chunks)
-	for _, e := range l.Pages {
-		if version, _ := catalog.VersionOf(e.Name); version < m.Version {
-			continue
-		}
-		page, err := a.readPage(ctx, dir, e, l.Start)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, page.Chunks...)
-	}
-	names := map[string]bool{manifest.Name: true}
-	for _, e := range all {
-		names[e.Name] = true
-	}
-	return names, nil
+// MayDelete reports whether the orphans are known to come from this cluster. A clone of the cluster's machines
+// writes objects with the same versions, but cannot store a restore point once this cluster has stored a later one.
+// `newest` is the number of the newest stored point.
+//
+// A full store accepts no new point. In that case orphans may be deleted at once unless they include a manifest:
+// without a manifest, no clone has finished its upload.
+func (l Orphans) MayDelete(newest int64, isFull bool) bool {
+	isManifest := func(name string) bool { return strings.HasSuffix(name, KindManifest) }
+	return newest >= l.Until || isFull && !slices.ContainsFunc(l.Names, isManifest)
 }
 
-// DeleteOrphans deletes objects that failed uploads have left behind.
-func (s *Sweep) DeleteOrphans(ctx context.Context, l catalog.Orphans) error {
-	return s.delete(ctx, catalog.Dir(l.ID), l.Names)
+// UploadKnowledge is what a leader knows about a partition's uploads, gathered after it listed the partition's
+// directory. It is used to identify orphaned objects.
+type UploadKnowledge struct {
+	ID    kafka.TopicIDPartition
+	Epoch kafka.LeaderEpoch
+	// Accepted is a manifest that is or was in the metadata, or nil. Listed holds the names of that manifest and of
+	// the listed objects that have its version.
+	Accepted *meta.Manifest
+	Listed   map[string]bool
+	// Own names the objects of this leader's upload that waits for a retry. IsBusy is true if an upload is running,
+	// whose objects are not known.
+	Own    []string
+	IsBusy bool
+	// Offered is the version of a manifest that the leader has submitted and the controller has not accepted so
+	// far, or 0.
+	Offered int64
+}
+
+// KnowsNext reports whether the leader knows every object that the partition's next manifest could list.
+func (x UploadKnowledge) KnowsNext(image *meta.Image) bool {
+	state, exists := image.Partition(x.ID)
+	return exists && state.LeaderEpoch == x.Epoch && !x.IsBusy && x.Offered != image.Archive().NextVersion(image.Manifest(x.ID))
+}
+
+// Orphans returns the orphaned objects among `names`, the listing of the partition's directory. `image` must be
+// newer than all other inputs: then no later leader wrote any of the objects, and no earlier leader's manifest can
+// still be accepted. An object that the manifest of its own version omits cannot be in any later manifest.
+func (x UploadKnowledge) Orphans(names []string, image *meta.Image) Orphans {
+	l := Orphans{ID: x.ID, Until: image.Archive().NextPoint}
+	next, knowsNext := image.Archive().NextVersion(image.Manifest(x.ID)), x.KnowsNext(image)
+	for _, name := range names {
+		version, isOurs := VersionOf(name)
+		wasPassed := x.Accepted != nil && version == x.Accepted.Version && !x.Listed[name]
+		wasAbandoned := knowsNext && version == next && !slices.Contains(x.Own, name)
+		if isOurs && (wasPassed || wasAbandoned) {
+			l.Names = append(l.Names, name)
+		}
+	}
+	return l
 }

@@ -1,108 +1,55 @@
 package archive
 
 import (
-	"context"
 	"math"
-	"slices"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
-	"holdfast/internal/storage/objects"
 )
 
-// errMisaligned means that a damaged object cannot be replaced on its own. The error identifies no object, which
-// causes the whole partition to be uploaded again.
-var errMisaligned = objects.Errorf(objects.Corrupt, "a damaged object cannot be replaced alone, for no batch of the log ends where it does")
+// Records that were damaged in the store more than immediateRepairs times are uploaded again only after a backoff.
+// The backoff starts at repairBackoffMin and quadruples each time, up to repairBackoffMax (both in milliseconds).
+// Otherwise a store that loses everything would receive a full copy with every restore point.
+const (
+	immediateRepairs = 2
+	repairBackoffMin = 15_000
+	repairBackoffMax = 24 * 3600 * 1000
+)
 
-// repair replaces the damaged chunks and pages of the manifest with new objects for the same offsets. The damaged
-// objects stay in the store, because earlier restore points list them.
-func (u *Upload) repair(ctx context.Context) (err error) {
-	if len(u.DamagedNames) == 0 {
-		return nil
-	}
-	for i, e := range u.list.Pages {
-		if u.list.Pages[i], err = u.repairPage(ctx, e); err != nil {
-			return err
-		}
-	}
-	u.list.Chunks, err = u.repairEntries(ctx, u.list.Chunks)
-	return err
+// Repair says from which offset, and when, the damaged chunks and pages of a manifest are uploaded again.
+type Repair struct {
+	From  kafka.Offset // From is the lowest offset in any damaged object.
+	DueAt kafka.Timestamp
 }
 
-// repairPage returns the entry of a replacement for the page `e`. It returns `e` unchanged if neither the page nor
-// any of its chunks is damaged.
-func (u *Upload) repairPage(ctx context.Context, e catalog.Entry) (catalog.Entry, error) {
-	entries := []catalog.Entry{e}
-	if !u.isDamaged(e) {
-		if e.To <= u.Task.Log.Repair.From {
-			return e, nil
-		}
-		page, err := u.readPage(ctx, u.dir(), e, u.list.Start)
-		if err != nil || !slices.ContainsFunc(page.Chunks, u.isDamaged) {
-			return e, err
-		}
-		entries = page.Chunks
-	}
-	chunks, err := u.repairEntries(ctx, entries)
-	if err != nil {
-		return e, err
-	}
-	return u.putPage(ctx, chunks)
-}
-
-func (u *Upload) isDamaged(e catalog.Entry) bool { return slices.Contains(u.DamagedNames, e.Name) }
-
-// repairEntries returns `entries` with each damaged entry replaced by newly uploaded chunks.
-func (u *Upload) repairEntries(ctx context.Context, entries []catalog.Entry) (all []catalog.Entry, _ error) {
-	for _, e := range entries {
-		if !u.isDamaged(e) {
-			all = append(all, e)
+// RepairOf plans the repair of the manifest `m`, given all damage records of its partition. It also returns the
+// names of the damaged chunks and pages that the manifest may list.
+func RepairOf(m *meta.Manifest, flaws []*meta.DamagedObject) (r Repair, names []string) {
+	r.From = math.MaxInt64
+	for _, f := range flaws {
+		if made, _ := VersionOf(f.Name); f.Version != m.Version || made < m.Whole || f.To <= m.Start {
 			continue
 		}
-		chunks, err := u.uploadAgain(ctx, e)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, chunks...)
+		r.From, r.DueAt, names = min(r.From, f.From), max(r.DueAt, repairDueAt(f, flaws)), append(names, f.Name)
 	}
-	return all, nil
+	return r, names
 }
 
-// uploadAgain uploads the offset range of the entry `e` from the log, and returns the new chunks. It resumes where
-// an earlier Run stopped.
-func (u *Upload) uploadAgain(ctx context.Context, e catalog.Entry) ([]catalog.Entry, error) {
-	part := u.parts[e.Name]
-	if part == nil {
-		from := max(e.From, u.list.Start)
-		part = &Upload{Archive: u.Archive, Replica: u.Replica, Previous: u.Previous, Next: u.Next, Rand: u.Rand, Buffers: u.Buffers,
-			ChunkBytes: u.ChunkBytes, PageChunks: math.MaxInt, limit: e.To,
-			Task: catalog.Task{Action: catalog.Extend, Start: from, From: from, Floor: e.To, Log: u.Task.Log}}
-	}
-	err := part.fill(ctx)
-	u.Stored, u.Names, u.Failed = u.Stored+part.Stored, append(u.Names, part.Names...), append(u.Failed, part.Failed...)
-	part.Stored, part.Names, part.Failed = 0, nil, nil
-	if part.HasProgress() {
-		if u.parts == nil {
-			u.parts = map[string]*Upload{}
+func repairDueAt(f *meta.DamagedObject, all []*meta.DamagedObject) kafka.Timestamp {
+	times := 0
+	for _, other := range all {
+		if other.From <= f.To-1 && f.To-1 < other.To {
+			times++
 		}
-		u.parts[e.Name] = part
 	}
-	return part.list.Chunks, err
+	if times <= immediateRepairs {
+		return 0
+	}
+	return f.Found + min(kafka.Timestamp(repairBackoffMin)<<(2*min(times-immediateRepairs-1, 10)), repairBackoffMax)
 }
 
-// batchesBelow drops the batches that begin at or after the offset `limit`; a limit of 0 drops nothing. Unparsable
-// bytes are kept, so that package mirror reports them.
-func batchesBelow(batches []byte, limit kafka.Offset) []byte {
-	for rest := batches; limit > 0 && len(rest) >= record.HeaderSize; {
-		h, err := record.ParseHeader(rest)
-		if err != nil || h.Size() > len(rest) {
-			break
-		}
-		if h.BaseOffset >= limit {
-			return batches[:len(batches)-len(rest)]
-		}
-		rest = rest[h.Size():]
-	}
-	return batches
+// waits reports whether the repair is not due yet. A due time further away than the maximum backoff comes from a
+// wrong clock, and is ignored.
+func (r Repair) waits(now kafka.Timestamp) bool {
+	return now < r.DueAt && r.DueAt-now <= repairBackoffMax
 }

@@ -3,7 +3,7 @@ package archivecall
 import (
 	"cmp"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -78,7 +78,7 @@ type Choice struct {
 	Point   string          `json:"point,omitzero"`
 	Time    kafka.Timestamp `json:"time,omitzero"` // Time selects the newest restore point that had finished by this time.
 	// TopicID selects one of several topics that have had the same name. The call must then name exactly one topic.
-	TopicID catalog.TopicID `json:"topic_id,omitzero"`
+	TopicID archive.TopicID `json:"topic_id,omitzero"`
 	// SkipUnreadable lets the search continue past restore points that cannot be read. A caller may set it only if
 	// the caller reports the skipped points to the user.
 	SkipUnreadable bool `json:"pass_over,omitzero"`
@@ -164,13 +164,13 @@ type VerifyPosition struct {
 // PartitionTarget tells a leader how far to upload the partition ID.
 type PartitionTarget struct {
 	ID kafka.TopicIDPartition `json:"id"`
-	catalog.UploadTarget
+	archive.UploadTarget
 }
 
 // PartitionOffsets holds the offsets that a leader reports for the partition ID while a restore point is created.
 type PartitionOffsets struct {
 	ID kafka.TopicIDPartition `json:"id"`
-	catalog.LeaderOffsets
+	archive.LeaderOffsets
 }
 
 // Sample is a fingerprint of the batch that a restore point has at the offsets [From, To). ID is the live partition
@@ -208,14 +208,14 @@ type Reply struct {
 	Ticket Ticket         `json:"ticket,omitzero"` // Ticket is set only if Error has the cause Retriable.
 
 	Archive  string           `json:"archive,omitzero"`
-	Archives []catalog.Marker `json:"archives,omitzero"`
+	Archives []archive.Marker `json:"archives,omitzero"`
 	Points   []PointInfo      `json:"points,omitzero"`  // Points is sorted oldest first.
 	Earlier  int              `json:"earlier,omitzero"` // Earlier is the number of restore points older than those in Points.
 	// Skipped lists unreadable restore points that the search skipped, newest first, up to ItemsMax.
 	Skipped  []PointInfo     `json:"passed,omitzero"`
 	Conflict bool            `json:"conflict,omitzero"`
-	Point    *catalog.Head   `json:"point,omitzero"`
-	Topics   []catalog.Topic `json:"topics,omitzero"`
+	Point    *archive.Head   `json:"point,omitzero"`
+	Topics   []archive.Topic `json:"topics,omitzero"`
 	Verified VerifyResult    `json:"verified,omitzero"`
 	// Repaired names the lost objects that Init or Claim has rewritten: "marker" or "claim".
 	Repaired []string `json:"mended,omitzero"`
@@ -239,12 +239,12 @@ type Reply struct {
 	Controller ControllerStatus   `json:"watch,omitzero"`
 	Compared   []SampleResult     `json:"compared,omitzero"`
 	Offsets    []PartitionOffsets `json:"marks,omitzero"`
-	Groups     []catalog.Group    `json:"groups,omitzero"`
+	Groups     []archive.Group    `json:"groups,omitzero"`
 }
 
 // PointInfo describes one restore point in a listing. If Error is set, the header contains only the point's id.
 type PointInfo struct {
-	catalog.Head
+	archive.Head
 	Error *objects.Error `json:"error,omitzero"`
 	// Health is nil unless the replying cluster reads the restore point back, or the point has expired.
 	Health *PointHealth `json:"proof,omitzero"`
@@ -296,7 +296,7 @@ type CheckResult struct {
 // Plan describes what a restore does, or would do in a dry run. If Obstacles is not empty, nothing was done.
 type Plan struct {
 	Archive string       `json:"archive"`
-	Point   catalog.Head `json:"point"`
+	Point   archive.Head `json:"point"`
 	// Number is the restore's number, once the restore has begun. Resumed is true if an earlier command had begun
 	// the restore.
 	Number  int64 `json:"number,omitzero"`
@@ -350,7 +350,7 @@ type Shortfall struct {
 
 // PlannedTopic describes a topic that a restore will create.
 type PlannedTopic struct {
-	ID         catalog.TopicID `json:"id,omitzero"` // ID is the topic's id in the restore point.
+	ID         archive.TopicID `json:"id,omitzero"` // ID is the topic's id in the restore point.
 	Name       string          `json:"name"`
 	As         string          `json:"as"`
 	Partitions int             `json:"partitions"`
@@ -372,7 +372,7 @@ type SkippedTopic struct {
 // FoundTopic describes a topic as it appears in the newest restore point in which a search found it.
 type FoundTopic struct {
 	Name     string          `json:"name"`
-	ID       catalog.TopicID `json:"id"`
+	ID       archive.TopicID `json:"id"`
 	Offsets  int64           `json:"offsets"`
 	Point    string          `json:"point"`
 	Finished kafka.Timestamp `json:"finished"`

@@ -3,7 +3,7 @@ package archivecall
 import (
 	"time"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -11,10 +11,10 @@ import (
 // ReadTask asks a broker to read back and verify the objects of one partition's manifest, from the offset From on.
 type ReadTask struct {
 	ID       kafka.TopicIDPartition `json:"id"`
-	Manifest catalog.Object         `json:"manifest"`
+	Manifest archive.Object         `json:"manifest"`
 	From     kafka.Offset           `json:"from,omitzero"`
 	// Baseline is a manifest whose objects were already verified and can be skipped. It may be zero.
-	Baseline catalog.Object `json:"beside,omitzero"`
+	Baseline archive.Object `json:"beside,omitzero"`
 	// KnownDamaged names the partition's objects that are already recorded as damaged.
 	KnownDamaged []string `json:"flawed,omitzero"`
 }
@@ -34,7 +34,7 @@ type ReadResult struct {
 // Damage identifies a damaged chunk, page or manifest by its entry, and gives the reason. The entry of a manifest
 // has no offsets.
 type Damage struct {
-	Entry catalog.Entry `json:"entry"`
+	Entry archive.Entry `json:"entry"`
 	Why   objects.Error `json:"why"`
 }
 

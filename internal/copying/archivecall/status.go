@@ -3,7 +3,7 @@ package archivecall
 import (
 	"time"
 
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -117,7 +117,7 @@ const FailureGrace = time.Minute
 type ControllerStatus struct {
 	// PointError says why the last attempt to create a restore point failed.
 	PointError *objects.Error `json:"trouble,omitzero"`
-	Newest     *catalog.Head  `json:"newest,omitzero"`
+	Newest     *archive.Head  `json:"newest,omitzero"`
 	// Incomplete lists up to ItemsMax partitions for which the newest restore point lacks records.
 	Incomplete []PartitionError `json:"incomplete,omitzero"`
 	// BuildingFor is how long the controller has been working on the next restore point, or 0 if none is in

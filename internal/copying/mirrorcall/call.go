@@ -1,8 +1,8 @@
 package mirrorcall
 
 import (
-	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -94,23 +94,23 @@ type Call struct {
 	Kind Kind   `json:"kind"`
 	Link string `json:"link"`
 
-	Topics    []string               `json:"topics,omitzero"`
-	ID        kafka.TopicID          `json:"id,omitzero"`
-	Mark      source.OffsetKind      `json:"mark,omitzero"`
-	Groups    []string               `json:"groups,omitzero"`
-	Partition kafka.PartitionIndex   `json:"partition,omitzero"`
-	Shards    []kafka.PartitionIndex `json:"shards,omitzero"` // partitions of __consumer_offsets
-	From      kafka.Offset           `json:"from,omitzero"`
-	To        kafka.Offset           `json:"to,omitzero"`
+	Topics    []string                `json:"topics,omitzero"`
+	ID        kafka.TopicID           `json:"id,omitzero"`
+	Mark      mirrorsource.OffsetKind `json:"mark,omitzero"`
+	Groups    []string                `json:"groups,omitzero"`
+	Partition kafka.PartitionIndex    `json:"partition,omitzero"`
+	Shards    []kafka.PartitionIndex  `json:"shards,omitzero"` // partitions of __consumer_offsets
+	From      kafka.Offset            `json:"from,omitzero"`
+	To        kafka.Offset            `json:"to,omitzero"`
 
-	Replicas  int            `json:"replicas,omitzero"` // replication factor; 0 means the default
-	Throttle  *int64         `json:"throttle,omitzero"` // nil leaves the throttle unchanged
-	Pattern   string         `json:"pattern,omitzero"`
-	Commits   []source.Group `json:"commits,omitzero"`
-	Promotion *Promotion     `json:"promotion,omitzero"`
-	Step      *FailbackStep  `json:"step,omitzero"`
-	Schemas   SchemasCall    `json:"schemas,omitzero"`
-	Losses    []Loss         `json:"losses,omitzero"`
+	Replicas  int                  `json:"replicas,omitzero"` // replication factor; 0 means the default
+	Throttle  *int64               `json:"throttle,omitzero"` // nil leaves the throttle unchanged
+	Pattern   string               `json:"pattern,omitzero"`
+	Commits   []mirrorsource.Group `json:"commits,omitzero"`
+	Promotion *Promotion           `json:"promotion,omitzero"`
+	Step      *FailbackStep        `json:"step,omitzero"`
+	Schemas   SchemasCall          `json:"schemas,omitzero"`
+	Losses    []Loss               `json:"losses,omitzero"`
 	// Renew also commits the offsets that are unchanged, so that they do not expire.
 	Renew bool `json:"renew,omitzero"`
 	// All also copies the settings of source groups that have no committed offset yet.
@@ -140,37 +140,37 @@ type PromotedTopic struct {
 
 // Reply is the result of a Call. Either Error is set, or the fields that the call's Kind documents.
 type Reply struct {
-	Error *source.Error `json:"error,omitzero"`
+	Error *mirrorsource.Error `json:"error,omitzero"`
 
-	Cluster source.Cluster `json:"cluster,omitzero"`
+	Cluster mirrorsource.Cluster `json:"cluster,omitzero"`
 	// Settings holds the effective configs at the source, by topic. A topic whose configs the link's user may not
 	// read has no entry.
-	Settings         map[string]map[string]string `json:"settings,omitzero"`
-	Offsets          source.Offsets               `json:"offsets,omitzero"`
-	Groups           []source.Group               `json:"groups,omitzero"`
-	Sizes            map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
-	Writers          map[string]source.Writers    `json:"writers,omitzero"`
-	Access           source.Access                `json:"access,omitzero"`
-	Here             convert.DigestRange          `json:"here,omitzero"`
-	There            convert.DigestRange          `json:"there,omitzero"`
-	Results          []Result                     `json:"results,omitzero"`
-	GroupOffsets     []GroupOffset                `json:"positions,omitzero"`
-	CommitResults    []CommitResult               `json:"moved,omitzero"`
-	SettingsResults  []SettingsResult             `json:"settled,omitzero"`
-	Saving           SaveProgress                 `json:"saving,omitzero"`
-	Schemas          Schemas                      `json:"schemas,omitzero"`
-	BrokerStatus     BrokerStatus                 `json:"work,omitzero"`
-	ControllerStatus ControllerStatus             `json:"watch,omitzero"`
+	Settings         map[string]map[string]string    `json:"settings,omitzero"`
+	Offsets          mirrorsource.Offsets            `json:"offsets,omitzero"`
+	Groups           []mirrorsource.Group            `json:"groups,omitzero"`
+	Sizes            map[string]int64                `json:"sizes,omitzero"` // size of one replica in bytes, by topic
+	Writers          map[string]mirrorsource.Writers `json:"writers,omitzero"`
+	Access           mirrorsource.Access             `json:"access,omitzero"`
+	Here             mirror.DigestRange              `json:"here,omitzero"`
+	There            mirror.DigestRange              `json:"there,omitzero"`
+	Results          []Result                        `json:"results,omitzero"`
+	GroupOffsets     []GroupOffset                   `json:"positions,omitzero"`
+	CommitResults    []CommitResult                  `json:"moved,omitzero"`
+	SettingsResults  []SettingsResult                `json:"settled,omitzero"`
+	Saving           SaveProgress                    `json:"saving,omitzero"`
+	Schemas          Schemas                         `json:"schemas,omitzero"`
+	BrokerStatus     BrokerStatus                    `json:"work,omitzero"`
+	ControllerStatus ControllerStatus                `json:"watch,omitzero"`
 }
 
 // Result is the outcome of creating or promoting one mirror topic, or the expected outcome in a dry run.
 type Result struct {
-	Topic      string        `json:"topic"`
-	Partitions int           `json:"partitions,omitzero"`
-	Replicas   int           `json:"replicas,omitzero"`
-	Existed    bool          `json:"existed,omitzero"` // true if the mirror already existed
-	Warning    string        `json:"warning,omitzero"`
-	Error      *source.Error `json:"error,omitzero"`
+	Topic      string              `json:"topic"`
+	Partitions int                 `json:"partitions,omitzero"`
+	Replicas   int                 `json:"replicas,omitzero"`
+	Existed    bool                `json:"existed,omitzero"` // true if the mirror already existed
+	Warning    string              `json:"warning,omitzero"`
+	Error      *mirrorsource.Error `json:"error,omitzero"`
 }
 
 // CommitResult is the outcome of committing one group's offsets in this cluster, or the expected outcome in a dry
@@ -179,11 +179,11 @@ type CommitResult struct {
 	Group     string `json:"group"`
 	Committed int    `json:"committed,omitzero"`
 	// Higher holds the local offsets that were already higher than the source's, and are kept.
-	Higher []source.Commit `json:"higher,omitzero"`
+	Higher []mirrorsource.Commit `json:"higher,omitzero"`
 	// OtherMetadata holds the offsets that were already committed locally with different metadata. The local
 	// metadata is kept.
-	OtherMetadata []source.Commit `json:"other_metadata,omitzero"`
-	Error         *source.Error   `json:"error,omitzero"`
+	OtherMetadata []mirrorsource.Commit `json:"other_metadata,omitzero"`
+	Error         *mirrorsource.Error   `json:"error,omitzero"`
 }
 
 // SettingsResult is the outcome of copying one group's settings, or the expected outcome in a dry run.
@@ -197,5 +197,5 @@ type SettingsResult struct {
 	// reads them from the log start offset.
 	Subscribed []string `json:"awaited,omitzero"`
 	// NotCopied has an error for each thing that the group has at the source but did not get in this cluster.
-	NotCopied []source.Error `json:"left,omitzero"`
+	NotCopied []mirrorsource.Error `json:"left,omitzero"`
 }

@@ -1,14 +1,14 @@
 package mirrorcall
 
 import (
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
 // GroupOffset is a committed offset that a group of this cluster has in one of a link's topics.
 type GroupOffset struct {
 	Group string `json:"group"`
-	source.Commit
+	mirrorsource.Commit
 	ID       kafka.TopicID `json:"id"`
 	SourceID kafka.TopicID `json:"source_id"`
 	// Deleted is true if the offset is in a deleted mirror, and the group has no offset in a later mirror of the

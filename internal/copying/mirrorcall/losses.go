@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -68,11 +68,11 @@ func OutlastsTombstones(behind time.Duration, keptMillis int64) bool {
 
 // UncheckedRecords is the cause given for anything that is blocked until an operator accepts a range of records
 // that could not be compared with the source.
-const UncheckedRecords source.Cause = "unchecked-records"
+const UncheckedRecords mirrorsource.Cause = "unchecked-records"
 
 // KeysUnknown is the cause for refusing to save late records of a compacted topic: the local log no longer shows
 // which keys were written after the promotion.
-const KeysUnknown source.Cause = "keys-unknown"
+const KeysUnknown mirrorsource.Cause = "keys-unknown"
 
 // SaveProgress is the result of one Save call, which appends part of a range of late records to the promoted topic.
 type SaveProgress struct {

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -61,12 +61,12 @@ func compile(text string) (*regexp.Regexp, error) {
 }
 
 // Matches reports whether the pattern selects a source topic. Internal topics never match.
-func (p Pattern) Matches(name string, t source.Topic) bool {
+func (p Pattern) Matches(name string, t mirrorsource.Topic) bool {
 	return !IsInternalTopic(name, t) && p.whole.MatchString(name) && (p.excluded == nil || !p.excluded.MatchString(name))
 }
 
 // IsInternalTopic reports whether a topic is internal at the source, or has a name that is reserved for internal
 // topics.
-func IsInternalTopic(name string, t source.Topic) bool {
+func IsInternalTopic(name string, t mirrorsource.Topic) bool {
 	return t.Internal || kafka.IsInternalTopic(name) || name == kafka.MetadataTopic || name == "__share_group_state"
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 var patterns = map[string]string{
@@ -29,7 +29,7 @@ func chosen(text string) string {
 		return "refused"
 	}
 	names := []string{"orders", "orders2", "payments", "shop.a", "_schemas", "__consumer_offsets", "__transaction_state"}
-	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return !p.Matches(name, source.Topic{}) }), " ")
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return !p.Matches(name, mirrorsource.Topic{}) }), " ")
 }
 
 func TestPattern_ChoosesWholeNames(t *testing.T) {

@@ -3,20 +3,20 @@ package mirrorcall
 import (
 	"time"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // These are the causes of problems in copying schemas. With every cause except SubjectsDiffer, records may carry a
 // schema id that this cluster cannot resolve.
 const (
 	// SchemasUnread means that the source's registry or the local registry did not reply or refused the request.
-	SchemasUnread source.Cause = "schemas-unread"
-	SchemasHidden source.Cause = "schemas-hidden" // the source hides schemas from the link's user
+	SchemasUnread mirrorsource.Cause = "schemas-unread"
+	SchemasHidden mirrorsource.Cause = "schemas-hidden" // the source hides schemas from the link's user
 	// SchemasRefused means that a schema id has another meaning locally, or that its schema uses a rule set or a
 	// context, or is invalid.
-	SchemasRefused source.Cause = "schemas-refused"
+	SchemasRefused mirrorsource.Cause = "schemas-refused"
 	// SubjectsDiffer means that a subject has other versions locally. The schema ids were still copied.
-	SubjectsDiffer source.Cause = "subjects-differ"
+	SubjectsDiffer mirrorsource.Cause = "subjects-differ"
 )
 
 // RegistryState says whether a link has a schema registry to copy from.
@@ -46,11 +46,11 @@ type Schemas struct {
 	// Failing is how long schema copies have been failing with SchemasUnread.
 	Failing time.Duration `json:"failing_ns,omitzero"`
 	// Problems holds the first few problems of each cause, in the order in which the causes are declared.
-	Problems []source.Error `json:"troubles,omitzero"`
+	Problems []mirrorsource.Error `json:"troubles,omitzero"`
 }
 
 // Gap returns the first problem because of which a schema id may be missing locally, or nil.
-func (s Schemas) Gap() *source.Error {
+func (s Schemas) Gap() *mirrorsource.Error {
 	if len(s.Problems) == 0 || !IsSchemaGap(s.Problems[0].Cause) {
 		return nil
 	}
@@ -58,6 +58,6 @@ func (s Schemas) Gap() *source.Error {
 }
 
 // IsSchemaGap reports whether a problem with the cause c may leave a schema id missing locally.
-func IsSchemaGap(c source.Cause) bool {
+func IsSchemaGap(c mirrorsource.Cause) bool {
 	return c == SchemasUnread || c == SchemasHidden || c == SchemasRefused
 }

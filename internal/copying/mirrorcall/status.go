@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -34,7 +34,7 @@ type Progress struct {
 	Leader    kafka.BrokerID       `json:"leader"`
 	Epoch     kafka.LeaderEpoch    `json:"epoch"`
 	State     State                `json:"state"`
-	Problem   *source.Error        `json:"trouble,omitzero"`
+	Problem   *mirrorsource.Error  `json:"trouble,omitzero"`
 	// Stopped is how long the partition has not been copying. It is 0 while the partition is copying.
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
 	// Resumed is how long the partition has been copying without interruption. An older broker reports 0.
@@ -87,14 +87,14 @@ type Note struct {
 	Topic     string               `json:"topic,omitzero"`
 	Partition kafka.PartitionIndex `json:"partition"` // -1 if the note is about a whole topic or a group
 	Group     string               `json:"group,omitzero"`
-	source.Error
+	mirrorsource.Error
 }
 
 // These causes explain why a standby lacks data although its link is healthy. The next finished sync round clears
 // them.
 const (
-	FirstCopy   source.Cause = "first-copy"   // the topic is newly mirrored, or has reappeared at the source
-	DeletedHere source.Cause = "deleted-here" // a mirror or a group's offsets were deleted locally
+	FirstCopy   mirrorsource.Cause = "first-copy"   // the topic is newly mirrored, or has reappeared at the source
+	DeletedHere mirrorsource.Cause = "deleted-here" // a mirror or a group's offsets were deleted locally
 )
 
 // Resource returns the display name of the topic, partition or group that the note is about.
@@ -109,14 +109,14 @@ func (n Note) Resource() string {
 }
 
 // Crowded is the cause of a note about a partition that a standby trimmed early because a disk was nearly full.
-const Crowded source.Cause = "crowded"
+const Crowded mirrorsource.Cause = "crowded"
 
 // Limited is the cause of a note about a committed offset that a sync round has lowered to the end of the mirror
 // partition.
-const Limited source.Cause = "limited"
+const Limited mirrorsource.Cause = "limited"
 
 // SettingsDiffer is the cause of a note about a group whose local settings differ from its settings at the source.
-const SettingsDiffer source.Cause = "group-settings"
+const SettingsDiffer mirrorsource.Cause = "group-settings"
 
 // Omitted is a topic, partition or group that the last sync round of a standby did not copy completely.
 type Omitted struct {
@@ -143,8 +143,8 @@ const WidestKept = 24 * time.Hour
 // ControllerStatus is what the active controller knows about a link.
 type ControllerStatus struct {
 	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
-	PollAge time.Duration `json:"looked_ns"`
-	Problem *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
+	PollAge time.Duration       `json:"looked_ns"`
+	Problem *mirrorsource.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
 	// Listed holds the topics that the controller cannot follow, and whatever the last sync round of a standby left
 	// out.
 	Listed []Note `json:"listed,omitzero"`
@@ -161,7 +161,7 @@ type ControllerStatus struct {
 	Uncompared int `json:"uncompared,omitzero"`
 	// UncomparedFor is the first error that prevented a comparison, or nil if the partitions are only waiting for
 	// their turn.
-	UncomparedFor *source.Error `json:"uncompared_for,omitzero"`
+	UncomparedFor *mirrorsource.Error `json:"uncompared_for,omitzero"`
 	// Widest is the largest replication lag (RPO) that a sync round of this controller has caught up with in the
 	// last WidestKept. It is 0 if there was none, or if the feature level stores loss ranges instead.
 	Widest time.Duration `json:"widest_ns,omitzero"`

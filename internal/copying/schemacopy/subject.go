@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/protocol/formats"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/schemaformats"
 )
 
 // apiSchema is a schema as Confluent's API represents it.
@@ -158,7 +158,7 @@ func (ask Registry) readSettings(ctx context.Context, l *subjectListing) error {
 	l.unsupported, l.settings = "", schema.Settings{Mode: mode.Mode,
 		Config: schema.Config{Level: schema.Level(level), Policy: schema.Policy(policy), Normalize: config["normalize"] == true}}
 	for _, key := range slices.Backward(unsupportedSettings) {
-		if value := config[key]; !formats.IsEmpty(value) && value != "" {
+		if value := config[key]; !schemaformats.IsEmpty(value) && value != "" {
 			l.unsupported = key
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"holdfast/internal/protocol/formats"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/schemaformats"
 )
 
 // BytesMax limits the schema bytes read from another registry. It is twice what a Holdfast registry can hold.
@@ -195,7 +195,7 @@ func (r *Snapshot) addSubject(l *subjectListing, known map[schema.ID]apiSchema, 
 // cannot. A second, different schema for the same id is added too, so that seal rejects both.
 func (r *Snapshot) addSchema(t apiSchema, subject string, known map[schema.ID]apiSchema) bool {
 	first, isKnown := known[t.ID]
-	if known[t.ID] = t; !formats.IsEmpty(t.RuleSet) {
+	if known[t.ID] = t; !schemaformats.IsEmpty(t.RuleSet) {
 		r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: t.ID, Subject: subject,
 			Text: fmt.Sprintf("id %d and its subject %q are not taken: it has a rule set", t.ID, subject)})
 		return false
@@ -262,7 +262,7 @@ func (w *walker) tryID(ctx context.Context, raw *Snapshot, id schema.ID) (isFoun
 // seal parses and checksums the schemas of a raw snapshot, and drops every subject that has an obstacle. With a
 // subject that lacked its newest version or its rules, producers would write different data.
 func (w *walker) seal(raw *Snapshot) *Snapshot {
-	bundle, obstacles := formats.SealIncremental(raw.Bundle, w.stillSealed(raw))
+	bundle, obstacles := schemaformats.SealIncremental(raw.Bundle, w.stillSealed(raw))
 	refused := map[string]bool{}
 	for _, o := range raw.Obstacles {
 		refused[o.Subject] = true

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 func wantFigures(t *testing.T, s Stage, want string) {
@@ -24,23 +24,23 @@ func wantFigures(t *testing.T, s Stage, want string) {
 }
 
 func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
-	row := func(w signs.Writer, kind signs.Kind, authorized bool, n int64) signs.Producer {
-		return signs.Producer{Activity: signs.Activity{Writer: w},
-			Signs: []signs.Evidence{{Cause: signs.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
+	row := func(w drop.Writer, kind drop.Kind, authorized bool, n int64) drop.Producer {
+		return drop.Producer{Activity: drop.Activity{Writer: w},
+			Signs: []drop.Evidence{{Cause: drop.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
 	}
-	report := signs.Report{Producers: []signs.Producer{
-		row(signs.Writer{Topic: "t", User: "a", ClientID: "shop"}, signs.Refused, true, 1),
-		row(signs.Writer{User: "a", ClientID: "shop"}, signs.Reported, true, 2),
-		row(signs.Writer{User: "b", ClientID: "shop"}, signs.Reported, true, 4),
-		row(signs.Writer{User: "c", Others: true}, signs.Lost, true, 8),
-		row(signs.Writer{Topic: "t", User: "d"}, signs.Refused, false, 16),
+	report := drop.Report{Producers: []drop.Producer{
+		row(drop.Writer{Topic: "t", User: "a", ClientID: "shop"}, drop.Refused, true, 1),
+		row(drop.Writer{User: "a", ClientID: "shop"}, drop.Reported, true, 2),
+		row(drop.Writer{User: "b", ClientID: "shop"}, drop.Reported, true, 4),
+		row(drop.Writer{User: "c", Others: true}, drop.Lost, true, 8),
+		row(drop.Writer{Topic: "t", User: "d"}, drop.Refused, false, 16),
 	}}
-	stages := producerStages("t", queryResult[signs.Report]{value: report})
+	stages := producerStages("t", queryResult[drop.Report]{value: report})
 	wantFigures(t, stages[0], "lost 0 records, refused 1 record, given-up 0 records, reported 0 records")
 	wantFigures(t, stages[1], "lost 8 records, reported 2 records")
 	wantFigures(t, stages[2], "refused 16 records")
-	report.Flaws = []signs.ReportProblem{{Broker: 2, Cause: signs.Silent}}
-	wantFigures(t, producerStages("t", queryResult[signs.Report]{value: report})[0],
+	report.Flaws = []drop.ReportProblem{{Broker: 2, Cause: drop.Silent}}
+	wantFigures(t, producerStages("t", queryResult[drop.Report]{value: report})[0],
 		"lost unknown, refused at least 1 record, given-up unknown, reported unknown")
 }
 
@@ -56,7 +56,7 @@ func TestLog_ALossThatNamesTooFewPartitionsMayBeOfTheTopic(t *testing.T) {
 }
 
 func TestBackup_VouchesForNoDamagedPointAndNoCutLog(t *testing.T) {
-	b := queryResult[backup]{value: backup{hasArchive: true, partitions: []catalog.Partition{{To: 10}}}}
+	b := queryResult[backup]{value: backup{hasArchive: true, partitions: []archive.Partition{{To: 10}}}}
 	wantFigures(t, backupStage([]lag.PartitionLag{{Start: 12, End: 15}}, b), "copied 10 offsets, not-copied 3 offsets")
 	wantFigures(t, backupStage([]lag.PartitionLag{{End: 8}}, b), "copied 10 offsets, not-copied unknown")
 	b.value.proof = &archivecall.PointHealth{Verdict: archivecall.VerdictDamaged}

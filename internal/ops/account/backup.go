@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/restore"
@@ -18,8 +18,8 @@ import (
 // backup describes what the newest restore point contains of a topic.
 type backup struct {
 	hasArchive bool
-	point      *catalog.Head // Nil if there is no restore point, or if it is unknown.
-	partitions []catalog.Partition
+	point      *archive.Head // Nil if there is no restore point, or if it is unknown.
+	partitions []archive.Partition
 	proof      *archivecall.PointHealth
 }
 
@@ -31,7 +31,7 @@ func (s Source) fetchBackup(ctx context.Context, t topic) (backup, error) {
 	if err != nil || !b.hasArchive {
 		return b, err
 	}
-	call := archivecall.Call{Kind: archivecall.Show, Topics: []string{t.name}, Choice: archivecall.Choice{TopicID: catalog.TopicID(t.id)}}
+	call := archivecall.Call{Kind: archivecall.Show, Topics: []string{t.name}, Choice: archivecall.Choice{TopicID: archive.TopicID(t.id)}}
 	// Name the restore point, or the broker would search every restore point for a topic that is new.
 	if status.Watch != nil && status.Watch.Newest != nil {
 		b.point, call.Choice.Point = status.Watch.Newest, status.Watch.Newest.Point

@@ -5,19 +5,19 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
-var evidenceBasis = map[signs.Kind]string{
-	signs.Lost:       "sent with acks=0, and refused",
-	signs.Refused:    "refused for good; the program was told",
-	signs.NotRetried: "refused for now, and never sent again",
-	signs.Reported:   "the clients' own count; only Java's client reports",
+var evidenceBasis = map[drop.Kind]string{
+	drop.Lost:       "sent with acks=0, and refused",
+	drop.Refused:    "refused for good; the program was told",
+	drop.NotRetried: "refused for now, and never sent again",
+	drop.Reported:   "the clients' own count; only Java's client reports",
 }
 
 // producerStages returns the stages that count records dropped by producers. The first stage is for this topic. The
 // stages for an unknown topic and for unauthorized users are omitted if they are empty.
-func producerStages(topic string, report queryResult[signs.Report]) []Stage {
+func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 	own, isPartial := Stage{Kind: Producers}, report.err != nil
 	if isPartial {
 		own.noteUnknown("what producers have dropped: %v", report.err)
@@ -25,7 +25,7 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 	own.note("signs go by the topic's name; accepted and expired ones, and the buffer of a killed client, are not counted")
 	for _, problem := range report.value.Flaws {
 		own.noteUnknown("%s", problem.String())
-		isPartial = isPartial || problem.Cause != signs.Unsaved
+		isPartial = isPartial || problem.Cause != drop.Unsaved
 	}
 	off := report.value.TelemetryOff
 	if len(off) > 0 {
@@ -39,9 +39,9 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 	for i := range stages {
 		s := &stages[i]
 		totals := s.noteEvidence(rows)
-		for _, kind := range signs.Kinds() {
+		for _, kind := range drop.Kinds() {
 			if s.Kind == Producers || totals[kind] > 0 {
-				n := sum{known: totals[kind], isPartial: isPartial || kind == signs.Reported && len(off) > 0}
+				n := sum{known: totals[kind], isPartial: isPartial || kind == drop.Reported && len(off) > 0}
 				s.add(Outcome(kind), n, Records, evidenceBasis[kind])
 			}
 		}
@@ -49,7 +49,7 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 	waiting, unknown := sum{isPartial: isPartial}, sum{isPartial: isPartial}
 	for _, p := range rows {
 		if p.Topic == topic {
-			waiting.known, unknown.known = signs.Sum(waiting.known, p.Waiting), signs.Sum(unknown.known, p.Unknown)
+			waiting.known, unknown.known = drop.Sum(waiting.known, p.Waiting), drop.Sum(unknown.known, p.Unknown)
 		}
 	}
 	stages[0].addIfAny(AwaitingRetry, waiting, Records, "refused for now; the client may still send them again")
@@ -59,18 +59,18 @@ func producerStages(topic string, report queryResult[signs.Report]) []Stage {
 
 // producersOfTopic returns the producers of the topic. It includes a row whose topic is unknown only if the same
 // client also writes to this topic, or if the row aggregates many clients.
-func producersOfTopic(topic string, all []signs.Producer) []signs.Producer {
-	seen := map[signs.Writer]bool{}
+func producersOfTopic(topic string, all []drop.Producer) []drop.Producer {
+	seen := map[drop.Writer]bool{}
 	for _, p := range all {
 		seen[p.Writer] = true
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(p signs.Producer) bool {
-		mayWriteHere := p.Others || seen[signs.Writer{Topic: topic, User: p.User, ClientID: p.ClientID}]
+	return slices.DeleteFunc(slices.Clone(all), func(p drop.Producer) bool {
+		mayWriteHere := p.Others || seen[drop.Writer{Topic: topic, User: p.User, ClientID: p.ClientID}]
 		return p.Topic != topic && (p.Topic != "" || !mayWriteHere)
 	})
 }
 
-func stageOfEvidence(w signs.Writer, evidence signs.Evidence) Kind {
+func stageOfEvidence(w drop.Writer, evidence drop.Evidence) Kind {
 	switch {
 	case !evidence.Authorized:
 		return Unauthorized
@@ -82,14 +82,14 @@ func stageOfEvidence(w signs.Writer, evidence signs.Evidence) Kind {
 
 // noteEvidence adds a note for each producer with dropped records that belong to this stage, and returns the totals
 // by kind.
-func (s *Stage) noteEvidence(rows []signs.Producer) map[signs.Kind]int64 {
-	totals := map[signs.Kind]int64{}
+func (s *Stage) noteEvidence(rows []drop.Producer) map[drop.Kind]int64 {
+	totals := map[drop.Kind]int64{}
 	for _, p := range rows {
-		p.Signs = slices.DeleteFunc(slices.Clone(p.Signs), func(x signs.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
+		p.Signs = slices.DeleteFunc(slices.Clone(p.Signs), func(x drop.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
 		var parts []string
-		for _, kind := range signs.Kinds() {
+		for _, kind := range drop.Kinds() {
 			if n := p.Records(kind); n > 0 {
-				totals[kind] = signs.Sum(totals[kind], n)
+				totals[kind] = drop.Sum(totals[kind], n)
 				parts = append(parts, fmt.Sprintf("%d %s", n, kind.Words()))
 			}
 		}
@@ -100,7 +100,7 @@ func (s *Stage) noteEvidence(rows []signs.Producer) map[signs.Kind]int64 {
 	return totals
 }
 
-func writerText(w signs.Writer) string {
+func writerText(w drop.Writer) string {
 	text := fmt.Sprintf("client %q", w.ClientID)
 	if w.Others {
 		text = "other clients"

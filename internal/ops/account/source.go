@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // Source queries a cluster for the data of a topic's Account.
@@ -70,7 +70,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		return Account{}, fmt.Errorf("describe topic %q: %w", name, err)
 	}
 	var (
-		report  = queryResult[signs.Report]{err: errNoPermission}
+		report  = queryResult[drop.Report]{err: errNoPermission}
 		ledger  = queryResult[[]admin.Incident]{err: errNoPermission}
 		archive = queryResult[backup]{err: errNoPermission}
 		own     = queryResult[mirrorcall.Links]{err: errNoPermission}
@@ -79,7 +79,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		all     fanout.Group
 	)
 	if t.seesCluster {
-		all.Go(func() { report.set(ops.Producers(short, s.Conn, signs.Filter{Topic: &name})) })
+		all.Go(func() { report.set(ops.Producers(short, s.Conn, drop.Filter{Topic: &name})) })
 		all.Go(func() { ledger.set(s.fetchLedger(short)) })
 		all.Go(func() { archive.set(s.fetchBackup(short, t)) })
 		all.Go(func() { own.set(ops.Mirrors(short, s.Conn, "")) })

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/ops/display"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // Account counts a topic's records at each stage, in the order in which records pass through the stages.
@@ -151,7 +151,7 @@ const (
 )
 
 // Words returns the outcome as text for display.
-func (f Outcome) Words() string { return strings.ReplaceAll(signs.Kind(f).Words(), "-", " ") }
+func (f Outcome) Words() string { return strings.ReplaceAll(drop.Kind(f).Words(), "-", " ") }
 
 // Bound marks a count as a lower or an upper bound. It is empty for an exact count.
 type Bound string

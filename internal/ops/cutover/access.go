@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/rights"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -32,7 +32,7 @@ type grants struct {
 	denies      bool
 }
 
-func grantsOf(a source.Access) grants {
+func grantsOf(a mirrorsource.Access) grants {
 	g := grants{users: slices.Sorted(slices.Values(a.Users)), quotas: map[quota.Entity]map[string]float64{}}
 	for _, x := range a.ACLs {
 		r := access.Rule{Resource: access.Resource(x.Resource), Pattern: access.Pattern(x.Pattern), Name: x.Name,
@@ -75,7 +75,7 @@ func whyUnsupported(r access.Rule) string {
 	return ""
 }
 
-func (g *grants) addQuota(q source.Quota) {
+func (g *grants) addQuota(q mirrorsource.Quota) {
 	var e quota.Entity
 	isValid := true
 	for kind, name := range q.Entity {
@@ -144,7 +144,7 @@ func (l Link) grantsHere(ctx context.Context) (grants, error) {
 		return g, fmt.Errorf("list the users here: %w", err)
 	}
 	g.users = slices.Sorted(maps.Keys(users))
-	if g.rules, err = rights.FindACLs(ctx, l.Conn.Client, access.Everything()); err != nil {
+	if g.rules, err = accessadmin.FindACLs(ctx, l.Conn.Client, access.Everything()); err != nil {
 		return g, fmt.Errorf("list the ACLs here: %w", err)
 	}
 	slices.SortFunc(g.rules, access.Rule.Compare)
@@ -153,7 +153,7 @@ func (l Link) grantsHere(ctx context.Context) (grants, error) {
 		return g, fmt.Errorf("list the quotas here: %w", err)
 	}
 	for _, x := range quotas {
-		q := source.Quota{Entity: map[string]*string{}, Values: map[string]float64{}}
+		q := mirrorsource.Quota{Entity: map[string]*string{}, Values: map[string]float64{}}
 		for _, part := range x.Entity {
 			q.Entity[part.Type] = part.Name
 		}
@@ -201,7 +201,7 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 	}
 	g := grantsOf(a.Access)
 	x := Export{File: g.file(), Passwords: g.users, NotExported: g.unsupported, WidensAccess: g.denies}
-	for _, why := range []*source.Error{a.Access.UsersError, a.Access.QuotasError} {
+	for _, why := range []*mirrorsource.Error{a.Access.UsersError, a.Access.QuotasError} {
 		if why != nil {
 			x.NotExported = append(x.NotExported, why.Text)
 		}
@@ -215,7 +215,7 @@ func (g grants) file() (f AccessFile) {
 	users := map[string]*FileUser{}
 	userOf := func(name string) *FileUser {
 		if users[name] == nil {
-			users[name] = &FileUser{Name: rights.UserArgument(kafka.Principal("User:" + name))}
+			users[name] = &FileUser{Name: accessadmin.UserArgument(kafka.Principal("User:" + name))}
 			if strings.HasPrefix(name, "Group:") {
 				users[name].Name = "User:" + name
 			}
@@ -227,7 +227,7 @@ func (g grants) file() (f AccessFile) {
 	}
 	entries := map[access.Rule]map[string]any{} // keyed by the ACL without its operation
 	for _, r := range g.rules {
-		operation, permission := rights.ACLWord(r.Operation), rights.ACLWord(r.Permission)
+		operation, permission := accessadmin.ACLWord(r.Operation), accessadmin.ACLWord(r.Permission)
 		r.Operation = access.All
 		if entry := entries[r]; entry != nil {
 			entry[permission] = fmt.Sprint(entry[permission], ",", operation)
@@ -253,7 +253,7 @@ func (g grants) file() (f AccessFile) {
 
 func entryOf(r access.Rule, operation string) map[string]any {
 	name := access.Name{Pattern: r.Pattern, Text: r.Name}
-	entry := map[string]any{rights.ACLWord(r.Permission): operation, ruleFields[r.Resource]: name.String()}
+	entry := map[string]any{accessadmin.ACLWord(r.Permission): operation, ruleFields[r.Resource]: name.String()}
 	if r.Resource == access.Cluster {
 		entry["cluster"] = true
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
@@ -69,12 +69,12 @@ func (r *Report) conclude(about, format string, args ...any) {
 // addSourceError adds an error from the source to the report as a problem, and returns nil. Any other error is
 // returned unchanged.
 func (r *Report) addSourceError(about string, err error) error {
-	why, is := errors.AsType[*source.Error](err)
+	why, is := errors.AsType[*mirrorsource.Error](err)
 	if !is {
 		return err
 	}
 	f := Finding{Level: Problem, About: about, Text: why.Text}
-	if why.Cause != source.Failed {
+	if why.Cause != mirrorsource.Failed {
 		f.Fix = Fix(r.Link, why.Cause)
 	}
 	r.add(f)
@@ -165,7 +165,7 @@ func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 	for _, t := range plan.Topics {
 		partitions += t.Partitions
 		switch {
-		case t.Error != nil && t.Error.Cause == source.NameTaken:
+		case t.Error != nil && t.Error.Cause == mirrorsource.NameTaken:
 			taken = append(taken, t.Topic)
 		case t.Error != nil:
 			r.add(Finding{Level: Problem, About: "topics", Text: t.Error.Text, Names: []string{t.Topic}})
@@ -179,7 +179,7 @@ func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 			Fix: "The pattern is for whole names. The user needs DESCRIBE on the topics"})
 	}
 	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "these names are taken here", Names: taken,
-		Fix: Fix(r.Link, source.NameTaken)})
+		Fix: Fix(r.Link, mirrorsource.NameTaken)})
 	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "the link's user may not read these", Names: unread,
 		Fix: "Give it READ on them at the source"})
 	r.conclude("topics", "%d with %d partition(s) can be copied", len(plan.Topics), partitions)
@@ -248,14 +248,14 @@ const usualMetadataMax = 4096
 
 // checkGroups adds findings about the source's groups. `topics` must be sorted. `here` maps each local group to
 // whether it has members.
-func (r *Report) checkGroups(groups []source.Group, topics []string, here map[string]bool) {
+func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here map[string]bool) {
 	var hidden, split, taken, sharing, wordy, streams []string
 	moving, running := 0, 0
 	for _, g := range groups {
 		inside := 0
 		// The group has an offset in this topic, although an open transaction hides its value.
 		for _, topic := range g.Pending {
-			g.Commits = append(g.Commits, source.Commit{Topic: topic})
+			g.Commits = append(g.Commits, mirrorsource.Commit{Topic: topic})
 		}
 		for _, x := range g.Commits {
 			if _, chosen := slices.BinarySearch(topics, x.Topic); chosen {
@@ -271,7 +271,7 @@ func (r *Report) checkGroups(groups []source.Group, topics []string, here map[st
 		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.ShareMemberTopics, func(topic string) bool { return slices.Contains(topics, topic) }) {
 			sharing = append(sharing, g.Name)
 		}
-		if slices.ContainsFunc(g.Commits, func(x source.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {
+		if slices.ContainsFunc(g.Commits, func(x mirrorsource.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {
 			wordy = append(wordy, g.Name)
 		}
 		if inside == 0 {
@@ -300,13 +300,13 @@ func (r *Report) checkGroups(groups []source.Group, topics []string, here map[st
 		Names: taken})
 }
 
-func (r *Report) checkAccess(told source.Access, here grants) {
+func (r *Report) checkAccess(told mirrorsource.Access, here grants) {
 	there := grantsOf(told)
 	users, rules, quotas := there.without(here)
 	file := fmt.Sprintf("`%s` prints a file for `holdfast user apply`", shell.Holdfast("mirror check", r.Link).With("--print-access"))
 	for _, part := range []struct {
 		about, cure string
-		untold      *source.Error
+		untold      *mirrorsource.Error
 		missing     []string
 		level       Level
 	}{

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 func TestCheck_NamesWhatCannotMove(t *testing.T) {
@@ -13,10 +13,10 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 	topics := []string{"new", "old"}
 	r.checkSettings(topics, map[string]map[string]string{
 		"new": {"message.format.version": "0.11.0-IV2"}, "old": {"message.format.version": "0.10.2-IV0"}})
-	r.checkGroups([]source.Group{
+	r.checkGroups([]mirrorsource.Group{
 		{Name: "elsewhere", Members: 1, ShareMemberTopics: []string{"other"}},
 		{Name: "workers", Members: 1, ShareMemberTopics: []string{"new"}},
-		{Name: "wordy", Commits: []source.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
+		{Name: "wordy", Commits: []mirrorsource.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
 	}, topics, nil)
 	for text, want := range map[string]string{"before Kafka 0.11": "old", "share groups": "workers", "metadata": "wordy"} {
 		if !slices.ContainsFunc(r.Findings, func(f Finding) bool {
@@ -29,8 +29,8 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 
 func TestCheck_NamesStreamsGroupsAndIsNotMisledByABusyOne(t *testing.T) {
 	var r Report
-	r.checkGroups([]source.Group{{Name: "busy", Pending: []string{"t"}, Error: &source.Error{}},
-		{Name: "words", Streams: true, Commits: []source.Commit{{Topic: "t"}}}}, []string{"t"}, nil)
+	r.checkGroups([]mirrorsource.Group{{Name: "busy", Pending: []string{"t"}, Error: &mirrorsource.Error{}},
+		{Name: "words", Streams: true, Commits: []mirrorsource.Commit{{Topic: "t"}}}}, []string{"t"}, nil)
 	if len(r.Findings) != 1 || r.Findings[0].Fix != StreamsFix || r.Findings[0].Names[0] != "words" {
 		t.Errorf("%+v", r.Findings)
 	}

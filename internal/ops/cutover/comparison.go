@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -63,7 +63,7 @@ type Comparison struct {
 	First       []Difference `json:"first_differences,omitzero"`
 	Removed     []Removal    `json:"removed,omitzero"`
 	// Unfinished is the reason why not all offsets were compared, or nil.
-	Unfinished *source.Error `json:"unfinished,omitzero"`
+	Unfinished *mirrorsource.Error `json:"unfinished,omitzero"`
 }
 
 // differencesShown is the maximum length of Comparison.First.
@@ -107,7 +107,7 @@ type comparisonPass struct {
 
 // compareDigests compares the digests that both clusters returned from the offset `from` on, and returns the offset
 // at which to continue. The result equals `from` if one cluster returned nothing.
-func (t *comparisonPass) compareDigests(from kafka.Offset, here, there convert.DigestRange) kafka.Offset {
+func (t *comparisonPass) compareDigests(from kafka.Offset, here, there mirror.DigestRange) kafka.Offset {
 	if t.keys != nil && t.isWhole {
 		here.From = min(here.From, there.From)
 	}
@@ -115,7 +115,7 @@ func (t *comparisonPass) compareDigests(from kafka.Offset, here, there convert.D
 		t.floor = start
 		t.into.removed(Removal{From: min(here.From, there.From), To: min(start, t.into.To), AtSource: there.From > here.From})
 	}
-	for x, y := range convert.Pairs(here, there) {
+	for x, y := range mirror.Pairs(here, there) {
 		if t.keys != nil {
 			t.keys.note(x, y)
 		}
@@ -152,14 +152,14 @@ func newKeyTable(first uint64, most int) *keyTable {
 	return &keyTable{first: first, last: math.MaxUint64, most: most, newest: map[uint64]newest{}}
 }
 
-func valueAt(d *convert.Digest) kafka.Offset {
+func valueAt(d *mirror.Digest) kafka.Offset {
 	if d.Tombstone {
 		return kafka.NoOffset
 	}
 	return d.Offset
 }
 
-func (k *keyTable) note(here, there *convert.Digest) {
+func (k *keyTable) note(here, there *mirror.Digest) {
 	if here != nil {
 		k.update(here.Key, func(n *newest) { n.here = valueAt(here) })
 	}
@@ -211,7 +211,7 @@ func (t *comparisonPass) dropEqualKeys() (suspects bool) {
 
 // dropRewritten removes the keys that were written again after the compared range, because compaction may have
 // removed their values inside that range.
-func (k *keyTable) dropRewritten(later convert.DigestRange) {
+func (k *keyTable) dropRewritten(later mirror.DigestRange) {
 	for _, d := range later.Records {
 		delete(k.newest, d.Key)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
@@ -15,13 +15,13 @@ import (
 // log is one side. It answers with so many records at once.
 type log struct {
 	start   kafka.Offset
-	records []convert.Digest
+	records []mirror.Digest
 	atOnce  int
 }
 
-func (l log) side(from, to kafka.Offset) convert.DigestRange {
+func (l log) side(from, to kafka.Offset) mirror.DigestRange {
 	from = max(from, l.start)
-	s := convert.DigestRange{From: from, To: from}
+	s := mirror.DigestRange{From: from, To: from}
 	for _, d := range l.records {
 		if d.Offset < from {
 			continue
@@ -38,7 +38,7 @@ func (l log) side(from, to kafka.Offset) convert.DigestRange {
 }
 
 func (l log) without(offsets ...kafka.Offset) log {
-	l.records = slices.DeleteFunc(slices.Clone(l.records), func(d convert.Digest) bool { return slices.Contains(offsets, d.Offset) })
+	l.records = slices.DeleteFunc(slices.Clone(l.records), func(d mirror.Digest) bool { return slices.Contains(offsets, d.Offset) })
 	return l
 }
 
@@ -46,7 +46,7 @@ func (l log) without(offsets ...kafka.Offset) log {
 func logOf(letters string) log {
 	l := log{atOnce: 2}
 	for i, letter := range letters {
-		l.records = append(l.records, convert.Digest{Offset: kafka.Offset(i), Key: uint64(letter|0x20) * 0x9e3779b97f4a7c15,
+		l.records = append(l.records, mirror.Digest{Offset: kafka.Offset(i), Key: uint64(letter|0x20) * 0x9e3779b97f4a7c15,
 			Sum: uint64(i), Tombstone: letter < 'a'})
 	}
 	return l
@@ -58,7 +58,7 @@ type logs struct {
 	passes      int
 }
 
-func (l *logs) digests(_ context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error) {
+func (l *logs) digests(_ context.Context, from, to kafka.Offset) (here, there mirror.DigestRange, _ error) {
 	if from == 0 {
 		l.passes++
 	}
@@ -171,7 +171,7 @@ type newLeader struct {
 	knows kafka.Offset
 }
 
-func (l *newLeader) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, err error) {
+func (l *newLeader) digests(ctx context.Context, from, to kafka.Offset) (here, there mirror.DigestRange, err error) {
 	_, there, err = l.logs.digests(ctx, from, to)
 	if there.To > there.From {
 		to = there.To

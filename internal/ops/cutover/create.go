@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
@@ -28,13 +28,13 @@ const (
 
 // PlannedMirror is the entry for one source topic in a CopyPlan.
 type PlannedMirror struct {
-	Topic      string        `json:"topic"`
-	Result     TopicResult   `json:"result"`
-	Partitions int           `json:"partitions"`
-	Replicas   int           `json:"replicas,omitzero"`
-	Bytes      int64         `json:"bytes"` // size of one replica at the source, or NotKnown
-	Warning    string        `json:"warning,omitzero"`
-	Error      *source.Error `json:"error,omitzero"`
+	Topic      string              `json:"topic"`
+	Result     TopicResult         `json:"result"`
+	Partitions int                 `json:"partitions"`
+	Replicas   int                 `json:"replicas,omitzero"`
+	Bytes      int64               `json:"bytes"` // size of one replica at the source, or NotKnown
+	Warning    string              `json:"warning,omitzero"`
+	Error      *mirrorsource.Error `json:"error,omitzero"`
 }
 
 // CreateRequest holds the options for creating mirrors or a standby.
@@ -64,7 +64,7 @@ type CopyPlan struct {
 	// Groups holds the committed offsets that groups inherit from deleted mirrors of these topics.
 	Groups []GroupMigration `json:"groups,omitzero"`
 
-	cluster     source.Cluster
+	cluster     mirrorsource.Cluster
 	status      mirrorcall.Status
 	inheritable []mirrorcall.GroupOffset // the offsets in deleted mirrors from which Groups was computed
 }
@@ -139,7 +139,7 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 
 // planOf builds a plan from the controller's dry-run results. It also returns how many more bytes all replicas
 // together will need.
-func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result,
+func planOf(cluster mirrorsource.Cluster, status mirrorcall.Status, results []mirrorcall.Result,
 	sizes map[string]int64) (p CopyPlan, needed int64) {
 	p = CopyPlan{Source: cluster.ID, Topics: []PlannedMirror{}, Pattern: status.Pattern, cluster: cluster, status: status}
 	here := map[string]mirrorcall.Topic{}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // Among returns the link's topics that the selector matches, sorted by name.
@@ -26,10 +26,10 @@ func isClosed(t mirrorcall.Topic) bool { return t.Failback.IsClosed() }
 
 // closedError returns the error for a migration step on a topic that a running or finished failback has closed for
 // writes.
-func closedError(t mirrorcall.Topic) *source.Error {
+func closedError(t mirrorcall.Topic) *mirrorsource.Error {
 	if t.Failback.Phase == mirrorcall.FailingBack {
-		return source.Errorf(source.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
+		return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
 	}
-	return source.Errorf(source.Refused, "topic %s is closed here, and has gone back to the source; delete it, keep it under another "+
+	return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here, and has gone back to the source; delete it, keep it under another "+
 		"name with `holdfast topic undelete --as`, and copy it anew", t.Name)
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
@@ -29,7 +29,7 @@ func (l Link) groupOffsets(ctx context.Context, topics []string) ([]mirrorcall.G
 // migration for the group and returns that.
 func migrationFor(moves *[]GroupMigration, group string) *GroupMigration {
 	if n := len(*moves); n == 0 || (*moves)[n-1].Group != group {
-		*moves = append(*moves, GroupMigration{Group: group, Offsets: []source.Commit{}})
+		*moves = append(*moves, GroupMigration{Group: group, Offsets: []mirrorsource.Commit{}})
 	}
 	return &(*moves)[len(*moves)-1]
 }
@@ -46,10 +46,10 @@ func (l Link) offsetsInDeleted(ctx context.Context, status mirrorcall.Status, to
 
 // stillAtSource keeps the committed offsets whose topic and partition the source still has. The offsets mean
 // nothing in a recreated topic with the same name.
-func stillAtSource(positions []mirrorcall.GroupOffset, cluster source.Cluster) []mirrorcall.GroupOffset {
+func stillAtSource(positions []mirrorcall.GroupOffset, cluster mirrorsource.Cluster) []mirrorcall.GroupOffset {
 	return slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool {
 		t, gone := cluster.Find("", p.Topic, p.SourceID)
-		return gone != nil && (gone.Cause == source.Missing || gone.Cause == source.Recreated) ||
+		return gone != nil && (gone.Cause == mirrorsource.Missing || gone.Cause == mirrorsource.Recreated) ||
 			gone == nil && int(p.Partition) >= len(t.Partitions)
 	})
 }
@@ -70,13 +70,13 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	if err != nil {
 		return err
 	}
-	refused := map[string]*source.Error{}
+	refused := map[string]*mirrorsource.Error{}
 	for _, p := range left {
 		if active[p.Group] {
-			refused[p.Topic] = source.Errorf(source.HasMembers, "group %s has offsets in the deleted copy, and members; stop them, "+
+			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers, "group %s has offsets in the deleted copy, and members; stop them, "+
 				"so that it keeps its offsets in the new one", p.Group)
 		} else if min(there.starts.Of(p.Topic, p.Partition), there.ends.Of(p.Topic, p.Partition)) == kafka.NoOffset {
-			refused[p.Topic] = source.Errorf(source.NoLeader, "the source does not tell the end of partition %d, which the offset of "+
+			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell the end of partition %d, which the offset of "+
 				"group %s needs; start its brokers", p.Partition, p.Group)
 		}
 	}
@@ -101,7 +101,7 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 		return err
 	}
 	if !slices.EqualFunc(plan.Groups, inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable)), func(planned, now GroupMigration) bool {
-		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b source.Commit) bool { return a.Offset <= b.Offset })
+		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b mirrorsource.Commit) bool { return a.Offset <= b.Offset })
 	}) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
 			"%s. Run the command again.", done)
@@ -169,7 +169,7 @@ func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histor
 func (l Link) uninherited(ctx context.Context, status mirrorcall.Status, topics []mirrorcall.Topic) (list []Obstacle) {
 	left, err := l.offsetsInDeleted(ctx, status, namesOf(topics))
 	if err != nil {
-		return []Obstacle{obstacle(source.Failed, "", "it is not known which offsets deleted mirrors hold: %v", err)}
+		return []Obstacle{obstacle(mirrorsource.Failed, "", "it is not known which offsets deleted mirrors hold: %v", err)}
 	}
 	here := topicSetOf(topics)
 	for _, p := range left {
@@ -211,7 +211,7 @@ func (l Link) Leads(ctx context.Context, topics TopicSelector) ([]Lead, error) {
 	here := topicSetOf(status.Topics)
 	all = slices.DeleteFunc(all, func(p mirrorcall.GroupOffset) bool {
 		t := here[p.Topic]
-		return !topics.has(p.Topic, source.Topic{}) || !p.Deleted && (!t.IsCopying() || t.Phase == standbyPhase)
+		return !topics.has(p.Topic, mirrorsource.Topic{}) || !p.Deleted && (!t.IsCopying() || t.Phase == standbyPhase)
 	})
 	if len(all) == 0 {
 		return []Lead{}, nil

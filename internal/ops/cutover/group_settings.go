@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // copyGroupSettings gives the migrated groups the source's settings that they lack locally. If the call fails, the
@@ -25,7 +25,7 @@ func (l Link) copyGroupSettings(ctx context.Context, moves []GroupMigration, cal
 	for _, m := range moves {
 		if m.Share {
 			settled = append(settled, mirrorcall.SettingsResult{Group: m.Group,
-				NotCopied: []source.Error{*source.Errorf(source.Failed, "its settings and subscriptions are not copied: %v", err)}})
+				NotCopied: []mirrorsource.Error{*mirrorsource.Errorf(mirrorsource.Failed, "its settings and subscriptions are not copied: %v", err)}})
 		}
 	}
 	return settled
@@ -42,7 +42,7 @@ func (l Link) attachGroupSettings(ctx context.Context, moves []GroupMigration, d
 
 func uncopiedGroupSettings(status mirrorcall.Status) (list []mirrorcall.SettingsResult) {
 	for _, n := range status.SettingsDiffer {
-		list = append(list, mirrorcall.SettingsResult{Group: n.Group, NotCopied: []source.Error{n.Error}})
+		list = append(list, mirrorcall.SettingsResult{Group: n.Group, NotCopied: []mirrorsource.Error{n.Error}})
 	}
 	return list
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -23,10 +23,10 @@ type GroupMigration struct {
 	Group string `json:"group"`
 	// Offsets holds the offsets to commit. An offset is skipped if the group already has the same or a higher one
 	// locally. Raised counts the offsets that are not skipped.
-	Offsets []source.Commit `json:"offsets"`
-	Raised  int             `json:"raised"`
+	Offsets []mirrorsource.Commit `json:"offsets"`
+	Raised  int                   `json:"raised"`
 	// Higher holds the group's local offsets that are already higher than the source's, and are kept.
-	Higher []source.Commit `json:"higher,omitzero"`
+	Higher []mirrorsource.Commit `json:"higher,omitzero"`
 	// Left names the topics in which the group has offsets at the source, but that are not mirrored.
 	Left []string `json:"left,omitzero"`
 	// Changes lists every offset that is adjusted or dropped instead of being copied unchanged.
@@ -35,9 +35,9 @@ type GroupMigration struct {
 	// promotion, where PromotionPlan.Settings holds the results.
 	Settings *mirrorcall.SettingsResult `json:"settings,omitzero"`
 	// Streams is true if the group is a streams group at the source. It becomes a consumer group in this cluster.
-	Streams bool          `json:"streams,omitzero"`
-	Share   bool          `json:"share,omitzero"`
-	Error   *source.Error `json:"error,omitzero"`
+	Streams bool                `json:"streams,omitzero"`
+	Share   bool                `json:"share,omitzero"`
+	Error   *mirrorsource.Error `json:"error,omitzero"`
 }
 
 // ChangeKind says how a committed offset is adjusted during a migration.
@@ -83,16 +83,16 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s: %s", at(c.Topic, c.Partition), fmt.Sprintf(changeTexts[c.Kind], c.From, c.To))
 }
 
-func changeOf(kind ChangeKind, x source.Commit, to kafka.Offset) Change {
+func changeOf(kind ChangeKind, x mirrorsource.Commit, to kafka.Offset) Change {
 	return Change{Kind: kind, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: to}
 }
 
 // StreamsFix is the advice for migrating a streams group, a group type that Holdfast does not support.
 const StreamsFix = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
-func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
+func byName(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) }
 
-func byPartition(a, b source.Commit) int {
+func byPartition(a, b mirrorsource.Commit) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
@@ -108,8 +108,8 @@ func topicSetOf(topics []mirrorcall.Topic) topicSet {
 }
 
 // commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
-func (c topicSet) commitsOf(g source.Group) []source.Commit {
-	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x source.Commit) bool { return c[x.Topic].Name == "" })
+func (c topicSet) commitsOf(g mirrorsource.Group) []mirrorsource.Commit {
+	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x mirrorsource.Commit) bool { return c[x.Topic].Name == "" })
 	slices.SortFunc(commits, byPartition)
 	return commits
 }
@@ -120,7 +120,7 @@ func (c topicSet) among(names []string) []string {
 }
 
 // topicsOf returns all topics in which a group has committed or pending offsets, or to which its members subscribe.
-func topicsOf(g source.Group) []string {
+func topicsOf(g mirrorsource.Group) []string {
 	names := slices.Concat(g.Pending, g.Subscribed, g.ShareMemberTopics)
 	for _, x := range g.Commits {
 		names = append(names, x.Topic)
@@ -130,10 +130,10 @@ func topicsOf(g source.Group) []string {
 
 // unknown returns why a group's offsets in the set's topics are unknown, or nil if they are known. Offsets that are
 // pending in other topics do not matter.
-func (c topicSet) unknown(g source.Group) *source.Error {
+func (c topicSet) unknown(g mirrorsource.Group) *mirrorsource.Error {
 	switch pending := c.among(g.Pending); {
 	case len(pending) > 0:
-		return source.Errorf(mirrored.OpenTransaction, "an open transaction at the source has offsets of it in %s", pending[0])
+		return mirrorsource.Errorf(mirrorstatus.OpenTransaction, "an open transaction at the source has offsets of it in %s", pending[0])
 	case len(g.Pending) > 0:
 		return nil
 	}
@@ -142,7 +142,7 @@ func (c topicSet) unknown(g source.Group) *source.Error {
 
 // areReadBy reports whether members of a consumer group may be reading the set's topics. The members' subscriptions
 // decide if they are known, because committed offsets may be long outdated.
-func (c topicSet) areReadBy(g source.Group) bool {
+func (c topicSet) areReadBy(g mirrorsource.Group) bool {
 	if len(g.Subscribed) > 0 {
 		return len(c.among(g.Subscribed)) > 0
 	}
@@ -151,7 +151,7 @@ func (c topicSet) areReadBy(g source.Group) bool {
 
 // end returns the local offset at which the records copied from the source end in x's partition, or NoOffset. After
 // a promotion, higher offsets hold other records than at the source.
-func (c topicSet) end(x source.Commit) kafka.Offset {
+func (c topicSet) end(x mirrorsource.Commit) kafka.Offset {
 	switch t := c[x.Topic]; {
 	case x.Partition < 0:
 	case int(x.Partition) < len(t.Partitions):
@@ -164,8 +164,8 @@ func (c topicSet) end(x source.Commit) kafka.Offset {
 
 // migrationOf plans a group's migration. It caps each offset at the end of the copied records, because a higher
 // offset would be out of range and reset the consumer.
-func (c topicSet) migrationOf(g source.Group) GroupMigration {
-	m := GroupMigration{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
+func (c topicSet) migrationOf(g mirrorsource.Group) GroupMigration {
+	m := GroupMigration{Group: g.Name, Offsets: []mirrorsource.Commit{}, Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range c.commitsOf(g) {
 		switch end := c.end(x); {
 		case end == kafka.NoOffset:
@@ -189,16 +189,16 @@ func (c topicSet) migrationOf(g source.Group) GroupMigration {
 // behind returns why the mirrors do not yet have all records that the group has consumed, or nil if they do. The
 // group's offsets were read `ago` before the mirrors' status was requested. The source's end offsets `ends` were
 // read after the group's offsets.
-func (c topicSet) behind(g source.Group, ends source.Offsets, ago time.Duration) *source.Error {
+func (c topicSet) behind(g mirrorsource.Group, ends mirrorsource.Offsets, ago time.Duration) *mirrorsource.Error {
 	for _, x := range c.commitsOf(g) {
 		t, end := c[x.Topic], ends.Of(x.Topic, x.Partition)
 		switch {
 		case !t.IsCopying():
 		case end == kafka.NoOffset || int(x.Partition) >= len(t.Partitions):
-			return source.Errorf(source.NoLeader, "%s has no leader at the source, or is not copied yet", at(x.Topic, x.Partition))
+			return mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader at the source, or is not copied yet", at(x.Topic, x.Partition))
 		case !t.Partitions[x.Partition].HasReached(min(x.Offset, end), ago):
 			why := lagOf(t.Partitions[x.Partition], min(x.Offset, end))
-			return source.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
+			return mirrorsource.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
 		}
 	}
 	return nil
@@ -206,22 +206,22 @@ func (c topicSet) behind(g source.Group, ends source.Offsets, ago time.Duration)
 
 // whyNotMigratable returns why a group's offsets cannot be copied no matter how long the command waits, or nil if
 // they can.
-func (c topicSet) whyNotMigratable(g source.Group, membersHere bool) *source.Error {
+func (c topicSet) whyNotMigratable(g mirrorsource.Group, membersHere bool) *mirrorsource.Error {
 	commits := c.commitsOf(g)
-	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
-	closed := slices.IndexFunc(commits, func(x source.Commit) bool { return isClosed(c[x.Topic]) })
+	standby := slices.IndexFunc(commits, func(x mirrorsource.Commit) bool { return c[x.Topic].Phase == standbyPhase })
+	closed := slices.IndexFunc(commits, func(x mirrorsource.Commit) bool { return isClosed(c[x.Topic]) })
 	switch {
 	case closed >= 0: // A failback has closed the topic, so the group would get no new records in this cluster.
 		return closedError(c[commits[closed].Topic])
 	case c.unknown(g) != nil:
 		return c.unknown(g)
 	case g.Members > 0:
-		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
+		return mirrorsource.Errorf(mirrorsource.HasMembers, "it has members at the source; stop them first")
 	// A share group without any offsets can still be migrated, because it may just be waiting for its topics.
 	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.ShareTopics) == 0):
-		return source.Errorf(source.Missing, "the source has no offsets of this group in the topics of the link")
+		return mirrorsource.Errorf(mirrorsource.Missing, "the source has no offsets of this group in the topics of the link")
 	case standby >= 0:
-		return source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
+		return mirrorsource.Errorf(mirrorsource.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
 			commits[standby].Topic)
 	case membersHere:
 		return errMembersHere
@@ -229,7 +229,7 @@ func (c topicSet) whyNotMigratable(g source.Group, membersHere bool) *source.Err
 	return nil
 }
 
-var errMembersHere = source.Errorf(source.HasMembers, "it has members in this cluster; stop them first")
+var errMembersHere = mirrorsource.Errorf(mirrorsource.HasMembers, "it has members in this cluster; stop them first")
 
 // These are the values of mirrorcall.Topic.Phase that this package treats specially.
 const (
@@ -252,7 +252,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	if err != nil {
 		return nil, err
 	}
-	ends, err := l.offsets(ctx, namesOf(copying(status.Topics)), source.End)
+	ends, err := l.offsets(ctx, namesOf(copying(status.Topics)), mirrorsource.End)
 	if err != nil {
 		return nil, err
 	}
@@ -269,7 +269,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 				continue
 			}
 			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Resource == "" || o.Resource == "group "+g.Name }); k >= 0 {
-				moves[i].Error = source.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
+				moves[i].Error = mirrorsource.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
 				continue
 			}
 			why := here.behind(g, ends, ago)
@@ -331,7 +331,7 @@ const commitsAtOnce = 300
 // raiseOffsets commits the offsets of the migrations that have no error, and records the result in each migration.
 // It never lowers an offset.
 func (l Link) raiseOffsets(ctx context.Context, moves []GroupMigration, dryRun bool) error {
-	var batch []source.Group
+	var batch []mirrorsource.Group
 	var into []*GroupMigration
 	size := 0
 	send := func() error {
@@ -364,7 +364,7 @@ func (l Link) raiseOffsets(ctx context.Context, moves []GroupMigration, dryRun b
 					return err
 				}
 			}
-			batch, into, size = append(batch, source.Group{Name: m.Group, Commits: commits}), append(into, m), size+len(commits)
+			batch, into, size = append(batch, mirrorsource.Group{Name: m.Group, Commits: commits}), append(into, m), size+len(commits)
 		}
 	}
 	if size == 0 {

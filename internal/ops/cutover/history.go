@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
@@ -27,7 +27,7 @@ import (
 type history struct {
 	job    comparisonJob // job.end is the offset at which the backward search began
 	start  kafka.Offset
-	search convert.DivergenceSearch
+	search mirror.DivergenceSearch
 	err    error
 }
 
@@ -46,8 +46,8 @@ func (l Link) trace(ctx context.Context, all []*history) {
 		names = append(names, h.job.topic.Name)
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	starts, noStarts := l.offsets(ctx, names, source.Start)
-	stable, noEnds := l.offsets(ctx, names, source.Stable)
+	starts, noStarts := l.offsets(ctx, names, mirrorsource.Start)
+	stable, noEnds := l.offsets(ctx, names, mirrorsource.Stable)
 	var group fanout.Group
 	var next atomic.Int64
 	m := progressMeter{link: l, partitions: len(all), reportedAt: l.Conn.Clock.Now()}
@@ -68,7 +68,7 @@ func (l Link) trace(ctx context.Context, all []*history) {
 
 func (h *history) trace(ctx context.Context, s logPair) error {
 	if min(h.start, h.job.end) == kafka.NoOffset {
-		return source.Errorf(source.NoLeader, "the source does not tell its end")
+		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its end")
 	}
 	if ends := h.job.topic.Ends; int(h.job.partition) < len(ends) {
 		h.job.end = min(h.job.end, max(0, ends[h.job.partition]))
@@ -79,14 +79,14 @@ func (h *history) trace(ctx context.Context, s logPair) error {
 		}
 		h.job.end = min(h.job.end, here.To)
 	}
-	for h.search = convert.NewDivergenceSearch(h.job.end); !h.search.IsDone(); {
+	for h.search = mirror.NewDivergenceSearch(h.job.end); !h.search.IsDone(); {
 		from, to := h.search.Next()
 		here, there, err := s.digests(ctx, from, to)
 		if err != nil {
 			return err
 		}
 		if !h.search.Compare(here, there) {
-			return source.Errorf(source.Failed, "one side has sent no records from offset %d on", from)
+			return mirrorsource.Errorf(mirrorsource.Failed, "one side has sent no records from offset %d on", from)
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (l Link) capToSharedHistory(ctx context.Context, here topicSet, moves []Gro
 	l.trace(ctx, all)
 	type cappedOffset struct {
 		move   *GroupMigration
-		offset *source.Commit
+		offset *mirrorsource.Commit
 		limit  kafka.Offset
 	}
 	var capped []cappedOffset
@@ -177,21 +177,21 @@ func (l Link) capToSharedHistory(ctx context.Context, here topicSet, moves []Gro
 
 // uncompared returns why the partition could not be compared with the source, or nil. A topic that the source has
 // deleted or recreated is no error, because it simply shares no record with the mirror.
-func (h *history) uncompared() *source.Error {
+func (h *history) uncompared() *mirrorsource.Error {
 	why := causeOf(h.err)
-	if why == nil || why.Cause == source.Missing || why.Cause == source.Recreated {
+	if why == nil || why.Cause == mirrorsource.Missing || why.Cause == mirrorsource.Recreated {
 		return nil
 	}
-	return source.Errorf(why.Cause, "%s could not be compared with the source: %s", at(h.job.topic.Name, h.job.partition), why.Text)
+	return mirrorsource.Errorf(why.Cause, "%s could not be compared with the source: %s", at(h.job.topic.Name, h.job.partition), why.Text)
 }
 
 // lower lowers the offset x to `to` and records the change. It never goes below the local log start offset, where
 // auto.offset.reset could make the consumer skip to the end.
-func (m *GroupMigration) lower(x *source.Commit, to kafka.Offset, starts leaderStatuses) {
+func (m *GroupMigration) lower(x *mirrorsource.Commit, to kafka.Offset, starts leaderStatuses) {
 	place := at(x.Topic, x.Partition)
 	leader, told := starts[place]
 	if !told {
-		m.Error = cmp.Or(m.Error, source.Errorf(source.NoLeader, "%s has no leader here that tells its start", place))
+		m.Error = cmp.Or(m.Error, mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader here that tells its start", place))
 		return
 	}
 	if to = max(to, leader.LogStart); to >= x.Offset {
@@ -263,7 +263,7 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 		// Only administrators may compare the logs. Rely on the link's own divergence check instead.
 		if errors.Is(h.err, kerr.ClusterAuthorizationFailed) {
 			if !t.IsCopying() || int(index) < len(t.Partitions) && t.Partitions[index].HasReached(0, recentFetchAge) {
-				limit = here.end(source.Commit{Topic: t.Name, Partition: index})
+				limit = here.end(mirrorsource.Commit{Topic: t.Name, Partition: index})
 			}
 		} else if why := h.uncompared(); why != nil {
 			l.progressf("warning: %s", why.Text)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 )
 
 // omissions returns an obstacle for each item that the standby's last sync round did not copy completely.
@@ -13,7 +13,7 @@ func (s promotionScope) omissions() (list []Obstacle) {
 		return nil
 	}
 	if s.status.Listed > len(s.status.Omitted) {
-		list = append(list, obstacle(mirrored.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed))
+		list = append(list, obstacle(mirrorstatus.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed))
 	}
 	stored := map[string]bool{}
 	for _, o := range s.status.Omitted {
@@ -38,8 +38,8 @@ func (s promotionScope) outside() (list []Obstacle) {
 	if s.pattern == nil {
 		return nil
 	}
-	for _, topic := range mirrored.Outside(s.status) {
-		list = append(list, obstacle(mirrored.LeftOut, topic, "it is outside the pattern: it has no window, and no group is moved"))
+	for _, topic := range mirrorstatus.Outside(s.status) {
+		list = append(list, obstacle(mirrorstatus.LeftOut, topic, "it is outside the pattern: it has no window, and no group is moved"))
 	}
 	return list
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 )
@@ -83,7 +83,7 @@ func (c TopicSelector) IsAll() bool { return c.text == "" }
 // String returns the pattern, or "" if all topics are selected.
 func (c TopicSelector) String() string { return c.text }
 
-func (c TopicSelector) has(name string, t source.Topic) bool {
+func (c TopicSelector) has(name string, t mirrorsource.Topic) bool {
 	if c.IsAll() {
 		return !mirrorcall.IsInternalTopic(name, t)
 	}
@@ -91,7 +91,7 @@ func (c TopicSelector) has(name string, t source.Topic) bool {
 }
 
 // atSource returns the sorted names of the source's topics that the selector matches.
-func (c TopicSelector) atSource(cluster source.Cluster) (names []string) {
+func (c TopicSelector) atSource(cluster mirrorsource.Cluster) (names []string) {
 	for name, t := range cluster.Topics {
 		if c.has(name, t) {
 			names = append(names, name)
@@ -103,7 +103,7 @@ func (c TopicSelector) atSource(cluster source.Cluster) (names []string) {
 
 // here returns the link's local topics that the selector matches, sorted by name.
 func (c TopicSelector) here(s mirrorcall.Status) []mirrorcall.Topic {
-	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t mirrorcall.Topic) bool { return !c.has(t.Name, source.Topic{}) })
+	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t mirrorcall.Topic) bool { return !c.has(t.Name, mirrorsource.Topic{}) })
 	slices.SortFunc(topics, func(a, b mirrorcall.Topic) int { return strings.Compare(a.Name, b.Name) })
 	return topics
 }
@@ -135,15 +135,15 @@ func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Reply,
 	if a.Error == nil {
 		return a, err
 	}
-	if a.Error.Cause == source.NoSettings {
+	if a.Error.Cause == mirrorsource.NoSettings {
 		if unknown := l.Unknown(ctx); unknown != nil {
 			return a, unknown
 		}
 	}
 	err = fmt.Errorf("link %s: %w", l.Name, a.Error)
 	switch a.Error.Cause {
-	case source.NoSettings, source.Unreachable, source.LoginRefused, source.Forbidden, source.OtherCluster:
-		return a, failure.WithFix(err, "%s.", mirrored.Fix(l.Name, a.Error.Cause))
+	case mirrorsource.NoSettings, mirrorsource.Unreachable, mirrorsource.LoginRefused, mirrorsource.Forbidden, mirrorsource.OtherCluster:
+		return a, failure.WithFix(err, "%s.", mirrorstatus.Fix(l.Name, a.Error.Cause))
 	}
 	return a, err
 }
@@ -160,7 +160,7 @@ func (l Link) Unknown(ctx context.Context) error {
 	}
 	if err == nil && !slices.Contains(names, l.Name) {
 		slices.Sort(names)
-		why := source.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name, cmp.Or(strings.Join(names, ", "), "none"))
+		why := mirrorsource.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name, cmp.Or(strings.Join(names, ", "), "none"))
 		return failure.WithFix(why, "%s.", Fix(l.Name, NoLink))
 	}
 	return nil

@@ -8,10 +8,10 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -39,7 +39,7 @@ func (l Link) Losses(ctx context.Context, topics TopicSelector) ([]mirrorcall.Lo
 		return []mirrorcall.Loss{}, l.Unknown(ctx)
 	}
 	l.progressf("there is no link %s; these are the ranges of all topics whose links were removed", l.Name)
-	return slices.DeleteFunc(all.Unlinked, func(x mirrorcall.Loss) bool { return !topics.has(x.Topic, source.Topic{}) }), nil
+	return slices.DeleteFunc(all.Unlinked, func(x mirrorcall.Loss) bool { return !topics.has(x.Topic, mirrorsource.Topic{}) }), nil
 }
 
 // Accept marks exactly these loss ranges as accepted, which ends their warnings. If a range has grown meanwhile,
@@ -63,12 +63,12 @@ func sourceEnds(t mirrorcall.Topic) (ends []kafka.Offset) {
 
 // uncheckedOf returns an error for each partition that has an open range of unchecked records, which could not be
 // compared with the source and wait for an operator.
-func uncheckedOf(list []mirrorcall.Loss) map[kafka.TopicPartition]*source.Error {
-	all := map[kafka.TopicPartition]*source.Error{}
+func uncheckedOf(list []mirrorcall.Loss) map[kafka.TopicPartition]*mirrorsource.Error {
+	all := map[kafka.TopicPartition]*mirrorsource.Error{}
 	for _, x := range list {
 		if x.Cause == mirrorcall.Unchecked && x.IsOpen() {
-			all[at(x.Topic, x.Partition)] = source.Errorf(mirrored.UncheckedRecords, "offsets %s: %s", mirrored.Offsets(x),
-				mirrored.Meaning(x.Cause))
+			all[at(x.Topic, x.Partition)] = mirrorsource.Errorf(mirrorstatus.UncheckedRecords, "offsets %s: %s", mirrorstatus.Offsets(x),
+				mirrorstatus.Meaning(x.Cause))
 		}
 	}
 	return all
@@ -86,8 +86,8 @@ type Salvage struct {
 	// Gone counts the offsets that the source no longer has. Their loss range stays open.
 	Gone int64 `json:"gone,omitzero"`
 	// Uncertain counts the offsets that were not saved because they may have been saved before.
-	Uncertain int64         `json:"uncertain,omitzero"`
-	Error     *source.Error `json:"error,omitzero"`
+	Uncertain int64               `json:"uncertain,omitzero"`
+	Error     *mirrorsource.Error `json:"error,omitzero"`
 }
 
 // PlanSalvage lists the late records (written at the source after the promotion) that the link has detected. It
@@ -105,7 +105,7 @@ func (l Link) PlanSalvage(ctx context.Context, topics TopicSelector) ([]Salvage,
 			}
 			if x.IsOpen() && x.Cause == mirrorcall.Uncertain && !t.IsCopying() && !isClosed(t) {
 				l.progressf("warning: %s: it is not known whether offsets %s have late records, and they are not saved: %s",
-					mirrored.PartitionOf(x), mirrored.Offsets(x), mirrored.Meaning(x.Cause))
+					mirrorstatus.PartitionOf(x), mirrorstatus.Offsets(x), mirrorstatus.Meaning(x.Cause))
 			}
 		}
 	}
@@ -148,11 +148,11 @@ func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ e
 	return status, err
 }
 
-func causeOf(err error) *source.Error {
-	if why, is := errors.AsType[*source.Error](err); is {
+func causeOf(err error) *mirrorsource.Error {
+	if why, is := errors.AsType[*mirrorsource.Error](err); is {
 		return why
 	}
-	return source.ErrorOf(err)
+	return mirrorsource.ErrorOf(err)
 }
 
 func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mirrorcall.SaveProgress, error) {
@@ -164,9 +164,9 @@ func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mir
 // Save appends the plan's late records to the local topics, and records the result of each range in the plan. A
 // failed range stops only the later ranges of the same partition, which would otherwise be saved out of order.
 func (l Link) Save(ctx context.Context, plan []Salvage) error {
-	stopped := map[string]*source.Error{}
+	stopped := map[string]*mirrorsource.Error{}
 	for i := range plan {
-		s, place := &plan[i], mirrored.PartitionOf(plan[i].Loss)
+		s, place := &plan[i], mirrorstatus.PartitionOf(plan[i].Loss)
 		if s.Error = stopped[place]; s.Error == nil {
 			s.Error = l.saveRange(ctx, s)
 			stopped[place] = s.Error
@@ -176,10 +176,10 @@ func (l Link) Save(ctx context.Context, plan []Salvage) error {
 }
 
 // saveRange saves one range of late records step by step. The timeout restarts after each step that makes progress.
-func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
+func (l Link) saveRange(ctx context.Context, s *Salvage) *mirrorsource.Error {
 	for rest, seen := s.Loss, kafka.NoOffset; rest.From < rest.To; {
 		var step mirrorcall.SaveProgress
-		var refused *source.Error
+		var refused *mirrorsource.Error
 		waits, err := l.await(ctx, func() (_ string, err error) {
 			step, err = l.saveStep(ctx, rest, false)
 			if why := causeOf(err); why != nil && (why.Cause == mirrorcall.KeysUnknown || isPermanent(why.Cause)) {
@@ -197,7 +197,7 @@ func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
 		case err != nil:
 			return causeOf(err)
 		case waits != "":
-			return source.Errorf(Behind, "at offset %d: %s", rest.From, waits)
+			return mirrorsource.Errorf(Behind, "at offset %d: %s", rest.From, waits)
 		case step.Uncertain:
 			s.Uncertain += int64(step.Next - rest.From)
 		case step.Gone:

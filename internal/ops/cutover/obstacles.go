@@ -9,36 +9,36 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 )
 
 // These are the causes that can block a promotion, in addition to the causes for which a link pauses.
 const (
-	Written     source.Cause = "written"   // producers are still writing at the source
-	Consumed    source.Cause = "consumed"  // a group has members at the source, or has just committed there
-	Behind      source.Cause = "behind"    // a mirror has not copied all offsets yet
-	Unequal     source.Cause = "unequal"   // the controller has not copied some topics, partitions or settings yet
-	Untrimmed   source.Cause = "untrimmed" // a compacted mirror still has records below the source's log start offset
-	Differs     source.Cause = "differs"   // the comparison with the source found differences
-	NotMigrated source.Cause = "unmoved"   // the offsets of a group cannot be committed locally
+	Written     mirrorsource.Cause = "written"   // producers are still writing at the source
+	Consumed    mirrorsource.Cause = "consumed"  // a group has members at the source, or has just committed there
+	Behind      mirrorsource.Cause = "behind"    // a mirror has not copied all offsets yet
+	Unequal     mirrorsource.Cause = "unequal"   // the controller has not copied some topics, partitions or settings yet
+	Untrimmed   mirrorsource.Cause = "untrimmed" // a compacted mirror still has records below the source's log start offset
+	Differs     mirrorsource.Cause = "differs"   // the comparison with the source found differences
+	NotMigrated mirrorsource.Cause = "unmoved"   // the offsets of a group cannot be committed locally
 	// Unmirrored means that a group named by the operator reads a topic that has no mirror. NoGroup means that the
 	// source has no offsets of such a group.
-	Unmirrored source.Cause = "unmirrored"
-	NoGroup    source.Cause = "no-group"
+	Unmirrored mirrorsource.Cause = "unmirrored"
+	NoGroup    mirrorsource.Cause = "no-group"
 	// Uninherited means that a group's offsets are still in the deleted mirror of a topic that has been mirrored
 	// again.
-	Uninherited source.Cause = "uninherited"
+	Uninherited mirrorsource.Cause = "uninherited"
 	// Unfinished means that the source topic is itself being restored, or is itself a mirror.
-	Unfinished source.Cause = "unfinished"
+	Unfinished mirrorsource.Cause = "unfinished"
 )
 
 // NoLink is the cause of the error for a link name that is neither in the cluster's metadata nor in the broker's
 // settings.
-const NoLink source.Cause = "no-link"
+const NoLink mirrorsource.Cause = "no-link"
 
-var fixes = map[source.Cause]string{
+var fixes = map[mirrorsource.Cause]string{
 	Written:     "Stop the producers at the source",
 	Consumed:    "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
 	Behind:      "`holdfast mirror status LINK` shows the time left; --wait waits longer",
@@ -57,37 +57,37 @@ var fixes = map[source.Cause]string{
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
 		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",
-	mirrored.NoRound: "`holdfast mirror status LINK` says what the round waits for; --wait waits longer",
+	mirrorstatus.NoRound: "`holdfast mirror status LINK` says what the round waits for; --wait waits longer",
 }
 
 // Fix returns the advice for the operator on how to resolve a cause on the named link.
-func Fix(link string, cause source.Cause) string {
+func Fix(link string, cause mirrorsource.Cause) string {
 	if mirrorcall.IsSchemaGap(cause) {
-		return mirrored.Fix(link, cause) + ". --allow-missing-schemas promotes without them"
+		return mirrorstatus.Fix(link, cause) + ". --allow-missing-schemas promotes without them"
 	}
-	return strings.ReplaceAll(cmp.Or(fixes[cause], mirrored.Fix(link, cause)), "LINK", link)
+	return strings.ReplaceAll(cmp.Or(fixes[cause], mirrorstatus.Fix(link, cause)), "LINK", link)
 }
 
 // Obstacle is a reason why a promotion cannot proceed. In a forced promotion, it describes data that is known to be
 // missing.
 type Obstacle struct {
-	Cause    source.Cause `json:"cause"`
-	Resource string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
-	Text     string       `json:"text"`
+	Cause    mirrorsource.Cause `json:"cause"`
+	Resource string             `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
+	Text     string             `json:"text"`
 }
 
 // String formats the obstacle as one line.
 func (o Obstacle) String() string { return strings.TrimPrefix(o.Resource+": "+o.Text, ": ") }
 
-func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
+func obstacle(cause mirrorsource.Cause, place, format string, args ...any) Obstacle {
 	return Obstacle{Cause: cause, Resource: place, Text: fmt.Sprintf(format, args...)}
 }
 
 // isPermanent reports whether waiting cannot resolve an obstacle with this cause.
-func isPermanent(c source.Cause) bool {
-	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
-		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
-		mirrored.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
+func isPermanent(c mirrorsource.Cause) bool {
+	return slices.Contains([]mirrorsource.Cause{mirrorsource.Diverged, mirrorsource.Missing, mirrorsource.Recreated, mirrorsource.OtherCluster, mirrorsource.Forbidden,
+		mirrorsource.OldFormat, mirrorsource.NameTaken, mirrorsource.HasMembers, mirrorstatus.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
+		mirrorstatus.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
 }
 
 // waitReason returns the text of the first obstacle if waiting may resolve all of them. It returns "" if there is
@@ -100,21 +100,21 @@ func waitReason(list []Obstacle) string {
 }
 
 // lagOf returns the reason why a mirror partition has not reached the given offset.
-func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
+func lagOf(p mirrorcall.Progress, offset kafka.Offset) *mirrorsource.Error {
 	switch {
 	case p.Withheld > 0:
-		return source.Errorf(mirrored.Withheld, "the source sends no records, although it ends at %d; the copy ends at %d",
+		return mirrorsource.Errorf(mirrorstatus.Withheld, "the source sends no records, although it ends at %d; the copy ends at %d",
 			p.SourceEnd, p.End)
 	case p.State != mirrorcall.Copying && p.Problem != nil:
 		return p.Problem
 	case p.State != mirrorcall.Copying:
-		return source.Errorf(mirrored.Unchecked, "its leader compares the end of the copy with the source")
+		return mirrorsource.Errorf(mirrorstatus.Unchecked, "its leader compares the end of the copy with the source")
 	case p.Blocked > 0 && p.End < offset:
-		return source.Errorf(mirrored.OpenTransaction, "a transaction at the source is open at offset %d", p.End)
+		return mirrorsource.Errorf(mirrorstatus.OpenTransaction, "a transaction at the source is open at offset %d", p.End)
 	case p.End < offset:
-		return source.Errorf(Behind, "%d offsets are left to copy", offset-p.End)
+		return mirrorsource.Errorf(Behind, "%d offsets are left to copy", offset-p.End)
 	}
-	return source.Errorf(Behind, "the source has not answered its leader lately")
+	return mirrorsource.Errorf(Behind, "the source has not answered its leader lately")
 }
 
 // promotionScope holds the topics and groups that one promotion covers.
@@ -163,7 +163,7 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 	case gone != nil:
 		return []Obstacle{obstacle(gone.Cause, t.Name, "%s", gone.Text)}
 	case !told: // without its settings, it is unknown whether the topic is compacted
-		return []Obstacle{obstacle(source.Forbidden, t.Name, "the source does not tell its settings")}
+		return []Obstacle{obstacle(mirrorsource.Forbidden, t.Name, "the source does not tell its settings")}
 	case settings[mirrorcall.CopyingKey] != "":
 		return []Obstacle{obstacle(Unfinished, t.Name, "a %.20s is still copying into it at the source", settings[mirrorcall.CopyingKey])}
 	case len(original.Partitions) != len(t.Partitions):
@@ -183,12 +183,12 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 		case why != nil:
 			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
 		case p.State != mirrorcall.Diverged && (start == kafka.NoOffset || end == kafka.NoOffset):
-			list = append(list, obstacle(source.NoLeader, place, "the source does not tell where it starts and ends"))
+			list = append(list, obstacle(mirrorsource.NoLeader, place, "the source does not tell where it starts and ends"))
 		case !p.HasReached(end, ago):
 			why := lagOf(p, end)
 			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
 		case p.End > end:
-			list = append(list, obstacle(source.Shorter, place, "it ends at %d at the source, and at %d here", end, p.End))
+			list = append(list, obstacle(mirrorsource.Shorter, place, "it ends at %d at the source, and at %d here", end, p.End))
 		// Without the delete policy, retention would never remove the records that the source has deleted.
 		case p.Start < start && isCompacted(t) && !hasPolicy(t.Settings, "delete"):
 			list = append(list, obstacle(Untrimmed, place, "it starts at %d at the source, and at %d here", start, p.Start))
@@ -220,7 +220,7 @@ func (s promotionScope) changes(before, after sourceSnapshot) (list []Obstacle) 
 
 // hasChanged reports whether a group's offsets in the set's topics are known to differ between two snapshots of the
 // group.
-func (c topicSet) hasChanged(was, is source.Group) bool {
+func (c topicSet) hasChanged(was, is mirrorsource.Group) bool {
 	return c.unknown(was) == nil && c.unknown(is) == nil && !slices.Equal(c.commitsOf(was), c.commitsOf(is))
 }
 
@@ -237,7 +237,7 @@ func (s promotionScope) roundObstacles(rounds int64, ago time.Duration) (list []
 	case s.pattern == nil:
 		return nil
 	case !isNew:
-		return []Obstacle{obstacle(mirrored.NoRound, "", "the standby has not finished a new round yet")}
+		return []Obstacle{obstacle(mirrorstatus.NoRound, "", "the standby has not finished a new round yet")}
 	}
 	return withoutSchemas(s.omissions())
 }
@@ -272,7 +272,7 @@ func (s promotionScope) missing() (list []Obstacle) {
 	// The sync round also lists diverged partitions, so avoid reporting them twice.
 	said := map[string]bool{}
 	for _, o := range list {
-		said[o.Resource] = o.Cause == source.Diverged
+		said[o.Resource] = o.Cause == mirrorsource.Diverged
 	}
 	return slices.Concat(list, slices.DeleteFunc(s.omissions(), func(o Obstacle) bool { return said[o.Resource] }), s.outside())
 }

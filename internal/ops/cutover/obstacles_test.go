@@ -9,8 +9,8 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -21,13 +21,13 @@ func atRest() (promotionScope, sourceSnapshot) {
 	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.MirrorSettings(settings, false),
 		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, LastFetchAge: time.Second}}}
 	return promotionScope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
-		cluster: source.Cluster{ID: "c",
-			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
-		settings: map[string]map[string]string{"t": settings}, starts: source.Offsets{"t": {0}}, ends: source.Offsets{"t": {100}},
-		groups: []source.Group{{Name: "g", Commits: []source.Commit{{Topic: "t", Offset: 40}}}}}
+		cluster: mirrorsource.Cluster{ID: "c",
+			Topics: map[string]mirrorsource.Topic{"t": {ID: topic.SourceID, Partitions: make([]mirrorsource.Partition, 1)}}},
+		settings: map[string]map[string]string{"t": settings}, starts: mirrorsource.Offsets{"t": {0}}, ends: mirrorsource.Offsets{"t": {100}},
+		groups: []mirrorsource.Group{{Name: "g", Commits: []mirrorsource.Commit{{Topic: "t", Offset: 40}}}}}
 }
 
-func causesOf(list []Obstacle) (causes []source.Cause) {
+func causesOf(list []Obstacle) (causes []mirrorsource.Cause) {
 	for _, o := range list {
 		causes = append(causes, o.Cause)
 	}
@@ -40,49 +40,49 @@ func TestObstacles(t *testing.T) {
 		*sourceSnapshot
 		p *mirrorcall.Progress
 	}
-	pause := func(cause source.Cause) func(world) {
-		return func(w world) { w.p.State, w.p.Problem = mirrorcall.Paused, &source.Error{Cause: cause} }
+	pause := func(cause mirrorsource.Cause) func(world) {
+		return func(w world) { w.p.State, w.p.Problem = mirrorcall.Paused, &mirrorsource.Error{Cause: cause} }
 	}
-	topic := func(id byte, partitions int) source.Topic {
-		return source.Topic{ID: kafka.TopicID{id}, Partitions: make([]source.Partition, partitions)}
+	topic := func(id byte, partitions int) mirrorsource.Topic {
+		return mirrorsource.Topic{ID: kafka.TopicID{id}, Partitions: make([]mirrorsource.Partition, partitions)}
 	}
 	for name, c := range map[string]struct {
 		change func(world)
-		want   source.Cause
+		want   mirrorsource.Cause
 	}{
 		"a share group reads": {func(w world) {
-			w.groups = []source.Group{{Members: 1,
+			w.groups = []mirrorsource.Group{{Members: 1,
 				ShareMemberTopics: []string{w.topics[0].Name}}}
 		}, Consumed},
 		"diverged, and no leader there": {func(w world) {
-			w.p.State, w.p.Problem, w.ends["t"][0] = mirrorcall.Diverged, &source.Error{Cause: source.Diverged}, kafka.NoOffset
-		}, source.Diverged},
+			w.p.State, w.p.Problem, w.ends["t"][0] = mirrorcall.Diverged, &mirrorsource.Error{Cause: mirrorsource.Diverged}, kafka.NoOffset
+		}, mirrorsource.Diverged},
 		"retention will remove the keys below the source's start": {func(w world) {
 			w.starts["t"][0], w.settings["t"]["cleanup.policy"] = 5, "compact,delete"
 			w.topics[0].Settings = config.MirrorSettings(w.settings["t"], false)
 		}, ""},
 		"nothing":                        {func(world) {}, ""},
 		"an older broker trusts silence": {func(w world) { w.p.End = 95 }, Behind},
-		"the source sends nothing":       {func(w world) { w.p.End, w.p.Withheld = 95, time.Second }, mirrored.Withheld},
-		"members that read other topics": {func(w world) { w.groups = append(w.groups, source.Group{Name: "h", Members: 1}) }, ""},
+		"the source sends nothing":       {func(w world) { w.p.End, w.p.Withheld = 95, time.Second }, mirrorstatus.Withheld},
+		"members that read other topics": {func(w world) { w.groups = append(w.groups, mirrorsource.Group{Name: "h", Members: 1}) }, ""},
 		"a write":                        {func(w world) { w.ends["t"][0], w.p.End = 101, 101 }, Written},
 		"members":                        {func(w world) { w.groups[0].Members = 1 }, Consumed},
 		"a commit without members":       {func(w world) { w.groups[0].Commits[0].Offset++ }, Consumed},
-		"hidden offsets":                 {func(w world) { w.groups[0].Error = &source.Error{Cause: source.Forbidden} }, source.Forbidden},
+		"hidden offsets":                 {func(w world) { w.groups[0].Error = &mirrorsource.Error{Cause: mirrorsource.Forbidden} }, mirrorsource.Forbidden},
 		"lag":                            {func(w world) { w.p.End = 99 }, Behind},
 		"an answer from before the ends": {func(w world) { w.p.LastFetchAge = time.Minute }, Behind},
-		"an open transaction":            {func(w world) { w.p.End, w.p.Blocked = 90, time.Second }, mirrored.OpenTransaction},
-		"no check yet":                   {func(w world) { w.p.State = mirrorcall.Checking }, mirrored.Unchecked},
-		"old messages":                   {pause(source.OldFormat), source.OldFormat},
-		"a full disk":                    {pause(source.Refused), source.Refused},
-		"the source is shorter":          {func(w world) { w.ends["t"][0] = 99 }, source.Shorter},
-		"the source has no leader":       {func(w world) { w.ends["t"][0] = kafka.NoOffset }, source.NoLeader},
+		"an open transaction":            {func(w world) { w.p.End, w.p.Blocked = 90, time.Second }, mirrorstatus.OpenTransaction},
+		"no check yet":                   {func(w world) { w.p.State = mirrorcall.Checking }, mirrorstatus.Unchecked},
+		"old messages":                   {pause(mirrorsource.OldFormat), mirrorsource.OldFormat},
+		"a full disk":                    {pause(mirrorsource.Refused), mirrorsource.Refused},
+		"the source is shorter":          {func(w world) { w.ends["t"][0] = 99 }, mirrorsource.Shorter},
+		"the source has no leader":       {func(w world) { w.ends["t"][0] = kafka.NoOffset }, mirrorsource.NoLeader},
 		"keys below the source's start":  {func(w world) { w.starts["t"][0] = 5 }, Untrimmed},
 		"more partitions":                {func(w world) { w.cluster.Topics["t"] = topic(1, 2) }, Unequal},
 		"another setting":                {func(w world) { w.settings["t"]["retention.ms"] = "-1" }, Unequal},
-		"hidden settings":                {func(w world) { delete(w.settings, "t") }, source.Forbidden},
-		"a new topic of the name":        {func(w world) { w.cluster.Topics["t"] = topic(2, 1) }, source.Recreated},
-		"another cluster":                {func(w world) { w.cluster.ID = "d" }, source.OtherCluster},
+		"hidden settings":                {func(w world) { delete(w.settings, "t") }, mirrorsource.Forbidden},
+		"a new topic of the name":        {func(w world) { w.cluster.Topics["t"] = topic(2, 1) }, mirrorsource.Recreated},
+		"another cluster":                {func(w world) { w.cluster.ID = "d" }, mirrorsource.OtherCluster},
 		"a standby lacks a topic":        {func(w world) { w.pattern, w.cluster.Topics["new"] = &TopicSelector{}, topic(2, 1) }, Unequal},
 	} {
 		_, before := atRest()
@@ -99,13 +99,13 @@ func TestObstacles(t *testing.T) {
 func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
 	for _, c := range []struct {
 		status mirrorcall.Status
-		want   []source.Cause
+		want   []mirrorsource.Cause
 	}{
-		{mirrorcall.Status{Rounds: 7, Window: time.Second}, []source.Cause{mirrored.NoRound}},
-		{mirrorcall.Status{Rounds: 8, Window: 12 * time.Second}, []source.Cause{mirrored.NoRound}},
+		{mirrorcall.Status{Rounds: 7, Window: time.Second}, []mirrorsource.Cause{mirrorstatus.NoRound}},
+		{mirrorcall.Status{Rounds: 8, Window: 12 * time.Second}, []mirrorsource.Cause{mirrorstatus.NoRound}},
 		{mirrorcall.Status{Rounds: 8, Window: 3 * time.Second}, nil},
 		{mirrorcall.Status{Rounds: 9, Window: 12 * time.Second}, nil},
-		{mirrorcall.Status{Rounds: 9, Listed: 1}, []source.Cause{mirrored.LeftOut}},
+		{mirrorcall.Status{Rounds: 9, Listed: 1}, []mirrorsource.Cause{mirrorstatus.LeftOut}},
 	} {
 		if got := causesOf(promotionScope{status: c.status, pattern: &TopicSelector{}}.roundObstacles(7, 10*time.Second)); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
@@ -127,9 +127,9 @@ func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
 func TestMove_StaysWithinTheCopy(t *testing.T) {
 	here := topicSetOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
-	m := here.migrationOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
+	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
 		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
-	want := []source.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
+	want := []mirrorsource.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
 	changes := []Change{{Limited, "copying", 0, 100, 95}, {Limited, "promoted", 0, 12, 10}, {NoPartition, "promoted", 1, 3, kafka.NoOffset}}
 	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Changes, changes) || strings.Contains(fmt.Sprint(changes), "%!") ||
 		!slices.Equal(m.Left, []string{"other", "promoted"}) {
@@ -173,15 +173,15 @@ func TestUncopied(t *testing.T) {
 func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 	const topic, token, literal, read, deny, allow = 2, 6, 3, 3, 2, 3
 	for _, c := range []struct {
-		acl    source.ACL
+		acl    mirrorsource.ACL
 		denies bool
 	}{
-		{source.ACL{Resource: token, Name: "t", Pattern: literal, Principal: "User:a", Host: "*",
+		{mirrorsource.ACL{Resource: token, Name: "t", Pattern: literal, Principal: "User:a", Host: "*",
 			Operation: read, Permission: allow}, false},
-		{source.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
+		{mirrorsource.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
 			Operation: read, Permission: deny}, true},
 	} {
-		if g := grantsOf(source.Access{ACLs: []source.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
+		if g := grantsOf(mirrorsource.Access{ACLs: []mirrorsource.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
 			t.Errorf("%+v: %+v", c.acl, g)
 		}
 	}

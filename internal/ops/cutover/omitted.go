@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
@@ -41,7 +41,7 @@ func (s Sample) String() string {
 }
 
 // unmirrored returns the sorted names of the source's topics that the link neither copies nor has promoted.
-func unmirrored(cluster source.Cluster, status mirrorcall.Status) []string {
+func unmirrored(cluster mirrorsource.Cluster, status mirrorcall.Status) []string {
 	here := topicSetOf(status.Topics)
 	return slices.DeleteFunc(TopicSelector{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
 }
@@ -87,7 +87,7 @@ func (c TopicSelector) parts() (parts []TopicSelector) {
 var globWildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // patternWarnings returns a warning for each part of the pattern that matches no source topic or looks like a glob.
-func (c TopicSelector) patternWarnings(cluster source.Cluster) (warnings []string) {
+func (c TopicSelector) patternWarnings(cluster mirrorsource.Cluster) (warnings []string) {
 	chosen, excluded := mirrorcall.SplitPattern(c.text)
 	for _, text := range []string{chosen, excluded} {
 		if half, err := ParseSelector(text); err == nil { // the pattern may have no exclusion
@@ -97,7 +97,7 @@ func (c TopicSelector) patternWarnings(cluster source.Cluster) (warnings []strin
 	return warnings
 }
 
-func (c TopicSelector) likelyMistakes(cluster source.Cluster) (warnings []string) {
+func (c TopicSelector) likelyMistakes(cluster mirrorsource.Cluster) (warnings []string) {
 	all := TopicSelector{}.atSource(cluster)
 	left := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return c.has(name, cluster.Topics[name]) })
 	for _, part := range c.parts() {

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 func TestSlipsInAPatternAreNamed(t *testing.T) {
-	cluster := source.Cluster{Topics: map[string]source.Topic{"orders": {}, "shop": {}, "shop.carts": {}, "__consumer_offsets": {}}}
+	cluster := mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {}, "shop": {}, "shop.carts": {}, "__consumer_offsets": {}}}
 	for pattern, want := range map[string]string{
 		`orders, shop\..*,`: "",
 		"*":                 "",

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/display"
 )
 
@@ -37,7 +37,7 @@ type AffectedGroup struct {
 	Promoted []string `json:"reads_promoted,omitzero"`
 	Others   []string `json:"reads_others,omitzero"`
 	// Stays is the reason why the group's offsets in Others are not migrated, or nil if they are.
-	Stays *source.Error `json:"stays,omitzero"`
+	Stays *mirrorsource.Error `json:"stays,omitzero"`
 	// AlreadyMigrated is true if the group has already consumed further in this cluster, and needs none of the
 	// source's offsets.
 	AlreadyMigrated bool `json:"arrived,omitzero"`
@@ -46,7 +46,7 @@ type AffectedGroup struct {
 // TopicProducers holds the producers that the source remembers for a topic that is being promoted.
 type TopicProducers struct {
 	Topic string `json:"topic"`
-	source.Writers
+	mirrorsource.Writers
 }
 
 // SplitProducer is a transactional producer that writes both to promoted topics and to topics that stay mirrors. It
@@ -59,7 +59,7 @@ type SplitProducer struct {
 
 // Unnamed is the cause for a group that could be migrated but is not, because the operator named other groups with
 // --groups.
-const Unnamed source.Cause = "unnamed"
+const Unnamed mirrorsource.Cause = "unnamed"
 
 // unnamedWait is how long a promotion waits for the input topics of a group that the operator did not name to catch
 // up. The wait is short because the group may belong to another application.
@@ -92,7 +92,7 @@ func (s promotionScope) affectedGroups(before, now sourceSnapshot, ago time.Dura
 			continue
 		case len(x.Others) == 0:
 		case len(s.named) > 0 && !s.isNamed(g.Name) && len(x.Promoted) == 0:
-			x.Stays = source.Errorf(Unnamed, "--groups does not name it")
+			x.Stays = mirrorsource.Errorf(Unnamed, "--groups does not name it")
 		default:
 			x.Stays = cmp.Or(outside.whyNotIdle(before.group(g.Name), g), outside.behind(g, now.inputs, ago))
 		}
@@ -103,16 +103,16 @@ func (s promotionScope) affectedGroups(before, now sourceSnapshot, ago time.Dura
 
 // whyNotIdle returns why a group's offsets in these topics may not match its output. It returns nil if the group
 // has no members and its offsets are stable and unchanged between `was` and `is`.
-func (c topicSet) whyNotIdle(was, is source.Group) *source.Error {
+func (c topicSet) whyNotIdle(was, is mirrorsource.Group) *mirrorsource.Error {
 	switch {
 	case is.Members > 0:
-		return source.Errorf(Consumed, "it has members at the source")
+		return mirrorsource.Errorf(Consumed, "it has members at the source")
 	case c.unknown(is) != nil:
 		return c.unknown(is)
 	case c.unknown(was) != nil:
-		return source.Errorf(Unequal, "the source has only just told its offsets")
+		return mirrorsource.Errorf(Unequal, "the source has only just told its offsets")
 	case c.hasChanged(was, is):
-		return source.Errorf(Consumed, "its offsets at the source have just changed")
+		return mirrorsource.Errorf(Consumed, "its offsets at the source have just changed")
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
 			here = inside
 		}
 		m := here.migrationOf(p.snapshot.group(x.Group))
-		m.Offsets = slices.DeleteFunc(m.Offsets, func(c source.Commit) bool { return here[c.Topic].Phase == standbyPhase })
+		m.Offsets = slices.DeleteFunc(m.Offsets, func(c mirrorsource.Commit) bool { return here[c.Topic].Phase == standbyPhase })
 		m.Left = slices.DeleteFunc(m.Left, func(topic string) bool {
 			return all[topic].Name != "" || known[topic].Phase == standbyPhase
 		})
@@ -208,7 +208,7 @@ func (p *PromotionPlan) dropActiveGroups(now sourceSnapshot) {
 		x.AlreadyMigrated = false
 		for k := range p.Groups {
 			if m := &p.Groups[k]; m.Group == x.Group {
-				m.Offsets = inside.commitsOf(source.Group{Commits: m.Offsets})
+				m.Offsets = inside.commitsOf(mirrorsource.Group{Commits: m.Offsets})
 			}
 		}
 		p.Groups = slices.DeleteFunc(p.Groups, func(m GroupMigration) bool { return m.Group == x.Group && len(m.Offsets) == 0 })
@@ -239,7 +239,7 @@ func (l Link) writers(ctx context.Context, promoted, mirrors []string) (list []T
 	byID := map[string]*SplitProducer{}
 	for _, topic := range promoted {
 		w := a.Writers[topic]
-		w.Error = cmp.Or(w.Error, source.ErrorOf(err))
+		w.Error = cmp.Or(w.Error, mirrorsource.ErrorOf(err))
 		list = append(list, TopicProducers{topic, w})
 		for _, id := range w.Transactional {
 			byID[id] = cmp.Or(byID[id], &SplitProducer{ID: id})

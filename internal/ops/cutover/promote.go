@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -130,7 +130,7 @@ func (s promotionScope) needsSource() bool {
 }
 
 func (r Promotion) skipOf(t mirrorcall.Topic) int64 {
-	if !r.SkipIn.has(t.Name, source.Topic{}) {
+	if !r.SkipIn.has(t.Name, mirrorsource.Topic{}) {
 		return 0
 	}
 	return r.Skip
@@ -196,7 +196,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	switch {
 	case r.Force:
 		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.isSourceResponding()
-		p.Settings, p.Schemas = uncopiedGroupSettings(p.scope.status), mirrored.SchemasOf(p.scope.status)
+		p.Settings, p.Schemas = uncopiedGroupSettings(p.scope.status), mirrorstatus.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():
 	default:
@@ -239,7 +239,7 @@ func (p PromotionPlan) promotedTopics(r Promotion) []PromotedTopic {
 	list := []PromotedTopic{}
 	for _, t := range p.scope.topics {
 		o := PromotedTopic{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
-			Groups: p.snapshot.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t), Unused: r.skipOf(t)}
+			Groups: p.snapshot.settings[t.Name][config.GroupsKey], Skipped: mirrorstatus.SkippedOf(t), Unused: r.skipOf(t)}
 		for _, x := range t.Partitions {
 			end := x.End
 			if !r.Force {
@@ -367,7 +367,7 @@ func (s promotionScope) covers(first, later sourceSnapshot) bool {
 		}
 	}
 	inside, all := topicSetOf(s.topics), topicSetOf(s.status.Topics)
-	return !slices.ContainsFunc(first.groups, func(g source.Group) bool {
+	return !slices.ContainsFunc(first.groups, func(g mirrorsource.Group) bool {
 		return len(inside) > 0 && inside.unknown(g) != nil ||
 			s.isNamed(g.Name) && all.unknown(g) != nil && all.unknown(later.group(g.Name)) == nil
 	})

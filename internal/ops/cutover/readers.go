@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
@@ -71,7 +71,7 @@ func readPolicyOf(g grants, settings map[string]string) readPolicy {
 		x.rules = x.rules.With(r)
 	}
 	for name := range strings.SplitSeq(settings[supersKey], ";") {
-		if name = strings.TrimSpace(name); name != "" && name != source.Hidden {
+		if name = strings.TrimSpace(name); name != "" && name != mirrorsource.Hidden {
 			x.supers = append(x.supers, kafka.Principal(name))
 		}
 	}
@@ -121,9 +121,9 @@ func (g readPolicy) extraReaders(other readPolicy, topics []string) (names []str
 }
 
 // checkReaders adds findings that compare who may read the topics at the source and in this cluster.
-func (r *Report) checkReaders(told source.Access, here grants, settings map[string]string, topics []string) {
+func (r *Report) checkReaders(told mirrorsource.Access, here grants, settings map[string]string, topics []string) {
 	const about = "readers"
-	isRefused := told.ACLsError != nil && told.ACLsError.Cause == source.Forbidden
+	isRefused := told.ACLsError != nil && told.ACLsError.Cause == mirrorsource.Forbidden
 	isHoldfast := told.Broker[config.SecurityModeKey] != ""
 	isOpen := told.Open || isHoldfast && !enforces(told.Broker)
 	isGuarded := !isOpen && (isRefused || enforces(told.Broker) || len(told.ACLs) > 0)
@@ -140,7 +140,7 @@ func (r *Report) checkReaders(told source.Access, here grants, settings map[stri
 		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessFix})
 	default:
 		r.compareReadPolicies(readPolicyOf(grantsOf(told), told.Broker), readPolicyOf(here, settings), topics)
-		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != source.Hidden })
+		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != mirrorsource.Hidden })
 		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
 			Fix: "Compare them in the brokers' files"})
 		r.conclude(about, "the same logins may read on both sides")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // copySchemas waits for a schema copy that begins now, after the records have been copied. It returns an obstacle
@@ -45,7 +45,7 @@ func (l Link) requestSchemas(ctx context.Context, since time.Time) (*mirrorcall.
 		Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
 	if a.Error != nil && a.Error.Cause == mirrorcall.SchemasUnread {
 		last := status.Controller.Schemas
-		last.Problems = append([]source.Error{*a.Error}, last.Problems...)
+		last.Problems = append([]mirrorsource.Error{*a.Error}, last.Problems...)
 		return last, nil
 	}
 	return &a.Schemas, err

@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 )
 
 // sourceSnapshot is the source's state of some topics and of all groups, read at about one time.
 type sourceSnapshot struct {
-	cluster      source.Cluster
+	cluster      mirrorsource.Cluster
 	settings     map[string]map[string]string
-	groups       []source.Group
-	starts, ends source.Offsets
-	inputs       source.Offsets // end offsets of the topics that stay mirrors, which keep growing
-	at           time.Time      // when the last reply arrived
+	groups       []mirrorsource.Group
+	starts, ends mirrorsource.Offsets
+	inputs       mirrorsource.Offsets // end offsets of the topics that stay mirrors, which keep growing
+	at           time.Time            // when the last reply arrived
 }
 
 // snapshotSource reads the source's state by topic name, and reads the topic ids last. The ids then show whether
@@ -25,16 +25,16 @@ func (l Link) snapshotSource(ctx context.Context, topics []string, inputs ...str
 	if s.settings, err = l.settings(ctx, topics); err != nil {
 		return s, err
 	}
-	if s.starts, err = l.offsets(ctx, topics, source.Start); err != nil {
+	if s.starts, err = l.offsets(ctx, topics, mirrorsource.Start); err != nil {
 		return s, err
 	}
 	if s.groups, err = l.groups(ctx, nil); err != nil {
 		return s, err
 	}
-	if s.ends, err = l.offsets(ctx, slices.Concat(topics, inputs), source.End); err != nil {
+	if s.ends, err = l.offsets(ctx, slices.Concat(topics, inputs), mirrorsource.End); err != nil {
 		return s, err
 	}
-	s.inputs = source.Offsets{}
+	s.inputs = mirrorsource.Offsets{}
 	for _, name := range inputs {
 		s.inputs[name] = s.ends[name]
 		delete(s.ends, name)
@@ -45,14 +45,14 @@ func (l Link) snapshotSource(ctx context.Context, topics []string, inputs ...str
 }
 
 // group returns the named source group, or the zero value if the source has no such group.
-func (s sourceSnapshot) group(name string) source.Group {
-	if i, found := slices.BinarySearchFunc(s.groups, source.Group{Name: name}, byName); found {
+func (s sourceSnapshot) group(name string) mirrorsource.Group {
+	if i, found := slices.BinarySearchFunc(s.groups, mirrorsource.Group{Name: name}, byName); found {
 		return s.groups[i]
 	}
-	return source.Group{}
+	return mirrorsource.Group{}
 }
 
-func (l Link) cluster(ctx context.Context) (source.Cluster, error) {
+func (l Link) cluster(ctx context.Context) (mirrorsource.Cluster, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetTopics})
 	return a.Cluster, err
 }
@@ -65,7 +65,7 @@ func (l Link) settings(ctx context.Context, topics []string) (map[string]map[str
 	return a.Settings, err
 }
 
-func (l Link) offsets(ctx context.Context, topics []string, mark source.OffsetKind) (source.Offsets, error) {
+func (l Link) offsets(ctx context.Context, topics []string, mark mirrorsource.OffsetKind) (mirrorsource.Offsets, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
@@ -78,7 +78,7 @@ func (l Link) offsets(ctx context.Context, topics []string, mark source.OffsetKi
 const groupTries = 10
 
 // groups returns the named groups of the source, or all groups if names is empty, sorted by name.
-func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _ error) {
+func (l Link) groups(ctx context.Context, names []string) (all []mirrorsource.Group, _ error) {
 	for try := 1; ; try++ {
 		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroups, Groups: names})
 		if err != nil {
@@ -86,7 +86,7 @@ func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _
 		}
 		names = nil
 		for _, g := range a.Groups {
-			if g.Error != nil && g.Error.Cause != source.Forbidden && try < groupTries {
+			if g.Error != nil && g.Error.Cause != mirrorsource.Forbidden && try < groupTries {
 				names = append(names, g.Name)
 			} else {
 				all = append(all, g)

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -92,12 +92,12 @@ func (l Link) fetchGroupOffsets(ctx context.Context) (list []mirrorcall.GroupOff
 	fetched, err := l.offsetsHere(ctx)
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
-			why := source.Errorf(source.Failed, "read its offsets: %s", display.Clean(err.Error()))
+			why := mirrorsource.Errorf(mirrorsource.Failed, "read its offsets: %s", display.Clean(err.Error()))
 			unread = append(unread, GroupMigration{Group: name, Error: why})
 			continue
 		}
 		for _, o := range fetched[name].Fetched.Sorted() {
-			list = append(list, mirrorcall.GroupOffset{Group: name, Commit: source.Commit{Topic: o.Topic,
+			list = append(list, mirrorcall.GroupOffset{Group: name, Commit: mirrorsource.Commit{Topic: o.Topic,
 				Partition: kafka.PartitionIndex(o.Partition), Offset: kafka.Offset(o.At), Metadata: o.Metadata}})
 		}
 	}

@@ -11,13 +11,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/fanout"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -54,7 +54,7 @@ type comparisonJob struct {
 	byKey     bool // compare key by key even if the topic is no longer compacted
 	byID      bool // address the topic by id, because it may be deleted
 	// unfinished is the reason why the job does not cover the whole partition, or nil.
-	unfinished *source.Error
+	unfinished *mirrorsource.Error
 }
 
 // Verify reads the source's last stable offsets, waits until the mirrors have reached them, and compares all
@@ -69,7 +69,7 @@ func (l Link) Verify(ctx context.Context, topics TopicSelector) (v Verification,
 	if len(names) == 0 {
 		return v, failure.WithFix(fmt.Errorf("link %s has no such topic", l.Name), "`%s` lists its topics.", StatusCommand(l.Name))
 	}
-	stable, err := l.offsets(ctx, names, source.Stable)
+	stable, err := l.offsets(ctx, names, mirrorsource.Stable)
 	if err != nil {
 		return v, err
 	}
@@ -120,15 +120,15 @@ func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs 
 		case i < len(t.Partitions) && t.Partitions[i].State == mirrorcall.Diverged:
 			j.end, j.unfinished = min(j.end, t.Partitions[i].End), t.Partitions[i].Problem
 		case i >= len(stable):
-			j.unfinished = source.Errorf(source.Missing, "the source does not have this partition")
+			j.unfinished = mirrorsource.Errorf(mirrorsource.Missing, "the source does not have this partition")
 		case j.end == kafka.NoOffset:
-			j.unfinished = source.Errorf(source.NoLeader, "the source does not tell its end")
+			j.unfinished = mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its end")
 		case !t.IsCopying() && i < len(t.Ends) && t.Ends[i] != kafka.NoOffset:
 			j.end = t.Ends[i]
 		case !t.IsCopying():
-			j.end, j.unfinished = kafka.NoOffset, source.Errorf(source.Missing, "its end at the promotion is not known")
+			j.end, j.unfinished = kafka.NoOffset, mirrorsource.Errorf(mirrorsource.Missing, "its end at the promotion is not known")
 		case i >= len(t.Partitions):
-			j.end, j.unfinished = 0, source.Errorf(Unequal, "the partition is not copied yet")
+			j.end, j.unfinished = 0, mirrorsource.Errorf(Unequal, "the partition is not copied yet")
 		case !t.Partitions[i].HasReached(j.end, ago):
 			j.end, j.unfinished = max(0, min(j.end, t.Partitions[i].End)), lagOf(t.Partitions[i], j.end)
 		}
@@ -181,7 +181,7 @@ func (m *progressMeter) add(partitions, records int) {
 type logPair interface {
 	// digests returns the digests of the first records in [from, to) from both logs. It fails if the source sends
 	// no records although it has more.
-	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error)
+	digests(ctx context.Context, from, to kafka.Offset) (here, there mirror.DigestRange, _ error)
 	// end returns the higher of the two logs' current end offsets.
 	end(ctx context.Context) (kafka.Offset, error)
 }
@@ -201,7 +201,7 @@ func compare(ctx context.Context, j comparisonJob, s logPair, keysMax int) Compa
 		err = t.pass(ctx, s)
 	}
 	if err != nil && c.Unfinished == nil {
-		c.Unfinished = source.ErrorOf(err)
+		c.Unfinished = mirrorsource.ErrorOf(err)
 	}
 	return c
 }
@@ -213,7 +213,7 @@ func (t *comparisonPass) pass(ctx context.Context, s logPair) error {
 			return err
 		}
 		if here.Short && here.To == here.From {
-			return source.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on", from)
+			return mirrorsource.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on", from)
 		}
 		// The source has confirmed that its log ends here, or its log starts after the compared range.
 		if there.To == there.From {
@@ -252,7 +252,7 @@ func (t *comparisonPass) dropRewrittenKeys(ctx context.Context, s logPair) error
 				return err
 			}
 			from = end
-			for _, side := range []convert.DigestRange{here, there} {
+			for _, side := range []mirror.DigestRange{here, there} {
 				if side.To > side.From {
 					from = min(from, side.To)
 				}
@@ -269,7 +269,7 @@ type leaderLogPair struct {
 	meter *progressMeter
 }
 
-func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.DigestRange, _ error) {
+func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here, there mirror.DigestRange, _ error) {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
 	if p.job.byID {
 		call.Kind, call.ID = mirrorcall.CompareCopy, p.job.topic.ID
@@ -278,13 +278,13 @@ func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here
 		a, err := p.link.call(ctx, call)
 		isEmpty := a.There.To == a.There.From && a.There.From < to
 		if err == nil && isEmpty && !a.There.Ended {
-			err = source.Errorf(mirrored.Withheld, "the source sends no records from offset %d on, although it has more", a.There.From)
+			err = mirrorsource.Errorf(mirrorstatus.Withheld, "the source sends no records from offset %d on, although it has more", a.There.From)
 		}
 		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {
 		case err != nil:
 			failed++
-			if failed == callTries || isFinal || isPermanent(source.ErrorOf(err).Cause) {
+			if failed == callTries || isFinal || isPermanent(mirrorsource.ErrorOf(err).Cause) {
 				return here, there, err
 			}
 		case isEmpty && ended+1 < endedTries:
@@ -301,7 +301,7 @@ func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here
 
 func (p leaderLogPair) end(ctx context.Context) (kafka.Offset, error) {
 	topics := []string{p.job.topic.Name}
-	stable, err := p.link.offsets(ctx, topics, source.Stable)
+	stable, err := p.link.offsets(ctx, topics, mirrorsource.Stable)
 	if err != nil {
 		return 0, err
 	}
@@ -313,7 +313,7 @@ func (p leaderLogPair) end(ctx context.Context) (kafka.Offset, error) {
 	here, told := all[at(topics[0], p.job.partition)]
 	there := stable.Of(topics[0], p.job.partition)
 	if !told || there == kafka.NoOffset {
-		return 0, source.Errorf(source.NoLeader, "it has no leader that answers, here or at the source")
+		return 0, mirrorsource.Errorf(mirrorsource.NoLeader, "it has no leader that answers, here or at the source")
 	}
 	return max(here.HighWatermark, there), nil
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/clock"
 )
 
@@ -43,7 +43,7 @@ type cache struct {
 // share schemas.
 type cacheKey struct {
 	viewer string
-	id     registry.ID
+	id     schemalookup.ID
 }
 
 type cachedSchema struct {

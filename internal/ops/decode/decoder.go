@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/clock"
 )
 
 // Options configures a Decoder. Only Clock is required.
 type Options struct {
 	Clock    clock.Clock
-	Registry *registry.Client // Registry may be nil. Of the data with a schema id, only JSON is then decoded.
+	Registry *schemalookup.Client // Registry may be nil. Of the data with a schema id, only JSON is then decoded.
 	// Key and Value, if set, fix the type of all keys or values and take precedence over schema ids.
 	Key, Value FixedType
 }
@@ -41,7 +41,7 @@ func New(o Options) *Decoder {
 
 // OrCluster returns d if d has a registry, and otherwise a Decoder that uses the cluster's registry `own`. All
 // Decoders derived from d share its cache and limits, but cached schemas are visible only to the same `viewer`.
-func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
+func (d *Decoder) OrCluster(own *schemalookup.Client, viewer string) *Decoder {
 	if d.options.Registry != nil {
 		return d
 	}
@@ -52,7 +52,7 @@ func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
 
 // lookUp fetches a schema from the registry, or waits for a concurrent lookup of the same id. Any error is a
 // *schemalookup.UnavailableError.
-func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (lookupResult, error) {
+func (d *Decoder) lookUp(ctx context.Context, id schemalookup.ID) (lookupResult, error) {
 	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupTimeout)
 	defer cancel()
 	key := cacheKey{d.viewer, id}
@@ -74,18 +74,18 @@ func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (lookupResult, err
 	return v, err
 }
 
-func (d *Decoder) fetch(ctx context.Context, id registry.ID) (lookupResult, error) {
+func (d *Decoder) fetch(ctx context.Context, id schemalookup.ID) (lookupResult, error) {
 	fetched, err := d.options.Registry.Fetch(ctx, id)
-	if _, down := errors.AsType[*registry.UnavailableError](err); down {
+	if _, down := errors.AsType[*schemalookup.UnavailableError](err); down {
 		return lookupResult{}, err
 	}
-	if errors.Is(err, registry.ErrAbsent) {
+	if errors.Is(err, schemalookup.ErrAbsent) {
 		return lookupResult{cause: NoRegistry, err: errNoRegistry(id)}, nil
 	}
-	if errors.Is(err, registry.ErrNotFound) && d.usesClusterRegistry && !id.IsFromContent() {
+	if errors.Is(err, schemalookup.ErrNotFound) && d.usesClusterRegistry && !id.IsFromContent() {
 		return lookupResult{cause: NoRegistry, err: fmt.Errorf("schema %s is not in the cluster's registry, and no other is set", id)}, nil
 	}
-	if errors.Is(err, registry.ErrNotFound) {
+	if errors.Is(err, schemalookup.ErrNotFound) {
 		return lookupResult{cause: UnknownID, err: fmt.Errorf("schema %s is %w", id, err)}, nil
 	}
 	if err != nil {
@@ -105,10 +105,10 @@ func (d *Decoder) fetch(ctx context.Context, id registry.ID) (lookupResult, erro
 }
 
 // badSchema returns the result for an unusable schema. It truncates the error, which may quote the whole schema.
-func badSchema(id registry.ID, err error) lookupResult {
+func badSchema(id schemalookup.ID, err error) lookupResult {
 	return lookupResult{cause: BadSchema, err: fmt.Errorf("schema %s cannot be used: %.400s", id, err.Error())}
 }
 
 func (d *Decoder) timeoutError(ctx context.Context) error {
-	return &registry.UnavailableError{Registry: d.options.Registry.String(), Kind: registry.NoResponse, Err: context.Cause(ctx)}
+	return &schemalookup.UnavailableError{Registry: d.options.Registry.String(), Kind: schemalookup.NoResponse, Err: context.Cause(ctx)}
 }

@@ -9,7 +9,7 @@ import (
 	"math"
 
 	"holdfast/internal/ops/decode/jsonout"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 // Limits restricts the decoding of one key or value. The zero value selects the highest limits.
@@ -93,7 +93,7 @@ func (r *Reader) read(ctx context.Context, p part, given FixedType, data, header
 		return Result{}.undecoded(Malformed, err)
 	case !found:
 		return Result{}
-	case r.decoder.options.Registry == nil, r.decoder.usesClusterRegistry && f.id == registry.ID{}:
+	case r.decoder.options.Registry == nil, r.decoder.usesClusterRegistry && f.id == schemalookup.ID{}:
 		return r.withoutRegistry(f)
 	}
 	v, err := r.find(ctx, p, f.id)
@@ -111,7 +111,7 @@ func (r *Reader) read(ctx context.Context, p part, given FixedType, data, header
 	return r.write(v.schema, f)
 }
 
-func (r *Reader) find(ctx context.Context, p part, id registry.ID) (v lookupResult, _ error) {
+func (r *Reader) find(ctx context.Context, p part, id schemalookup.ID) (v lookupResult, _ error) {
 	v, ok := r.decoder.cache.get(cacheKey{r.decoder.viewer, id})
 	switch {
 	case ok:
@@ -136,7 +136,7 @@ func (r *Reader) withoutRegistry(f frame) Result {
 	return Result{ID: f.id}.undecoded(NoRegistry, errNoRegistry(f.id))
 }
 
-func errNoRegistry(id registry.ID) error {
+func errNoRegistry(id schemalookup.ID) error {
 	return fmt.Errorf("schema %s is needed, and no schema registry is set", id)
 }
 
@@ -147,7 +147,7 @@ func (r *Reader) write(s schema, f frame) Result {
 	switch {
 	case errors.Is(err, jsonout.ErrLimit):
 		return result.undecoded(OverLimit, err)
-	case err != nil && f.id == registry.ID{}:
+	case err != nil && f.id == schemalookup.ID{}:
 		return result.undecoded(Malformed, fmt.Errorf("not a valid %s: %w", cmp.Or(result.Message, string(result.Format)), err))
 	case err != nil:
 		return result.undecoded(Malformed, fmt.Errorf("not %s of schema %s: %w", result.Format, f.id, err))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 // KeyHeader and ValueHeader name the record headers in which a serializer may put the schema id, instead of
@@ -45,7 +45,7 @@ func (r *Record) AddHeader(name string, value []byte) {
 
 // frame is a key or value split into its schema id and its payload.
 type frame struct {
-	id       registry.ID
+	id       schemalookup.ID
 	payload  []byte // payload starts with the Protobuf message indexes, if any, unless inHeader is true.
 	inHeader bool
 	indexes  []byte // indexes holds the bytes after the schema id in the header.
@@ -70,7 +70,7 @@ func frameOf(data, header []byte) (f frame, found bool, err error) {
 		return frame{id: numberOf(header), payload: data, inHeader: true, indexes: header[numberSize:]}, true, nil
 	case len(header) >= guidSize && header[0] == magicGUID:
 		g := header[1:guidSize]
-		id := registry.ID{GUID: fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])}
+		id := schemalookup.ID{GUID: fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])}
 		return frame{id: id, payload: data, inHeader: true, indexes: header[guidSize:]}, true, nil
 	}
 	return frame{}, false, errHeader
@@ -78,9 +78,9 @@ func frameOf(data, header []byte) (f frame, found bool, err error) {
 
 // IDOf returns the schema id of a key or value, given its schema id header. It returns the zero ID for null, for
 // data without an id, and for a small binary number, whose leading zeros read as the id 0.
-func IDOf(data, header []byte) (registry.ID, error) {
+func IDOf(data, header []byte) (schemalookup.ID, error) {
 	if data == nil {
-		return registry.ID{}, nil
+		return schemalookup.ID{}, nil
 	}
 	f, _, err := frameOf(data, header)
 	return f.id, err
@@ -88,4 +88,6 @@ func IDOf(data, header []byte) (registry.ID, error) {
 
 func hasNumber(b []byte) bool { return len(b) >= numberSize && b[0] == magicNumber }
 
-func numberOf(b []byte) registry.ID { return registry.ID{Number: binary.BigEndian.Uint32(b[1:])} }
+func numberOf(b []byte) schemalookup.ID {
+	return schemalookup.ID{Number: binary.BigEndian.Uint32(b[1:])}
+}

@@ -1,6 +1,6 @@
 package decode
 
-import "holdfast/internal/ops/decode/registry"
+import "holdfast/internal/ops/decode/schemalookup"
 
 // Outcome says whether a key or value was decoded.
 type Outcome uint8
@@ -40,11 +40,11 @@ const (
 // Result is the result of decoding one key or value.
 type Result struct {
 	Outcome Outcome
-	ID      registry.ID // ID is the schema id, or the zero value if the data has none.
-	Format  Format      // Format is empty if the schema is unknown.
-	Message string      // Message is the full name of the Protobuf message or Avro record, if any.
-	JSON    []byte      // JSON is the decoded data on one line. The caller owns the slice.
-	Cause   Cause       // Cause is set if Outcome is Undecoded.
+	ID      schemalookup.ID // ID is the schema id, or the zero value if the data has none.
+	Format  Format          // Format is empty if the schema is unknown.
+	Message string          // Message is the full name of the Protobuf message or Avro record, if any.
+	JSON    []byte          // JSON is the decoded data on one line. The caller owns the slice.
+	Cause   Cause           // Cause is set if Outcome is Undecoded.
 	// Err is the reason for the outcome Undecoded or Unavailable. For Unavailable, it is a
 	// *schemalookup.UnavailableError.
 	Err error

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/ops/decode/avro"
 	"holdfast/internal/ops/decode/jsonout"
 	"holdfast/internal/ops/decode/protobuf"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 )
 
 // schema decodes the payloads that carry one schema id. It is safe for concurrent use.
@@ -17,13 +17,13 @@ type schema interface {
 	write(w *jsonout.Writer, f frame) string
 }
 
-func parse(s registry.Schema) (schema, error) {
+func parse(s schemalookup.Schema) (schema, error) {
 	switch s.Type {
-	case registry.Avro:
+	case schemalookup.Avro:
 		return parseAvro(s)
-	case registry.Protobuf:
+	case schemalookup.Protobuf:
 		return parseProtobuf(s)
-	case registry.JSON:
+	case schemalookup.JSON:
 		return jsonSchema{}, nil
 	}
 	return nil, fmt.Errorf("its type is %q", s.Type)
@@ -31,7 +31,7 @@ func parse(s registry.Schema) (schema, error) {
 
 type avroSchema struct{ *avro.Schema }
 
-func parseAvro(s registry.Schema) (schema, error) {
+func parseAvro(s schemalookup.Schema) (schema, error) {
 	var texts []string
 	seen := map[string]bool{}
 	for _, r := range s.References {
@@ -53,7 +53,7 @@ func (s avroSchema) write(w *jsonout.Writer, f frame) string {
 
 type protobufSchema struct{ *protobuf.File }
 
-func parseProtobuf(s registry.Schema) (schema, error) {
+func parseProtobuf(s schemalookup.Schema) (schema, error) {
 	texts := map[string]string{}
 	for _, r := range s.References {
 		texts[r.Name] = r.Text

@@ -2,14 +2,14 @@ package doctor
 
 import (
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/trouble"
 )
 
 // addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
 // destroy them together with a replica.
-func addBackups(c *risk.Cluster, troubles []backups.Finding, err error) {
+func addBackups(c *risk.Cluster, troubles []archivestatus.Finding, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 	}
@@ -17,12 +17,12 @@ func addBackups(c *risk.Cluster, troubles []backups.Finding, err error) {
 		f := risk.Finding{Level: risk.Warning, Cause: risk.BackupBehind, What: "a restore would lack records", Why: display.Clean(x.Text),
 			Advice: x.Cure}
 		switch {
-		case x.Cause == backups.SharesDisk:
+		case x.Cause == archivestatus.SharesDisk:
 			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"
-		case x.Cause == backups.Unanswered:
+		case x.Cause == archivestatus.Unanswered:
 			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
 			continue
-		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == backups.TooManyPoints, x.Cause == backups.ExpiryBlocked:
+		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == archivestatus.TooManyPoints, x.Cause == archivestatus.ExpiryBlocked:
 			continue
 		}
 		c.BackupFindings = append(c.BackupFindings, f)

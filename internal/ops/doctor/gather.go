@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -21,9 +21,9 @@ import (
 
 // Gather builds the facts for a risk assessment from a cluster survey, and fetches the topic settings and eligible
 // leader replicas that the survey lacks. It does not include producers or groups.
-func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.Metadata) risk.Cluster {
+func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m kadm.Metadata) risk.Cluster {
 	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
-		NoController: seen.NoController || len(seen.Controllers) == 0 && verdict.NoController(seen.Brokers) != ""}
+		NoController: seen.NoController || len(seen.Controllers) == 0 && healthcheck.NoController(seen.Brokers) != ""}
 	c.Broken = reach.BrokenOf(seen.BrokenLinks())
 	addSettings(ctx, cl, c.Topics)
 	if seen.Foreign {
@@ -34,15 +34,15 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.M
 	return c
 }
 
-func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
+func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable()}
-		x.Temporary = b.Has(verdict.TemporaryDirectory)
+		x.Temporary = b.Has(healthcheck.TemporaryDirectory)
 		switch {
-		case b.Has(verdict.DiskHangs):
+		case b.Has(healthcheck.DiskHangs):
 			x.Impairment = risk.DiskHangs
-		case b.Has(verdict.Demoted):
+		case b.Has(healthcheck.Demoted):
 			x.Impairment = risk.Demoted
 		}
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })
@@ -71,7 +71,7 @@ func members(seen *verdict.Cluster, m kadm.Metadata) (list []risk.Member) {
 	return list
 }
 
-func topicsOf(partitions []verdict.Partition) (list []risk.Topic) {
+func topicsOf(partitions []healthcheck.Partition) (list []risk.Topic) {
 	for _, p := range partitions {
 		if len(list) == 0 || list[len(list)-1].Name != p.Topic {
 			list = append(list, risk.Topic{Name: p.Topic, RetentionMs: -1, RetentionBytes: -1})

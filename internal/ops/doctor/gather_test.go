@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -28,8 +28,8 @@ func TestGather_OtherBrokersMayWriteWithFewerReplicasThanTheMinISR(t *testing.T)
 		replicas []kafka.BrokerID
 		minISR   int
 	}{{true, []kafka.BrokerID{0}, 1}, {true, []kafka.BrokerID{0, 1}, 2}, {false, []kafka.BrokerID{0}, 2}} {
-		p := verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Replicas: c.replicas, ISR: c.replicas[:1], MinISR: 2}
-		got := Gather(t.Context(), cl, &verdict.Cluster{Foreign: c.foreign, Partitions: []verdict.Partition{p}}, kadm.Metadata{}).Topics[0]
+		p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Replicas: c.replicas, ISR: c.replicas[:1], MinISR: 2}
+		got := Gather(t.Context(), cl, &healthcheck.Cluster{Foreign: c.foreign, Partitions: []healthcheck.Partition{p}}, kadm.Metadata{}).Topics[0]
 		doubted := strings.Contains(strings.Join(got.Unknown, "\n"), "min.insync.replicas")
 		if got.Partitions[0].MinISR != c.minISR || doubted != (c.minISR < p.MinISR) {
 			t.Errorf("%+v: %+v", c, got)

@@ -4,31 +4,31 @@ import (
 	"cmp"
 
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 )
 
 // mirrorFindings maps the causes of mirror link problems to findings. Any other cause means that the mirror lags
 // behind its source, and maps to mirrorBehind.
 var (
-	mirrorFindings = map[source.Cause]*risk.Finding{
-		source.Diverged:           {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		source.Recreated:          {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		mirrored.Tombstones:       {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
-		mirrored.LateWrites:       {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
-		mirrored.Uncompared:       {Cause: risk.LateWrites, What: "records that the source took after the promotion may be missing here"},
-		mirrored.SkippedRecords:   {Cause: risk.MirrorDiffers, What: "the mirror lacks records that its source had"},
-		mirrored.UncheckedRecords: {Cause: risk.MirrorDiffers, What: "the mirror may have the only copy of records, and deletes nothing"},
-		mirrored.Held:             {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
+	mirrorFindings = map[mirrorsource.Cause]*risk.Finding{
+		mirrorsource.Diverged:         {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrorsource.Recreated:        {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrorstatus.Tombstones:       {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
+		mirrorstatus.LateWrites:       {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
+		mirrorstatus.Uncompared:       {Cause: risk.LateWrites, What: "records that the source took after the promotion may be missing here"},
+		mirrorstatus.SkippedRecords:   {Cause: risk.MirrorDiffers, What: "the mirror lacks records that its source had"},
+		mirrorstatus.UncheckedRecords: {Cause: risk.MirrorDiffers, What: "the mirror may have the only copy of records, and deletes nothing"},
+		mirrorstatus.Held:             {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
 	}
 	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
 )
 
 // addMirrors adds the problems of each mirror link to the affected topics as findings. A problem that names no
 // topic applies to all topics that the link copies.
-func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
+func addMirrors(c *risk.Cluster, links []mirrorstatus.Link, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 	}
@@ -36,7 +36,7 @@ func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 	for _, l := range links {
 		var copied []string
 		for _, t := range l.Topics {
-			if here := topics[t.Name]; here != nil && t.State != mirrored.Promoted {
+			if here := topics[t.Name]; here != nil && t.State != mirrorstatus.Promoted {
 				here.IsMirror, copied = true, append(copied, t.Name)
 			}
 		}
@@ -45,7 +45,7 @@ func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 				continue
 			}
 			why := display.Clean("link " + l.Name + ": " + x.Text)
-			if x.Cause == mirrored.Unanswered {
+			if x.Cause == mirrorstatus.Unanswered {
 				c.UnknownOfClients = append(c.UnknownOfClients, why)
 				continue
 			}

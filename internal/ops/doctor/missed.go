@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
@@ -37,7 +37,7 @@ func (r *groupCollector) addMissed(ctx context.Context, source lag.Source) {
 		}
 	}
 	if len(silent) > 0 {
-		r.unknown("what these groups have missed is not known: %s", verdict.ListNames(silent))
+		r.unknown("what these groups have missed is not known: %s", healthcheck.ListNames(silent))
 	}
 }
 

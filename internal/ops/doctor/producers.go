@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/drops"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/serving/drop"
 )
 
 // producersShown limits how many producers with dropped records get their own finding in one topic.
@@ -20,7 +20,7 @@ const producersShown = 5
 // addProducers adds findings about records that producers have dropped, and fixes for risky producer settings. It
 // must be called after addWriters.
 func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasEvidence bool) {
-	var filter signs.Filter
+	var filter drop.Filter
 	if len(chosen) == 1 {
 		filter.Topic = &chosen[0]
 	}
@@ -32,18 +32,18 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		}
 		return
 	}
-	givesCounts := slices.ContainsFunc(r.Producers, func(p signs.Producer) bool { return len(p.Signs) > 0 })
+	givesCounts := slices.ContainsFunc(r.Producers, func(p drop.Producer) bool { return len(p.Signs) > 0 })
 	for _, f := range r.Flaws {
 		// As with weak acks, brokers that are down or too old are normally not reported. They are reported if
 		// counts are shown, because those counts may be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
-		if givesCounts || !isDown && f.Cause != signs.Older {
+		if givesCounts || !isDown && f.Cause != drop.Older {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(f.String()))
 		}
 	}
-	topics, byTopic := byName(c.Topics), map[string][]drops.Producer{}
-	var elsewhere []drops.Producer
-	for _, p := range drops.Explain(r.Producers) {
+	topics, byTopic := byName(c.Topics), map[string][]dropadvice.Producer{}
+	var elsewhere []dropadvice.Producer
+	for _, p := range dropadvice.Explain(r.Producers) {
 		switch {
 		case topics[p.Topic] != nil:
 			byTopic[p.Topic] = append(byTopic[p.Topic], p)
@@ -54,15 +54,15 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	c.ProducerFindings = dropFindings(elsewhere)
 	for name, all := range byTopic {
 		t := topics[name]
-		t.ProducerFindings = append(dropFindings(drops.WithEvidence(all)), adviceOnIdempotence(all)...)
+		t.ProducerFindings = append(dropFindings(dropadvice.WithEvidence(all)), adviceOnIdempotence(all)...)
 		addFixes(t.Writers, all)
 	}
 }
 
 // dropFindings returns findings for producers with evidence of dropped records. Evidence that any client could
 // create without authorization yields only advice, not a warning.
-func dropFindings(all []drops.Producer) (list []risk.Finding) {
-	for _, p := range drops.SelectWorst(all, producersShown) {
+func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
+	for _, p := range dropadvice.SelectWorst(all, producersShown) {
 		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Troubles[0].Text,
 			Advice: p.Troubles[0].Cure, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
 		if p.HasAuthorizedSign() {
@@ -80,11 +80,11 @@ func dropFindings(all []drops.Producer) (list []risk.Finding) {
 
 // adviceOnIdempotence returns advice for producers without idempotence. There is one finding per distinct fix, so
 // the list does not grow with the number of clients.
-func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
+func adviceOnIdempotence(all []dropadvice.Producer) (list []risk.Finding) {
 	names := map[string][]string{}
 	for _, p := range all {
 		for _, t := range p.Troubles {
-			if p.Written == 0 || t.Cause != drops.NoIdempotence && t.Cause != drops.WeakAcks {
+			if p.Written == 0 || t.Cause != dropadvice.NoIdempotence && t.Cause != dropadvice.WeakAcks {
 				continue
 			}
 			if names[t.Cure] == nil {
@@ -101,11 +101,11 @@ func adviceOnIdempotence(all []drops.Producer) (list []risk.Finding) {
 }
 
 // addFixes attaches to each acks=0 producer the fix that is specific to its client library.
-func addFixes(writers []risk.WeakAcksProducer, all []drops.Producer) {
+func addFixes(writers []risk.WeakAcksProducer, all []dropadvice.Producer) {
 	fixes := map[string]string{}
 	for _, p := range all {
 		for _, t := range p.Troubles {
-			if t.Cause == drops.NoAcks {
+			if t.Cause == dropadvice.NoAcks {
 				fixes[p.ClientID] = strings.TrimSuffix(t.Cure, ".")
 			}
 		}

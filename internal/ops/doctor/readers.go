@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -93,7 +93,7 @@ func (r *groupCollector) dropUnanswered(what string, answered func(kafka.TopicPa
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
-		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", verdict.ListNames(slices.Compact(names)), what)
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", healthcheck.ListNames(slices.Compact(names)), what)
 	}
 }
 
@@ -127,7 +127,7 @@ func (r *groupCollector) addCommitted(ctx context.Context, source lag.Source) {
 		})
 	}
 	if silent = append(silent, r.addShareGroups(ctx, source, sharing)...); len(silent) > 0 {
-		r.unknown("the offsets of these groups are not known: %s", verdict.ListNames(silent))
+		r.unknown("the offsets of these groups are not known: %s", healthcheck.ListNames(silent))
 	}
 }
 
@@ -248,7 +248,7 @@ func (r *groupCollector) addOldest(ctx context.Context, now time.Time) {
 	}
 	if slices.Sort(names); len(names) > 0 {
 		r.unknown("how near groups are to retention.ms is not known for %s: unread records have no timestamp, or one before 2016, "+
-			"and are kept by the time of their append", verdict.ListNames(slices.Compact(names)))
+			"and are kept by the time of their append", healthcheck.ListNames(slices.Compact(names)))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -39,7 +39,7 @@ func (r *groupCollector) assesses(topic string) bool { return r.topics[topic] !=
 // addShareProblems adds the problems of share groups to their topics. Unreadable group settings are reported as
 // unknown only if a finding depends on them.
 func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Group) {
-	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
+	all := sharesettings.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingDLQTopics(ctx, groups, all)
 	for _, g := range groups {
 		settings := all[g.Group]
@@ -58,7 +58,7 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 
 // missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not
 // exist. It checks dead letter topics even if they are not being assessed.
-func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
+func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]sharesettings.Settings) map[string]string {
 	var names []string
 	for _, s := range all {
 		if s.DeadLetterTopic != "" {
@@ -84,7 +84,7 @@ func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Grou
 }
 
 // shareProblemsOf returns the problems of one share group in one topic.
-func shareProblemsOf(g *lag.Group, settings shares.Settings) risk.ShareGroup {
+func shareProblemsOf(g *lag.Group, settings sharesettings.Settings) risk.ShareGroup {
 	// A cluster that does not report delivery attempts does not support redelivery pauses either.
 	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksBackoff && g.Queue.HasAttempts(),
 		ForbidsRenewal: settings.ForbidsRenewal}

@@ -3,10 +3,10 @@ package health
 import (
 	"fmt"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/drops"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/serving/drop"
 )
 
 // droppersShown limits how many producers with dropped records are listed by name.
@@ -14,16 +14,16 @@ const droppersShown = 10
 
 // producerWarnings returns the health messages about dropped records. All are warnings, because a client must not
 // be able to make the cluster unhealthy.
-func producerWarnings(r signs.Report, err error) (reasons []verdict.Reason) {
+func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
 	warn := func(text string) {
-		reasons = append(reasons, verdict.Reason{Severity: verdict.Warning, Text: "dropped records: " + text})
+		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Warning, Text: "dropped records: " + text})
 	}
 	if err != nil {
 		warn(display.Clean(err.Error()))
 		return reasons
 	}
-	all := drops.WithEvidence(drops.Explain(r.Producers))
-	for _, p := range drops.SelectWorst(all, droppersShown) {
+	all := dropadvice.WithEvidence(dropadvice.Explain(r.Producers))
+	for _, p := range dropadvice.SelectWorst(all, droppersShown) {
 		warn(p.Summary() + ". See `" + p.DescribeCommand() + "`")
 	}
 	if more := len(all) - droppersShown; more > 0 {

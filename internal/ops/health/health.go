@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // Health is the result of a cluster health check.
@@ -33,8 +33,8 @@ type Health struct {
 	Internal int `json:"-"`
 	// Seen and Metadata are the data on which the check was based. For a large cluster they contain no topics and
 	// only some partitions.
-	Seen     *verdict.Cluster `json:"-"`
-	Metadata kadm.Metadata    `json:"-"`
+	Seen     *healthcheck.Cluster `json:"-"`
+	Metadata kadm.Metadata        `json:"-"`
 	// mayBeTransient is true if a finding may be an artefact of responses from different moments, so the check is
 	// worth repeating.
 	mayBeTransient bool
@@ -69,7 +69,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	v.Reasons = append(v.Reasons, durabilityStalls(ctx, a, adm, s.Brokers)...)
 	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillUnresponsive() {
-			v.Reasons = append(v.Reasons, verdict.Reason{Severity: verdict.Problem, Text: "nothing answers at " + display.Clean(address) +
+			v.Reasons = append(v.Reasons, healthcheck.Reason{Severity: healthcheck.Problem, Text: "nothing answers at " + display.Clean(address) +
 				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
 		}
 	}
@@ -79,7 +79,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	archiveMayPass = archiveMayPass && v.IsHealthy()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
 	if s.HasDropEvidence() {
-		v.Reasons = append(v.Reasons, producerWarnings(ops.ProducersWithTimeout(ctx, a, signs.Filter{}))...)
+		v.Reasons = append(v.Reasons, producerWarnings(ops.ProducersWithTimeout(ctx, a, drop.Filter{}))...)
 	}
 	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal
 	for _, t := range m.Topics {
@@ -87,19 +87,19 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 			internal++
 		}
 	}
-	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
+	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(healthcheck.Problem, healthcheck.Unknown), Warnings: v.Of(healthcheck.Warning),
 		ScrubAgeSeconds: scrubAge(s.Brokers),
 		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
 		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || linksMayPass || archiveMayPass ||
-			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
+			slices.ContainsFunc(s.Partitions, func(p healthcheck.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }
 
 // scrubAge returns the largest scrub age among the brokers, or nil unless all brokers report one.
-func scrubAge(brokers []verdict.Broker) (oldest *float64) {
+func scrubAge(brokers []healthcheck.Broker) (oldest *float64) {
 	for _, b := range brokers {
 		if b.ScrubAgeSeconds == nil {
 			return nil

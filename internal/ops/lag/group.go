@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 )
 
 // Unknown is the value of an offset, a lag or an age that could not be determined.
@@ -22,7 +22,7 @@ const Unknown = -1
 const (
 	Classic  = "classic"
 	Consumer = "consumer" // Consumer is a group that uses the consumer protocol of KIP-848.
-	Share    = shares.Type
+	Share    = sharesettings.Type
 )
 
 // Group holds everything that is known about a consumer group or share group. Its JSON form is the output of `group
@@ -53,7 +53,7 @@ type Group struct {
 	// Queue holds the record counts of a share group. It is nil for other groups.
 	Queue *ShareStats `json:"queue,omitempty"`
 	// Settings holds a share group's settings, or nil if they are unknown. Explain sets it.
-	Settings *shares.Settings `json:"settings,omitempty"`
+	Settings *sharesettings.Settings `json:"settings,omitempty"`
 
 	// LeastLag, LeastBehindMs and LeastQueue cover only the partitions whose values are known, so they are lower
 	// bounds.
@@ -111,8 +111,8 @@ type PartitionLag struct {
 
 	// Queue holds the record counts of the share-partition. It is nil unless a share group has a state for the
 	// partition.
-	Queue *ShareStats    `json:"queue,omitempty"`
-	Stuck *verdict.Stuck `json:"stuck,omitempty"`
+	Queue *ShareStats        `json:"queue,omitempty"`
+	Stuck *healthcheck.Stuck `json:"stuck,omitempty"`
 
 	route route
 	// asOf is when the committed offset was fetched. Ages are measured at that time, because the group may have

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 )
 
 // ShareStats holds the record counts of a share group or of one share-partition. Waiting, InFlight and Archiving
@@ -171,7 +171,7 @@ func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
 
 // StuckPartitions lists the share-partitions that cannot make progress for the same reason.
 type StuckPartitions struct {
-	verdict.Stuck
+	healthcheck.Stuck
 	Places []TopicPartition
 }
 

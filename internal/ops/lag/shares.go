@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -82,14 +82,14 @@ func (s Source) describeShares(ctx context.Context, list []Group) (found []*Grou
 				case err == nil:
 					*g = shareGroupOf(d, shard.Meta.NodeID)
 					found = append(found, g)
-				case !shares.IsAbsent(err):
+				case !sharesettings.IsAbsent(err):
 					*g = failedGroup(g.Group, err)
 				}
 			}
 			delete(open, d.GroupID)
 		}
 	}
-	if shares.IsUnsupported(failed) {
+	if sharesettings.IsUnsupported(failed) {
 		return found
 	}
 	for _, g := range slices.Concat(slices.Collect(maps.Values(open))...) {
@@ -202,7 +202,7 @@ func (m *logOffsets) withoutCommit(at TopicPartition) PartitionLag {
 func (p *PartitionLag) applyShareStats(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
 	err, f := kerr.ErrorForCode(told.ErrorCode), told.Queue
 	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
-		p.Stuck = new(verdict.DescribeStuck(wire.QueueProblem(f.Trouble), group, f.Why))
+		p.Stuck = new(healthcheck.DescribeStuck(wire.QueueProblem(f.Trouble), group, f.Why))
 	}
 	switch {
 	case err != nil:
@@ -232,7 +232,7 @@ func (s Source) findSettings(ctx context.Context, list []Group) (gaps []FailedLo
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	names := Names(slices.DeleteFunc(slices.Clone(list), func(g Group) bool { return !g.IsShare() }))
-	all := shares.SettingsOf(ctx, s.Conn.Client, names...)
+	all := sharesettings.SettingsOf(ctx, s.Conn.Client, names...)
 	for i := range list {
 		switch settings, asked := all[list[i].Group]; {
 		case !asked:

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 )
 
 // TopicDeletion describes the data that deleting a topic would lose.
@@ -98,9 +98,9 @@ func (d *TopicDeletion) FindDeadLetterGroups(ctx context.Context, cl *kgo.Client
 	defer cancel()
 	groups, err := kadm.NewClient(cl).ListGroups(ctx) // A partial result is used even if there is an error.
 	d.DeadLetterErr = err
-	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != shares.Type })
+	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != sharesettings.Type })
 	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
-		for group, s := range shares.SettingsOf(ctx, cl, some...) {
+		for group, s := range sharesettings.SettingsOf(ctx, cl, some...) {
 			if d.DeadLetterErr = cmp.Or(d.DeadLetterErr, s.Err); s.DeadLetterTopic == d.Topic {
 				d.LettersOf = append(d.LettersOf, group)
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 )
 
 // Progress holds the committed offsets of a consumer group, or the start offsets and lags of a share group.
@@ -61,8 +61,8 @@ func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[str
 		}
 		all[group] = Progress{Committed: r.Fetched, Err: r.Err}
 	}
-	for group, r := range shares.Offsets(ctx, adm, without...) {
-		all[group] = Progress{Committed: shares.Committed(r.Offsets), Err: r.Err, shareOffsets: r.Offsets}
+	for group, r := range sharesettings.Offsets(ctx, adm, without...) {
+		all[group] = Progress{Committed: sharesettings.Committed(r.Offsets), Err: r.Err, shareOffsets: r.Offsets}
 	}
 	return all
 }
@@ -94,14 +94,14 @@ func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.Descri
 		}
 		return g, false, nil
 	}
-	d, err := shares.Describe(ctx, adm, name)
-	if shares.IsAbsent(err) {
+	d, err := sharesettings.Describe(ctx, adm, name)
+	if sharesettings.IsAbsent(err) {
 		return kadm.DescribedGroup{Group: name, State: dead}, false, nil
 	}
 	if err != nil {
 		return g, false, fmt.Errorf("group %s: %w", display.Clean(name), err)
 	}
-	g = kadm.DescribedGroup{Group: name, Coordinator: d.Coordinator, State: d.GroupState, ProtocolType: shares.Type}
+	g = kadm.DescribedGroup{Group: name, Coordinator: d.Coordinator, State: d.GroupState, ProtocolType: sharesettings.Type}
 	for _, m := range d.Members {
 		g.Members = append(g.Members, kadm.DescribedGroupMember{MemberID: m.MemberID, ClientID: m.ClientID, ClientHost: m.ClientHost})
 	}

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
 
@@ -60,7 +60,7 @@ func (s GroupOffsetState) AsShare(ctx context.Context, adm *kadm.Client) (GroupO
 		return s, failure.WithFix(fmt.Errorf("group %s is not a share group", display.Clean(s.Group)),
 			"A name belongs to one type of group. Choose another, or free this one with `%s`.", shell.Holdfast("group delete", s.Group))
 	}
-	if _, err := shares.Describe(ctx, adm, s.Group); shares.IsUnsupported(err) {
+	if _, err := sharesettings.Describe(ctx, adm, s.Group); sharesettings.IsUnsupported(err) {
 		return s, failure.WithFix(errors.New("this cluster has no share groups yet"),
 			"They come when every broker runs a version that has them, with `holdfast cluster upgrade`.")
 	}
@@ -134,7 +134,7 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 	// Fetch the share lag after the end offsets, so that records that arrive in between are not counted as
 	// finished.
 	if s.IsShare {
-		now := shares.Offsets(ctx, adm, s.Group)[s.Group]
+		now := sharesettings.Offsets(ctx, adm, s.Group)[s.Group]
 		queues, m.Unknown = now.Offsets, now.Err
 	}
 	for _, topic := range topics {

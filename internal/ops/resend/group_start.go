@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
 
@@ -27,11 +27,11 @@ func (r *run) findGroupStart(ctx context.Context) *groupStart {
 	group := r.plan.Group
 	o := &groupStart{group: group}
 	o.err = r.retry(ctx, func(ctx context.Context) error {
-		told := shares.Offsets(ctx, kadm.NewClient(r.Client), group)[group]
+		told := sharesettings.Offsets(ctx, kadm.NewClient(r.Client), group)[group]
 		if o.starts = told.Offsets; told.Err != nil {
 			return told.Err
 		}
-		s := shares.SettingsOf(ctx, r.Client, group)[group]
+		s := sharesettings.SettingsOf(ctx, r.Client, group)[group]
 		if o.isFromEarliest = s.OwnOffsetReset == "earliest"; errors.Is(s.Err, kerr.GroupAuthorizationFailed) {
 			// Without permission to read the settings, only the dead letters for partitions without a share state
 			// stay unsent.

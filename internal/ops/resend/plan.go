@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/scan"
-	"holdfast/internal/ops/shares"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/protocol/record"
 )
 
@@ -79,7 +79,7 @@ func (p *Plan) findDeadLetterTopic(ctx context.Context) (err error) {
 	c := p.newRun()
 	if p.DeadLetterTopic == "" {
 		err := c.retry(ctx, func(ctx context.Context) error {
-			s := shares.SettingsOf(ctx, p.conn.Client, p.Group)[p.Group]
+			s := sharesettings.SettingsOf(ctx, p.conn.Client, p.Group)[p.Group]
 			p.DeadLetterTopic = s.DeadLetterTopic
 			return s.Err
 		})

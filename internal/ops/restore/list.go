@@ -3,8 +3,8 @@ package restore
 import (
 	"context"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 )
 
 // List returns the newest restore points that fit into one reply. If `all` is true, it fetches further pages until
@@ -27,7 +27,7 @@ func isBefore(points []archivecall.PointInfo, name string) bool {
 	if len(points) == 0 {
 		return true
 	}
-	last, _ := catalog.ParsePointID(points[len(points)-1].Point) // Both names come from a listing, so they parse.
-	limit, _ := catalog.ParsePointID(name)
+	last, _ := archive.ParsePointID(points[len(points)-1].Point) // Both names come from a listing, so they parse.
+	limit, _ := archive.ParsePointID(name)
 	return last.Compare(limit) < 0
 }

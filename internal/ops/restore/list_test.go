@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/restore"
 )
 
@@ -16,11 +16,11 @@ type pages struct{ newer int }
 
 func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Reply, _ error) {
 	end := int64(5)
-	if id, isNamed := catalog.ParsePointID(call.Page.Before); isNamed && p.newer > 0 {
+	if id, isNamed := archive.ParsePointID(call.Page.Before); isNamed && p.newer > 0 {
 		end = id.Number - 1
 	}
 	for n := max(end-2, 0); n < end; n++ {
-		a.Points = append(a.Points, archivecall.PointInfo{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1),
+		a.Points = append(a.Points, archivecall.PointInfo{Head: archive.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1),
 			Topics: int(n + 1)}})
 	}
 	if p.newer--; p.newer >= 0 {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -23,8 +23,8 @@ var errEnough = errors.New("the end of the range is reached")
 
 // Partition identifies one partition of a restore point, whose records can be read directly from the store.
 type Partition struct {
-	Archive archive.Archive
-	Topic   *catalog.Topic
+	Archive archivestore.Archive
+	Topic   *archive.Topic
 	Index   kafka.PartitionIndex
 }
 

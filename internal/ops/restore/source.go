@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
@@ -23,7 +23,7 @@ type Source interface {
 }
 
 // Store is a Source that reads an object store directly, without a cluster. It supports only the read-only calls.
-type Store struct{ *archive.Reader }
+type Store struct{ *archivestore.Reader }
 
 // Call executes a read-only call directly on the object store. It implements Source.
 func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
@@ -52,7 +52,7 @@ func withFix(err error) error {
 	if !is {
 		return err
 	}
-	return failure.WithFix(err, "%s", backups.Fix(why.Cause))
+	return failure.WithFix(err, "%s", archivestatus.Fix(why.Cause))
 }
 
 const (

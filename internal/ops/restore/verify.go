@@ -7,15 +7,15 @@ import (
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 )
 
 // Contents describes a restore point: its header, topics and groups.
 type Contents struct {
 	Archive string          `json:"archive"`
-	Point   catalog.Head    `json:"point"`
-	Topics  []catalog.Topic `json:"topics"`
-	Groups  []catalog.Group `json:"groups,omitzero"`
+	Point   archive.Head    `json:"point"`
+	Topics  []archive.Topic `json:"topics"`
+	Groups  []archive.Group `json:"groups,omitzero"`
 	// Health is the restore point's verification state. It is nil unless the cluster reads the point back, or the
 	// point has expired.
 	Health *archivecall.PointHealth `json:"proof,omitzero"`
@@ -34,7 +34,7 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 	case a.Point == nil:
 		return Contents{}, errors.New("the broker has answered without a point")
 	}
-	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Health, a.Skipped}, nil
+	return Contents{a.Archive, *a.Point, append([]archive.Topic{}, a.Topics...), a.Groups, a.Health, a.Skipped}, nil
 }
 
 // Names returns the sorted names of the topics that can be restored.
@@ -51,7 +51,7 @@ func (c Contents) Names() (names []string) {
 // topic.
 func (c Contents) Incomplete() (notes []archivecall.PartitionError) {
 	for i := range c.Topics {
-		notes = append(notes, archive.Incomplete(&c.Topics[i])...)
+		notes = append(notes, archivestore.Incomplete(&c.Topics[i])...)
 	}
 	return notes
 }
@@ -59,7 +59,7 @@ func (c Contents) Incomplete() (notes []archivecall.PartitionError) {
 // Verification holds the progress and findings of the verification of a restore point.
 type Verification struct {
 	Archive string       `json:"archive"`
-	Point   catalog.Head `json:"point"`
+	Point   archive.Head `json:"point"`
 	// Read is the number of partitions verified so far, out of Partitions.
 	Read       int                          `json:"partitions_read"`
 	Partitions int                          `json:"partitions"`

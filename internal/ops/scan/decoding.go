@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/clock"
 )
 
@@ -110,9 +110,9 @@ func (s *decodePass) read(with *decode.Reader, part readPart, r decode.Record, d
 		return decode.Result{Outcome: decode.Undecoded, Cause: decode.OverLimit, Err: errTooSlow}
 	}
 	got := part(with, s.registryCtx, r)
-	if down, is := errors.AsType[*registry.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
+	if down, is := errors.AsType[*schemalookup.UnavailableError](got.Err); is && errors.Is(down.Err, context.Canceled) {
 		// Restore the cause of the cancellation, which the registry's HTTP client discards.
-		got.Err = &registry.UnavailableError{Registry: down.Registry, Kind: down.Kind, Err: errRegistryTimeout}
+		got.Err = &schemalookup.UnavailableError{Registry: down.Registry, Kind: down.Kind, Err: errRegistryTimeout}
 	}
 	if got.Outcome == decode.Unavailable && s.registryOK {
 		s.registryOK = false

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/decodetest"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/record"
 )
@@ -32,7 +32,7 @@ func withStrings(t *testing.T) *decodetest.Registry {
 	return fake
 }
 
-func decodersOf(schemas *registry.Client) Decoders {
+func decodersOf(schemas *schemalookup.Client) Decoders {
 	r := decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas}).Page(DecodeLimits)
 	return Decoders{r, r}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/protocol/schema"
 )
@@ -57,7 +57,7 @@ type CheckResult struct {
 // Check reads the partitions up to their current end offsets, and looks up every schema id found in the given parts
 // of their records.
 func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) CheckResult {
-	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[registry.ID]int{Key: {}, Value: {}}}
+	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[schemalookup.ID]int{Key: {}, Value: {}}}
 	c.read(ctx, l, partitions, parts)
 	var registryErr error // After one registry failure, the remaining ids are not looked up.
 	for i := range c.Uses {
@@ -121,7 +121,7 @@ func (r Registry) resolve(ctx context.Context, id string) error {
 // idCounter counts the records that use each schema id.
 type idCounter struct {
 	CheckResult
-	index              map[Part]map[registry.ID]int // index maps each id to its position in Uses.
+	index              map[Part]map[schemalookup.ID]int // index maps each id to its position in Uses.
 	surplus, malformed int64
 }
 
@@ -163,7 +163,7 @@ func (c *idCounter) count(u Use, r decode.Record) {
 	switch i, isKnown := index[id]; {
 	case err != nil:
 		c.malformed++
-	case id == registry.ID{}:
+	case id == schemalookup.ID{}:
 	case isKnown:
 		c.Uses[i].Records++
 	case len(index) == IDsMax:

@@ -11,23 +11,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/protocol/schema"
 )
 
 // ForDecoding returns a client for the schema registry of the cluster that cl connects to. If the cluster turns out
 // to have no registry, it is not queried again.
-func ForDecoding(cl *kgo.Client) *registry.Client {
+func ForDecoding(cl *kgo.Client) *schemalookup.Client {
 	conn := &ops.Conn{Client: cl}
 	var isAbsent atomic.Bool
-	return registry.NewWithCall("the brokers", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+	return schemalookup.NewWithCall("the brokers", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		if isAbsent.Load() {
-			return schema.Answer{}, registry.ErrAbsent
+			return schema.Answer{}, schemalookup.ErrAbsent
 		}
 		a, err := conn.CallSchemas(ctx, call)
 		if err != nil && hasNoRegistry(ctx, cl, err) {
 			isAbsent.Store(true)
-			return a, registry.ErrAbsent
+			return a, schemalookup.ErrAbsent
 		}
 		return a, err
 	})

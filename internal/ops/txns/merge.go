@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -220,7 +220,7 @@ func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 
 // applyCoordinatorReport adds the details that the transaction's coordinator has reported through the admin
 // endpoint.
-func (t *Transaction) applyCoordinatorReport(x *verdict.Transaction) {
+func (t *Transaction) applyCoordinatorReport(x *healthcheck.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
@@ -242,7 +242,7 @@ func (t *Transaction) applyCoordinatorReport(x *verdict.Transaction) {
 
 // includes reports whether the transaction o, which a leader has open with the same producer id and epoch, is
 // treated as part of the coordinator's transaction t.
-func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
+func (t *Transaction) includes(o *healthcheck.OpenTransaction) bool {
 	switch p := t.byPartition[topicPartition{o.Topic, int32(o.Partition)}]; {
 	case !t.IsInDoubt():
 		return o.Doubt == "" // If only the leader is in doubt, the coordinator may already be at a later transaction.
@@ -256,7 +256,7 @@ func (t *Transaction) includes(o *verdict.OpenTransaction) bool {
 }
 
 // applyLeaderReport adds the details that the leader of one of the transaction's partitions has reported.
-func (t *Transaction) applyLeaderReport(o *verdict.OpenTransaction, leader int32, now time.Time) {
+func (t *Transaction) applyLeaderReport(o *healthcheck.OpenTransaction, leader int32, now time.Time) {
 	p := t.partitionFor(o.Topic, int32(o.Partition))
 	p.Leader, p.First, p.Doubt, p.Weak = leader, int64(o.First), o.Doubt, o.Weak
 	t.ID, t.Weak = cmp.Or(t.ID, o.ID), t.Weak || o.Weak

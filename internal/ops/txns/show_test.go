@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/txns"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -14,7 +14,7 @@ import (
 func TestAdvice_DamageComesFirst(t *testing.T) {
 	for _, doubt := range []string{"", "no coordinator knows it"} {
 		var report admin.TransactionStatus
-		report.Open = []verdict.OpenTransaction{{Topic: "orders", Partition: 2, AgeMs: 60_000, Doubt: doubt}}
+		report.Open = []healthcheck.OpenTransaction{{Topic: "orders", Partition: 2, AgeMs: 60_000, Doubt: doubt}}
 		report.Held = []kafka.TopicPartition{{Topic: "orders", Partition: 2}}
 		advice := txns.Merge(nil, []admin.TransactionStatus{report}, time.Time{})[0].Advice(false)
 		if !strings.Contains(advice, "topic recover orders -p 2") || strings.Contains(advice, "txn resolve") {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -35,7 +35,7 @@ var Unfinished = []string{StateOngoing, statePrepareCommit, statePrepareAbort, "
 type Findings struct {
 	List []*Transaction
 	// Pending holds the pending offset commits of the open transactions. Within one group, the oldest comes first.
-	Pending []verdict.PendingOffset
+	Pending []healthcheck.PendingOffset
 	// Missing has one sentence for each response that is missing. If there are any, List may be incomplete.
 	Missing []string
 	// hidden is the number of entries that the brokers left out of their reports. Transactions in doubt are left

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/storage/permit"
 )
 
@@ -18,7 +18,7 @@ import (
 type GroupQuerier interface {
 	// Positions returns the committed offsets for each query. It sends one request to each coordinator, with the
 	// coordinator's leader epoch from the image, and returns within a bounded time.
-	Positions(ctx context.Context, image *meta.Image, questions []unread.OffsetQuery) [][]unread.GroupOffset
+	Positions(ctx context.Context, image *meta.Image, questions []groupretention.OffsetQuery) [][]groupretention.GroupOffset
 }
 
 // lowDiskInterval is how often retention runs while a disk is so full that topics with retention.groups may have to
@@ -32,20 +32,20 @@ const metadataWaitTimeout = 2 * time.Second
 type groupRetentionState struct {
 	hasGroups atomic.Bool // hasGroups is true if any topic on this broker has set retention.groups since the broker started.
 	last      atomic.Pointer[groupRetentionPass]
-	trend     unread.Trend // used only by the upkeep goroutine
+	trend     groupretention.Trend // used only by the upkeep goroutine
 }
 
 // groupRetentionPass is the result of one retention pass over the topics that set retention.groups.
 type groupRetentionPass struct {
-	report unread.Report
+	report groupretention.Report
 	led    []*partition.Partition // led lists the partitions that this broker leads and whose topics set retention.groups.
 }
 
 // Release says how far the consumer groups in retention.groups allow a partition's records to be deleted.
 type Release struct {
 	Released  permit.Released
-	Least     unread.GroupOffset
-	positions []unread.GroupOffset
+	Least     groupretention.GroupOffset
+	positions []groupretention.GroupOffset
 }
 
 // Releases fetches the committed offsets of the groups in each partition's retention.groups, and returns how far
@@ -68,7 +68,7 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
 		asked     []*partition.Partition
-		questions []unread.OffsetQuery
+		questions []groupretention.OffsetQuery
 	)
 	for _, p := range list {
 		if q, ok := p.OffsetQuery(); ok {
@@ -89,11 +89,11 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 // committedOffsets fetches the groups' offsets after the local metadata has reached the offset `committed`, so that
 // a deposed coordinator is never queried. A deposed coordinator could return offset 1,000 after its successor has
 // stored a reset to 0.
-func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset, questions []unread.OffsetQuery) [][]unread.GroupOffset {
+func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset, questions []groupretention.OffsetQuery) [][]groupretention.GroupOffset {
 	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, metadataWaitTimeout)
 	defer cancel()
 	if b.o.Readers == nil || b.AwaitApplied(bounded, committed) != nil {
-		return unread.Unanswered(questions)
+		return groupretention.Unanswered(questions)
 	}
 	b.mu.Lock()
 	image := b.mu.last
@@ -104,7 +104,7 @@ func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset, q
 // recordGroupHolds ends a retention pass. It passes each partition the offset that its consumer groups have
 // released, and stores a summary for health checks.
 func (b *Broker) recordGroupHolds(ctx context.Context, at kafka.Timestamp, releases map[*partition.Partition]Release) {
-	var tally unread.Tally
+	var tally groupretention.Tally
 	pass := &groupRetentionPass{}
 	for p, r := range releases {
 		if ctx.Err() != nil {
@@ -125,24 +125,24 @@ func (b *Broker) recordGroupHolds(ctx context.Context, at kafka.Timestamp, relea
 }
 
 // GroupRetentionReport returns the last retention pass's summary of the topics that set retention.groups.
-func (b *Broker) GroupRetentionReport() unread.Report {
+func (b *Broker) GroupRetentionReport() groupretention.Report {
 	if pass := b.waiting.last.Load(); pass != nil {
 		return pass.report
 	}
-	return unread.Report{}
+	return groupretention.Report{}
 }
 
 // RefusingPartitions counts the partitions that currently reject producers because unread records fill the disk.
 // The counts are keyed by topic and by a description of the lagging group.
-func (b *Broker) RefusingPartitions() map[unread.TopicGroup]int {
+func (b *Broker) RefusingPartitions() map[groupretention.TopicGroup]int {
 	pass := b.waiting.last.Load()
 	if pass == nil || b.Fills.AllHaveRoom() {
 		return nil
 	}
-	counts := map[unread.TopicGroup]int{}
+	counts := map[groupretention.TopicGroup]int{}
 	for _, p := range pass.led {
 		if group := p.RefusesFor(); group != "" && !p.Name().IsDeleted() {
-			counts[unread.TopicGroup{Topic: p.Topic(), Group: group}]++
+			counts[groupretention.TopicGroup{Topic: p.Topic(), Group: group}]++
 		}
 	}
 	return counts

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/readers"
+	"holdfast/internal/coordinator/groupquery"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -38,7 +38,7 @@ func (c *coordinators) send(_ context.Context, to kafka.BrokerID, _ peer.Purpose
 // waitingRig leads so many partitions, each with a record that is kept only for two groups.
 func waitingRig(t testing.TB, partitions int) (*rig, *coordinators) {
 	r, c := closedRig(t), &coordinators{}
-	r.readers = &readers.Querier{Self: self, Send: c.send, Clock: r.ground.Clock, Log: slog.New(slog.DiscardHandler)}
+	r.readers = &groupquery.Querier{Self: self, Send: c.send, Clock: r.ground.Clock, Log: slog.New(slog.DiscardHandler)}
 	r.open()
 	offsets := controller.NewTopic{Name: kafka.OffsetsTopic, Partitions: controller.Default, ReplicationFactor: controller.Default,
 		Configs:     []controller.Setting{{Key: "cleanup.policy", Value: new("compact")}},

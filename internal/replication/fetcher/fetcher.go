@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/replication/unread"
 )
 
 // Client speaks with one leader; *peer.Client is the real one.
@@ -48,7 +48,7 @@ type Options struct {
 	// DiskFull, when set, reports whether the data directory is below its reserve. Every fetch tells its leader.
 	DiskFull func() bool
 	// Fill, when set, is the same for topics that name groups.
-	Fill func() unread.Fill
+	Fill func() groupretention.Fill
 	// TakesPushes tells leaders that they may push instead of answering; see package push.
 	TakesPushes bool
 	// Driver runs the lanes; nil: with goroutines.

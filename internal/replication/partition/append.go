@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
@@ -272,7 +272,7 @@ func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
 			Message: "fewer in-sync replicas than min.insync.replicas have disk space; writes are accepted again when there is more"}, false
 	}
 	if group := p.refusesForLocked(); group != "" && !reserve {
-		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: unread.Refusal(group)}, false
+		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: groupretention.Refusal(group)}, false
 	}
 	return AppendResult{}, true
 }

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/unread"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/storage/datadir"
 )
 
@@ -18,26 +18,26 @@ type DiskFills struct {
 	own     atomic.Int32 // own is the local disk's groupretention.Fill at the last check.
 
 	mu     sync.Mutex // mu serializes writers.
-	others atomic.Pointer[map[kafka.BrokerID]unread.Fill]
+	others atomic.Pointer[map[kafka.BrokerID]groupretention.Fill]
 }
 
 // NewDiskFills returns a DiskFills for the data directory `room`. `percent` returns
 // retention.groups.disk.max.percent.
 func NewDiskFills(room datadir.Room, percent func() int) *DiskFills {
 	f := &DiskFills{room: room, percent: percent}
-	f.others.Store(&map[kafka.BrokerID]unread.Fill{})
+	f.others.Store(&map[kafka.BrokerID]groupretention.Fill{})
 	return f
 }
 
 // Disk returns the size, free space and limits of this broker's disk.
-func (f *DiskFills) Disk() unread.Disk {
+func (f *DiskFills) Disk() groupretention.Disk {
 	free, total := f.room.Space()
-	return unread.Disk{Free: free, Total: total, Reserve: datadir.ReserveOf(f.room), Percent: f.percent()}
+	return groupretention.Disk{Free: free, Total: total, Reserve: datadir.ReserveOf(f.room), Percent: f.percent()}
 }
 
 // Own recomputes and returns the fill level of this broker's disk. It never blocks.
-func (f *DiskFills) Own() unread.Fill {
-	was := unread.Fill(f.own.Load())
+func (f *DiskFills) Own() groupretention.Fill {
+	was := groupretention.Fill(f.own.Load())
 	is := was.Next(f.Disk())
 	if is != was {
 		f.own.Store(int32(is))
@@ -46,14 +46,14 @@ func (f *DiskFills) Own() unread.Fill {
 }
 
 // SetFollower records the disk fill level that a follower reported in its fetch request.
-func (f *DiskFills) SetFollower(id kafka.BrokerID, fill unread.Fill) {
+func (f *DiskFills) SetFollower(id kafka.BrokerID, fill groupretention.Fill) {
 	if (*f.others.Load())[id] == fill {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	next := maps.Clone(*f.others.Load())
-	if next[id] = fill; fill == unread.HasRoom {
+	if next[id] = fill; fill == groupretention.HasRoom {
 		delete(next, id)
 	}
 	f.others.Store(&next)
@@ -61,13 +61,13 @@ func (f *DiskFills) SetFollower(id kafka.BrokerID, fill unread.Fill) {
 
 // AllHaveRoom reports whether this broker's disk and all followers' disks are below their fill limits.
 func (f *DiskFills) AllHaveRoom() bool {
-	return f == nil || f.Own() == unread.HasRoom && len(*f.others.Load()) == 0
+	return f == nil || f.Own() == groupretention.HasRoom && len(*f.others.Load()) == 0
 }
 
 // worst returns the highest fill level among this broker's disk and the disks of the given brokers.
-func (f *DiskFills) worst(brokers []kafka.BrokerID) unread.Fill {
+func (f *DiskFills) worst(brokers []kafka.BrokerID) groupretention.Fill {
 	if f == nil {
-		return unread.HasRoom
+		return groupretention.HasRoom
 	}
 	worst, others := f.Own(), *f.others.Load()
 	for _, id := range brokers {

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/unread"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/permit"
 )
@@ -24,20 +24,20 @@ type groupHold struct {
 
 // OffsetQuery returns the query for the committed offsets of the groups in the topic's retention.groups. The second
 // result is false if the setting is empty or this replica is not the leader.
-func (p *Partition) OffsetQuery() (unread.OffsetQuery, bool) {
+func (p *Partition) OffsetQuery() (groupretention.OffsetQuery, bool) {
 	groups := p.config.Load().Groups
-	return unread.OffsetQuery{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
+	return groupretention.OffsetQuery{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
 }
 
 // Release returns the permit to delete the records that all groups in retention.groups have committed, and the
 // offset of the group that is furthest behind. `positions` must answer an OffsetQuery that was sent after
 // `confirmed` was obtained.
-func (p *Partition) Release(confirmed permit.Confirmed, positions []unread.GroupOffset) (permit.Released, unread.GroupOffset) {
+func (p *Partition) Release(confirmed permit.Confirmed, positions []groupretention.GroupOffset) (permit.Released, groupretention.GroupOffset) {
 	groups := make([]string, len(positions))
 	for i, x := range positions {
 		groups[i] = x.Group
 	}
-	least := unread.Slowest(positions, retentionLog{p})
+	least := groupretention.Slowest(positions, retentionLog{p})
 	return permit.Release(confirmed, p.id, string(config.GroupsOf(groups)), least.Offset), least
 }
 
@@ -66,7 +66,7 @@ func (l retentionLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 // RecordGroupHold ends a retention pass, after Expire, by caching how far the groups have released the log;
 // tombstones may be removed up to that offset. It returns the data that is kept only for the slowest group,
 // `least`, and whether that data includes records. It blocks on disk I/O.
-func (p *Partition) RecordGroupHold(released permit.Released, least unread.GroupOffset) (backlog log.Backlog, overdue bool) {
+func (p *Partition) RecordGroupHold(released permit.Released, least groupretention.GroupOffset) (backlog log.Backlog, overdue bool) {
 	at, err := released.Time()
 	o, groups := p.snapshot(), p.config.Load().Groups
 	if err != nil || !o.Leading {

@@ -3,7 +3,7 @@ package admin
 import (
 	"strconv"
 
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // ProducersRoute returns the cluster-wide drop.Report on producers and their dropped records. It accepts a
@@ -13,7 +13,7 @@ const ProducersRoute = "/v1/producers"
 // DropStats holds this broker's metrics about records that producers have dropped.
 type DropStats struct {
 	HasEvidence  bool // True if ProducersRoute may have something to report from this broker.
-	Totals       []signs.Entry
+	Totals       []drop.Entry
 	UnreadPushes int64
 }
 

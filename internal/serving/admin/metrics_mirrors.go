@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -45,7 +45,7 @@ func (e emitter) link(l *Link) {
 
 func (e emitter) linkWork(l *Link) {
 	states := map[mirrorcall.State]int{mirrorcall.Checking: 0, mirrorcall.Copying: 0, mirrorcall.Paused: 0, mirrorcall.Diverged: 0}
-	causes, lags := map[source.Cause]int{}, map[string]int64{}
+	causes, lags := map[mirrorsource.Cause]int{}, map[string]int64{}
 	skipped, blocked := int64(0), time.Duration(0)
 	for _, p := range l.Work.Partitions {
 		states[p.State]++

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 )
 
 // selectAmong is Options.Select for a view that has everything.
@@ -76,7 +76,7 @@ func TestReports_ThatNeedNoPartitionLookAtNone(t *testing.T) {
 		return View{Broker: 2, ClusterID: "c", Members: []Member{{ID: 7}}, Losses: func() LossLedger { return LossLedger{Offset: 9} }}
 	}
 	reports := NewReports(Options{Look: whole, Summary: whole, Brief: brief,
-		Transactions: func() View { return View{Broker: 3, Transactions: &verdict.Transactions{}} }})
+		Transactions: func() View { return View{Broker: 3, Transactions: &healthcheck.Transactions{}} }})
 	for route, want := range map[string]string{
 		IntroductionRoute: `{"broker":2,"cluster_id":"c","members":[{"id":7,`,
 		LossesRoute:       `"metadata_offset":9`,

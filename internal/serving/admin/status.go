@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -33,7 +33,7 @@ type BrokerStatus struct {
 	Disk    *DiskStatus     `json:"disk,omitempty"`
 	Network *NetworkStatus  `json:"network,omitempty"`
 	// LeftOut is how far a demoted broker is behind in the partitions that this one leads.
-	LeftOut verdict.DemotedLag `json:"left_out,omitzero"`
+	LeftOut healthcheck.DemotedLag `json:"left_out,omitzero"`
 	// BrokerLinks are those to other members that are not sound, and those to fenced members.
 	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
 }
@@ -107,17 +107,17 @@ type CheckStatus struct {
 	Reason string `json:"reason,omitempty"` // why not; with ok, a warning
 	Damage bool   `json:"damage,omitempty"` // with ok: it serves, and the cluster is not healthy
 	// Cause and Subject are for programs. Older brokers send neither.
-	Cause   verdict.Cause `json:"cause,omitempty"`
-	Subject string        `json:"subject,omitempty"`
+	Cause   healthcheck.Cause `json:"cause,omitempty"`
+	Subject string            `json:"subject,omitempty"`
 }
 
 // Fitness is how far the cluster can count on the broker.
-func (s *BrokerStatus) Fitness() verdict.Availability {
+func (s *BrokerStatus) Fitness() healthcheck.Availability {
 	checks := make([]Check, len(s.Checks))
 	for i, c := range s.Checks {
 		checks[i] = Check(c)
 	}
-	return verdict.AvailabilityOf(checks)
+	return healthcheck.AvailabilityOf(checks)
 }
 
 // QuorumStatus is the metadata quorum as this broker sees it.

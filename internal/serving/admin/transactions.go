@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -17,7 +17,7 @@ const TransactionsRoute = "/v1/transactions"
 // first, and then the oldest.
 type TransactionStatus struct {
 	Broker kafka.BrokerID `json:"broker"`
-	verdict.Transactions
+	healthcheck.Transactions
 	// Hidden is the number of entries omitted because the lists were too long.
 	Hidden int `json:"hidden,omitempty"`
 }
@@ -42,9 +42,9 @@ func transactionStatus(look func() View) http.HandlerFunc {
 			return
 		}
 		s := TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
-		s.Unfinished = mostUrgent(s.Unfinished, &s.Hidden, func(t verdict.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
-		s.Open = mostUrgent(s.Open, &s.Hidden, func(o verdict.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
-		s.Pending = mostUrgent(s.Pending, &s.Hidden, func(p verdict.PendingOffset) (bool, int64) { return false, p.AgeMs })
+		s.Unfinished = mostUrgent(s.Unfinished, &s.Hidden, func(t healthcheck.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
+		s.Open = mostUrgent(s.Open, &s.Hidden, func(o healthcheck.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
+		s.Pending = mostUrgent(s.Pending, &s.Hidden, func(p healthcheck.PendingOffset) (bool, int64) { return false, p.AgeMs })
 		answer(w, s)
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/cluster/healthcheck"
 )
 
 // However many transactions clients open, the report is bounded and keeps what is in doubt, and no series is added.
 func TestTransactions_AreBounded(t *testing.T) {
-	all := &verdict.Transactions{MaxTimeoutMs: 900_000}
+	all := &healthcheck.Transactions{MaxTimeoutMs: 900_000}
 	for range transactionsShown + 2 {
-		all.Open = append(all.Open, verdict.OpenTransaction{Topic: "t", ID: "chosen-by-a-client", AgeMs: 5_000})
+		all.Open = append(all.Open, healthcheck.OpenTransaction{Topic: "t", ID: "chosen-by-a-client", AgeMs: 5_000})
 	}
-	all.Open = append(all.Open, verdict.OpenTransaction{Topic: "t", Doubt: "lost"})
+	all.Open = append(all.Open, healthcheck.OpenTransaction{Topic: "t", Doubt: "lost"})
 	look := func() View { return View{Transactions: all} }
 	get := func(route string) string {
 		w := httptest.NewRecorder()

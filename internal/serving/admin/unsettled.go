@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -63,7 +63,7 @@ type Unlisted struct {
 
 // UnsettledQuery returns the URL query for UnsettledRoute. The `absent` brokers are treated as out of sync, even if
 // the metadata has them in the ISR.
-func UnsettledQuery(absent verdict.Absent) string {
+func UnsettledQuery(absent healthcheck.Absent) string {
 	ids := make([]string, len(absent))
 	for i, id := range absent {
 		ids[i] = fmt.Sprint(id)
@@ -76,7 +76,7 @@ const absentMax = 1000
 
 func unsettled(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var absent verdict.Absent
+		var absent healthcheck.Absent
 		for _, text := range strings.FieldsFunc(r.URL.Query().Get("absent"), func(c rune) bool { return c == ',' }) {
 			id, err := strconv.ParseUint(text, 10, 31)
 			if err != nil || len(absent) == absentMax {

@@ -3,9 +3,9 @@ package admin
 import (
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
-	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 )
@@ -24,7 +24,7 @@ type View struct {
 	Demoted   bool
 	// BrokerLinks are those to other members that are not sound, and those to fenced members.
 	BrokerLinks []reach.Link
-	LeftOut     verdict.DemotedLag // in the partitions that are led here
+	LeftOut     healthcheck.DemotedLag // in the partitions that are led here
 	Partitions  []Partition
 	// PartitionSeriesMax is admin.metrics.partitions.max.
 	PartitionSeriesMax int
@@ -68,7 +68,7 @@ type View struct {
 	Archive     *archivecall.Summary
 	ArchiveWork archivecall.BrokerStatus
 	// Transactions is nil while the broker starts.
-	Transactions *verdict.Transactions
+	Transactions *healthcheck.Transactions
 	Endings      TxnOutcomes
 	// Access tells what access rules would refuse; nil while the broker starts.
 	Access func() AccessStatus
@@ -78,7 +78,7 @@ type View struct {
 	Moves *Reassignments
 	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
 	Large     bool
-	Unsettled func(verdict.Absent) Unsettled
+	Unsettled func(healthcheck.Absent) Unsettled
 	// Risks tells which failures the cluster survives; nil while the broker starts.
 	Risks func() risk.Tally
 }
@@ -126,7 +126,7 @@ type Position struct {
 }
 
 // Check is one condition of readiness.
-type Check = verdict.Check
+type Check = healthcheck.Check
 
 // Ready reports whether every check holds.
 func (v *View) Ready() bool {
@@ -185,7 +185,7 @@ type Partition struct {
 
 // isUnderReplicated does not count the replicas that a move adds in the place of others.
 func (p *Partition) isUnderReplicated() bool {
-	return verdict.IsUnderReplicated(p.Assigned, p.ISR, p.Arriving)
+	return healthcheck.IsUnderReplicated(p.Assigned, p.ISR, p.Arriving)
 }
 
 // Forced is an operator's decision to go on without records that may have been

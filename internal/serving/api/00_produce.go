@@ -42,7 +42,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/serving/complaints"
+	"holdfast/internal/serving/refusallog"
 	"holdfast/internal/storage/producer"
 )
 
@@ -333,7 +333,7 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 
 // complain says in the log why a batch was refused. why is empty unless its partition gave a reason.
 func (p *producing) complain(t *wire.ProduceRequestTopic, transactional bool, code kafka.ErrorCode, why string) {
-	if !complaints.IsClientsFault(code) {
+	if !refusallog.IsClientsFault(code) {
 		return
 	}
 	switch {

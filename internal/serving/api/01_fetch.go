@@ -40,9 +40,9 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/serving/session"
 )
 
@@ -101,7 +101,7 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 	f.wait = session.NewWait(r.Received, wait, f.reader.isReplica())
 	if f.reader.isReplica() {
 		a.o.Broker.FullFollowers.Set(f.reader.replica, f.q.DiskFull)
-		a.o.Broker.Fills.SetFollower(f.reader.replica, unread.Fill(f.q.DiskFill))
+		a.o.Broker.Fills.SetFollower(f.reader.replica, groupretention.Fill(f.q.DiskFill))
 		f.takeProgress()
 	}
 	if f.reader.isReplica() && f.q.TakesPushes && a.o.Pushes != nil {

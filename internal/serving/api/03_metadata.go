@@ -25,7 +25,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -109,7 +109,7 @@ func (a *API) autoCreate(ctx context.Context, r *Request, names []string) {
 	command := controller.CreateTopics{}
 	for _, name := range names {
 		switch {
-		case name == coord.OffsetsTopic:
+		case name == groupsvc.OffsetsTopic:
 			command.Topics = append(command.Topics, controller.CreateOffsetsTopic(a.settings()).Topics...)
 		case !kafka.IsInternalTopic(name):
 			command.Topics = append(command.Topics, controller.NewTopic{Name: name, Partitions: controller.Default, ReplicationFactor: controller.Default})

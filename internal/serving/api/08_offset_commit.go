@@ -17,7 +17,7 @@ package api
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -38,7 +38,7 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 	accepted.Topics = c.known
 	a.checkBeforeCommit(&accepted)
 	g := a.newGrouped(r, 1, a.settings().OffsetsCommitTimeout)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return c.response(parts[0].Code, nil)
 		}

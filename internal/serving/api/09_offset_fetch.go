@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -54,7 +54,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		defer cancel()
 		return a.o.Coord.AwaitCurrent(ctx) == nil
 	})
-	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
+	tickets := a.once(r, g.waiter, names, func(i int) *groupsvc.Ticket {
 		var asked wire.OffsetFetchRequestGroup
 		asked, unknown[i] = a.namedTopics(r, q.Groups[i])
 		current := (a.o.Coord.IsInDoubt(asked) || a.isAhead(asked)) && makeCurrent()
@@ -66,7 +66,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		begins[i] = a.fetchRestartOffsets(asked, startsDue)
 		return a.o.Coord.Fetch(g.waiter, connectionOf(r), asked, q.RequireStable, current)
 	})
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
 		for i, p := range parts {
 			groups[i] = a.fetchedGroup(r, &q.Groups[i], p)
@@ -133,7 +133,7 @@ func noOffsets(t wire.OffsetFetchRequestGroupTopic, code kafka.ErrorCode) wire.O
 
 // fetchedGroup is the answer for one group. Of an answer about every topic it
 // leaves out what the client may not see or cannot name.
-func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o coord.Outcome) wire.OffsetFetchResponseGroup {
+func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o groupsvc.Outcome) wire.OffsetFetchResponseGroup {
 	if o.Code != kafka.ErrNone {
 		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(o.Code)}
 	}

@@ -20,7 +20,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -132,7 +132,7 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 	if t == nil {
 		return refuse(kafka.ErrCoordinatorNotAvailable, "the internal topic of "+kind.all+" does not exist yet")
 	}
-	leader := t.Partitions[coord.PartitionOf(key, len(t.Partitions))].Leader
+	leader := t.Partitions[groupsvc.PartitionOf(key, len(t.Partitions))].Leader
 	if b := image.Broker(leader); b != nil && !b.Fenced {
 		if e, ok := b.Endpoint(r.Conn.Listener); ok {
 			c.NodeID, c.Host, c.Port = int32(leader), e.Host, e.Port

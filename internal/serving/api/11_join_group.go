@@ -10,7 +10,7 @@ package api
 // meanwhile takes its request along and leaves the member to its session.
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -36,7 +36,7 @@ func (a *API) joinGroup(r *Request) (*Reply, Pending) {
 	}
 	g := a.newGrouped(r, 1, millis(max(q.RebalanceTimeoutMillis, q.SessionTimeoutMillis))+memberWait)
 	g.members = true
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return refuse(parts[0].Code)
 		}

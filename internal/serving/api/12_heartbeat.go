@@ -5,7 +5,7 @@ package api
 //	3 static members (KIP-345); 4 flexible
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -19,7 +19,7 @@ func (a *API) heartbeat(r *Request) (*Reply, Pending) {
 		return respond(r, &wire.HeartbeatResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		switch parts[0].Code {
 		case kafka.ErrNone:
 			return parts[0].Value.(*wire.HeartbeatResponse)

@@ -6,7 +6,7 @@ package api
 //	5 a reason (KIP-800)
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -20,7 +20,7 @@ func (a *API) leaveGroup(r *Request) (*Reply, Pending) {
 		return respond(r, &wire.LeaveGroupResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.LeaveGroupResponse{ErrorCode: int16(parts[0].Code)}
 		}

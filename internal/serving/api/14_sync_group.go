@@ -10,7 +10,7 @@ package api
 import (
 	"time"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -28,7 +28,7 @@ func (a *API) syncGroup(r *Request) (*Reply, Pending) {
 	}
 	g := a.newGrouped(r, 1, syncWait)
 	g.members = true
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.SyncGroupResponse{ErrorCode: int16(parts[0].Code)}
 		}

@@ -8,7 +8,7 @@ package api
 import (
 	"math"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -20,13 +20,13 @@ func (a *API) describeGroups(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
-	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket {
+	tickets := a.once(r, g.waiter, q.Groups, func(i int) *groupsvc.Ticket {
 		if q.Missed {
 			return a.o.Coord.DescribeMissed(g.waiter, r.Header.Version, q.Groups[i])
 		}
 		return a.o.Coord.Describe(g.waiter, r.Header.Version, q.Groups[i])
 	})
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		out := wire.NewDescribeGroupsResponse()
 		for i, p := range parts {
 			one := wire.DescribeGroupsResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}

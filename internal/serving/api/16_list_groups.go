@@ -6,7 +6,7 @@ package api
 //	them (KIP-848)
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -18,7 +18,7 @@ func (a *API) listGroups(r *Request) (*Reply, Pending) {
 	}
 	shards := a.o.Coord.Shards()
 	g := a.newGrouped(r, len(shards), groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		out := wire.NewListGroupsResponse()
 		for _, p := range parts {
 			if p.Code != kafka.ErrNone {

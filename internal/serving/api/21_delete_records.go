@@ -27,9 +27,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/replication/unread"
 	"holdfast/internal/storage/permit"
 )
 
@@ -92,7 +92,7 @@ const transactionPause = 20 * time.Millisecond
 
 func (t *trimming) try() {
 	t.trim, t.code = t.part.Trim(t.before, t.Released)
-	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Status == unread.NoResponse {
+	if t.code == kafka.ErrPolicyViolation && t.isUpToGroups() && t.Least.Status == groupretention.NoResponse {
 		t.code = kafka.ErrCoordinatorNotAvailable
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -48,7 +48,7 @@ func (c txnCall) addPartitions(q *wire.AddPartitionsToTxnRequest) (*Reply, Pendi
 	for _, t := range q.Topics {
 		topic, code := c.writable(image, t.Topic)
 		for _, index := range t.Partitions {
-			p, known := txncoord.PartitionIn(topic, kafka.PartitionIndex(index))
+			p, known := txnsvc.PartitionIn(topic, kafka.PartitionIndex(index))
 			if !known {
 				refused[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(index)}] =
 					cmp.Or(code, kafka.ErrUnknownTopicOrPartition)

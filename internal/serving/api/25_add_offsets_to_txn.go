@@ -10,9 +10,9 @@ package api
 import (
 	"context"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -43,12 +43,12 @@ func (c txnCall) addOffsets(q *wire.AddOffsetsToTxnRequest) (*Reply, Pending) {
 
 // addGroup asks the transaction coordinator to add the group's partition of __consumer_offsets to the transaction.
 // It returns nil if that topic does not exist yet.
-func (c txnCall) addGroup(q *wire.AddOffsetsToTxnRequest) *txncoord.Call {
+func (c txnCall) addGroup(q *wire.AddOffsetsToTxnRequest) *txnsvc.Call {
 	topic := c.a.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if topic == nil {
 		return nil
 	}
-	p, _ := txncoord.PartitionIn(topic, coord.PartitionOf(q.Group, len(topic.Partitions)))
+	p, _ := txnsvc.PartitionIn(topic, groupsvc.PartitionOf(q.Group, len(topic.Partitions)))
 	return c.coordinator.AddPartitions(c.client(), txn.AddRequest{TransactionalID: q.TransactionalID,
 		Producer: producerOf(q.ProducerID, q.ProducerEpoch), Partitions: []txn.Partition{p}})
 }

@@ -16,34 +16,34 @@ import (
 	"context"
 	"fmt"
 
-	"holdfast/internal/coordinator/delivery"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnmarker"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/audit"
 )
 
 func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) {
-	refusal := txncoord.Result{Code: c.authorize("", "")}
+	refusal := txnsvc.Result{Code: c.authorize("", "")}
 	switch {
 	case refusal.Code != kafka.ErrNone:
 		refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")
 	case !c.a.hasTransactions():
-		refusal = txncoord.Result{Code: kafka.ErrUnsupportedVersion, Message: noTransactions}
+		refusal = txnsvc.Result{Code: kafka.ErrUnsupportedVersion, Message: noTransactions}
 	default:
 		return c.later(func(ctx context.Context) wire.Message {
-			return c.eachMarker(q, func(m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txncoord.Result {
+			return c.eachMarker(q, func(m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txnsvc.Result {
 				return c.endForOperator(ctx, m, p)
 			})
 		})
 	}
-	return c.now(c.eachMarker(q, func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result { return refusal }))
+	return c.now(c.eachMarker(q, func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txnsvc.Result { return refusal }))
 }
 
 // eachMarker calls `end` for each partition in the request and builds the response from the results. The response
 // carries the first error message.
 func (c txnCall) eachMarker(q *wire.WriteTxnMarkersRequest,
-	end func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txncoord.Result) wire.Message {
+	end func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txnsvc.Result) wire.Message {
 	out := wire.NewWriteTxnMarkersResponse()
 	for i := range q.Markers {
 		m := &q.Markers[i]
@@ -67,15 +67,15 @@ func (c txnCall) eachMarker(q *wire.WriteTxnMarkersRequest,
 }
 
 // endForOperator commits or aborts a transaction at an operator's request, and records the action in the audit log.
-func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txncoord.Result {
+func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txnsvc.Result {
 	if ctx.Err() != nil {
-		return txncoord.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
+		return txnsvc.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
 	}
 	end := c.coordinator.Inspector().End
 	switch m.CoordinatorEpoch {
-	case delivery.CoordinatorOnly:
+	case txnmarker.CoordinatorOnly:
 		end = c.coordinator.Inspector().EndAtCoordinator
-	case delivery.PartitionOnly:
+	case txnmarker.PartitionOnly:
 		end = c.coordinator.Inspector().EndInPartition
 	}
 	result := end(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)

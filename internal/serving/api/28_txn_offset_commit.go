@@ -17,11 +17,11 @@ package api
 //   - On a full disk the response is COORDINATOR_NOT_AVAILABLE until there is space.
 
 import (
-	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/producer"
@@ -42,16 +42,16 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 	}
 	if code != kafka.ErrNone {
 		refused := &committing{q: plain, refused: make([]map[int32]kafka.ErrorCode, len(plain.Topics))}
-		return c.now(c.offsetsAnswer(q, refused, coord.Outcome{Code: code}))
+		return c.now(c.offsetsAnswer(q, refused, groupsvc.Outcome{Code: code}))
 	}
 	parts := newCommitting(c.a, r, plain)
 	if len(parts.known) == 0 {
-		return c.now(c.offsetsAnswer(q, parts, coord.Outcome{}))
+		return c.now(c.offsetsAnswer(q, parts, groupsvc.Outcome{}))
 	}
 	by := effect.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}
 	joining, code := c.joinTransaction(q, by)
 	if code != kafka.ErrNone {
-		return c.now(c.offsetsAnswer(q, parts, coord.Outcome{Code: code}))
+		return c.now(c.offsetsAnswer(q, parts, groupsvc.Outcome{Code: code}))
 	}
 	accepted := *plain
 	accepted.Topics = parts.known
@@ -59,30 +59,30 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 	g := c.a.newGrouped(r, 1, c.a.settings().OffsetsCommitTimeout)
 	ticket := joining.Commit(g.waiter, group.TxnCommitRequest{Producer: by, Connection: r.Conn.Number,
 		CommitRequest: group.CommitRequest{OffsetCommitRequest: &accepted, Version: r.Header.Version, Connection: connectionOf(r)}})
-	return g.await(func(outcomes []coord.Outcome) wire.Message { return c.offsetsAnswer(q, parts, outcomes[0]) }, ticket)
+	return g.await(func(outcomes []groupsvc.Outcome) wire.Message { return c.offsetsAnswer(q, parts, outcomes[0]) }, ticket)
 }
 
 // joinTransaction ensures that the group's partition of __consumer_offsets is part of the producer's open
 // transaction.
-func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (coord.TxnCommit, kafka.ErrorCode) {
+func (c txnCall) joinTransaction(q *wire.TxnOffsetCommitRequest, by effect.Producer) (groupsvc.TxnCommit, kafka.ErrorCode) {
 	j, code := c.a.o.Coord.BeginTransactional(q.Group, q.TransactionalID, by)
 	if code != kafka.ErrNone || !j.Verify {
 		return j, code
 	}
 	ctx, cancel := inReader()
 	defer cancel()
-	claim := txncoord.Claim{Partition: j.Partition, LeaderEpoch: j.Claim.Guard.LeaderEpoch, ProducerID: by.ID, ProducerEpoch: by.Epoch}
-	verdict := c.a.o.Verifier.Verify(ctx, q.TransactionalID, c.request.Header.Version >= txnCommitAdds, []txncoord.Claim{claim})[0]
+	claim := txnsvc.Claim{Partition: j.Partition, LeaderEpoch: j.Claim.Guard.LeaderEpoch, ProducerID: by.ID, ProducerEpoch: by.Epoch}
+	verdict := c.a.o.Verifier.Verify(ctx, q.TransactionalID, c.request.Header.Version >= txnCommitAdds, []txnsvc.Claim{claim})[0]
 	j.Claim.Txn = producer.Txn{Producer: by.ID, Epoch: by.Epoch, Number: verdict.Number, Version: verdict.Version}
 	return j, verdict.Code
 }
 
 // offsetsAnswer builds the TxnOffsetCommit response. The error code in the outcome may come from the group
 // coordinator, the transaction coordinator or the offsets partition.
-func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o coord.Outcome) wire.Message {
+func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing, o groupsvc.Outcome) wire.Message {
 	if _, old := o.Value.(group.OldConnection); old {
 		// A client that is still waiting for this response retries on a new connection.
-		retry := c.offsetsAnswer(q, parts, coord.Outcome{Code: kafka.ErrCoordinatorNotAvailable})
+		retry := c.offsetsAnswer(q, parts, groupsvc.Outcome{Code: kafka.ErrCoordinatorNotAvailable})
 		return lastAnswer{retry, "its TxnOffsetCommit may be meant for an earlier transaction"}
 	}
 	switch o.Code {

@@ -9,14 +9,14 @@ import (
 	"context"
 	"time"
 
-	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
 )
 
 // pendingShareWrite is an internal share group request that waits briefly for a write to be committed.
 type pendingShareWrite struct {
 	request  Request
-	response *dispatch.Response
+	response *sharepartitionsvc.Response
 }
 
 func (a *API) handleSharePeerRequest(r *Request, q wire.Request) Pending {
@@ -40,7 +40,7 @@ func (q *pendingShareWrite) Finish(expired bool) (*Reply, bool) {
 
 // Deadline implements Pending.
 func (q *pendingShareWrite) Deadline() time.Time {
-	return q.request.Received.Add(dispatch.RespondWithin)
+	return q.request.Received.Add(sharepartitionsvc.RespondWithin)
 }
 
 // Abandon implements Pending.

@@ -5,7 +5,7 @@ package api
 //	2 flexible
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -22,9 +22,9 @@ func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
 	var deletions []offsetDeletion
 	for i, code := range a.groupRefusals(r, q.Groups) {
 		deletions = append(deletions, offsetDeletion{group: q.Groups[i], refused: code,
-			call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteGroup(w, q.Groups[i]) }})
+			call: func(w *purgatory.Waiter) *groupsvc.Ticket { return a.o.Coord.DeleteGroup(w, q.Groups[i]) }})
 	}
-	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
+	return a.deleteOffsets(r, func(parts []groupsvc.Outcome) wire.Message {
 		out := wire.NewDeleteGroupsResponse()
 		for i, p := range parts {
 			if p.Code != kafka.ErrNone {

@@ -3,7 +3,7 @@ package api
 // OffsetDelete, key 47, version 0 (KIP-496).
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -19,11 +19,11 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 	}
 	known, refused := a.deletableOffsets(r, &q)
 	deletion := offsetDeletion{group: q.Group, topics: []string{},
-		call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteOffsets(w, known) }}
+		call: func(w *purgatory.Waiter) *groupsvc.Ticket { return a.o.Coord.DeleteOffsets(w, known) }}
 	for _, t := range known.Topics {
 		deletion.topics = append(deletion.topics, t.Topic)
 	}
-	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
+	return a.deleteOffsets(r, func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.OffsetDeleteResponse{ErrorCode: int16(parts[0].Code)}
 		}

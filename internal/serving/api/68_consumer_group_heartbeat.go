@@ -10,15 +10,15 @@ package api
 // Deviations from Apache Kafka:
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
 //   - After `cluster recover`, a reply of version 1 has no member id: see echoedID.
-//   - Package consumer lists the others.
+//   - Package groupconsumer lists the others.
 
 import (
 	"fmt"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/consumer"
-	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -39,7 +39,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
 	g, version := a.newGrouped(r, 1, groupWait), r.Header.Version
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
 		}
@@ -75,20 +75,20 @@ func (a *API) complainOfHeartbeat(r *Request, name string, code kafka.ErrorCode,
 }
 
 // checkedHeartbeat does what needs no coordinator: rights, the feature level and the form of the request.
-func (a *API) checkedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*consumer.Request, *consumer.Refusal) {
+func (a *API) checkedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*groupconsumer.Request, *groupconsumer.Refusal) {
 	const key = wire.KeyConsumerGroupHeartbeat
 	if code := a.refusal(r.Conn, key, "Group", q.Group); code != kafka.ErrNone {
-		return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}
+		return nil, &groupconsumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}
 	}
 	if a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions {
-		return nil, &consumer.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noConsumerProtocol}
+		return nil, &groupconsumer.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noConsumerProtocol}
 	}
 	for _, topic := range q.SubscribedTopicNames {
 		if code := a.refusal(r.Conn, key, "Topics", topic); code != kafka.ErrNone {
-			return nil, &consumer.Refusal{Code: code, Why: needs(r.Conn, key, "Topics", topic)}
+			return nil, &groupconsumer.Refusal{Code: code, Why: needs(r.Conn, key, "Topics", topic)}
 		}
 	}
 	from := caller(r)
-	who := consumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
-	return consumer.NewRequest(q, r.Header.Version, who, a.o.Coord.NewMemberID)
+	who := groupconsumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	return groupconsumer.NewRequest(q, r.Header.Version, who, a.o.Coord.NewMemberID)
 }

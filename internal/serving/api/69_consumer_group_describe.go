@@ -15,7 +15,7 @@ import (
 	"math"
 	"slices"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -27,8 +27,8 @@ func consumerGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
-	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket { return a.o.Coord.DescribeConsumers(g.waiter, q.Groups[i]) })
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	tickets := a.once(r, g.waiter, q.Groups, func(i int) *groupsvc.Ticket { return a.o.Coord.DescribeConsumers(g.waiter, q.Groups[i]) })
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		out := wire.NewConsumerGroupDescribeResponse()
 		for i, p := range parts {
 			one := wire.ConsumerGroupDescribeResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}

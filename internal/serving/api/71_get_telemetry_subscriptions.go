@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/telemetry"
 )
 
@@ -50,5 +50,5 @@ func (a *API) getTelemetrySubscriptions(r *Request) (*Reply, Pending) {
 
 func (a *API) offersTelemetry(r *Request) bool {
 	s := r.Conn.Software.Load()
-	return s != nil && a.settings().Signs.Telemetry && signs.Client{Software: s.Name, Version: s.Version}.HasTelemetry()
+	return s != nil && a.settings().Signs.Telemetry && drop.Client{Software: s.Name, Version: s.Version}.HasTelemetry()
 }

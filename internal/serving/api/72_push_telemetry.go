@@ -11,7 +11,7 @@ package api
 import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/bookkeeper"
+	"holdfast/internal/serving/dropsvc"
 )
 
 func (a *API) pushTelemetry(r *Request) (*Reply, Pending) {
@@ -44,5 +44,5 @@ func (a *API) notePush(r *Request, metrics []byte) {
 		return a.sees(r.Conn, wire.KeyProduce, "Topics", topic)
 	}
 	s := r.sender()
-	a.o.Signs.NotePush(bookkeeper.Push{Writer: s.writer, Client: s.client, Connection: r.Conn.Number, Metrics: metrics, MayWrite: mayWrite})
+	a.o.Signs.NotePush(dropsvc.Push{Writer: s.writer, Client: s.client, Connection: r.Conn.Number, Metrics: metrics, MayWrite: mayWrite})
 }

@@ -14,9 +14,9 @@ package api
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/consumer"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -30,12 +30,12 @@ func (a *API) hasShareGroups() bool {
 
 // shareRefusal checks that the feature level allows share groups and that the client is authorized for the named
 // resource. It returns nil if both checks pass. Every share group request starts with it.
-func (a *API) shareRefusal(r *Request, field, name string) *share.Refusal {
+func (a *API) shareRefusal(r *Request, field, name string) *sharegroup.Refusal {
 	if !a.hasShareGroups() {
-		return &share.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noShareGroups}
+		return &sharegroup.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noShareGroups}
 	}
 	if code := a.refusal(r.Conn, r.Header.Key, field, name); code != kafka.ErrNone {
-		return &share.Refusal{Code: code, Why: needs(r.Conn, r.Header.Key, field, name)}
+		return &sharegroup.Refusal{Code: code, Why: needs(r.Conn, r.Header.Key, field, name)}
 	}
 	return nil
 }
@@ -51,8 +51,8 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 		return respond(r, &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	g, from := a.newGrouped(r, 1, groupWait), caller(r)
-	who := consumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	who := groupconsumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
 		}
@@ -65,7 +65,7 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 	}, a.o.Coord.ShareHeartbeat(g.waiter, who, &q))
 }
 
-func (a *API) checkShareHeartbeat(r *Request, q *wire.ShareGroupHeartbeatRequest) *share.Refusal {
+func (a *API) checkShareHeartbeat(r *Request, q *wire.ShareGroupHeartbeatRequest) *sharegroup.Refusal {
 	if no := a.shareRefusal(r, "Group", q.GroupID); no != nil {
 		return no
 	}
@@ -74,8 +74,8 @@ func (a *API) checkShareHeartbeat(r *Request, q *wire.ShareGroupHeartbeatRequest
 			return no
 		}
 	}
-	if why := share.Malformed(q); why != "" {
-		return &share.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
+	if why := sharegroup.Malformed(q); why != "" {
+		return &sharegroup.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ package api
 // with an explanation.
 
 import (
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -19,16 +19,16 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	}
 	names := firsts(q.GroupIDs, func(id *string) string { return *id })
 	g := a.newGrouped(r, len(names), groupWait)
-	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
+	tickets := a.once(r, g.waiter, names, func(i int) *groupsvc.Ticket {
 		switch {
 		case !a.hasShareGroups():
-			return coord.Refused(g.waiter, kafka.ErrUnsupportedVersion)
+			return groupsvc.Refused(g.waiter, kafka.ErrUnsupportedVersion)
 		case names[i] == "":
-			return coord.Refused(g.waiter, kafka.ErrInvalidGroupID)
+			return groupsvc.Refused(g.waiter, kafka.ErrInvalidGroupID)
 		}
 		return a.o.Coord.DescribeShares(g.waiter, names[i])
 	})
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		out := wire.NewShareGroupDescribeResponse()
 		for i, p := range parts {
 			one := wire.NewShareGroupDescribeResponseGroup()

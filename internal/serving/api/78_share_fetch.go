@@ -23,9 +23,9 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -56,7 +56,7 @@ func shareFetch(a *API, r *Request) (*Reply, Pending) {
 	})
 }
 
-func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *share.Refusal) {
+func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *sharegroup.Refusal) {
 	asked, no := a.shareRequest(r, q.GroupID, q.MemberID, q.ShareSessionEpoch)
 	if no != nil {
 		return nil, no
@@ -64,10 +64,10 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			named := dispatch.RequestPartition{TopicIDPartition: id}
+			named := sharepartitionsvc.RequestPartition{TopicIDPartition: id}
 			for _, b := range p.AcknowledgementBatches {
 				named.Acks = append(named.Acks,
-					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
+					sharepartition.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
 			}
 			asked.Partitions = append(asked.Partitions, named)
 		}
@@ -75,15 +75,15 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	switch {
 	case q.IsRenewAck && (q.MaxBytes != 0 || q.MinBytes != 0 || q.MaxRecords != 0 || q.MaxWaitMillis != 0):
 		return nil, invalidShare("a fetch that renews locks asks for no records, and does not wait")
-	case asked.Epoch == dispatch.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n dispatch.RequestPartition) bool { return len(n.Acks) > 0 }):
+	case asked.Epoch == sharepartitionsvc.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n sharepartitionsvc.RequestPartition) bool { return len(n.Acks) > 0 }):
 		return nil, invalidShare("the request that opens a session cannot acknowledge records")
 	}
 	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareFetchLimits(r, q)
 	return a.beginShareRequest(r, asked, shareFetchResponse)
 }
 
-func (a *API) shareFetchLimits(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
-	f := &dispatch.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
+func (a *API) shareFetchLimits(r *Request, q *wire.ShareFetchRequest) *sharepartitionsvc.Fetch {
+	f := &sharepartitionsvc.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
 		Exact: q.ShareAcquireMode == acquireExactly, Wait: min(millis(q.MaxWaitMillis), fetchWaitMax)}
 	if q.MaxRecords <= 0 || q.MaxBytes <= 0 { // The request only acknowledges records.
 		f.Records, f.Wait = 0, 0
@@ -102,7 +102,7 @@ func (a *API) shareFetchLimits(r *Request, q *wire.ShareFetchRequest) *dispatch.
 	return f
 }
 
-func shareFetchResponse(s *pendingShare, outcomes []*dispatch.Outcome) wire.Message {
+func shareFetchResponse(s *pendingShare, outcomes []*sharepartitionsvc.Outcome) wire.Message {
 	out := &wire.ShareFetchResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
 	hints := s.a.newHints(s.request.Conn)
 	for _, list := range byTopic(outcomes) {

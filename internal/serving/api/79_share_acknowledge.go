@@ -17,9 +17,9 @@ package api
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -37,21 +37,21 @@ func shareAcknowledge(a *API, r *Request) (*Reply, Pending) {
 	return nil, pending
 }
 
-func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest) (Pending, *share.Refusal) {
+func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest) (Pending, *sharegroup.Refusal) {
 	asked, no := a.shareRequest(r, q.GroupID, q.MemberID, q.ShareSessionEpoch)
 	if no != nil {
 		return nil, no
 	}
-	if asked.Epoch == dispatch.EpochOpen {
-		return nil, &share.Refusal{Code: kafka.ErrInvalidShareSessionEpoch, Why: "only a fetch opens a share session"}
+	if asked.Epoch == sharepartitionsvc.EpochOpen {
+		return nil, &sharegroup.Refusal{Code: kafka.ErrInvalidShareSessionEpoch, Why: "only a fetch opens a share session"}
 	}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			named := dispatch.RequestPartition{TopicIDPartition: id}
+			named := sharepartitionsvc.RequestPartition{TopicIDPartition: id}
 			for _, b := range p.AcknowledgementBatches {
 				named.Acks = append(named.Acks,
-					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
+					sharepartition.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Types: b.AcknowledgeTypes})
 			}
 			asked.Partitions = append(asked.Partitions, named)
 		}
@@ -60,7 +60,7 @@ func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest)
 	return a.beginShareRequest(r, asked, shareAcknowledgeResponse)
 }
 
-func shareAcknowledgeResponse(s *pendingShare, outcomes []*dispatch.Outcome) wire.Message {
+func shareAcknowledgeResponse(s *pendingShare, outcomes []*sharepartitionsvc.Outcome) wire.Message {
 	out := &wire.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
 	hints := s.a.newHints(s.request.Conn)
 	for _, list := range byTopic(outcomes) {

@@ -18,8 +18,8 @@ import (
 	"context"
 	"slices"
 
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -68,7 +68,7 @@ func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	})
 }
 
-func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]share.State, *share.Refusal) {
+func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]sharegroup.State, *sharegroup.Refusal) {
 	if no := a.shareRefusal(r, "Groups", group); no != nil {
 		return nil, no
 	}
@@ -77,18 +77,18 @@ func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]shar
 
 // storedShareStates returns the share-partition states that the coordinator has stored for the group. It does no
 // authorization check.
-func (a *API) storedShareStates(ctx context.Context, group string) ([]share.State, *share.Refusal) {
-	return askOfShareGroup[[]share.State](ctx, a.o.Coord.ShareStates, group)
+func (a *API) storedShareStates(ctx context.Context, group string) ([]sharegroup.State, *sharegroup.Refusal) {
+	return askOfShareGroup[[]sharegroup.State](ctx, a.o.Coord.ShareStates, group)
 }
 
-func askOfShareGroup[T any](ctx context.Context, ask func(*purgatory.Waiter, string) *coord.Ticket,
-	group string) (none T, _ *share.Refusal) {
-	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return ask(w, group) })
+func askOfShareGroup[T any](ctx context.Context, ask func(*purgatory.Waiter, string) *groupsvc.Ticket,
+	group string) (none T, _ *sharegroup.Refusal) {
+	o := groupsvc.Await(ctx, func(w *purgatory.Waiter) *groupsvc.Ticket { return ask(w, group) })
 	if o.Code == kafka.ErrRequestTimedOut { // NOT_COORDINATOR makes the client rediscover the coordinator and retry.
 		o.Code = kafka.ErrNotCoordinator
 	}
 	if o.Code != kafka.ErrNone {
-		return none, &share.Refusal{Code: o.Code}
+		return none, &sharegroup.Refusal{Code: o.Code}
 	}
 	return o.Value.(T), nil
 }
@@ -107,17 +107,17 @@ func (a *API) unlisted(c *Conn, subscriptions []string, topics []shareOffsetsTop
 // shareOffsets pairs the share-partition states with their entries in the response, so that the entries can be
 // updated with the leaders' figures.
 type shareOffsets struct {
-	states  []share.State
+	states  []sharegroup.State
 	entries []*shareOffsetsPartition
 }
 
 // describe builds the response entries for the requested topics. If `asked` is nil, it covers all of the group's
 // topics that the client may describe.
 func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroupOffsetsRequestGroupTopic,
-	states []share.State) (topics []shareOffsetsTopic) {
+	states []sharegroup.State) (topics []shareOffsetsTopic) {
 	const key = wire.KeyDescribeShareGroupOffsets
 	image, all := a.o.Quorum.Image().Served(), asked == nil
-	stored := make(map[kafka.TopicIDPartition]share.State, len(states))
+	stored := make(map[kafka.TopicIDPartition]sharegroup.State, len(states))
 	places := map[kafka.TopicID]int{} // Maps a topic id to its index in `asked`.
 	for _, x := range states {
 		stored[x.TopicIDPartition] = x

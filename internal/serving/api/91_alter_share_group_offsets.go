@@ -14,9 +14,9 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/queue"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -35,12 +35,12 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	targets, unknown := a.clampToLogs(q.GroupID, targets)
 	refuseUnknown(out, unknown)
 	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if code, why := shareChangeResult(parts[0]); code != kafka.ErrNone {
 			return &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}
 		return out
-	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
+	}, g.inTime(r, func() *groupsvc.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
 }
 
 // The request for a log's offsets is retried, because a newly elected leader needs a moment to learn the end of its
@@ -53,7 +53,7 @@ const (
 // clampToLogs limits each new start offset to its partition's log, and returns separately the targets whose leader
 // did not respond. It blocks the connection's reader goroutine. A start offset beyond the log end would skip the
 // records written before a consumer joins, and offsets below the log start would be counted as expired.
-func (a *API) clampToLogs(group string, targets []share.ResetTarget) (fitted, unknown []share.ResetTarget) {
+func (a *API) clampToLogs(group string, targets []sharegroup.ResetTarget) (fitted, unknown []sharegroup.ResetTarget) {
 	ctx, end := inReader()
 	defer end()
 	fitted, unknown = a.clampOnce(ctx, nil, targets)
@@ -66,8 +66,8 @@ func (a *API) clampToLogs(group string, targets []share.ResetTarget) (fitted, un
 
 // addExpired asks the leaders how many records have expired in the partitions where the log start offset has passed
 // the group's start offset. If a leader does not respond, every passed offset counts as expired.
-func (a *API) addExpired(ctx context.Context, group string, targets []share.ResetTarget) {
-	byID := map[kafka.TopicIDPartition]*share.ResetTarget{}
+func (a *API) addExpired(ctx context.Context, group string, targets []sharegroup.ResetTarget) {
+	byID := map[kafka.TopicIDPartition]*sharegroup.ResetTarget{}
 	for i := range targets {
 		if targets[i].LogStart > 0 {
 			byID[targets[i].TopicIDPartition] = &targets[i]
@@ -82,23 +82,23 @@ func (a *API) addExpired(ctx context.Context, group string, targets []share.Rese
 	if no != nil {
 		return
 	}
-	states = slices.DeleteFunc(states, func(x share.State) bool {
+	states = slices.DeleteFunc(states, func(x sharegroup.State) bool {
 		t := byID[x.TopicIDPartition]
 		return t == nil || !x.IsInitialized() || x.Start >= t.LogStart
 	})
 	for i, f := range a.o.Dispatcher.Measure(ctx, states) {
 		if f.Known && f.InFlight == 0 {
-			byID[states[i].TopicIDPartition].Measured = share.ExpiredCount{Stored: states[i].Stored, Expired: f.Expired}
+			byID[states[i].TopicIDPartition].Measured = sharegroup.ExpiredCount{Stored: states[i].Stored, Expired: f.Expired}
 		}
 	}
 }
 
 const expiredWait = 2 * time.Second
 
-func (a *API) clampOnce(ctx context.Context, fitted, targets []share.ResetTarget) (_, unknown []share.ResetTarget) {
-	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))
+func (a *API) clampOnce(ctx context.Context, fitted, targets []sharegroup.ResetTarget) (_, unknown []sharegroup.ResetTarget) {
+	unread, probes := (&sharepartition.Stored{}).Encode(), make([]sharegroup.State, len(targets))
 	for i := range targets {
-		probes[i] = share.State{StartOffset: targets[i].StartOffset, Stored: unread}
+		probes[i] = sharegroup.State{StartOffset: targets[i].StartOffset, Stored: unread}
 	}
 	for i, log := range a.o.Dispatcher.Measure(ctx, probes) {
 		t := targets[i]
@@ -112,7 +112,7 @@ func (a *API) clampOnce(ctx context.Context, fitted, targets []share.ResetTarget
 	return fitted, unknown
 }
 
-func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.ResetTarget) {
+func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []sharegroup.ResetTarget) {
 	isUnknown := map[kafka.TopicIDPartition]bool{}
 	for _, t := range unknown {
 		isUnknown[t.TopicIDPartition] = true
@@ -128,7 +128,7 @@ func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.Res
 }
 
 // shareChangeResult returns the error code and message for the outcome of a change to a share group.
-func shareChangeResult(o coord.Outcome) (kafka.ErrorCode, *string) {
+func shareChangeResult(o groupsvc.Outcome) (kafka.ErrorCode, *string) {
 	code := o.Code
 	if code == kafka.ErrNone {
 		code = o.Value.(kafka.ErrorCode)
@@ -144,9 +144,9 @@ func shareChangeResult(o coord.Outcome) (kafka.ErrorCode, *string) {
 
 // planShareReset validates the request. It returns the response to send if the coordinator accepts the reset, and
 // the new start offsets to pass to the coordinator.
-func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.ResetTarget) {
+func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []sharegroup.ResetTarget) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
-	var targets []share.ResetTarget
+	var targets []sharegroup.ResetTarget
 	for _, in := range q.Topics {
 		t, refused := a.topicOf(r, image, in.Topic, [16]byte{}, false)
 		one := wire.AlterShareGroupOffsetsResponseTopic{Topic: in.Topic}
@@ -160,7 +160,7 @@ func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) 
 				code = kafka.ErrInvalidRequest
 			default:
 				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(p.Partition)}
-				targets = append(targets, share.ResetTarget{StartOffset: share.StartOffset{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
+				targets = append(targets, sharegroup.ResetTarget{StartOffset: sharegroup.StartOffset{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
 			}
 			one.Partitions = append(one.Partitions,
 				wire.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
@@ -170,5 +170,5 @@ func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) 
 		}
 		out.Topics = append(out.Topics, one)
 	}
-	return out, firsts(targets, func(p *share.ResetTarget) kafka.TopicIDPartition { return p.TopicIDPartition })
+	return out, firsts(targets, func(p *sharegroup.ResetTarget) kafka.TopicIDPartition { return p.TopicIDPartition })
 }

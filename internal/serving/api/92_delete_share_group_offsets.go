@@ -12,7 +12,7 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -37,8 +37,8 @@ func deleteShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		out.Topics = append(out.Topics, one)
 	}
 	deletion := offsetDeletion{group: q.GroupID, topics: slices.AppendSeq([]string{}, maps.Values(topics)),
-		call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteShares(w, q.GroupID, topics) }}
-	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
+		call: func(w *purgatory.Waiter) *groupsvc.Ticket { return a.o.Coord.DeleteShares(w, q.GroupID, topics) }}
+	return a.deleteOffsets(r, func(parts []groupsvc.Outcome) wire.Message {
 		if code, why := shareChangeResult(parts[0]); code != kafka.ErrNone {
 			return &wire.DeleteShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}

@@ -13,11 +13,11 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/quorum"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/notice"
-	"holdfast/internal/coordinator/readers"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/groupgaps"
+	"holdfast/internal/coordinator/groupquery"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/sharepartitionsvc"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
@@ -26,12 +26,12 @@ import (
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/quota/usage"
-	"holdfast/internal/serving/bookkeeper"
-	"holdfast/internal/serving/complaints"
-	"holdfast/internal/serving/logins"
-	"holdfast/internal/serving/schemas"
-	"holdfast/internal/serving/stopwatch"
-	"holdfast/internal/serving/throttle"
+	"holdfast/internal/serving/acklatency"
+	"holdfast/internal/serving/dropsvc"
+	"holdfast/internal/serving/loginsvc"
+	"holdfast/internal/serving/quotasvc"
+	"holdfast/internal/serving/refusallog"
+	"holdfast/internal/serving/schemaapi"
 )
 
 // Conn is what a request knows about its connection.
@@ -70,7 +70,7 @@ type Conn struct {
 	// Software is what the client said it is (KIP-511), for logs and metrics.
 	Software atomic.Pointer[Software]
 	// Throttle says for how long nothing more is to be read from the client.
-	Throttle throttle.Client
+	Throttle quotasvc.Client
 
 	// impatient has the partitions that a write has waited for in vain, see patience.go.
 	impatient sync.Map
@@ -84,7 +84,7 @@ type Conn struct {
 	inOrder    inOrder
 	clearances aclCache                    // what the client was allowed before
 	session    atomic.Pointer[openSession] // the last one that was used
-	shares     dispatch.Connection
+	shares     sharepartitionsvc.Connection
 	admission  authState
 	// The reader's own: whether anything was asked, the handshake under way, and what
 	// seals the connection after it.
@@ -150,7 +150,7 @@ type Request struct {
 	Header wire.RequestHeader
 	body   []byte         // valid during Begin only
 	bare   bool           // body is a message of a login, and there is no header
-	work   *throttle.Work // nil: the client has no quotas
+	work   *quotasvc.Work // nil: the client has no quotas
 }
 
 // Parse reads the request header of a frame. The body stays in the frame.
@@ -241,17 +241,17 @@ type Options struct {
 	Pushes Pushes
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
-	Coord   *coord.Coordinator
+	Coord   *groupsvc.Coordinator
 	// Dispatcher serves the workers of share groups.
-	Dispatcher *dispatch.Dispatcher
+	Dispatcher *sharepartitionsvc.Dispatcher
 	// Readers carries the questions about the groups of retention.groups.
-	Readers *readers.Querier
+	Readers *groupquery.Querier
 	// Notices carries what coordinators need to know of the records that groups have missed.
-	Notices *notice.Notifier
+	Notices *groupgaps.Notifier
 	// Signs hears what becomes of the batches of producers.
-	Signs *bookkeeper.Store
+	Signs *dropsvc.Store
 	// Transactions coordinates them.
-	Transactions *txncoord.Coordinator
+	Transactions *txnsvc.Coordinator
 	// Verifier asks the coordinators of transactions.
 	Verifier Verifier
 	Quorum   *quorum.Quorum
@@ -260,7 +260,7 @@ type Options struct {
 	// Memory is the most that the process may use, in bytes; 0: as much as there is.
 	Memory int64
 	// Login is what logins are made of.
-	Login logins.Options
+	Login loginsvc.Options
 	Self  kafka.BrokerID
 	// BrokerEpoch names this incarnation: what its registration was answered.
 	BrokerEpoch kafka.BrokerEpoch
@@ -281,7 +281,7 @@ type Options struct {
 	// Archiver answers calls about the archive; nil: there is none.
 	Archiver Archiver
 	// Schemas is the schema registry; nil: there is none.
-	Schemas *schemas.Service
+	Schemas *schemaapi.Service
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 	// DropRefusals has, by their places, the reassignments that may remove the last good copy. Nil: only the controller checks.
@@ -299,13 +299,13 @@ type API struct {
 	stats    Stats
 	weak     weakClients
 	// complaints are what clients were refused for.
-	complaints complaints.Limiter
+	complaints refusallog.Limiter
 	watch      observedDenials // of what access rules would refuse
 	producers  producerIDs
 	listening  followerContact
-	logins     *logins.Logins
-	loggedIn   logins.UserConns[*Conn]
-	meter      throttle.Meter // of quotas
+	logins     *loginsvc.Logins
+	loggedIn   loginsvc.UserConns[*Conn]
+	meter      quotasvc.Meter // of quotas
 	refusals   atomic.Int64   // batches that clients have to bring again, see inOrder
 	served     []handler
 	handlers   map[kafka.APIKey]*handler
@@ -320,14 +320,14 @@ type Stats struct {
 	WeakOne  atomic.Int64 // produce requests with acks=1
 	WeakZero atomic.Int64 // produce requests with acks=0
 	// Waits is for how long clients were told to wait, by the quota.
-	Waits throttle.ThrottleTimes
+	Waits quotasvc.ThrottleTimes
 	// Logins succeeded, failed, and ended before their connection was closed by the client.
 	Logins, LoginsFailed, LoginsExpired atomic.Int64
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
 	// there is a fault in the broker.
 	Unheard atomic.Int64
 	// Acks is how long produce requests have waited for their answers.
-	Acks stopwatch.Histogram
+	Acks acklatency.Histogram
 }
 
 const apiKeys = 128
@@ -349,8 +349,8 @@ func New(o Options) *API {
 	slots := func() int { return o.Broker.Settings().FetchSessions }
 	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
 		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
-		listings: newSharedListings(o.Clock, sharedBytesMax), logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
-	a.meter = throttle.Meter{Accounts: usage.NewTracker(), Clock: o.Clock, ThrottleTimes: &a.stats.Waits}
+		listings: newSharedListings(o.Clock, sharedBytesMax), logins: loginsvc.New(o.Login, o.Clock, o.Quorum.Image)}
+	a.meter = quotasvc.Meter{Accounts: usage.NewTracker(), Clock: o.Clock, ThrottleTimes: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
 		a.handlers[a.served[i].key] = &a.served[i]

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -19,7 +19,7 @@ import (
 
 // Archiver is the backup service. *archivesvc.Service implements it.
 type Archiver interface {
-	Handle(ctx context.Context, call archivecall.Call, submit mirror.Submit) archivecall.Reply
+	Handle(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) archivecall.Reply
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
 }
 

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/login"
-	"holdfast/internal/serving/changes"
+	"holdfast/internal/serving/auditevents"
 )
 
 // caller returns the sender of the request in the form that the audit log uses.
@@ -36,7 +36,7 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 		return controller.Reply{}, err
 	}
 	reply, err := a.submit(ctx, controller.WithPrincipal(command, r.Conn.Principal, a.o.Quorum.Image().FeatureLevel()))
-	for _, change := range changes.ForCommand(command, &reply, codeOf(err)) {
+	for _, change := range auditevents.ForCommand(command, &reply, codeOf(err)) {
 		change.Caller = r.caller()
 		a.o.Audit.Changed(change)
 	}

@@ -12,16 +12,16 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/api"
-	"holdfast/internal/serving/bookkeeper"
-	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/dropsvc"
+	"holdfast/internal/serving/loginsvc"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
 )
@@ -77,11 +77,11 @@ func startCluster(t *testing.T) *cluster {
 		c.broker.Run(ctx)
 		close(done)
 	}()
-	groups := coord.New(coord.Options{Broker: c.broker, Image: c.quorum.Image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: quiet, Submit: c.quorum.Submit})
-	transactions := txncoord.New(txncoord.Options{Self: 1, Broker: c.broker, Groups: groups, Image: c.quorum.Image, Flush: dir.Flush,
+	groups := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: c.quorum.Image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: quiet, Submit: c.quorum.Submit})
+	transactions := txnsvc.New(txnsvc.Options{Self: 1, Broker: c.broker, Groups: groups, Image: c.quorum.Image, Flush: dir.Flush,
 		Clock: c.ground.Clock, Log: quiet})
 	a := api.New(api.Options{Broker: c.broker, Flusher: dir, Coord: groups, Quorum: c.quorum, Clock: c.ground.Clock, Log: quiet,
-		Signs: bookkeeper.Open(bookkeeper.Options{Self: 1, Env: c.ground.Env, DataDir: dir.Path(), Log: quiet,
+		Signs: dropsvc.Open(dropsvc.Options{Self: 1, Env: c.ground.Env, DataDir: dir.Path(), Log: quiet,
 			Image: c.quorum.Image}),
 		Transactions: transactions, Verifier: transactions,
 		Self: 1, BrokerEpoch: c.epochs[1], Audit: &c.heard,
@@ -91,7 +91,7 @@ func startCluster(t *testing.T) *cluster {
 		Operator: func(listener string, at auth.Connection) *auth.OperatorServer {
 			return auth.NewOperatorServer(c.secret, c.id, listener, at, auth.Nonce{2})
 		},
-		Login: logins.Options{Rand: c.ground.Rand}})
+		Login: loginsvc.Options{Rand: c.ground.Rand}})
 	c.api = a
 	door := api.NewDoor(api.DoorOptions{Self: func() auth.Identity { return auth.Identity{Broker: 1, Cluster: c.id} },
 		Secret: func() auth.Secret { return c.secret }, Rand: c.ground.Rand, Log: quiet})

@@ -4,7 +4,7 @@ import (
 	"net"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/complaints"
+	"holdfast/internal/serving/refusallog"
 )
 
 // complain says in the log why a client was refused something, of a topic if it names one.
@@ -13,8 +13,8 @@ func (a *API) complain(r *Request, code kafka.ErrorCode, topic, why string) {
 	if err != nil {
 		host = r.Conn.Client
 	}
-	x := complaints.Rejection{Host: host, Key: r.Header.Key, Code: code}
-	if !complaints.IsClientsFault(code) || !a.complaints.IsNew(x, a.o.Clock.Now()) {
+	x := refusallog.Rejection{Host: host, Key: r.Header.Key, Code: code}
+	if !refusallog.IsClientsFault(code) || !a.complaints.IsNew(x, a.o.Clock.Now()) {
 		return
 	}
 	if code == kafka.ErrTopicAuthorizationFailed && topic != "" { // of Produce or Fetch

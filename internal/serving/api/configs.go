@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -116,7 +116,7 @@ func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
 		}
 	}
 	if err == nil && !changes.command.ValidateOnly && slices.ContainsFunc(changes.command.Resources, setsReadCommitted) {
-		clock.Wait(ctx, a.o.Clock, dispatch.SettingsLease, nil) // no leader goes by the old value after that
+		clock.Wait(ctx, a.o.Clock, sharepartitionsvc.SettingsLease, nil) // no leader goes by the old value after that
 	}
 }
 

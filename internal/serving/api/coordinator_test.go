@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -29,14 +29,14 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 		for i, name := range []string{"stays", "goes"} {
 			ids[i] = c.topic(name, 1)
 		}
-		with := func(image func() *meta.Image, submit func(context.Context, controller.Command) (controller.Reply, error), use func(*coord.Coordinator)) {
-			k := coord.New(coord.Options{Broker: c.broker, Image: image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: slog.New(slog.DiscardHandler), Submit: submit})
+		with := func(image func() *meta.Image, submit func(context.Context, controller.Command) (controller.Reply, error), use func(*groupsvc.Coordinator)) {
+			k := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: slog.New(slog.DiscardHandler), Submit: submit})
 			k.Start()
 			synctest.Wait()
 			use(k)
 			k.Close()
 		}
-		call := func(ask func(w *purgatory.Waiter) *coord.Ticket) any {
+		call := func(ask func(w *purgatory.Waiter) *groupsvc.Ticket) any {
 			t.Helper()
 			done := make(chan struct{})
 			ticket := ask(purgatory.New(1, func() { close(done) }))
@@ -47,20 +47,20 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 			}
 			return out.Value
 		}
-		committed := func(k *coord.Coordinator) (offsets [2]int64) {
+		committed := func(k *groupsvc.Coordinator) (offsets [2]int64) {
 			t.Helper()
 			q := wire.NewOffsetFetchRequestGroup()
 			q.Group = "g"
 			for i, name := range []string{"stays", "goes"} {
 				q.Topics = append(q.Topics, wire.OffsetFetchRequestGroupTopic{Topic: name, TopicID: ids[i], Partitions: []int32{0}})
 			}
-			got := call(func(w *purgatory.Waiter) *coord.Ticket { return k.Fetch(w, "", q, false, true) }).(wire.OffsetFetchResponseGroup)
+			got := call(func(w *purgatory.Waiter) *groupsvc.Ticket { return k.Fetch(w, "", q, false, true) }).(wire.OffsetFetchResponseGroup)
 			for i := range offsets {
 				offsets[i] = got.Topics[i].Partitions[0].Offset
 			}
 			return offsets
 		}
-		with(c.quorum.Image, c.quorum.Submit, func(k *coord.Coordinator) {
+		with(c.quorum.Image, c.quorum.Submit, func(k *groupsvc.Coordinator) {
 			q := wire.NewOffsetCommitRequest()
 			q.Group, q.Generation = "g", -1
 			for i, name := range []string{"stays", "goes"} {
@@ -68,7 +68,7 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 				p.Offset = 7
 				q.Topics = append(q.Topics, wire.OffsetCommitRequestTopic{Topic: name, TopicID: ids[i], Partitions: []wire.OffsetCommitRequestTopicPartition{p}})
 			}
-			call(func(w *purgatory.Waiter) *coord.Ticket { return k.Commit(w, 9, &q) })
+			call(func(w *purgatory.Waiter) *groupsvc.Ticket { return k.Commit(w, 9, &q) })
 			if got := committed(k); got != [2]int64{7, 7} {
 				t.Fatalf("committed %v", got)
 			}
@@ -76,7 +76,7 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 		c.decide(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: ids[1]}}, Now: true})
 		var image atomic.Pointer[meta.Image]
 		image.Store(behind)
-		with(image.Load, c.quorum.Submit, func(k *coord.Coordinator) {
+		with(image.Load, c.quorum.Submit, func(k *groupsvc.Coordinator) {
 			c.ground.Clock.Sleep(time.Minute)
 			if got := committed(k); got != [2]int64{7, 7} {
 				t.Errorf("while the metadata is behind: %v", got)

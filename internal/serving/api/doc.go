@@ -56,8 +56,8 @@
 //	produce_verify.go  produce requests that wait for a verification, and InitProducerId, in their order
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
-//	group_call.go     requests that package coord answers
-//	share_call.go     requests that package dispatch answers
+//	group_call.go     requests that package groupsvc answers
+//	share_call.go     requests that package sharepartitionsvc answers
 //	unsent.go    memory of finished replies that stand in line
 //	report.go    DescribeCluster that asks how a member is
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate
@@ -67,7 +67,7 @@
 //	accept_losses.go  an operator accepts entries of the loss ledger
 //	weak_durability.go  logs warnings of topics with too few copies
 //	transactions.go   whether the cluster has them, and what it says if not
-//	txn_call.go       requests that package txncoord answers
+//	txn_call.go       requests that package txnsvc answers
 //	produce_drops.go  what the book of signs hears of batches
 //	schemas.go        calls of the schema registry, and their rights
 //	drops_call.go     calls about it

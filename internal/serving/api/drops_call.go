@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/audit"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // filterBytesMax is the maximum size of a client's call about dropped records.
@@ -24,7 +24,7 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	answer := func(get func(context.Context) any) (*Reply, Pending) {
 		return nil, laterReport(r, func(ctx context.Context) ([]byte, error) { return json.Marshal(get(ctx)) })
 	}
-	var call signs.Call
+	var call drop.Call
 	switch {
 	case !a.may(r.Conn, wire.KeyDescribeCluster, "", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "", ""))
@@ -45,7 +45,7 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	return answer(func(ctx context.Context) any {
 		report := a.o.Signs.Report(ctx, call)
 		change.Detail = fmt.Sprintf("the signs of %d producers", len(report.Producers))
-		if slices.ContainsFunc(report.Flaws, func(f signs.ReportProblem) bool { return f.Cause == signs.Silent || f.Cause == signs.Unsaved }) {
+		if slices.ContainsFunc(report.Flaws, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }) {
 			change.Result = kafka.ErrRequestTimedOut
 		}
 		a.o.Audit.Changed(change)

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -19,17 +19,17 @@ const groupWait = 30 * time.Second
 // timeouts that it names: the coordinator answers it, unless its clock is gone.
 const memberWait = 5 * time.Minute
 
-// grouped is a request that package coord answers, perhaps in several parts.
+// grouped is a request that package groupsvc answers, perhaps in several parts.
 type grouped struct {
 	a        *API
 	request  Request
 	waiter   *purgatory.Waiter
-	tickets  []*coord.Ticket
+	tickets  []*groupsvc.Ticket
 	deadline time.Time
 	// members says that the request waits for other members, perhaps for long;
 	// answer then keeps nothing of its body.
 	members bool
-	answer  func(parts []coord.Outcome) wire.Message
+	answer  func(parts []groupsvc.Outcome) wire.Message
 }
 
 // newGrouped begins a request of n parts, which are asked for with its waiter.
@@ -39,7 +39,7 @@ func (a *API) newGrouped(r *Request, n int, limit time.Duration) *grouped {
 }
 
 // await answers with what answer makes of the parts, now or later.
-func (g *grouped) await(answer func(parts []coord.Outcome) wire.Message, tickets ...*coord.Ticket) (*Reply, Pending) {
+func (g *grouped) await(answer func(parts []groupsvc.Outcome) wire.Message, tickets ...*groupsvc.Ticket) (*Reply, Pending) {
 	g.answer, g.tickets = answer, tickets
 	g.waiter.Arrive()
 	if reply, ok := g.Finish(false); ok {
@@ -55,12 +55,12 @@ func (g *grouped) Finish(expired bool) (*Reply, bool) {
 		return nil, false
 	}
 	g.waiter.Finish()
-	parts := make([]coord.Outcome, len(g.tickets))
+	parts := make([]groupsvc.Outcome, len(g.tickets))
 	for i, t := range g.tickets {
 		o, ok := t.Outcome()
 		if !ok {
 			t.Abandon()
-			o = coord.Outcome{Code: kafka.ErrNotCoordinator}
+			o = groupsvc.Outcome{Code: kafka.ErrNotCoordinator}
 		}
 		parts[i] = o
 		if o.Code != kafka.ErrNone {
@@ -105,11 +105,11 @@ func connectionOf(r *Request) string {
 
 // once makes the tickets of a request that names several groups. The second time
 // that it names one is refused: the answers of a short request would have no end.
-func (a *API) once(r *Request, w *purgatory.Waiter, names []string, ask func(i int) *coord.Ticket) []*coord.Ticket {
-	tickets := make([]*coord.Ticket, len(names))
+func (a *API) once(r *Request, w *purgatory.Waiter, names []string, ask func(i int) *groupsvc.Ticket) []*groupsvc.Ticket {
+	tickets := make([]*groupsvc.Ticket, len(names))
 	for i, code := range a.groupRefusals(r, names) {
 		if code != kafka.ErrNone {
-			tickets[i] = coord.Refused(w, code)
+			tickets[i] = groupsvc.Refused(w, code)
 			continue
 		}
 		tickets[i] = ask(i)

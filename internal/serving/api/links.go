@@ -9,20 +9,20 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/coordinator/coord"
-	"holdfast/internal/copying/mirror"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/serving/changes"
+	"holdfast/internal/serving/auditevents"
 )
 
 // Links handles the calls that manage mirror links. *mirrorsvc.Service implements it.
 type Links interface {
-	HandleCall(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Reply
+	HandleCall(ctx context.Context, call mirrorcall.Call, submit mirrorsvc.Submit) mirrorcall.Reply
 	HasStandby() bool
-	DeleteOffsets(ctx context.Context, group string, topics []string, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome
+	DeleteOffsets(ctx context.Context, group string, topics []string, call func(*purgatory.Waiter) *groupsvc.Ticket) groupsvc.Outcome
 }
 
 // callBytesMax is the maximum size of a mirror or archive call. The largest calls carry the committed offsets of
@@ -52,7 +52,7 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 		answer := a.o.Links.HandleCall(ctx, call, func(ctx context.Context, command controller.Command) (controller.Reply, error) {
 			return a.submitFor(ctx, r, command)
 		})
-		for _, change := range changes.ForMirrorCall(call, answer) {
+		for _, change := range auditevents.ForMirrorCall(call, answer) {
 			change.Caller = r.caller()
 			a.o.Audit.Changed(change)
 		}

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/login"
-	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/loginsvc"
 )
 
 // reauthInterval is the minimum time between two re-authentications on one connection.
@@ -32,7 +32,7 @@ type authState struct {
 	until         time.Time      // When the session expires. Zero means never.
 	// The index that lists this connection under `user`. It is nil unless the user is stored in the cluster
 	// metadata.
-	connsByUser   *logins.UserConns[*Conn]
+	connsByUser   *loginsvc.UserConns[*Conn]
 	user          string
 	authenticated atomic.Bool // True once the client has authenticated.
 }
@@ -108,8 +108,8 @@ func (a *API) exchange(c *Conn, mechanism string) login.Exchange {
 }
 
 // loginClient describes the connection in the form that package loginsvc needs.
-func (a *API) loginClient(c *Conn) logins.Client {
-	return logins.Client{Listener: c.Listener, Host: c.Host(), Gone: c.Gone, Settings: func() config.Login { return a.login(c) }}
+func (a *API) loginClient(c *Conn) loginsvc.Client {
+	return loginsvc.Client{Listener: c.Listener, Host: c.Host(), Gone: c.Gone, Settings: func() config.Login { return a.login(c) }}
 }
 
 // operatorLogin is the SASL exchange in which an operator authenticates with the broker secret. It works on every

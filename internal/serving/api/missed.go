@@ -9,7 +9,7 @@ import (
 	"context"
 	"slices"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -37,12 +37,12 @@ func (a *API) acceptMissed(r *Request, q *wire.DeleteGroupsRequest) (*Reply, Pen
 		return respond(r, answer(code)), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if code, replied := parts[0].Value.(kafka.ErrorCode); replied && parts[0].Code == kafka.ErrNone {
 			return answer(code)
 		}
 		return answer(parts[0].Code)
-	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.AcceptMissed(g.waiter, q.AcceptGroup, q.Accepted) }))
+	}, g.inTime(r, func() *groupsvc.Ticket { return a.o.Coord.AcceptMissed(g.waiter, q.AcceptGroup, q.Accepted) }))
 }
 
 // acceptRefusal authorizes a request to accept missed records. It requires the same permissions as an offset

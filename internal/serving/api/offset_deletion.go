@@ -6,7 +6,7 @@ package api
 import (
 	"context"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -17,13 +17,13 @@ type offsetDeletion struct {
 	group   string
 	topics  []string // Nil means all topics.
 	refused kafka.ErrorCode
-	call    func(*purgatory.Waiter) *coord.Ticket
+	call    func(*purgatory.Waiter) *groupsvc.Ticket
 }
 
-func (a *API) deleteOffsets(r *Request, answer func([]coord.Outcome) wire.Message, parts ...offsetDeletion) (*Reply, Pending) {
+func (a *API) deleteOffsets(r *Request, answer func([]groupsvc.Outcome) wire.Message, parts ...offsetDeletion) (*Reply, Pending) {
 	if a.o.Links != nil && a.o.Links.HasStandby() {
 		return nil, a.later(r, groupWait, func(ctx context.Context) wire.Message {
-			outcomes := make([]coord.Outcome, len(parts))
+			outcomes := make([]groupsvc.Outcome, len(parts))
 			for i, p := range parts {
 				if outcomes[i].Code = p.refused; p.refused == kafka.ErrNone {
 					outcomes[i] = a.o.Links.DeleteOffsets(ctx, p.group, p.topics, p.call)
@@ -32,13 +32,13 @@ func (a *API) deleteOffsets(r *Request, answer func([]coord.Outcome) wire.Messag
 			return answer(outcomes)
 		})
 	}
-	g, tickets := a.newGrouped(r, len(parts), groupWait), make([]*coord.Ticket, len(parts))
+	g, tickets := a.newGrouped(r, len(parts), groupWait), make([]*groupsvc.Ticket, len(parts))
 	for i, p := range parts {
 		if p.refused != kafka.ErrNone {
-			tickets[i] = coord.Refused(g.waiter, p.refused)
+			tickets[i] = groupsvc.Refused(g.waiter, p.refused)
 			continue
 		}
-		tickets[i] = g.inTime(r, func() *coord.Ticket { return p.call(g.waiter) })
+		tickets[i] = g.inTime(r, func() *groupsvc.Ticket { return p.call(g.waiter) })
 	}
 	return g.await(answer, tickets...)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -83,9 +83,9 @@ func (b *background) Settled(now time.Time) bool {
 
 // inTime calls `change` to modify a group, unless the request has already timed out while waiting for earlier
 // requests on its connection.
-func (g *grouped) inTime(r *Request, change func() *coord.Ticket) *coord.Ticket {
+func (g *grouped) inTime(r *Request, change func() *groupsvc.Ticket) *groupsvc.Ticket {
 	if r.Waited >= groupWait {
-		return coord.Refused(g.waiter, codeOf(context.DeadlineExceeded))
+		return groupsvc.Refused(g.waiter, codeOf(context.DeadlineExceeded))
 	}
 	return change()
 }

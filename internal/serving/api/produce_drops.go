@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 )
 
 // These are the maximum bytes stored of a client's software name or version, and of a topic name that it sends. See
@@ -21,8 +21,8 @@ const (
 type sender struct {
 	clientID string // The client id as sent, truncated to clientIDMax.
 	software *Software
-	writer   signs.Writer // The Topic field is not set.
-	client   signs.Client // The Delivery field is not set.
+	writer   drop.Writer // The Topic field is not set.
+	client   drop.Client // The Delivery field is not set.
 }
 
 // sender returns the producer's identity. The value is cached on the connection, and rebuilt only if the client id,
@@ -33,8 +33,8 @@ func (r *Request) sender() *sender {
 	if s := r.Conn.sender.Load(); s != nil && s.clientID == id && s.software == software && s.writer.User == r.Conn.Principal {
 		return s
 	}
-	s := &sender{clientID: strings.Clone(id), software: software, client: signs.Client{Host: r.Conn.Host()},
-		writer: signs.Writer{User: r.Conn.Principal, ClientID: sanitizeText(id, clientIDMax)}}
+	s := &sender{clientID: strings.Clone(id), software: software, client: drop.Client{Host: r.Conn.Host()},
+		writer: drop.Writer{User: r.Conn.Principal, ClientID: sanitizeText(id, clientIDMax)}}
 	if software != nil {
 		s.client.Software, s.client.Version = sanitizeText(software.Name, softwareMax), sanitizeText(software.Version, softwareMax)
 	}
@@ -54,18 +54,18 @@ type dropTracker struct {
 	a        *API
 	conn     *Conn
 	sender   *sender
-	delivery signs.Delivery // Derived from the request. Idempotence is detected per batch.
+	delivery drop.Delivery // Derived from the request. Idempotence is detected per batch.
 }
 
 func (a *API) newDropTracker(r *Request, q *wire.ProduceRequest) dropTracker {
-	s := dropTracker{a: a, conn: r.Conn, sender: r.sender(), delivery: signs.AcksAll}
+	s := dropTracker{a: a, conn: r.Conn, sender: r.sender(), delivery: drop.AcksAll}
 	switch {
 	case q.Acks == 0:
-		s.delivery = signs.AcksZero
+		s.delivery = drop.AcksZero
 	case q.TransactionID != nil:
-		s.delivery = signs.Transactional
+		s.delivery = drop.Transactional
 	case q.Acks == 1:
-		s.delivery = signs.AcksOne
+		s.delivery = drop.AcksOne
 	}
 	return s
 }
@@ -95,31 +95,31 @@ func (s dropTracker) noteAll(q *wire.ProduceRequest, codeAt func(topic, index in
 
 // batchOf extracts the producer id, sequence and record count from a batch header. If the header is invalid, the
 // batch counts as one record without a producer id.
-func batchOf(records []byte) signs.Batch {
+func batchOf(records []byte) drop.Batch {
 	h, err := record.ParseHeader(records)
 	if err != nil || h.Count != h.LastOffsetDelta+1 {
-		return signs.Batch{Records: 1, Stream: signs.Stream{Producer: kafka.NoProducerID}}
+		return drop.Batch{Records: 1, Stream: drop.Stream{Producer: kafka.NoProducerID}}
 	}
-	return signs.Batch{Records: h.Count, Sequence: h.BaseSequence, Stamp: h.BaseTimestamp,
-		Stream: signs.Stream{Producer: h.ProducerID, Epoch: h.ProducerEpoch}}
+	return drop.Batch{Records: h.Count, Sequence: h.BaseSequence, Stamp: h.BaseTimestamp,
+		Stream: drop.Stream{Producer: h.ProducerID, Epoch: h.ProducerEpoch}}
 }
 
 // noteUncommitted reports a batch that was appended to the log but is answered with an error, for example because
 // replication timed out.
 func (s dropTracker) noteUncommitted(w parkedAppend, code kafka.ErrorCode) {
 	id := w.partition.ID()
-	x := signs.Batch{Writer: signs.Writer{Topic: w.partition.Name().Plain}, Code: code, WasAppended: true, At: s.a.o.Clock.Now(),
-		Stream:  signs.Stream{Partition: id.Partition, Producer: w.origin.ID, Epoch: w.origin.Epoch},
+	x := drop.Batch{Writer: drop.Writer{Topic: w.partition.Name().Plain}, Code: code, WasAppended: true, At: s.a.o.Clock.Now(),
+		Stream:  drop.Stream{Partition: id.Partition, Producer: w.origin.ID, Epoch: w.origin.Epoch},
 		Records: int32(w.receipt.End - w.receipt.Base), Sequence: w.origin.Sequence, Stamp: kafka.NoTimestamp}
 	s.note(&x, s.a.o.Quorum.Image().Served().TopicByID(id.TopicID))
 }
 
 // note adds the sender and the topic to a batch's outcome and reports it. The topic t is nil if it does not exist.
-func (s dropTracker) note(x *signs.Batch, t *meta.Topic) {
+func (s dropTracker) note(x *drop.Batch, t *meta.Topic) {
 	x.User, x.ClientID, x.Client = s.sender.writer.User, s.sender.writer.ClientID, s.sender.client
 	x.Delivery, x.LeaderEpoch = s.delivery, kafka.NoLeaderEpoch
-	if x.Delivery == signs.AcksAll && x.Producer > kafka.NoProducerID {
-		x.Delivery = signs.Idempotent
+	if x.Delivery == drop.AcksAll && x.Producer > kafka.NoProducerID {
+		x.Delivery = drop.Idempotent
 	}
 	if t != nil {
 		x.Topic, x.TopicID = t.Name, t.ID

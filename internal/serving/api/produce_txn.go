@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
@@ -66,9 +66,9 @@ func (all *txnBatches) verify(ctx context.Context, p *producing) {
 	if !all.needsVerifying() {
 		return
 	}
-	questions := make([]txncoord.Claim, len(all.unverified))
+	questions := make([]txnsvc.Claim, len(all.unverified))
 	for i, c := range all.unverified {
-		questions[i] = txncoord.Claim{Partition: c.part.ID(), LeaderEpoch: c.claim.Guard.LeaderEpoch,
+		questions[i] = txnsvc.Claim{Partition: c.part.ID(), LeaderEpoch: c.claim.Guard.LeaderEpoch,
 			ProducerID: c.origin.ID, ProducerEpoch: c.origin.Epoch}
 	}
 	version := p.request.Header.Version

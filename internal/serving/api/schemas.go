@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/audit"
-	"holdfast/internal/serving/schemas"
+	"holdfast/internal/serving/schemaapi"
 )
 
 // schemaCallBytesMax is the maximum size of a schema registry call. It allows for the largest HTTP body in base64.
@@ -39,11 +39,11 @@ var schemaRows = [...]struct {
 	key   kafka.APIKey
 	field string
 }{
-	schemas.Describe:     {wire.KeyMetadata, "Topics"},
-	schemas.Write:        {wire.KeyProduce, "Topics"},
-	schemas.AlterConfigs: {wire.KeyIncrementalAlterConfigs, "Topics"},
-	schemas.Delete:       {wire.KeyDeleteTopics, "Topics"},
-	schemas.AlterCluster: {wire.KeyElectLeaders, ""},
+	schemaapi.Describe:     {wire.KeyMetadata, "Topics"},
+	schemaapi.Write:        {wire.KeyProduce, "Topics"},
+	schemaapi.AlterConfigs: {wire.KeyIncrementalAlterConfigs, "Topics"},
+	schemaapi.Delete:       {wire.KeyDeleteTopics, "Topics"},
+	schemaapi.AlterCluster: {wire.KeyElectLeaders, ""},
 }
 
 // connOf returns a temporary Conn for authorizing a schema registry caller. Its ACL cache is disabled, because the
@@ -54,7 +54,7 @@ func connOf(by schema.Caller) *Conn {
 
 // SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
 // schemaapi.Authorizer.Refusal.
-func (a *API) SchemaRefusal(by schema.Caller, right schemas.Permission, topic string) string {
+func (a *API) SchemaRefusal(by schema.Caller, right schemaapi.Permission, topic string) string {
 	if c, row := connOf(by), schemaRows[right]; !a.may(c, row.key, row.field, topic) {
 		return needs(c, row.key, row.field, topic)
 	}
@@ -63,15 +63,15 @@ func (a *API) SchemaRefusal(by schema.Caller, right schemas.Permission, topic st
 
 // HasSchemaPermission reports whether the caller has the permission on the topic, without auditing a denial. It
 // backs schemaapi.Authorizer.Has.
-func (a *API) HasSchemaPermission(by schema.Caller, right schemas.Permission, topic string) bool {
+func (a *API) HasSchemaPermission(by schema.Caller, right schemaapi.Permission, topic string) bool {
 	return a.sees(connOf(by), schemaRows[right].key, schemaRows[right].field, topic)
 }
 
 // CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token
 // if there is one, and otherwise the password.
-func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemas.HTTPCaller) (kafka.Principal, error) {
+func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemaapi.HTTPCaller) (kafka.Principal, error) {
 	c := &Conn{Listener: listener, Principal: kafka.Anonymous, Client: v.From, Gone: ctx.Done()}
-	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemas.ListenerName}
+	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemaapi.ListenerName}
 	if v.Token == "" {
 		who, err := a.checkPassword(ctx, c, by, v.User, v.Password)
 		return who.Principal, err

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/coordinator/dispatch"
-	"holdfast/internal/coordinator/share"
+	"holdfast/internal/coordinator/sharegroup"
+	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/quota"
@@ -18,29 +18,29 @@ import (
 type pendingShare struct {
 	a       *API
 	request Request
-	x       *dispatch.Exchange
-	answer  func(*pendingShare, []*dispatch.Outcome) wire.Message
+	x       *sharepartitionsvc.Exchange
+	answer  func(*pendingShare, []*sharepartitionsvc.Outcome) wire.Message
 }
 
 // shareRequest validates and authorizes the group and member of a share request, and returns a request to which the
 // caller adds the partitions.
-func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (dispatch.Request, *share.Refusal) {
+func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (sharepartitionsvc.Request, *sharegroup.Refusal) {
 	if group == nil {
-		return dispatch.Request{}, invalidShare("the group id is missing")
+		return sharepartitionsvc.Request{}, invalidShare("the group id is missing")
 	}
 	if no := a.shareRefusal(r, "Group", *group); no != nil {
-		return dispatch.Request{}, no
+		return sharepartitionsvc.Request{}, no
 	}
-	if member == nil || strings.TrimSpace(*member) == "" || len(*member) > share.MemberIDMax || len(*group) > share.NameMax {
-		return dispatch.Request{}, invalidShare("the member id is empty or longer than 36 bytes, or the group id longer than 32,767")
+	if member == nil || strings.TrimSpace(*member) == "" || len(*member) > sharegroup.MemberIDMax || len(*group) > sharegroup.NameMax {
+		return sharepartitionsvc.Request{}, invalidShare("the member id is empty or longer than 36 bytes, or the group id longer than 32,767")
 	}
 	c, key := r.Conn, r.Header.Key
-	return dispatch.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares, Epoch: epoch, Wake: c.Wake,
+	return sharepartitionsvc.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares, Epoch: epoch, Wake: c.Wake,
 		CheckAccess: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.checkSharePartition(c, key, id) }}, nil
 }
 
-func invalidShare(why string) *share.Refusal {
-	return &share.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
+func invalidShare(why string) *sharegroup.Refusal {
+	return &sharegroup.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
 }
 
 // checkSharePartition returns ErrNone if the partition exists and the client may read it, and otherwise the error
@@ -60,7 +60,7 @@ func (a *API) checkSharePartition(c *Conn, key kafka.APIKey, id kafka.TopicIDPar
 }
 
 // mergeDuplicates merges the acknowledgements of partitions that appear more than once in a request.
-func mergeDuplicates(list []dispatch.RequestPartition) (once []dispatch.RequestPartition) {
+func mergeDuplicates(list []sharepartitionsvc.RequestPartition) (once []sharepartitionsvc.RequestPartition) {
 	places := make(map[kafka.TopicIDPartition]int, len(list))
 	for _, named := range list {
 		if i, again := places[named.TopicIDPartition]; again {
@@ -72,8 +72,8 @@ func mergeDuplicates(list []dispatch.RequestPartition) (once []dispatch.RequestP
 	return once
 }
 
-func (a *API) beginShareRequest(r *Request, asked dispatch.Request, answer func(*pendingShare, []*dispatch.Outcome) wire.Message) (
-	Pending, *share.Refusal) {
+func (a *API) beginShareRequest(r *Request, asked sharepartitionsvc.Request, answer func(*pendingShare, []*sharepartitionsvc.Outcome) wire.Message) (
+	Pending, *sharegroup.Refusal) {
 	asked.Partitions = mergeDuplicates(asked.Partitions)
 	x, no := a.o.Dispatcher.Begin(asked)
 	if no != nil {
@@ -84,7 +84,7 @@ func (a *API) beginShareRequest(r *Request, asked dispatch.Request, answer func(
 
 // refusedShare counts a rejected share request. It also logs the error, unless the client can recover by opening a
 // new session.
-func (a *API) refusedShare(r *Request, no *share.Refusal) {
+func (a *API) refusedShare(r *Request, no *sharegroup.Refusal) {
 	a.fail(r)
 	if no.Code != kafka.ErrShareSessionNotFound && no.Code != kafka.ErrInvalidShareSessionEpoch {
 		a.complain(r, no.Code, "", no.Why)
@@ -119,7 +119,7 @@ func (s *pendingShare) Idle() bool { return s.x.IsIdle() }
 
 // leaderOf returns the partition's current leader if the error shows that the client contacted the wrong broker,
 // and noHint otherwise.
-func leaderOf(h *hints, o *dispatch.Outcome) leaderHint {
+func leaderOf(h *hints, o *sharepartitionsvc.Outcome) leaderHint {
 	if explains(o.Code) || explains(o.AckCode) {
 		return h.byID(o.TopicID, o.Partition)
 	}
@@ -127,7 +127,7 @@ func leaderOf(h *hints, o *dispatch.Outcome) leaderHint {
 }
 
 // byTopic groups the outcomes by topic, in order of first appearance.
-func byTopic(outcomes []*dispatch.Outcome) (topics [][]*dispatch.Outcome) {
+func byTopic(outcomes []*sharepartitionsvc.Outcome) (topics [][]*sharepartitionsvc.Outcome) {
 	places := map[kafka.TopicID]int{}
 	for _, o := range outcomes {
 		i, known := places[o.TopicID]

@@ -8,11 +8,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/quota"
-	"holdfast/internal/serving/throttle"
+	"holdfast/internal/serving/quotasvc"
 )
 
 // quotasOf returns the quotas that apply to the request's client, or nil if the client is not limited.
-func (a *API) quotasOf(r *Request) *throttle.ClientQuotas {
+func (a *API) quotasOf(r *Request) *quotasvc.ClientQuotas {
 	limits := a.o.Quorum.Image().Quotas()
 	if limits.Len() == 0 || isBroker(r.Conn) || r.Conn.NeedsLogin() || r.Conn.Principal == kafka.Operator {
 		return nil
@@ -25,7 +25,7 @@ func (a *API) quotasOf(r *Request) *throttle.ClientQuotas {
 
 // metered calls `begin` for a client that has quotas, and charges the client for the produced bytes and the
 // processing time.
-func (a *API) metered(r *Request, s *throttle.ClientQuotas, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
+func (a *API) metered(r *Request, s *quotasvc.ClientQuotas, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
 	if r.Header.Key == wire.KeyProduce {
 		s.Spend(quota.ProducedBytes, float64(len(r.body)))
 	}

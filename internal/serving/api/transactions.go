@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 )
 
 // Verifier asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that
 // they shall. It returns a verdict for each claim, and may wait a second for a transaction that is ending.
 type Verifier interface {
-	Verify(ctx context.Context, transactionalID string, add bool, claims []txncoord.Claim) []txncoord.Verdict
+	Verify(ctx context.Context, transactionalID string, add bool, claims []txnsvc.Claim) []txnsvc.Verdict
 }
 
 // hasTransactions reports whether the cluster's feature level allows them.

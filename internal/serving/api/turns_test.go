@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/login"
-	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/loginsvc"
 )
 
 // slowExchange computes for a while, and counts how many do.
@@ -40,7 +40,7 @@ func TestLogins_TakeTurns(t *testing.T) {
 	for _, c := range []struct{ processors, passwords int64 }{{1, 1}, {2, 1}, {8, 2}, {64, 4}} {
 		synctest.Test(t, func(t *testing.T) {
 			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(int(c.processors)))
-			a := &API{logins: logins.New(logins.Options{Rand: env.NewSeededRand(1)}, clock.Real{}, meta.Empty)}
+			a := &API{logins: loginsvc.New(loginsvc.Options{Rand: env.NewSeededRand(1)}, clock.Real{}, meta.Empty)}
 			tries := int64(0)
 			for _, x := range []struct {
 				mechanism string
@@ -60,7 +60,7 @@ func TestLogins_TakeTurns(t *testing.T) {
 					tries += most.Load()
 				}
 			}
-			guard := a.logins.Users(logins.Client{Host: "10.0.0.1", Settings: func() (none config.Login) { return none }}).Guard
+			guard := a.logins.Users(loginsvc.Client{Host: "10.0.0.1", Settings: func() (none config.Login) { return none }}).Guard
 			for i := range tries {
 				if !guard.Begin("app") {
 					t.Errorf("%d processors: of %d right passwords at once, number %d is refused", c.processors, tries, i+1)

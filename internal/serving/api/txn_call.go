@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/txn"
-	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -18,7 +18,7 @@ const txnWait = 20 * time.Second
 // reused.
 type txnCall struct {
 	a           *API
-	coordinator *txncoord.Coordinator
+	coordinator *txnsvc.Coordinator
 	request     *Request
 }
 
@@ -79,7 +79,7 @@ func (c txnCall) later(work func(context.Context) wire.Message) (*Reply, Pending
 
 // await responds asynchronously with the coordinator's result for the call. The call has already been submitted, so
 // that calls reach the coordinator in the order of the connection's requests.
-func (c txnCall) await(call *txncoord.Call, answer func(value any, code kafka.ErrorCode) wire.Message) (*Reply, Pending) {
+func (c txnCall) await(call *txnsvc.Call, answer func(value any, code kafka.ErrorCode) wire.Message) (*Reply, Pending) {
 	return c.later(func(ctx context.Context) wire.Message {
 		value, code := call.Wait(ctx, func(ctx context.Context) (kafka.ProducerID, error) { return c.a.drawProducerID(ctx) })
 		if code == txn.ErrOldConnection {

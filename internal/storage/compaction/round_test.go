@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Whole logs are cleaned by the tests of package cleaner.
+// Whole logs are cleaned by the tests of package compactionsvc.
 
 // batch makes one at an offset, with a record for each KEY=VALUE, KEY (a tombstone) or =VALUE (no key).
 func batch(o record.Options, base kafka.Offset, pairs ...string) []byte {

@@ -3,13 +3,13 @@ package datadir
 import (
 	"time"
 
-	"holdfast/internal/storage/probe/stall"
+	"holdfast/internal/storage/diskstall"
 )
 
 // Activity describes the disk writes of a data directory, for the detection of stalled disks. The counters start
 // when the directory is opened.
 type Activity struct {
-	Round, Bulk stall.WriteQueue
+	Round, Bulk diskstall.WriteQueue
 	Syncs       int64
 	Bytes       int64         // bytes appended to all logs
 	InRounds    time.Duration // the total duration of the completed flush rounds
@@ -22,8 +22,8 @@ func (d *Dir) Activity() Activity {
 	// A journal that is closed or waiting for free space is not waiting for the disk, and must not look stalled.
 	works := !(d.stuck.Load() && d.Full()) && d.ctx.Err() == nil
 	return Activity{
-		Round:    stall.WriteQueue{Busy: works && len(d.turn) > 0, Count: rounds},
-		Bulk:     stall.WriteQueue{Busy: works && len(d.bulkTurn) > 0, Count: bulk},
+		Round:    diskstall.WriteQueue{Busy: works && len(d.turn) > 0, Count: rounds},
+		Bulk:     diskstall.WriteQueue{Busy: works && len(d.bulkTurn) > 0, Count: bulk},
 		Syncs:    rounds + bulk + d.stats.Checkpoints.Load() + d.stats.Pieces.Load(),
 		Bytes:    d.Appended(),
 		InRounds: time.Duration(d.stats.Nanoseconds.Load()),

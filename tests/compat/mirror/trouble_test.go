@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/copying/source"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -102,7 +102,7 @@ func TestOldMessageFormatPauses(t *testing.T) {
 		if topic == plain {
 			return p.State == mirrorcall.Copying && p.End > 0 && p.Lag() == 0
 		}
-		return p.State == mirrorcall.Paused && p.Problem.Cause == source.OldFormat && p.End == 0
+		return p.State == mirrorcall.Paused && p.Problem.Cause == mirrorsource.OldFormat && p.End == 0
 	})
 	here.Refuses("before Kafka 0.11", "mirror", "promote", "--link", old, "--yes")
 	wantEqual(t, "the neighbour", read(t, newClient(t, here.Addr()), plain), read(t, there, plain))

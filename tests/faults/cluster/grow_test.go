@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
@@ -120,7 +120,7 @@ func (g *growth) shrink() {
 			g.must(n.Stop(time.Minute))
 		}
 	}
-	g.await("the three to be removed", func(s planner.Status) bool { return len(s.Brokers) == 3 && slices.Equal(s.Retired, gone) })
+	g.await("the three to be removed", func(s reassignment.Status) bool { return len(s.Brokers) == 3 && slices.Equal(s.Retired, gone) })
 	g.wantEven()
 }
 
@@ -138,10 +138,10 @@ func (g *growth) command(args ...string) {
 		}
 		ended <- err
 	}()
-	victims := []func(planner.MoveStatus) kafka.BrokerID{g.controller, g.source, target}
+	victims := []func(reassignment.MoveStatus) kafka.BrokerID{g.controller, g.source, target}
 	g.rng.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
 	for _, victim := range victims {
-		s := g.await("a move", func(s planner.Status) bool { return slices.ContainsFunc(s.Running, isCopying) })
+		s := g.await("a move", func(s reassignment.Status) bool { return slices.ContainsFunc(s.Running, isCopying) })
 		m := s.Running[slices.IndexFunc(s.Running, isCopying)]
 		n := g.c.Node(victim(m))
 		g.t.Logf("%v: killing broker %d while %s moves from %v to %v", args, n.ID, m.Place, m.From, m.To)
@@ -162,13 +162,15 @@ func (g *growth) throttle(rate int) {
 	}
 }
 
-func isCopying(m planner.MoveStatus) bool { return m.BytesLeft > 0 && m.Topic != kafka.OffsetsTopic }
+func isCopying(m reassignment.MoveStatus) bool {
+	return m.BytesLeft > 0 && m.Topic != kafka.OffsetsTopic
+}
 
-func target(m planner.MoveStatus) kafka.BrokerID {
+func target(m reassignment.MoveStatus) kafka.BrokerID {
 	return m.To[slices.IndexFunc(m.To, func(id kafka.BrokerID) bool { return !slices.Contains(m.From, id) })]
 }
 
-func (g *growth) controller(planner.MoveStatus) (id kafka.BrokerID) {
+func (g *growth) controller(reassignment.MoveStatus) (id kafka.BrokerID) {
 	g.must(g.c.Await(growthWait, func(ctx context.Context) (err error) {
 		id, err = g.c.Controller(ctx)
 		return err
@@ -176,7 +178,7 @@ func (g *growth) controller(planner.MoveStatus) (id kafka.BrokerID) {
 	return id
 }
 
-func (g *growth) source(m planner.MoveStatus) kafka.BrokerID {
+func (g *growth) source(m reassignment.MoveStatus) kafka.BrokerID {
 	led := func(p cluster.Partition) bool { return p.Leader > 0 }
 	p, err := g.c.WaitPartition(growthWait, kafka.TopicPartition{Topic: m.Topic, Partition: m.Partition}, "a leader", led)
 	g.must(err)
@@ -184,11 +186,11 @@ func (g *growth) source(m planner.MoveStatus) kafka.BrokerID {
 }
 
 // await asks broker 3, which stays.
-func (g *growth) await(what string, ok func(planner.Status) bool) (s planner.Status) {
+func (g *growth) await(what string, ok func(reassignment.Status) bool) (s reassignment.Status) {
 	g.t.Helper()
 	g.must(g.c.Await(growthWait, func(ctx context.Context) error {
 		body, err := g.all[2].Get(ctx, "/v1/moves")
-		if s = (planner.Status{}); err == nil {
+		if s = (reassignment.Status{}); err == nil {
 			err = json.Unmarshal(body, &s)
 		}
 		if err == nil && !ok(s) {

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/faults/drill"
 	"holdfast/tests/harness/rig"
@@ -233,7 +233,7 @@ func (s *stage) wipe() {
 	}
 }
 
-func (s *stage) lastComplete() catalog.Head {
+func (s *stage) lastComplete() archive.Head {
 	var listed struct{ Points []archivecall.PointInfo }
 	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	if err := errors.Join(err, sites.DecodeFirst(out, &listed)); err != nil {
@@ -247,11 +247,11 @@ func (s *stage) lastComplete() catalog.Head {
 		}
 	}
 	s.t.Fatalf("no point is complete:\n%s", out)
-	return catalog.Head{}
+	return archive.Head{}
 }
 
 // restore returns how many brokers were killed before it had ended. The store is away meanwhile, so it cannot end by itself.
-func (s *stage) restore(point catalog.Head) (interrupted int) {
+func (s *stage) restore(point archive.Head) (interrupted int) {
 	s.brokers.Do("archive", "verify", "--point", point.Point)
 	s.brokers.Do("archive", "restore", "--all", "--point", point.Point, "--no-wait", "--yes")
 	for _, victim := range s.rng.Perm(3)[:sizetest.Pick(1, 3)] {

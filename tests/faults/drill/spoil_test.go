@@ -17,7 +17,7 @@ import (
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
@@ -36,11 +36,11 @@ func TestGarageWithEachKindOfObjectSpoilt(t *testing.T) {
 		kind string
 		ways []string
 	}{
-		{catalog.KindPage, []string{blockLost}},
-		{catalog.KindChunk, []string{blockLost, deleted, emptied, altered}},
-		{catalog.KindManifest, []string{deleted, emptied, altered}},
-		{catalog.KindPoint, []string{deleted, emptied, altered}},
-		{catalog.KindClaim, []string{altered, deleted}},
+		{archive.KindPage, []string{blockLost}},
+		{archive.KindChunk, []string{blockLost, deleted, emptied, altered}},
+		{archive.KindManifest, []string{deleted, emptied, altered}},
+		{archive.KindPoint, []string{deleted, emptied, altered}},
+		{archive.KindClaim, []string{altered, deleted}},
 		{objects.Marker, []string{deleted, emptied, altered}},
 	} {
 		for _, way := range c.ways {
@@ -68,7 +68,7 @@ type spoiling struct {
 func startSpoiling(t *testing.T) *spoiling {
 	s := &spoiling{t: t, garage: stores.StartGarage(t), noise: rand.NewChaCha8([32]byte{}), written: map[string][][]byte{}}
 	var err error
-	s.store, err = archive.OpenStore(stores.Parse(t, s.garage.Settings()...), env.NewReal())
+	s.store, err = archivestore.OpenStore(stores.Parse(t, s.garage.Settings()...), env.NewReal())
 	must(t, err)
 	s.brokers = sites.NewHoldfast(t, 2, append(s.garage.Settings(), "archive.interval.ms=1000", "archive.scrub.interval.ms=2000")...)
 	s.brokers.Confine(stores.Environment(t)...)
@@ -90,7 +90,7 @@ func (s *spoiling) round(topic, kind, way string) {
 	s.write(topic)
 	point := s.awaitSound()
 	dir := s.dirOf(point, topic)
-	for kind == catalog.KindPage && len(s.names(dir, kind)) == 0 {
+	for kind == archive.KindPage && len(s.names(dir, kind)) == 0 {
 		s.write(topic)
 		s.brokers.Do("archive", "point")
 	}
@@ -100,10 +100,10 @@ func (s *spoiling) round(topic, kind, way string) {
 	switch kind {
 	case objects.Marker:
 		sites.Await(s.t, "the marker is back", func() error {
-			_, err := archive.Archive{Store: s.store, ID: s.archive}.Marker(s.t.Context())
+			_, err := archivestore.Archive{Store: s.store, ID: s.archive}.Marker(s.t.Context())
 			return err
 		})
-	case catalog.KindClaim: // only its name counts, and the points say as much
+	case archive.KindClaim: // only its name counts, and the points say as much
 	default:
 		s.awaitNamed(name, way)
 	}
@@ -134,8 +134,8 @@ func (s *spoiling) awaitSound() string {
 	}).Reading.Verified
 }
 
-func (s *spoiling) read(point string) *archive.ChosenPoint {
-	c, err := (&archive.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point}, "", nil)
+func (s *spoiling) read(point string) *archivestore.ChosenPoint {
+	c, err := (&archivestore.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point}, "", nil)
 	must(s.t, err)
 	return c
 }
@@ -161,10 +161,10 @@ func (s *spoiling) choose(point, dir, kind string) string {
 	switch kind {
 	case objects.Marker:
 		return path.Join(s.archive, kind)
-	case catalog.KindPoint:
-		return path.Join(s.archive, catalog.PointsDir, point+"."+kind)
-	case catalog.KindClaim:
-		dir = path.Join(s.archive, catalog.PointsDir)
+	case archive.KindPoint:
+		return path.Join(s.archive, archive.PointsDir, point+"."+kind)
+	case archive.KindClaim:
+		dir = path.Join(s.archive, archive.PointsDir)
 	}
 	names := s.names(dir, kind)
 	return names[len(names)-1]
@@ -232,7 +232,7 @@ func (s *spoiling) judgePoints() (restorable, named int) {
 	return restorable, named
 }
 
-func (s *spoiling) readWhole(c *archive.ChosenPoint, wasRead map[string]bool) {
+func (s *spoiling) readWhole(c *archivestore.ChosenPoint, wasRead map[string]bool) {
 	for i := range c.Body.Topics {
 		topic := &c.Body.Topics[i]
 		part, cursor := topic.Partition(0), c.Archive.Cursor(topic, 0)

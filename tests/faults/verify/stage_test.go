@@ -17,7 +17,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/ackfile"
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
@@ -203,7 +203,7 @@ func killLeaderAlone(r *run) error {
 }
 
 // verdictOf waits for the end of a command, whose status must be that of its verdict.
-func (s *stage) verdictOf(p *rig.Process) (v witness.Verdict) {
+func (s *stage) verdictOf(p *rig.Process) (v verifier.Verdict) {
 	s.t.Helper()
 	status, err := p.WaitExit(3 * patience)
 	s.must(err)
@@ -212,7 +212,7 @@ func (s *stage) verdictOf(p *rig.Process) (v witness.Verdict) {
 			s.must(json.Unmarshal([]byte(line), &v))
 		}
 	}
-	want, known := map[witness.Result]int{witness.OK: 0, witness.Broken: 10, witness.Undecided: 11}[v.Result]
+	want, known := map[verifier.Result]int{verifier.OK: 0, verifier.Broken: 10, verifier.Undecided: 11}[v.Result]
 	if !known || status != want || v.Acknowledged != v.Present+v.Lost+v.Undecided {
 		s.t.Fatalf("status %d:\n%s", status, p.Tail(4000))
 	}
@@ -220,14 +220,14 @@ func (s *stage) verdictOf(p *rig.Process) (v witness.Verdict) {
 }
 
 // checkAgain is the verdict on the file.
-func (r *run) checkAgain() witness.Verdict {
+func (r *run) checkAgain() verifier.Verdict {
 	r.s.runs++
 	log := fmt.Sprintf("check-%d.log", r.s.runs)
 	return r.s.verdictOf(r.s.holdfast(log, "verify", "--check", r.file, "-O", "jsonl", "--wait", patience.String()))
 }
 
 // end presses Ctrl-C. The file must name the same records as lost that the run did.
-func (r *run) end() witness.Verdict {
+func (r *run) end() verifier.Verdict {
 	r.s.t.Helper()
 	r.Signal(os.Interrupt)
 	v := r.s.verdictOf(r.Process)
@@ -239,7 +239,7 @@ func (r *run) end() witness.Verdict {
 }
 
 // named are the offsets of one kind in a verdict.
-func named(v witness.Verdict, what string) string {
+func named(v verifier.Verdict, what string) string {
 	var list []string
 	for _, r := range v.Offsets {
 		if r.What == what {
@@ -254,7 +254,7 @@ func (r *run) awaitWhole() error {
 	return errors.Join(r.s.WaitISR(patience, r.topic), r.s.WaitVoters(patience))
 }
 
-func (s *stage) record(what string, v witness.Verdict, figures string) {
+func (s *stage) record(what string, v verifier.Verdict, figures string) {
 	result := rig.Result{What: what, Seed: s.seed, Rounds: s.rounds, Acknowledged: v.Acknowledged, Lost: v.Lost, Duplicated: v.Duplicates,
 		Other: v.Reordered, Figures: figures, Seconds: time.Since(s.began).Seconds()}
 	for _, n := range v.Other {

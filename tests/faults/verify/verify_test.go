@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"holdfast/internal/trial/witness"
+	"holdfast/internal/trial/verifier"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
 )
@@ -28,7 +28,7 @@ func TestVerifyFindsNothingLost(t *testing.T) {
 		s.must(r.suffer(loop[round%len(loop)]))
 	}
 	v := r.end()
-	if v.Result != witness.OK || v.Present != v.Acknowledged || v.Duplicates != 0 || !v.Idempotent {
+	if v.Result != verifier.OK || v.Present != v.Acknowledged || v.Duplicates != 0 || !v.Idempotent {
 		t.Errorf("seed %d: %+v", s.seed, v)
 	}
 	s.record("holdfast verify beside kill -9 and power cuts of one broker and of all three", v,
@@ -46,14 +46,14 @@ func TestVerifyKilledLeavesItsFile(t *testing.T) {
 	noted, err := r.noted()
 	s.must(err)
 	v := r.checkAgain()
-	if v.Result != witness.OK || v.Present != noted[0] || len(v.Notes) == 0 {
+	if v.Result != verifier.OK || v.Present != noted[0] || len(v.Notes) == 0 {
 		t.Errorf("the file has %d acknowledgements: %+v", noted[0], v)
 	}
 	s.record("holdfast verify killed together with the broker, and its file checked", v, "")
 }
 
 // until repeats runs with these accidents until one names offsets of the kind, and returns the last verdict.
-func (s *stage) until(what string, runs int, accidents []accident, flags ...string) witness.Verdict {
+func (s *stage) until(what string, runs int, accidents []accident, flags ...string) verifier.Verdict {
 	for left := runs; ; left-- {
 		r := s.begin(flags...)
 		err := r.suffer(accidents...)
@@ -61,7 +61,7 @@ func (s *stage) until(what string, runs int, accidents []accident, flags ...stri
 			s.t.Logf("the accidents ended early: %v", err)
 		}
 		v := r.end()
-		if v.Result == witness.Broken && named(v, what) != "" {
+		if v.Result == verifier.Broken && named(v, what) != "" {
 			return v
 		}
 		if left == 1 || err != nil {
@@ -96,7 +96,7 @@ func TestVerifyCatchesPlantedFaults(t *testing.T) {
 		t.Parallel()
 		s := newStage(t, cluster.Options{Brokers: 1, Fault: "clean-drops-latest"}, false)
 		v := s.compacted()
-		if v.Result != witness.Broken || named(v, "lost") == "" {
+		if v.Result != verifier.Broken || named(v, "lost") == "" {
 			t.Fatalf("nothing is lost: %+v", v)
 		}
 		s.record("planted fault clean-drops-latest: caught by holdfast verify", v, "lost: "+named(v, "lost"))
@@ -104,7 +104,7 @@ func TestVerifyCatchesPlantedFaults(t *testing.T) {
 }
 
 // compacted is the verdict on a run after its topic was compacted.
-func (s *stage) compacted() witness.Verdict {
+func (s *stage) compacted() verifier.Verdict {
 	r := s.begin("--set", "cleanup.policy=compact")
 	r.Signal(os.Interrupt)
 	s.verdictOf(r.Process)
@@ -120,7 +120,7 @@ func TestVerifySurvivesCompaction(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, cluster.Options{Brokers: 1}, false)
 	v := s.compacted()
-	if v.Result != witness.OK {
+	if v.Result != verifier.OK {
 		t.Errorf("%+v", v)
 	}
 	s.record("holdfast verify on a topic that was compacted", v, "")

@@ -22,7 +22,7 @@ import (
 
 	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/ops/decode"
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/schema"
 )
@@ -184,7 +184,7 @@ func (b *Ledger) Entries() []Entry {
 // unique URL, because a broker's cache would otherwise hide a lost schema for a minute.
 func (b *Ledger) Decode(ctx context.Context, at schemacopy.Registry, key, value []byte) error {
 	var failure error
-	client := registry.NewWithCall("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+	client := schemalookup.NewWithCall("the site", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		var body json.RawMessage
 		failure = wrapNotFound(at.Do(ctx, call.Method, fmt.Sprint(call.Target, "&call=", b.asked.Add(1)), nil, &body), call.Target)
 		return schema.Answer{Status: http.StatusOK, Body: body}, failure

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/copying/catalog"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 	"holdfast/tests/harness/sizetest"
@@ -90,8 +90,8 @@ func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
 	storedAt, pause := time.Now(), 200*time.Millisecond
 	for wanted := status(b, h).Watch.Newest.Point; ; pause = min(pause*5/4, 5*time.Second) {
 		s := status(b, h)
-		sound, _ := catalog.ParsePointID(s.Reading.Verified) // zero without one
-		if id, _ := catalog.ParsePointID(wanted); sound.Compare(id) >= 0 {
+		sound, _ := archive.ParsePointID(s.Reading.Verified) // zero without one
+		if id, _ := archive.ParsePointID(wanted); sound.Compare(id) >= 0 {
 			return storedAt.Sub(began).Seconds(), time.Since(storedAt).Seconds()
 		}
 		if s.Reading.DamageCount > 0 || time.Since(storedAt) > 10*time.Minute {

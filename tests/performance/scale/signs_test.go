@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/serving/signs"
+	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/telemetry/pushtest"
 )
 
@@ -21,7 +21,7 @@ import (
 // and leave. They come from 600 addresses, so that the broker's tables fill up, and not only one host's share.
 func BenchmarkShortLivedProducers(b *testing.B) {
 	s := startServing(b, 1, 1)
-	hello := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: signs.Java, ClientSoftwareVersion: "4.1.0"}
+	hello := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: drop.Java, ClientSoftwareVersion: "4.1.0"}
 	push := &kmsg.PushTelemetryRequest{ClientInstanceID: [16]byte{1}, SubscriptionID: 2, Metrics: pushtest.Of(b, 2, "t0", 1)}
 	_, grown := s.cost(func() {
 		for i := range 100_000 {

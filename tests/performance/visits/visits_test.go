@@ -22,8 +22,8 @@ const (
 )
 
 // counted are the packages that answer requests and keep the metadata.
-var counted = []string{"serving/admin", "serving/api", "serving/server", "serving/session", "coordinator/coord", "coordinator/group",
-	"cluster/controller", "cluster/lifecycle", "cluster/meta", "cluster/quorum", "cluster/verdict"}
+var counted = []string{"serving/admin", "serving/api", "serving/server", "serving/session", "coordinator/groupsvc", "coordinator/group",
+	"cluster/controller", "cluster/lifecycle", "cluster/meta", "cluster/quorum", "cluster/healthcheck"}
 
 func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "brokers")

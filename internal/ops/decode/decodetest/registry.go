@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
-	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -93,9 +93,9 @@ func (r *Registry) Require(authorization string) { r.login.Store(&authorization)
 func (r *Registry) Requests() int { return int(r.requests.Load()) }
 
 // Client returns an unauthenticated client for this registry.
-func (r *Registry) Client(t testing.TB) *registry.Client {
+func (r *Registry) Client(t testing.TB) *schemalookup.Client {
 	t.Helper()
-	c, err := registry.New(registry.Settings{URL: r.URL}, vfs.OS{})
+	c, err := schemalookup.New(schemalookup.Settings{URL: r.URL}, vfs.OS{})
 	if err != nil {
 		t.Fatal(err)
 	}

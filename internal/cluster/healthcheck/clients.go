@@ -1,0 +1,77 @@
+package healthcheck
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// UnloadedGroups reports the partitions of __consumer_offsets that the group coordinator has not loaded, so that
+// their groups cannot join or commit.
+func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
+	c := Check{Name: "groups", OK: true, Damage: true}
+	if len(partitions) > 0 {
+		c.Reason = partitionMessage(kafka.OffsetsTopic, partitions, "its groups are not loaded, so they cannot join or commit; "+
+			"if this stays, the broker's log says why")
+	}
+	return c
+}
+
+// OffsetsTopicCreatable warns if __consumer_offsets, which does not exist yet, cannot be created because its
+// replication factor `copies` exceeds the number of brokers.
+func OffsetsTopicCreatable(copies, brokers int) Check {
+	c := Check{Name: "groups", OK: true}
+	if copies > brokers {
+		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor, or else default.replication.factor, "+
+			"is %d, and the cluster has %d broker(s); start more, or remove the setting", copies, brokers)
+	}
+	return c
+}
+
+// GroupMemory checks the group coordinator's memory use for the kind of state named by `what`: `held` bytes out of
+// at most `most`. Requests are refused before the last byte is used, so less than 1/64 free (16 MiB of 1 GiB)
+// counts as full.
+func GroupMemory(what string, held, most int64) Check {
+	c := Check{Name: "group memory", OK: true}
+	const fix = "delete groups that nobody uses (`holdfast group list`)"
+	switch free := most - held; {
+	case free < most/64:
+		c.Damage = true
+		c.Reason = fmt.Sprintf("full: %s take %d of %d MiB, so new ones are refused; %s", what, held>>20, most>>20, fix)
+	case free < most/8:
+		c.Reason = fmt.Sprintf("%s take %d of %d MiB, and new ones are refused at the limit; %s", what, held>>20, most>>20, fix)
+	}
+	return c
+}
+
+// TokenKeys checks the keys with which a listener verifies OAUTHBEARER tokens. `known` is the number of loaded
+// keys, and `failing` is true if the last attempt to fetch them failed. The message contains no address, because
+// anyone can read it at /readyz.
+func TokenKeys(listener string, known int, failing bool) Check {
+	c := Check{Name: "token keys", OK: known > 0}
+	const fix = "check sasl.oauthbearer.jwks.endpoint.url and the provider; the broker's log has the error"
+	switch {
+	case known == 0 && !failing:
+		c.Reason = fmt.Sprintf("listener %s has no keys yet, so nobody can log in with OAUTHBEARER", listener)
+	case known == 0:
+		c.Reason = fmt.Sprintf("listener %s cannot read its keys, so nobody can log in with OAUTHBEARER: %s", listener, fix)
+	case failing:
+		c.Reason = fmt.Sprintf("listener %s cannot read its keys; those that it knows count until a restart: %s", listener, fix)
+	}
+	return c
+}
+
+// Alone warns that a broker forms a single-node cluster, although the listed `settings` suggest that it was meant
+// to join other brokers.
+func Alone(settings []string) Check {
+	c := Check{Name: "bootstrap", OK: true}
+	if len(settings) > 0 {
+		keys := strings.Join(settings, ", ")
+		c.Reason = fmt.Sprintf("this broker is a cluster of its own, although its settings (%s) suggest other brokers. Brokers "+
+			"find each other only by bootstrap=HOST:PORT,HOST:PORT,...: set it on each, and start all but one on an empty "+
+			"directory. They also need %s. If this broker is meant to be alone, remove %s", keys, config.SecretAdvice, keys)
+	}
+	return c
+}

@@ -1,0 +1,41 @@
+package healthcheck_test
+
+import (
+	"testing"
+
+	"holdfast/internal/cluster/healthcheck"
+)
+
+// TestChecks_OfClients: what is silent, a warning, a problem, and a reason to send nobody to the broker.
+func TestChecks_OfClients(t *testing.T) {
+	const gib = 1 << 30
+	for i, x := range []struct {
+		check healthcheck.Check
+		want  string
+	}{
+		{healthcheck.GroupMemory("offsets", gib/2, gib), "silent"},
+		{healthcheck.GroupMemory("offsets", gib-100<<20, gib), "warning"},
+		{healthcheck.GroupMemory("offsets", gib-1<<20, gib), "problem"},
+		{healthcheck.GroupMemory("offsets", gib+1, gib), "problem"},
+		{healthcheck.OffsetsTopicCreatable(0, 1), "silent"},
+		{healthcheck.OffsetsTopicCreatable(3, 3), "silent"},
+		{healthcheck.OffsetsTopicCreatable(3, 2), "warning"},
+		{healthcheck.TokenKeys("L", 1, false), "silent"},
+		{healthcheck.TokenKeys("L", 1, true), "warning"},
+		{healthcheck.TokenKeys("L", 0, false), "not ready"},
+		{healthcheck.TokenKeys("L", 0, true), "not ready"},
+	} {
+		got := "warning"
+		switch c := x.check; {
+		case c.Reason == "":
+			got = "silent"
+		case !c.OK:
+			got = "not ready"
+		case c.Damage:
+			got = "problem"
+		}
+		if got != x.want {
+			t.Errorf("row %d is %s, want %s: %+v", i, got, x.want, x.check)
+		}
+	}
+}

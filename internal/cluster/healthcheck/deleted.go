@@ -1,0 +1,56 @@
+package healthcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// deletedAdvice ends every message about deleted topics. No client needs a deleted topic, so its problems are only
+// warnings and do not block a restart.
+
+const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
+
+// DeletedReplicas warns about deleted topics with leaderless or under-replicated partitions.
+func DeletedReplicas(image *meta.Image) Check {
+	var names []string
+	leaderless, behind := 0, 0
+	for t, p := range image.Unsettled() {
+		switch {
+		case t.Deleted == nil:
+			continue
+		case p.Leader == kafka.NoBroker:
+			leaderless++
+		case len(p.ISR) < len(p.Replicas)-len(p.Adding):
+			behind++
+		default:
+			continue
+		}
+		names = append(names, t.PlainName())
+	}
+	c := Check{Name: "deleted topics", OK: true}
+	if len(names) > 0 {
+		c.Reason = fmt.Sprintf("%d of their partitions have no leader, and %d have a replica that is not in sync: %s. %s",
+			leaderless, behind, ListNames(slices.Compact(names)), deletedAdvice)
+	}
+	return c
+}
+
+// DeletedDamage warns about those of a broker's `damaged` replicas that belong to deleted topics.
+func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) Check {
+	var places []string
+	for _, id := range damaged {
+		if t := image.TopicByID(id.TopicID); t != nil && t.Deleted != nil {
+			places = append(places, kafka.TopicPartition{Topic: t.PlainName(), Partition: id.Partition}.String())
+		}
+	}
+	c := Check{Name: "deleted topics", OK: true}
+	if len(places) > 0 {
+		slices.Sort(places)
+		c.Reason = fmt.Sprintf("these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
+			ListNames(slices.Compact(places)), deletedAdvice)
+	}
+	return c
+}

@@ -1,0 +1,137 @@
+package healthcheck
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/lifecycle/slowbroker"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// DemotedLag summarizes the out-of-sync replicas of a demoted broker, as seen by their leaders.
+type DemotedLag struct {
+	Partitions int `json:"partitions"`
+	// CatchingUp counts the replicas that have not yet reached the log end offset of their current leader.
+	CatchingUp int `json:"catching_up"`
+	// LagMs is the largest lag among the replicas that are not counted in CatchingUp.
+	LagMs int64 `json:"lag_ms"`
+}
+
+// Add merges the numbers in `more`, typically from another leader, into l.
+func (l *DemotedLag) Add(more DemotedLag) {
+	l.Partitions += more.Partitions
+	l.CatchingUp += more.CatchingUp
+	l.LagMs = max(l.LagMs, more.LagMs)
+}
+
+// IsWithin reports whether no replica is still catching up or more than `lag` behind its leader.
+func (l DemotedLag) IsWithin(lag time.Duration) bool {
+	return l.CatchingUp == 0 && l.LagMs <= lag.Milliseconds()
+}
+
+// String describes the lag in a clause that ends the health message about the demoted broker.
+func (l DemotedLag) String() string {
+	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
+	case l.Partitions == 0:
+		return "no partition goes on without it"
+	case l.CatchingUp > 0:
+		return text + fmt.Sprintf("still catching up in %d", l.CatchingUp)
+	case l.LagMs == 0:
+		return text + "not behind"
+	default:
+		return text + formatDelay(time.Duration(l.LagMs)*time.Millisecond) + " behind"
+	}
+}
+
+// formatDelay formats a duration with only its significant digits, such as 120µs, 210ms or 2.1s.
+func formatDelay(d time.Duration) string {
+	switch {
+	case d >= time.Second:
+		return d.Round(100 * time.Millisecond).String()
+	case d >= time.Millisecond:
+		return d.Round(time.Millisecond).String()
+	}
+	return d.Round(10 * time.Microsecond).String()
+}
+
+// slowPart returns the name and the formatted value of the larger of a broker's two latencies, disk or network.
+func slowPart(d meta.Delays) (what, takes string) {
+	if d.Link > d.Disk {
+		return "its round trip to other brokers", formatDelay(d.Link)
+	}
+	return "its disk", formatDelay(d.Disk)
+}
+
+// DemotedBroker returns the check that a demoted broker reports about itself. `now` holds the broker's current
+// latencies.
+func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
+	what, took := slowPart(d.Delays)
+	why := fmt.Sprintf(": %s took %s, the others %s", what, took, formatDelay(d.Delays.Others))
+	until := fmt.Sprintf("it comes back after %v at normal speed", d.Probation)
+	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
+	if d.Rank == meta.DemotedAsCutOff {
+		return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted, Reason: fmt.Sprintf("broker %d is demoted since %s: most "+
+			"other brokers could not reach it. It comes back when they have reached it for %v", d.Broker, since, d.Probation)}
+	}
+	if d.Rank == meta.DemotedByHand {
+		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
+	}
+	present := fmt.Sprintf("Its disk (%s) takes %s now", dir, formatDelay(now.Disk))
+	if d.Delays.Link > d.Delays.Disk {
+		present = fmt.Sprintf("It takes %s now", formatDelay(now.Link))
+	}
+	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
+		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
+}
+
+// DemotedWithStaleMetadata returns the check that a demoted broker reports in place of DemotedBroker until its own
+// metadata shows the demotion.
+func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) Check {
+	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
+		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, formatDelay(disk))}
+}
+
+var notDemoted = map[slowbroker.Reason]string{
+	slowbroker.Due:            "It is about to be demoted",
+	slowbroker.Busy:           "It is not demoted, because its disk is busy, maybe with other programs, and a demotion takes no load off it",
+	slowbroker.OthersSlow:     "It is not demoted, because the other brokers are not ten times as fast",
+	slowbroker.TooFew:         "It is not demoted, because fewer than two other brokers report their delays",
+	slowbroker.OnlyController: "It holds no partitions, so only changes of metadata may wait for it",
+	slowbroker.AnotherDemoted: "It is not demoted, because another broker is",
+	slowbroker.Promoted:       "It is not demoted, because it was promoted less than an hour ago",
+	slowbroker.NotUpgraded:    "It will be demoted after `holdfast cluster upgrade`, unless slow.broker.ms is raised",
+}
+
+// SlowBroker returns the controller's warning about a broker that is slow or unreachable but not demoted.
+func SlowBroker(f slowbroker.Finding) Check {
+	what, takes := slowPart(f.Delays)
+	c := Check{Name: "slow broker", OK: true, Cause: Slow, Subject: fmt.Sprint(f.Broker),
+		Reason: fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])}
+	if f.CutOff {
+		c.Reason = fmt.Sprintf("most other brokers cannot reach broker %d. %s", f.Broker, notDemoted[f.Reason])
+	}
+	if f.Reason == slowbroker.NotUpgraded {
+		c.Cause = SlowBeforeUpgrade
+	}
+	return c
+}
+
+// collectImpaired records the brokers that are demoted or have a hung disk, whose own messages already explain why
+// their replicas are out of sync. It also sums up the lag of demoted replicas.
+func (h *Health) collectImpaired(brokers []Broker) {
+	for _, b := range brokers {
+		h.demotedLag.Add(b.DemotedLag)
+		if b.Has(Demoted) || b.Has(DiskHangs) {
+			h.impaired = append(h.impaired, b.ID)
+		}
+	}
+}
+
+// lacksOnlyImpaired reports whether all out-of-sync replicas of the partition are on brokers that are demoted or
+// have a hung disk.
+func (h *Health) lacksOnlyImpaired(p Partition, inSync []kafka.BrokerID) bool {
+	impaired := filterIDs(p.Replicas, func(id kafka.BrokerID) bool { return slices.Contains(h.impaired, id) })
+	return !IsUnderReplicated(p.Replicas, union(inSync, impaired), p.Arriving)
+}

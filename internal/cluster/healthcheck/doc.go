@@ -1,0 +1,44 @@
+// Package healthcheck evaluates a cluster's health: which partitions refuse writes and why, what is missing,
+// whether a broker may be stopped or replaced now, and what the operator should do.
+//
+// The package does no I/O and never waits. Its input is the state that the cluster reports, and its output is
+// messages for operators. The command line, the brokers' own checks and the admin listener all use it, and
+// therefore agree.
+//
+// # Invariants
+//
+//  1. An unknown state never counts as healthy, and it blocks the replacement of a broker. The exception is a
+//     broker of an older version, whose unknown state is only a warning.
+//  2. Each message names its subject, the cause and, if there is one, the command that helps.
+//  3. A message is one line, regardless of how many partitions it concerns.
+//  4. The operator is asked to wait only if waiting can help. An outage that occurs whenever the broker stops is
+//     reported as a pause, and does not block the broker's replacement.
+//
+// # File map
+//
+//	types.go            the input of a health check, and the parts of its result
+//	cause.go            codes for what checks find, and the effect of each
+//	absent.go           brokers that are in an ISR but currently store nothing
+//	health.go           whether a cluster is healthy
+//	arriving.go         replicas being added that do not count as under-replicated
+//	writes.go           why writes to one partition wait or are refused
+//	checks.go           problems that a broker finds in the metadata
+//	disk.go             hung and stalled disks
+//	demoted.go          slow and demoted brokers
+//	share_groups.go     why a share group is stuck, and the fix
+//	access.go           access control settings that differ between brokers
+//	policy.go           invalid settings, and suspended deletion
+//	min_isr.go          topics whose writes stop at every broker restart
+//	leader_imbalance.go a broker that leads too few partitions
+//	schemas.go          the schema registry
+//	clients.go          checks of consumer groups, token keys and bootstrap settings
+//	replace.go          whether a broker may be restarted for an upgrade, based on stop.go
+//	deleted.go          deleted topics with missing or damaged replicas
+//	stop.go             whether some brokers may be stopped together, and what may fail then
+//	links.go            broken links between brokers
+//	stop_links.go       how broken links affect stopping a broker
+//	stop_wait.go        whether a broker that is shutting down should wait first
+//	losses.go           data losses that no operator has accepted
+//	transactions.go     transactions that are stuck or in doubt, and their coordinators
+//	levels.go           the features that each feature level enables
+package healthcheck

@@ -1,0 +1,270 @@
+package healthcheck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Health is the result of a cluster health check.
+type Health struct {
+	Reasons []Reason
+	// Leaderless, Refusing and UnderReplicated count the partitions that have no leader, that refuse writes, and
+	// that have an out-of-sync replica.
+	Leaderless, Refusing, UnderReplicated int
+
+	// unreachableIDs lists the unfenced brokers at whose address nothing is listening. Without an active
+	// controller, the metadata continues to show such brokers as live.
+	unreachableIDs []kafka.BrokerID
+	// absent lists all brokers that cannot store records, including the unreachable brokers.
+	absent Absent
+	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
+	// are skipped.
+	reported []Check
+	// impaired lists the brokers that are demoted or have a hung disk.
+	impaired   []kafka.BrokerID
+	demotedLag DemotedLag
+}
+
+// IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
+func (h *Health) IsHealthy() bool {
+	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity != Warning })
+}
+
+// Of returns the messages that have one of the given severities. The result is never nil.
+func (h *Health) Of(severities ...Severity) []string {
+	list := []string{}
+	for _, r := range h.Reasons {
+		if slices.Contains(severities, r.Severity) {
+			list = append(list, r.Text)
+		}
+	}
+	return list
+}
+
+func (h *Health) add(s Severity, format string, args ...any) {
+	h.Reasons = append(h.Reasons, Reason{s, fmt.Sprintf(format, args...)})
+}
+
+// Evaluate runs the complete health check. The cluster is healthy if nothing is wrong, nothing is unknown, and any
+// single broker may be stopped.
+func (c *Cluster) Evaluate() Health {
+	h := c.Health()
+	for _, text := range c.Unanswered {
+		h.add(Unknown, "%s", text)
+	}
+	switch {
+	case c.Foreign:
+		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
+	case h.IsHealthy(): // Skip this for an unhealthy cluster, where the results would only repeat the known problems.
+		h.checkStoppable(c)
+	}
+	return h
+}
+
+// checkStoppable adds a problem for each reason why some member may not be stopped. Each reason is reported once,
+// for the first member that it applies to.
+func (h *Health) checkStoppable(c *Cluster) {
+	said, sure := map[string]bool{}, c.withoutUnverifiedLinks()
+	for _, b := range c.Brokers {
+		for _, reason := range sure.CanReplace(b.ID).Reasons {
+			if !said[reason] {
+				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
+			}
+			said[reason] = true
+		}
+	}
+}
+
+// Health checks the brokers, the links between them, the controllers, and then each topic.
+func (c *Cluster) Health() (h Health) {
+	h.absent = AbsentOf(c.Brokers)
+	h.collectImpaired(c.Brokers)
+	for _, b := range c.Brokers {
+		h.broker(b)
+	}
+	h.links(c)
+	h.accessSettings(c.Brokers)
+	h.controllers(c)
+	for rest := c.Partitions; len(rest) > 0; {
+		n := slices.IndexFunc(rest, func(p Partition) bool { return p.Topic != rest[0].Topic })
+		if n < 0 {
+			n = len(rest)
+		}
+		h.topic(rest[:n])
+		rest = rest[n:]
+	}
+	return h
+}
+
+func (h *Health) broker(b Broker) {
+	gone := !b.Fenced && b.Silent != "" && !b.Listens && !b.Unlisted
+	if gone {
+		h.unreachableIDs = append(h.unreachableIDs, b.ID)
+	}
+	switch {
+	case b.Has(DiskHangs): // The broker's own check explains why it is fenced.
+	// This founding member has never registered, and the controller reports that it waits for it.
+	case b.Fenced && b.Address == "":
+	case b.Fenced && b.Unlisted:
+		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
+	case b.Fenced && b.Listens:
+		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
+			"Read its log before you replace its disk", b.ID, b.Address)
+	case b.Fenced, gone && b.UnadvertisedAddress == "":
+		h.add(Problem, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
+	case gone:
+		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
+			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
+	case b.Impostor != "":
+		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
+			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
+	case b.Silent == Paused && !b.Unlisted:
+		h.add(Problem, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID, b.Address)
+	case b.Silent != "" && b.Older:
+		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
+	case b.Silent != "":
+		h.add(Unknown, "%s has not said how it is: %s", b.name(), b.Silent)
+	}
+	if b.LacksListener {
+		h.add(Problem, "broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
+			"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
+	}
+	for _, c := range b.Checks {
+		severity := Warning
+		if !c.OK || c.Damage {
+			severity = Problem
+		}
+		switch {
+		case severity == Warning && c.Reason == "", h.repeats(c):
+		case c.Cause == Demoted:
+			h.add(severity, "%s; %s", c.Reason, h.demotedLag)
+		// The controller reports these about another broker, so the reporter's name is omitted.
+		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks:
+			h.add(severity, "%s", c.Reason)
+		case c.isClusterWide():
+			h.addOnce(severity, c)
+		default:
+			h.add(severity, "%s, %s: %s", b.name(), c.Name, c.Reason)
+		}
+		if c.Subject != "" {
+			h.reported = append(h.reported, c)
+		}
+	}
+}
+
+// repeats reports whether a check with the same cause and subject was already reported, typically by another
+// broker.
+func (h *Health) repeats(c Check) bool {
+	return slices.ContainsFunc(h.reported, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
+}
+
+// NoController returns a message that names the brokers that know of no active controller, or "" if all know one.
+// Each broker's own status is needed, because a broker that is cut off from the quorum keeps giving clients the
+// last controller that it knew.
+func NoController(brokers []Broker) string {
+	var without []kafka.BrokerID
+	voters := 0
+	for _, b := range brokers {
+		voters = max(voters, b.Voters)
+		if b.NoController && !b.Has(DiskHangs) { // A broker with a hung disk is ignored, because its view is stale.
+			without = append(without, b.ID)
+		}
+	}
+	if len(without) == 0 {
+		return ""
+	}
+	slices.Sort(without)
+	return fmt.Sprintf("broker %s knows of no controller: %s; topics and leaders cannot change", joined(without, " and "), majority(voters))
+}
+
+func majority(voters int) string {
+	if voters == 0 {
+		return "a majority of the voters is needed"
+	}
+	return fmt.Sprintf("%d of the %d voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`)",
+		risk.Majority(voters), voters)
+}
+
+func (h *Health) controllers(c *Cluster) {
+	if trouble := NoController(c.Brokers); trouble != "" {
+		h.add(Problem, "%s", trouble)
+	} else if c.NoController {
+		h.add(Problem, "no controller is known: %s; topics and leaders cannot change", majority(0))
+	}
+	if c.Foreign {
+		return
+	}
+	for _, x := range c.Controllers {
+		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
+		switch {
+		case x.Up && at < 0 && x.Address != "":
+			h.add(Warning, "the state of controller %d is unknown: the brokers run an older version", x.ID)
+		case at >= 0 && c.Brokers[at].isUnavailable(): // This member's outage was already reported with the brokers.
+		case x.Stranded:
+			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
+				"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
+		case x.Address == "" && at < 0:
+			h.add(Problem, "controller %d was removed, and has not handed over its vote yet", x.ID)
+		case !x.Up:
+			h.add(Problem, "controller %d (%s) is down: the others do not hear from it", x.ID, x.Address)
+		}
+	}
+}
+
+// isUnavailable reports whether the broker is known not to take part in the cluster: it is fenced, does not reply,
+// or nothing listens at its address.
+func (b Broker) isUnavailable() bool {
+	return b.Fenced || !b.Unlisted && (b.Silent == Paused || b.Silent != "" && !b.Listens)
+}
+
+// topic checks the partitions of one topic, and adds one message for each kind of problem.
+func (h *Health) topic(partitions []Partition) {
+	var leaderless, refusing, suspended, behind []kafka.PartitionIndex
+	shape := ""
+	for _, p := range partitions {
+		inSync := InSync(p.Present(), h.absent)
+		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
+		switch {
+		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
+			leaderless = append(leaderless, p.Partition)
+		// The message about the leader's broker already explains this.
+		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
+			h.Refusing++
+		case len(inSync) < p.MinISR:
+			refusing = append(refusing, p.Partition)
+			shape = fmt.Sprintf("in sync %s of %s, min.insync.replicas is %d", cmp.Or(joined(inSync, ","), "none"),
+				joined(p.Replicas, ","), p.MinISR)
+		case p.Suspended:
+			suspended = append(suspended, p.Partition)
+		case isShort && !h.lacksOnlyImpaired(p, inSync):
+			behind = append(behind, p.Partition)
+		case p.RefusesFor != "": // The leader's own check already reports this.
+			h.Refusing++
+		}
+		if isShort {
+			h.UnderReplicated++
+		}
+	}
+	h.Leaderless += len(leaderless)
+	h.Refusing += len(refusing) + len(suspended)
+	add := func(list []kafka.PartitionIndex, text string) {
+		if len(list) > 0 {
+			h.add(Problem, "%s", partitionMessage(partitions[0].Topic, list, text))
+		}
+	}
+	stops := ""
+	if partitions[0].Topic == kafka.TransactionsTopic {
+		stops = ". Their transactions cannot begin or end: `holdfast topic describe __transaction_state` says what is missing"
+	}
+	if partitions[0].Topic == kafka.SchemasTopic {
+		stops = ". No new schema can be registered"
+	}
+	add(leaderless, "no leader, writes and reads wait"+stops)
+	add(refusing, "writes are refused: "+shape+stops)
+	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")
+	add(behind, "a replica is not in sync; writes go on")
+}

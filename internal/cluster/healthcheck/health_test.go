@@ -1,0 +1,123 @@
+package healthcheck_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/protocol/kafka"
+)
+
+// part is partition 0 of topic t on brokers 1 to 3, with min.insync.replicas=2.
+func part(leader kafka.BrokerID, isr ...kafka.BrokerID) healthcheck.Partition {
+	return healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: leader, Replicas: []kafka.BrokerID{1, 2, 3},
+		ISR: isr, MinISR: 2}
+}
+
+// numbered gives partitions their places in the topic.
+func numbered(list ...healthcheck.Partition) []healthcheck.Partition {
+	for i := range list {
+		list[i].Partition = kafka.PartitionIndex(i)
+	}
+	return list
+}
+
+// TestHealth_Partitions: each kind of trouble is one line that names the topic, the partitions
+// and the cause, and none is told of what is well.
+func TestHealth_Partitions(t *testing.T) {
+	suspended := part(1, 1, 2, 3)
+	suspended.Suspended = true
+	unknown := part(1, 1)
+	unknown.MinISR = 0
+	moving, short := part(1, 1, 2), part(1, 1, 3)
+	moving.Arriving, short.Arriving = []kafka.BrokerID{3}, []kafka.BrokerID{3}
+	gone := []healthcheck.Broker{{ID: 2, Address: "b:2", Silent: healthcheck.Paused}, {ID: 3, Address: "b:3", Silent: healthcheck.Paused}}
+	full := []healthcheck.Broker{{ID: 1, Checks: []healthcheck.Check{{Name: "disk space", Reason: "the broker takes no writes"}}}}
+	for _, c := range []struct {
+		name                                  string
+		brokers                               []healthcheck.Broker
+		partitions                            []healthcheck.Partition
+		leaderless, refusing, underReplicated int
+		want                                  string // behind what is said of the brokers
+	}{
+		{"well", nil, numbered(part(1, 1, 2, 3)), 0, 0, 0, ""},
+		{"behind", nil, numbered(part(1, 1, 2), part(2, 1, 2, 3), part(2, 2, 3)), 0, 0, 2,
+			"topic t, partition 0,2: a replica is not in sync; writes go on"},
+		{"only the target of a move is behind", nil, numbered(moving), 0, 0, 0, ""},
+		{"another one is", nil, numbered(short), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
+		{"too few", nil, numbered(part(1, 1)), 0, 1, 1,
+			"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
+		{"min ISR unknown", nil, numbered(unknown), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
+		{"no leader", nil, numbered(part(kafka.NoBroker, 1)), 1, 0, 1, "topic t, partition 0: no leader, writes and reads wait"},
+		{"suspended, whatever the metadata says of the ISR", nil, numbered(suspended), 0, 1, 0, "topic t, partition 0: writes are " +
+			"refused: the leader has no contact with the controller, and another leader may have been elected"},
+		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
+			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
+				"topic t, partition 0: writes are refused: in sync 1 of 1,2,3, min.insync.replicas is 2"},
+		{"a full disk has a line of its own", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
+			"topic t, partition 1: a replica is not in sync; writes go on"},
+	} {
+		cluster := healthcheck.Cluster{Brokers: c.brokers, Partitions: c.partitions}
+		h := cluster.Health()
+		got := strings.Join(h.Of(healthcheck.Problem)[len(c.brokers):], "; ")
+		if got != c.want || h.Leaderless != c.leaderless || h.Refusing != c.refusing || h.UnderReplicated != c.underReplicated {
+			t.Errorf("%s: %q %+v\nwant %+v", c.name, got, h, c)
+		}
+	}
+}
+
+// TestHealth_Brokers: what is seen of a broker from outside, and what it says of itself.
+func TestHealth_Brokers(t *testing.T) {
+	const problem, warning = healthcheck.Problem, healthcheck.Warning
+	check := func(c healthcheck.Check) healthcheck.Broker {
+		return healthcheck.Broker{ID: 4, Checks: []healthcheck.Check{c}}
+	}
+	for _, c := range []struct {
+		broker healthcheck.Broker
+		want   []healthcheck.Reason
+	}{
+		{healthcheck.Broker{ID: 4, Fenced: true}, nil},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"}, []healthcheck.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []healthcheck.Reason{{problem,
+			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
+				"Read its log before you replace its disk"}}},
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused}, []healthcheck.Reason{{problem,
+			"broker 4 (b:4) is down: nothing answers there"}}},
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused, UnadvertisedAddress: "c:4"}, []healthcheck.Reason{{problem,
+			"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
+				"advertised.listeners to an address that clients can reach; if not, it is down"}}},
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused, Listens: true}, []healthcheck.Reason{{problem,
+			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
+		{healthcheck.Broker{ID: 4, Silent: "it has no admin listener", Listens: true, Older: true}, []healthcheck.Reason{{warning,
+			"the state of broker 4 is unknown: it has no admin listener"}}},
+		{check(healthcheck.Check{Name: "x", OK: true}), nil},
+		{check(healthcheck.Check{Name: "disk", Reason: "full"}), []healthcheck.Reason{{problem, "broker 4, disk: full"}}},
+		{check(healthcheck.Check{Name: "logs", OK: true, Reason: "rot"}), []healthcheck.Reason{{warning, "broker 4, logs: rot"}}},
+		{check(healthcheck.Check{Name: "data", OK: true, Damage: true, Reason: "corrupt"}), []healthcheck.Reason{{problem,
+			"broker 4, data: corrupt"}}},
+		{healthcheck.Broker{ID: 4, NoController: true, Voters: 3}, []healthcheck.Reason{{problem, "broker 4 knows of no controller: 2 of the 3 " +
+			"voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`); topics and leaders " +
+			"cannot change"}}},
+	} {
+		cluster := healthcheck.Cluster{Brokers: []healthcheck.Broker{c.broker}}
+		if h := cluster.Health(); !slices.Equal(h.Reasons, c.want) {
+			t.Errorf("%+v:\n%+v, want\n%+v", c.broker, h.Reasons, c.want)
+		}
+	}
+}
+
+// TestHealth_Controllers: one that is a broker too is judged as a broker.
+func TestHealth_Controllers(t *testing.T) {
+	cluster := healthcheck.Cluster{NoController: true, Brokers: []healthcheck.Broker{{ID: 1, Fenced: true}, {ID: 2}},
+		Controllers: []healthcheck.Controller{{ID: 1}, {ID: 2, Address: "c:2", Up: true}, {ID: 3, Address: "c:3"}, {ID: 4, Stranded: true}}}
+	want := []healthcheck.Reason{
+		{healthcheck.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
+		{healthcheck.Problem, "controller 3 (c:3) is down: the others do not hear from it"},
+		{healthcheck.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
+			"controllers --set` names the voters. Until then, stopping another voter stops writes and commits"},
+	}
+	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.IsHealthy() {
+		t.Errorf("%+v, want\n%+v", h.Reasons, want)
+	}
+}

@@ -1,0 +1,24 @@
+package healthcheck
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/platform/shell"
+)
+
+// LeaderImbalance warns that other brokers have led `ledByOthers` of the `preferred` partitions for which this
+// broker is the preferred leader, for the duration `lasted`.
+func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
+	c := Check{Name: "uneven leaders", OK: true}
+	if ledByOthers == 0 {
+		return c
+	}
+	why := "They move back once all their replicas are in sync, and this broker has room and reaches them"
+	if !isAutomatic {
+		why = "auto.leader.rebalance.enable is false"
+	}
+	c.Reason = fmt.Sprintf("for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
+		lasted.Round(time.Minute), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
+	return c
+}

@@ -1,0 +1,72 @@
+package healthcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+)
+
+// OpenLosses reports a problem until an operator has accepted every data loss in the loss ledger. The broker stays
+// ready, because taking it out of service would not bring any record back.
+func OpenLosses(image *meta.Image) Check {
+	c := Check{Name: "losses", OK: true}
+	if open, places := openIncidents(image, false); open > 0 {
+		c.Damage = true
+		c.Reason = fmt.Sprintf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
+			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, ListNames(places))
+	}
+	return c
+}
+
+const (
+	setAside     = "set aside"
+	whatTailsAre = "after all replicas were down at once, followers have set records aside that their leaders lack: %s. " +
+		"If no data directory was restored from a backup or snapshot, these were never acknowledged, and nothing is lost. "
+)
+
+// OpenTails warns about log tails that followers have set aside because their leaders lack those records. It is
+// only a warning, because every power cut of a whole busy cluster leaves such unacknowledged records.
+func OpenTails(image *meta.Image) Check {
+	c := Check{Name: setAside, OK: true}
+	if open, places := openIncidents(image, true); open > 0 {
+		c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places)) + "`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
+	}
+	return c
+}
+
+// UnreportedTails warns about log tails that this broker has set aside in the directory `kept`, and that are not in
+// the loss ledger. If `restored` is true, a leader seems to have been restored from a backup, and the check reports
+// a problem.
+func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) Check {
+	c := Check{Name: setAside + " here", OK: true, Damage: restored}
+	if len(places) == 0 {
+		return c
+	}
+	c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places))
+	if restored {
+		c.Reason = fmt.Sprintf("a leader that seems restored from a backup lacks records that may be acknowledged: %s. ", ListNames(places))
+	}
+	c.Reason += "They are in " + kept
+	if image.FeatureLevel() < meta.LevelKeepsKnown {
+		c.Reason += "; move them away to end this message, or run `holdfast cluster upgrade` to get them into the loss ledger"
+	}
+	return c
+}
+
+// openIncidents counts the unaccepted entries of the loss ledger, and lists their offset ranges. It considers only
+// set-aside log tails if `tails` is true, and only the other losses otherwise.
+func openIncidents(image *meta.Image, tails bool) (count int64, places []string) {
+	for _, x := range image.Losses() {
+		if !x.IsOpen() || (x.Cause == meta.TailSetAside) != tails {
+			continue
+		}
+		count += max(1, x.Folded)
+		for _, r := range x.Ranges {
+			if !slices.Contains(places, r.String()) {
+				places = append(places, r.String())
+			}
+		}
+	}
+	return count, places
+}

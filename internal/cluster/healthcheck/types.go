@@ -1,0 +1,173 @@
+package healthcheck
+
+import (
+	"fmt"
+	"strings"
+
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Severity says how a health message affects the cluster's overall health.
+type Severity int
+
+const (
+	// Warning means that nothing is blocked yet, or that a broker of an older version could not be queried.
+	Warning Severity = iota
+	// Unknown means that information is missing, so the cluster is not known to be healthy.
+	Unknown
+	// Problem means that the cluster is not healthy.
+	Problem
+)
+
+// Reason is one health message for the operator, with its severity.
+type Reason struct {
+	Severity Severity
+	Text     string
+}
+
+// Check is the result of one of a broker's self-checks.
+type Check struct {
+	Name   string
+	OK     bool   // OK is false if the broker is not ready, and clients should not be sent to it.
+	Reason string // Reason explains the failure. If OK is true, it is a warning or empty.
+	Damage bool   // Damage, together with OK, means that the broker serves clients but the cluster is not healthy.
+	Cause  Cause  // Cause is the machine-readable finding. Read it through EffectiveCause.
+	// Subject identifies what the check is about, if several brokers can report the same finding. The health report
+	// then shows the finding only once.
+	Subject string
+}
+
+// Cluster is the observed cluster state on which health checks are based. The partitions of a topic must be
+// adjacent in Partitions.
+type Cluster struct {
+	Brokers []Broker
+	// Controllers lists the voters. It is empty if the cluster does not report them or has no active controller.
+	Controllers []Controller
+	// NoController is true if the cluster's metadata response names no controller.
+	NoController bool
+	Partitions   []Partition
+	// Unanswered lists, as sentences, the information that was requested from the cluster but not received.
+	Unanswered []string
+	// Foreign is true if the brokers are not Holdfast brokers, so that only partition information is available.
+	Foreign bool
+}
+
+// Broker describes a broker as seen from outside, together with the status that it reports.
+type Broker struct {
+	ID      kafka.BrokerID
+	Address string // Address is empty if the broker has never registered.
+	Fenced  bool   // Fenced is true if the controller has fenced the broker.
+	// Silent explains why the broker's status could not be obtained. It is empty if the broker reported its status.
+	Silent string
+	// Listens is true if something accepts connections at the broker's address. It is tested only for brokers that
+	// are fenced or report no status.
+	Listens bool
+	// Older is true if the broker runs an older version, whose status may be unobtainable even though the broker is
+	// healthy.
+	Older bool
+	// Unlisted is true if the broker is not advertised to clients, so that only other brokers can reach it.
+	Unlisted bool
+	// LacksListener is true if the broker is not advertised because it lacks the listener through which the cluster
+	// was queried.
+	LacksListener bool
+	// Impostor names the other server that replies at this broker's advertised address, or is empty if there is
+	// none.
+	Impostor string
+	// Access holds the access control settings from the broker's configuration file. It is empty if the broker does
+	// not report them.
+	Access map[string]string
+	// Peer is the address at which other brokers reach this broker, or "" if unknown.
+	Peer string
+	// Rack is the broker's broker.rack, or "" if it is unset or unknown.
+	Rack string
+	// NeverVotes is true if the broker runs with process.roles=broker.
+	NeverVotes bool
+	// OnlyController is true if the member is only a controller and holds no partitions.
+	OnlyController bool
+	// UnadvertisedAddress is an address at which a server replies although no broker advertises it. It is looked up
+	// only if nothing listens at this broker's advertised address.
+	UnadvertisedAddress string
+	Checks              []Check
+	DemotedLag          DemotedLag // DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
+	// Links lists this broker's links to other brokers that are not known to be healthy, and its links to fenced
+	// members.
+	Links []reach.Link
+	// ScrubAgeSeconds is the longest time for which any of the broker's closed segments may have gone without a
+	// check for corruption. It is nil if the broker does not report it.
+	ScrubAgeSeconds *float64
+	// NoController is true if the broker knows of no active controller. Voters is the number of voters in the
+	// metadata quorum.
+	NoController bool
+	Voters       int
+}
+
+// name returns how messages refer to the member, such as "broker 1" or "controller 1".
+func (b Broker) name() string {
+	if b.OnlyController {
+		return fmt.Sprintf("controller %d", b.ID)
+	}
+	return fmt.Sprintf("broker %d", b.ID)
+}
+
+// Paused is the value of Broker.Silent for a broker that may accept connections but does not reply to requests.
+const Paused = "it does not answer"
+
+// Controller describes a voter of the metadata quorum.
+type Controller struct {
+	ID      kafka.BrokerID
+	Address string // Address is empty if the member was removed from the cluster.
+	Up      bool
+	Behind  bool // Behind is true if the voter has not caught up with the metadata log.
+	// Stranded is true if the voter was removed from the cluster, and no other member can take over its vote.
+	Stranded bool
+}
+
+// Partition holds the observed state of a partition. Fields that no broker has reported keep their zero values.
+type Partition struct {
+	kafka.TopicPartition
+	Leader        kafka.BrokerID // Leader is kafka.NoBroker if there is none.
+	Replicas, ISR []kafka.BrokerID
+	Arriving      []kafka.BrokerID // Arriving lists the replicas that a reassignment is adding as replacements for others.
+	MinISR        int              // MinISR is 0 if unknown.
+	Electable     []kafka.BrokerID // Electable lists the replicas outside the ISR that may become leader.
+	// RefusesFor describes the group in retention.groups whose unread records make the leader reject producers. It
+	// is empty otherwise.
+	RefusesFor string
+	// Suspended is true if the leader refuses writes because it has lost contact with the controller and may have
+	// been replaced.
+	Suspended bool
+	Waiting   int // Waiting counts the writes that are waiting for replication.
+	States    []Replica
+	Deleted   bool // Deleted is true if the topic is deleted but can still be undeleted.
+}
+
+// Replica holds the observed state of one replica of a partition.
+type Replica struct {
+	Broker kafka.BrokerID
+	InSync bool
+	Lacks  int64  // Lacks is the replica's lag behind the leader in records. It is 0 if there is none or it is unknown.
+	Down   bool   // Down is true if the replica's broker is not running.
+	Silent string // Silent explains why the broker did not report the replica's state.
+	Fault  string // Fault explains why the broker does not serve the replica.
+}
+
+// partitionsShown is the maximum number of partitions that one message lists.
+const partitionsShown = 8
+
+// partitionMessage formats a message about some partitions of a topic, as in "topic orders, partition 0,1: text".
+func partitionMessage(topic string, partitions []kafka.PartitionIndex, text string) string {
+	which := joined(partitions[:min(partitionsShown, len(partitions))], ",")
+	if more := len(partitions) - partitionsShown; more > 0 {
+		which += fmt.Sprintf(" and %d more", more)
+	}
+	return fmt.Sprintf("topic %s, partition %s: %s", topic, which, text)
+}
+
+func joined[T ~int32](list []T, separator string) string {
+	text := make([]string, len(list))
+	for i, id := range list {
+		text[i] = fmt.Sprint(id)
+	}
+	return strings.Join(text, separator)
+}

@@ -1,0 +1,110 @@
+package healthcheck
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Writes explains why writes to the partition are waiting or refused. It returns "" if writes succeed, or if no
+// broker has reported the state of its replica.
+func (p *Partition) Writes() string {
+	down := func(r Replica) bool { return r.Down }
+	switch {
+	case len(p.States) == 0:
+		return ""
+	case p.Leader == kafka.NoBroker:
+		who := slices.Clone(p.ISR)
+		for _, id := range p.Electable {
+			if !slices.Contains(who, id) {
+				who = append(who, id)
+			}
+		}
+		text := "no leader: writes and reads wait"
+		if len(who) > 0 {
+			text += " for broker " + joined(who, " or ") + ", which may lead"
+		}
+		return text
+	case len(p.ISR) < p.MinISR:
+		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
+			p.describeCauses(func(r Replica) bool { return !r.InSync }))
+	case slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == p.Leader && r.Down }):
+		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.describeCauses(down)
+	case p.Suspended:
+		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
+			"leader may have been elected%s", p.Leader, p.describeCauses(down))
+	case p.RefusesFor != "":
+		return "writes are refused (NOT_ENOUGH_REPLICAS): a disk is nearly full, and the topic keeps its records for " + p.RefusesFor
+	case len(p.Present()) < p.MinISR:
+		return fmt.Sprintf("writes are not acknowledged: %d of the replicas in sync can store them, min.insync.replicas is %d%s",
+			len(p.Present()), p.MinISR, p.describeCauses(Replica.isAbsent))
+	case p.Waiting > 0:
+		slowest := Replica{}
+		for _, r := range p.States {
+			if r.InSync && r.Lacks > slowest.Lacks {
+				slowest = r
+			}
+		}
+		if slowest.Lacks > 0 {
+			return fmt.Sprintf("%d write(s) wait: %s", p.Waiting, slowest.condition())
+		}
+		return fmt.Sprintf("%d write(s) wait", p.Waiting)
+	}
+	return ""
+}
+
+// DescribeProblem returns the partition's most important problem, or "". In addition to the problems that Writes
+// reports, it covers out-of-sync replicas that do not delay writes. `failed` is the error that the cluster returned
+// when asked for the partition's offsets.
+func (p *Partition) DescribeProblem(failed string) string {
+	headless, behind := "", ""
+	if p.Leader == kafka.NoBroker {
+		headless = "no leader"
+	}
+	missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) })
+	if len(missing) > 0 {
+		behind = fmt.Sprintf("broker %s is not in sync", joined(missing, ", "))
+	}
+	return cmp.Or(p.Writes(), headless, failed, behind)
+}
+
+// Unsafe returns a warning if the partition's settings allow a single failure to lose acknowledged records, because
+// a replicated partition has min ISR 1. It returns "" otherwise.
+func (p *Partition) Unsafe() string {
+	if p.MinISR == 1 && len(p.Replicas) > 1 {
+		return "UNSAFE: with min.insync.replicas=1 the last in-sync broker acknowledges alone; if it is lost, so are those records"
+	}
+	return ""
+}
+
+// describeCauses describes the state of the replicas for which `isCause` returns true, as a suffix for the message
+// about their effect.
+func (p *Partition) describeCauses(isCause func(Replica) bool) string {
+	text, sep := "", "; "
+	for _, r := range p.States {
+		if isCause(r) {
+			text, sep = text+sep+r.condition(), ", "
+		}
+	}
+	return text
+}
+
+// condition describes the replica's state in a clause, such as "broker 2 is down".
+func (r Replica) condition() string {
+	text := fmt.Sprintf("broker %d", r.Broker)
+	switch {
+	case r.Fault != "":
+		text += " does not serve it: " + r.Fault
+	case r.Down:
+		text += " is down"
+	case r.Lacks > 0:
+		text += fmt.Sprintf(" lacks %d record(s)", r.Lacks)
+	case r.Silent != "":
+		text += ": " + r.Silent
+	case !r.InSync:
+		text += " has everything, but is not in sync yet"
+	}
+	return text
+}

@@ -1,0 +1,115 @@
+package reassignment_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
+)
+
+// large is a cluster of 100 brokers and 10 empty ones, with topics of 50 partitions, three replicas and very different sizes.
+// With racks there are three, and the empty brokers are all in one.
+func large(t testing.TB, partitions int, racks bool, wish meta.Record) reassignment.Input {
+	const brokers, added, each = 100, 10, 50
+	r := rand.New(rand.NewPCG(1, 2))
+	in := reassignment.Input{Settings: defaults.Growth, Disks: map[kafka.BrokerID]*reassignment.Disk{}}
+	records := []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.FeatureLevelMax}}
+	for id := range kafka.BrokerID(brokers + added) {
+		b := &meta.Broker{ID: id, Starts: 1}
+		if racks {
+			b.Rack = fmt.Sprint(min(id, brokers) % 3)
+		}
+		records, in.Disks[id] = append(records, b), &reassignment.Disk{Total: ample, Free: ample}
+	}
+	for n := range partitions / each {
+		id, size := kafka.TopicID{1, byte(n), byte(n >> 8)}, mib<<r.IntN(12)
+		records = append(records, &meta.TopicRecord{ID: id, Name: fmt.Sprint("topic-", n)})
+		for index := range kafka.PartitionIndex(each) {
+			var replicas ids
+			for _, rack := range r.Perm(3) {
+				replicas = append(replicas, kafka.BrokerID(rack+3*r.IntN((brokers-rack+2)/3)))
+			}
+			records = append(records, &meta.PartitionRecord{TopicID: id, Index: index, Replicas: replicas, ISR: replicas,
+				Leader:      replicas[0],
+				Directories: make([]kafka.DirectoryID, 3), MinISR: 2, LowestMinISR: 2, TargetReplicas: 3})
+			hold(in.Disks, replicas, kafka.TopicIDPartition{TopicID: id, Partition: index}, size+r.Int64N(size))
+		}
+	}
+	var err error
+	if in.Image, _, err = meta.Empty().Apply(1, append(records, wish)); err != nil {
+		t.Fatal(err)
+	}
+	return in
+}
+
+func hold(disks map[kafka.BrokerID]*reassignment.Disk, replicas ids, of kafka.TopicIDPartition, bytes int64) {
+	for _, id := range replicas {
+		d := disks[id]
+		if len(d.Topics) == 0 || d.Topics[len(d.Topics)-1].ID != of.TopicID {
+			d.Topics = append(d.Topics, reassignment.TopicSizes{ID: of.TopicID})
+		}
+		last := &d.Topics[len(d.Topics)-1]
+		last.Partitions, last.Bytes, d.Free = append(last.Partitions, of.Partition), append(last.Bytes, bytes), d.Free-bytes
+	}
+}
+
+var largeCases = []struct {
+	name  string
+	racks bool
+	wish  meta.Record
+}{
+	{"balance", false, &meta.Balancing{On: true}},
+	{"balance-in-racks", true, &meta.Balancing{On: true}},
+	{"drain", false, &meta.Departure{Broker: 7, Stage: meta.Draining}},
+	{"drain-in-racks", true, &meta.Departure{Broker: 8, Stage: meta.Draining}},
+}
+
+// BenchmarkMake reports CPU time too, with that of the garbage collector. The aim is a second for 200,000 partitions.
+func BenchmarkMake(b *testing.B) {
+	for _, x := range largeCases {
+		for _, partitions := range []int{20_000, 200_000} {
+			b.Run(fmt.Sprint(x.name, "/", partitions), func(b *testing.B) {
+				in, moves := large(b, partitions, x.racks, x.wish), 0
+				work := sizetest.CPUTime(b, func() {
+					for b.Loop() {
+						plan := reassignment.Make(in)
+						plan.Next()
+						moves = len(plan.Moves)
+					}
+				})
+				b.ReportMetric(work.Seconds()*1000/float64(b.N), "cpu-ms/op")
+				b.ReportMetric(float64(moves), "moves")
+			})
+		}
+	}
+}
+
+// TestMake_ALargeCluster: the plan is even. In the full run it also takes under a second of CPU time for 200,000 partitions.
+func TestMake_ALargeCluster(t *testing.T) {
+	partitions := sizetest.Pick(10_000, 200_000)
+	for _, x := range largeCases {
+		in := large(t, partitions, x.racks, x.wish)
+		var plan *reassignment.Plan
+		if work := sizetest.CPUTime(t, func() { plan = reassignment.Make(in) }); sizetest.Full() && !testing.Short() && work > time.Second {
+			t.Errorf("%s takes %s", x.name, work)
+		}
+		all := plan.Status().Brokers
+		for _, b := range all {
+			var mean float64
+			rack := slices.DeleteFunc(slices.Clone(all), func(other reassignment.BrokerStatus) bool { return other.Rack != b.Rack })
+			for _, other := range rack {
+				mean += float64(other.After.Bytes) / float64(len(rack))
+			}
+			share, leaders := float64(b.After.Bytes)/mean, b.After.Leaders-partitions/len(all)
+			if b.Stage != "staying" && b.After.Replicas > 0 || in.Image.IsBalancing() && (share < 0.9 || share > 1.1 || leaders&^1 != 0) {
+				t.Errorf("%s: broker %d ends with %+v, %.2f of its share", x.name, b.ID, b.After, share)
+			}
+		}
+	}
+}

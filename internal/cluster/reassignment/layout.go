@@ -1,0 +1,395 @@
+package reassignment
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/placementring"
+	"holdfast/internal/protocol/kafka"
+)
+
+// class is a category of partitions that is balanced separately from the other categories. Otherwise a new broker
+// might get only empty partitions, or none of the empty ones.
+type class uint8
+
+const (
+	heavy    class = iota // Heavy partitions hold data, and are balanced by bytes.
+	light                 // Light partitions are nearly empty, and are balanced by count.
+	internal              // Nearly empty partitions of internal topics are balanced by count.
+	deleted               // Partitions of deleted topics are not balanced.
+	classes
+)
+
+// heavyMinBytes is the size from which a partition is balanced by its bytes rather than by count.
+const heavyMinBytes = 4 << 10
+
+// hostState is a broker's availability as the planner sees it.
+type hostState uint8
+
+const (
+	hostOpen     hostState = iota // The broker is live and accepts replicas.
+	hostAway                      // The broker is down or shutting down, and moves of its partitions wait.
+	hostDraining                  // The broker is being emptied, whether or not it is live.
+	hostDead
+)
+
+type host struct {
+	id    kafka.BrokerID
+	rack  int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
+	state hostState
+	place placementring.Position
+	disk  *Disk // disk is the broker's disk report, or nil if there is none.
+	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
+	// unknown.
+	noReport bool
+	demoted  bool // A demoted broker gets only the replicas that no other broker can take.
+	// unreached lists the brokers to which this broker's network link is broken.
+	unreached []kafka.BrokerID
+	// used is the disk usage in bytes after all incoming replicas have arrived. freed is the size of the replicas
+	// that will then be removed.
+	used, freed int64
+	incoming    int64 // incoming is the number of bytes that reassignments still have to copy to this broker.
+	// lagBytes is the number of bytes that this broker's lagging replicas still have to fetch, apart from
+	// reassignments.
+	lagBytes int64
+	load     [classes]int64
+	leaders  [classes]int
+	replicas int
+}
+
+func (h *host) mustVacate() bool { return h.state >= hostDraining }
+
+func (h *host) isFull() bool { return h.disk != nil && h.disk.Full }
+
+// acceptsReplicas reports whether the broker may get a new replica now.
+func (h *host) acceptsReplicas() bool { return h.state == hostOpen && !h.noReport }
+
+// mayAcceptLater reports whether the broker could get a new replica once it is back or has sent its disk report.
+func (h *host) mayAcceptLater() bool { return h.state == hostAway || h.state == hostOpen && h.noReport }
+
+// compare orders brokers by their load in class `c`, the least loaded first. Ties are broken by replica count, then
+// by id.
+func (h *host) compare(other *host, c class) int {
+	if h.load[c] != other.load[c] {
+		return cmp.Compare(h.load[c], other.load[c])
+	}
+	return cmp.Or(h.replicas-other.replicas, cmp.Compare(h.id, other.id))
+}
+
+// fits reports whether the disk would be at most `percent` full after adding `bytes`. It returns true if the disk's
+// size is unknown.
+func (h *host) fits(bytes int64, percent int) bool {
+	return h.disk == nil || !h.disk.Full && (h.disk.Total <= 0 || h.used+bytes <= h.disk.bytesAtPercent(percent))
+}
+
+// plannedPartition is the planner's working copy of a partition, including its planned replicas `to`.
+type plannedPartition struct {
+	meta.Partition
+	topic     *meta.Topic
+	size      int64 // size is the size of the largest replica in bytes.
+	bytesLeft int64 // bytesLeft is how much the running reassignment still has to copy.
+	to        []*host
+	class     class
+	stable    bool // stable is true if all replicas are in sync and no reassignment is running.
+	// blocker says why the running reassignment makes no progress. It is nil otherwise.
+	blocker *Stuck
+	// cause is why the plan changes this partition, or NotPlanned if it does not. If `cancelled` is true, the change
+	// cancels the running reassignment.
+	cause               meta.ReassignCause
+	cancelled, narrowed bool
+}
+
+func (p *plannedPartition) weight() int64 {
+	if p.class == heavy {
+		return p.size
+	}
+	return 1
+}
+
+func (p *plannedPartition) id() kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
+}
+
+// layout models the cluster as it will be after the running reassignments, and those planned so far, have
+// completed.
+type layout struct {
+	in    Input
+	ring  placementring.Ring
+	hosts []*host // hosts is sorted by broker id.
+	byID  map[kafka.BrokerID]*host
+	parts []plannedPartition
+	// sizes holds the size of each replica, but only for partitions that are being reassigned or have out-of-sync
+	// replicas.
+	sizes map[Replica]int64
+	// diffuses is true if a balance should keep each partition's replicas on nearby brokers of the placement ring,
+	// as far as possible.
+	diffuses bool
+}
+
+func newHosts(in Input) (hosts []*host) {
+	brokers := in.Image.Hosts()
+	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
+	for _, b := range brokers {
+		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
+		h.unreached = in.Image.BrokenPeerLinks().Of(b.ID)
+		h.noReport = h.disk == nil && in.Disks != nil
+		if racks {
+			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
+		}
+		if h.disk != nil {
+			h.used = h.disk.Used()
+		}
+		hosts = append(hosts, h)
+	}
+	return hosts
+}
+
+// brokersPerDeadBroker limits automatic replacement when several brokers are down: at most one in this many brokers
+// may be down.
+const brokersPerDeadBroker = 20
+
+// MayBeCutOff reports whether the down broker `of` may only be separated by a network failure, and must therefore
+// not be replaced automatically. That is assumed if several brokers are down, and they are either a large fraction
+// of the cluster or include the broker's whole rack. Recreating all their replicas would fill the other disks.
+func MayBeCutOff(image *meta.Image, of *meta.Broker) bool {
+	hosts, down := image.Hosts(), 0
+	for _, b := range hosts {
+		// A down broker without replicas, such as one that was replaced long ago, does not count.
+		if b.Fenced && image.LoadOf(b.ID).Replicas > 0 {
+			down++
+		}
+	}
+	rackRuns := slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == of.Rack && !b.Fenced })
+	return down > 1 && (down > len(hosts)/brokersPerDeadBroker || !rackRuns)
+}
+
+func hostStateOf(in Input, b *meta.Broker) hostState {
+	stage, after := in.Image.DepartureOf(b.ID).Stage, in.Settings.ReplaceAfter
+	since, known := in.Down[b.ID]
+	overdue := b.Fenced && known && after >= 0 && since >= after
+	switch {
+	case overdue && (stage != meta.Staying || !MayBeCutOff(in.Image, b)), b.Fenced && stage == meta.Leaving:
+		return hostDead
+	case stage != meta.Staying:
+		return hostDraining
+	case !b.IsLive():
+		return hostAway
+	}
+	return hostOpen
+}
+
+// emptyLayout returns a layout with the brokers but without partitions.
+func emptyLayout(in Input) *layout {
+	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}}
+	for _, h := range l.hosts {
+		l.byID[h.id] = h
+	}
+	return l
+}
+
+// host returns the broker with the given id. The metadata never has a replica on an unknown broker. If it did, the
+// broker would be treated as down, and moves of the partition would wait.
+func (l *layout) host(id kafka.BrokerID) *host {
+	if h := l.byID[id]; h != nil {
+		return h
+	}
+	return &host{id: id, state: hostAway}
+}
+
+func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
+	hosts := make([]*host, len(ids))
+	for n, id := range ids {
+		hosts[n] = l.host(id)
+	}
+	return hosts
+}
+
+func newLayout(in Input) *layout {
+	l := emptyLayout(in)
+	l.ring = placementring.Of(in.Image)
+	for _, h := range l.hosts {
+		h.place = l.ring.PositionOf(h.id)
+	}
+	l.parts = make([]plannedPartition, 0, in.Image.PartitionCount())
+	topics := make(map[kafka.TopicID][]plannedPartition, in.Image.TopicCount())
+	for t := range in.Image.EachTopic() {
+		for _, p := range t.Partitions {
+			calm := !p.IsReassigning() && len(p.ISR) == len(p.Replicas)
+			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, narrowed: p.Narrowed, stable: calm})
+		}
+		topics[t.ID] = l.parts[len(l.parts)-len(t.Partitions):]
+	}
+	l.sizes = l.assignSizes(topics)
+	room := make([]*host, 0, in.Image.ReplicaCount())
+	for i := range l.parts {
+		p := &l.parts[i]
+		p.class = classOf(p)
+		from := len(room)
+		for _, id := range p.Replicas {
+			if h := l.countReplica(p, id, l.sizes); h != nil {
+				room = append(room, h)
+			}
+		}
+		p.to = room[from:len(room):len(room)]
+		p.to[0].leaders[p.class]++
+	}
+	return l
+}
+
+// assignSizes sets each partition's size from the disk reports. It returns the sizes of the individual replicas of
+// partitions that may have lagging replicas.
+func (l *layout) assignSizes(topics map[kafka.TopicID][]plannedPartition) (behind map[Replica]int64) {
+	behind = map[Replica]int64{}
+	for _, h := range l.hosts {
+		if h.disk == nil {
+			continue
+		}
+		for _, t := range h.disk.Topics {
+			parts := topics[t.ID]
+			for n, index := range t.Partitions[:min(len(t.Partitions), len(t.Bytes))] {
+				if index < 0 || int(index) >= len(parts) {
+					continue
+				}
+				p := &parts[index]
+				p.size = max(p.size, t.Bytes[n])
+				if !p.stable {
+					behind[Replica{p.id(), h.id}] = t.Bytes[n]
+				}
+			}
+		}
+	}
+	return behind
+}
+
+func classOf(p *plannedPartition) class {
+	switch {
+	case p.topic.Deleted != nil:
+		return deleted
+	case p.size >= heavyMinBytes:
+		return heavy
+	case kafka.IsInternalTopic(p.topic.Name):
+		return internal
+	}
+	return light
+}
+
+// countReplica adds an existing replica to its broker's totals. It returns the broker, or nil if a running
+// reassignment is removing the replica.
+func (l *layout) countReplica(p *plannedPartition, id kafka.BrokerID, behind map[Replica]int64) *host {
+	h := l.host(id)
+	if adding := slices.Contains(p.Adding, id); adding || !p.stable && !p.InSync(id) {
+		left := max(0, p.size-behind[Replica{p.id(), id}])
+		h.used += left
+		if adding && !p.InSync(id) {
+			h.incoming += left
+			p.bytesLeft += left
+		} else {
+			h.lagBytes += left
+		}
+	}
+	// A replica that is being removed keeps fetching until then, so its missing bytes were counted above.
+	if slices.Contains(p.Removing, id) {
+		h.freed += p.size
+		return nil
+	}
+	h.load[p.class] += p.weight()
+	h.replicas++
+	return h
+}
+
+// replaceReplica plans to move the partition's replica at index `n` to the broker `to`, and updates the totals of
+// both brokers.
+func (l *layout) replaceReplica(p *plannedPartition, n int, to *host, cause meta.ReassignCause) {
+	from := p.to[n]
+	from.load[p.class] -= p.weight()
+	from.replicas--
+	from.freed += p.size
+	to.load[p.class] += p.weight()
+	to.replicas++
+	if p.HasReplica(to.id) { // The broker already has a replica, which was about to be removed.
+		to.freed -= p.size
+	} else {
+		to.used += p.size
+		to.incoming += p.size
+	}
+	if n == 0 {
+		from.leaders[p.class]--
+		to.leaders[p.class]++
+	}
+	p.to[n], p.cause = to, cmp.Or(p.cause, cause)
+}
+
+// racksOf returns the number of distinct racks among the brokers.
+func racksOf(hosts []*host) (n int) {
+	for i, h := range hosts {
+		if !slices.ContainsFunc(hosts[:i], func(x *host) bool { return x.rack == h.rack }) {
+			n++
+		}
+	}
+	return n
+}
+
+// countInRack returns how many of `hosts` are in the same rack as the broker `of`, not counting that broker itself.
+func countInRack(hosts []*host, of *host) (n int) {
+	for _, h := range hosts {
+		if h.rack == of.rack && h != of {
+			n++
+		}
+	}
+	return n
+}
+
+// isMovable reports whether a non-urgent move may be planned for the partition. The partition must have a leader,
+// no running reassignment, no planned move other than for a balance, and only live brokers that are not being
+// emptied.
+func (p *plannedPartition) isMovable() bool {
+	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
+		return false
+	}
+	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != hostOpen })
+}
+
+// isUnchanged reports whether the planned changes to the partition have canceled each other out, so that neither a
+// reassignment nor a leader change is needed.
+func (p *plannedPartition) isUnchanged() bool {
+	same := slices.EqualFunc(p.to, p.Replicas, func(h *host, id kafka.BrokerID) bool { return h.id == id })
+	return same && !p.IsReassigning() && (p.Leader == p.Replicas[0] || !p.mayLead(p.to[0]))
+}
+
+// moves returns the planned moves, with cancellations first and the rest by urgency.
+func (l *layout) moves() (list []Move) {
+	for i := range l.parts {
+		p := &l.parts[i]
+		if p.cause == meta.NotPlanned || p.isUnchanged() {
+			continue
+		}
+		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed, size: p.size}
+		if !p.cancelled {
+			m.Narrowed = p.narrowed && racksOf(p.to) < len(p.to)
+			m.To = make([]kafka.BrokerID, len(p.to))
+			for n, h := range p.to {
+				m.To[n] = h.id
+				if !p.HasReplica(h.id) {
+					m.Bytes += p.size
+				}
+			}
+		}
+		list = append(list, m)
+	}
+	slices.SortStableFunc(list, func(a, b Move) int { return cmp.Compare(a.rank(), b.rank()) })
+	return list
+}
+
+func (m Move) rank() int {
+	switch {
+	case m.To == nil:
+		return math.MinInt
+	case m.Topic.Deleted != nil:
+		return 2*int(m.Cause) + 1
+	case m.unblocksWrites():
+		return 0
+	}
+	return 2 * int(m.Cause)
+}

@@ -1,0 +1,310 @@
+package reassignment
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// ListedMax is the maximum length of each list of partitions in a Status.
+const ListedMax = 1000
+
+// Status describes a reassignment plan for operators. It is the response to GET /v1/moves.
+type Status struct {
+	// Available is false if the feature level is too low for planned reassignments. Only reassignments that
+	// operators start run in that case.
+	Available bool `json:"available"`
+	Balancing bool `json:"balancing"`
+	// Waits explains what a balance is waiting for. It is empty if the balance is not blocked.
+	Waits string `json:"balance_waits,omitempty"`
+	// Refusal explains why the previewed change cannot be carried out. It is empty if the change is possible.
+	Refusal string `json:"refusal,omitempty"`
+
+	Brokers []BrokerStatus `json:"brokers"`
+	// Retired lists the ids of brokers that were decommissioned.
+	Retired []kafka.BrokerID `json:"decommissioned"`
+
+	Running      []MoveStatus  `json:"running"`
+	Planned      []MoveStatus  `json:"planned"`
+	Stuck        []StuckStatus `json:"stuck"`
+	RunningCount int           `json:"running_count"`
+	PlannedCount int           `json:"planned_count"`
+	StuckCount   int           `json:"stuck_count"`
+
+	BytesLeft int64 `json:"bytes_left"`
+	// SecondsLeft estimates the remaining time: how long the broker with the most incoming data needs at
+	// move.bytes.per.second.
+	SecondsLeft int64 `json:"seconds_left"`
+	// ReplaceAfterMs is how long a broker may be down before its replicas are replaced. -1 means never.
+	ReplaceAfterMs int64 `json:"replace_after_ms"`
+}
+
+// IsStalled reports whether every running reassignment is blocked, in which case SecondsLeft is meaningless.
+func (s Status) IsStalled() bool {
+	return len(s.Running) > 0 && !slices.ContainsFunc(s.Running, func(m MoveStatus) bool { return m.Waits == "" })
+}
+
+// BrokerStatus describes a broker's current state and load, and its load after the plan has been carried out.
+type BrokerStatus struct {
+	ID    kafka.BrokerID `json:"id"`
+	Rack  string         `json:"rack,omitempty"`
+	State string         `json:"state"` // State is "up", "down" or "dead".
+	Stage string         `json:"stage"` // Stage is "staying", "draining" or "leaving".
+	// DownMs is how long this controller has known the broker to be down.
+	DownMs      int64 `json:"down_ms,omitempty"`
+	DiskPercent int   `json:"disk_percent"` // DiskPercent is the disk usage, or -1 if unknown.
+	// Crowded is true if the broker's disk is too full to take more replicas.
+	Crowded bool `json:"crowded,omitempty"`
+	// RetainedReplicas is the number of removed replicas and old copies whose files the broker still has.
+	RetainedReplicas int `json:"spares,omitempty"`
+	// Strays is the number of stray log directories. An operator must inspect them, because they may hold the only
+	// copy of lost records.
+	Strays int        `json:"strays,omitempty"`
+	Now    BrokerLoad `json:"now"`
+	After  BrokerLoad `json:"after"`
+}
+
+// BrokerLoad counts the replicas, preferred leaderships and bytes on one broker.
+type BrokerLoad struct {
+	Replicas int   `json:"replicas"`
+	Leaders  int   `json:"leaders"`
+	Bytes    int64 `json:"bytes"`
+}
+
+// Place identifies a partition in a status report.
+type Place struct {
+	Topic     string               `json:"topic"`
+	Deleted   bool                 `json:"deleted,omitempty"`
+	Partition kafka.PartitionIndex `json:"partition"`
+}
+
+// String formats the partition as in "orders/3".
+func (p Place) String() string {
+	if p.Deleted {
+		return fmt.Sprintf("%s/%d (deleted)", p.Topic, p.Partition)
+	}
+	return fmt.Sprintf("%s/%d", p.Topic, p.Partition)
+}
+
+func placeOf(t *meta.Topic, index kafka.PartitionIndex) Place {
+	return Place{Topic: t.PlainName(), Deleted: t.Deleted != nil, Partition: index}
+}
+
+// MoveStatus describes one running or planned reassignment.
+type MoveStatus struct {
+	Place
+	From      []kafka.BrokerID `json:"from"`
+	To        []kafka.BrokerID `json:"to"`
+	Cause     string           `json:"cause"` // Cause is "replace", "drain", "racks", "balance", "operator" or "cancel".
+	BytesLeft int64            `json:"bytes_left"`
+	// Waits explains what blocks the reassignment. It is empty if the reassignment only needs time to copy.
+	Waits string `json:"waits,omitempty"`
+}
+
+// StuckStatus describes a partition that should be reassigned but cannot be.
+type StuckStatus struct {
+	Place
+	Reason string `json:"reason"`
+}
+
+// Status describes the plan for operators.
+func (p *Plan) Status() Status {
+	l := p.layout
+	s := Status{Available: l.in.Image.FeatureLevel() >= meta.LevelMoves, Balancing: l.in.Image.IsBalancing(), Brokers: l.brokerStatuses(),
+		Retired: []kafka.BrokerID{}, Stuck: []StuckStatus{}, ReplaceAfterMs: l.in.Settings.ReplaceAfter.Milliseconds(),
+		RunningCount: len(p.Running), PlannedCount: len(p.Moves), StuckCount: len(p.Stuck)}
+	if l.in.Settings.ReplaceAfter < 0 {
+		s.ReplaceAfterMs = -1
+	}
+	if p.WaitsFor != kafka.NoBroker {
+		s.Waits = fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", p.WaitsFor)
+	}
+	if others := l.in.Image.BrokenPeerLinks().Of(p.WaitsFor); len(others) > 0 && l.in.Image.Broker(p.WaitsFor).IsLive() {
+		s.Waits = fmt.Sprintf("broker %d does not reach broker %d: repair that link", p.WaitsFor, others[0])
+	}
+	if image := p.layout.in.Image; image.IsDemoted(p.WaitsFor) && image.Broker(p.WaitsFor).IsLive() {
+		s.Waits = fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` ends that, or drain it", p.WaitsFor)
+	}
+	for d := range l.in.Image.Departures() {
+		if l.in.Image.Broker(d.Broker) == nil {
+			s.Retired = append(s.Retired, d.Broker)
+		}
+	}
+	s.Running, s.Planned = l.moveStatuses(p.Running), l.moveStatuses(p.Moves)
+	for _, x := range p.Stuck[:min(len(p.Stuck), ListedMax)] {
+		s.Stuck = append(s.Stuck, StuckStatus{placeOf(x.Topic, x.Partition), x.Reason()})
+	}
+	for _, h := range l.hosts {
+		s.BytesLeft += h.incoming
+		s.SecondsLeft = max(s.SecondsLeft, h.incoming/max(1, l.in.Settings.MoveRate))
+	}
+	return s
+}
+
+func (l *layout) moveStatuses(moves []Move) []MoveStatus {
+	list := []MoveStatus{}
+	for _, m := range moves[:min(len(moves), ListedMax)] {
+		p := m.Partition
+		s := MoveStatus{Place: placeOf(m.Topic, p.Index), To: m.To, Cause: m.Cause.String(), BytesLeft: m.Bytes,
+			From: slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return slices.Contains(p.Adding, id) })}
+		down := slices.IndexFunc(m.To, func(id kafka.BrokerID) bool { return !l.in.Image.Broker(id).IsLive() })
+		switch {
+		case m.To == nil:
+			s.To, s.Cause = s.From, "cancel"
+		case m.blocker != nil:
+			s.Waits = m.blocker.Reason()
+		case p.Leader == kafka.NoBroker:
+			s.Waits = Stuck{Why: NoLeader}.Reason()
+		case down >= 0:
+			s.Waits = Stuck{Why: BrokerAway, Broker: m.To[down]}.Reason()
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+func (l *layout) brokerStatuses() []BrokerStatus {
+	list, at := make([]BrokerStatus, len(l.hosts)), map[kafka.BrokerID]*BrokerStatus{}
+	for i, h := range l.hosts {
+		b, share := l.in.Image.Broker(h.id), l.in.Image.LoadOf(h.id)
+		list[i] = BrokerStatus{ID: h.id, Rack: b.Rack, State: "up", Stage: l.in.Image.DepartureOf(h.id).Stage.String(), DiskPercent: -1,
+			DownMs: l.in.Down[h.id].Milliseconds(), Now: BrokerLoad{Replicas: share.Replicas, Leaders: share.Preferred},
+			After: BrokerLoad{Replicas: h.replicas, Leaders: h.leaders[heavy] + h.leaders[light] + h.leaders[internal]}}
+		switch {
+		case h.state == hostDead:
+			list[i].State = "dead"
+		case !b.IsLive():
+			list[i].State = "down"
+		}
+		if d := h.disk; d != nil && d.Total > 0 {
+			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.bytesAtPercent(l.in.Settings.MoveFill)
+		}
+		if d := l.in.Disks[h.id]; d != nil {
+			list[i].RetainedReplicas, list[i].Strays = d.RetainedCount(), d.Strays
+		}
+		at[h.id] = &list[i]
+	}
+	for i := range l.parts {
+		p := &l.parts[i]
+		for _, id := range p.Replicas {
+			if s := at[id]; s != nil && (p.InSync(id) || !slices.Contains(p.Adding, id)) {
+				s.Now.Bytes += p.size
+			}
+		}
+		for _, h := range p.to {
+			if s := at[h.id]; s != nil {
+				s.After.Bytes += p.size
+			}
+		}
+	}
+	return list
+}
+
+// Reason explains what blocks the reassignment, and what the operator can do.
+func (s Stuck) Reason() string {
+	if s.Topic != nil && s.Topic.Deleted != nil {
+		return s.obstacle() + ". Its topic is deleted: `holdfast topic purge` gives it up"
+	}
+	return s.obstacle()
+}
+
+func (s Stuck) obstacle() string {
+	switch s.Why {
+	case NoBroker:
+		return fmt.Sprintf("no other broker is left to take the replica of broker %d: start another one", s.Broker)
+	case NoRack:
+		return fmt.Sprintf("it would be in fewer racks without broker %d: start another broker in that rack. To give the rack up, stop "+
+			"its brokers and decommission them", s.Broker)
+	case NoRoom:
+		return fmt.Sprintf("no broker has room for the replica of broker %d: start another one, free space, or raise %s", s.Broker,
+			config.MoveFillKey)
+	case NoLeader:
+		return "it has no leader: start a broker that has its records, or see what `holdfast topic recover` says"
+	case BrokerAway:
+		return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", s.Broker)
+	case OperatorMoves:
+		return "an operator's move is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
+	case DiskFull:
+		return fmt.Sprintf("the replica on broker %d cannot catch up, because its disk is full: unless another move makes room there, "+
+			"free space or start another broker", s.Broker)
+	case LacksFiles:
+		return fmt.Sprintf("broker %d cannot open more partitions: raise its limit of open files", s.Broker)
+	case LeaderCorrupt:
+		return fmt.Sprintf("its leader, broker %d, has corrupt records that no replica has repaired: see `holdfast cluster health`",
+			s.Broker)
+	case NoProgress:
+		return fmt.Sprintf("broker %d has copied nothing for %s or more: check its log, its connection to the leader, and the "+
+			"replication throttles", s.Broker, IdleTimeout)
+	case TooSlow:
+		return fmt.Sprintf("it grows faster than broker %d copies it: check that broker's disk and network, and the replication "+
+			"throttles", s.Broker)
+	}
+	return "another target would drop a complete copy that is needed: wait until more replicas are in sync"
+}
+
+// Refusal explains why the given brokers cannot be emptied in the cluster's current state. It returns "" if they
+// can, possibly after temporary obstacles have cleared.
+func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
+	lasting := slices.DeleteFunc(slices.Clone(p.Stuck),
+		func(s Stuck) bool { return s.Why >= NoLeader || !slices.Contains(brokers, s.Broker) })
+	if len(lasting) == 0 {
+		return ""
+	}
+	first := lasting[0]
+	return fmt.Sprintf("%d partition(s) cannot move, such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
+}
+
+// Deletions describes the deleted topics that are kept for undeletion. It is the response to GET /v1/deleted.
+type Deletions struct {
+	// KeptForMs is how long a topic that is deleted now would be kept. With 0, it is removed immediately.
+	KeptForMs int64 `json:"kept_for_ms"`
+	// Crowded lists the brokers whose disks are so full that deleted topics may be purged immediately.
+	Crowded []kafka.BrokerID `json:"crowded_brokers"`
+	Topics  []DeletedTopic   `json:"topics"`
+}
+
+// DeletedTopic describes a deleted topic that can still be undeleted.
+type DeletedTopic struct {
+	Topic      string          `json:"topic"`
+	ID         string          `json:"id"`
+	Partitions int             `json:"partitions"`
+	Bytes      int64           `json:"bytes"` // Bytes is the total size of all replicas.
+	DeletedAt  kafka.Timestamp `json:"deleted_ms"`
+	KeptUntil  kafka.Timestamp `json:"kept_until_ms"`
+	By         kafka.Principal `json:"deleted_by,omitempty"`
+	// Reused is true if another topic has had the same name since the deletion.
+	Reused bool `json:"name_reused"`
+	// Partial is true if the topic began as a copy of another topic and is not known to be complete.
+	Partial bool `json:"partial_copy,omitzero"`
+}
+
+// DescribeDeletions reports how long deleted topics are kept, and which disks are too full to keep them. If `all`
+// is true, it also lists the deleted topics, oldest first.
+func DescribeDeletions(in Input, all bool) Deletions {
+	out := Deletions{Crowded: []kafka.BrokerID{}, Topics: []DeletedTopic{}}
+	if in.Image.FeatureLevel() >= meta.LevelUndelete {
+		out.KeptForMs = in.Settings.DeletedKeptFor.Milliseconds()
+	}
+	sizes := map[kafka.TopicID]int64{}
+	for _, id := range slices.Sorted(maps.Keys(in.Disks)) {
+		if in.Disks[id].IsOverPurgeLimit(in.Settings) {
+			out.Crowded = append(out.Crowded, id)
+		}
+		for topic, n := range in.Disks[id].sizes() {
+			sizes[topic] += n
+		}
+	}
+	if !all {
+		return out
+	}
+	for _, t := range in.Image.DeletedTopics() {
+		d := t.Deleted
+		out.Topics = append(out.Topics, DeletedTopic{Topic: t.PlainName(), ID: t.ID.String(), Partitions: len(t.Partitions),
+			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: d.By, Reused: d.Reused, Partial: t.Mirror.IsPartial()})
+	}
+	return out
+}

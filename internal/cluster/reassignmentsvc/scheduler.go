@@ -1,0 +1,191 @@
+package reassignmentsvc
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// purgeInterval is the minimum time between two purges that are meant to free disk space, because some file systems
+// report freed space late.
+const purgeInterval = 2 * time.Second
+
+// Scheduler turns views of the cluster into controller commands, and holds the state that is kept between planning
+// passes. The zero value is the state of a new controller. It does no I/O, so that the simulation can drive it.
+type Scheduler struct {
+	fencedSince map[kafka.BrokerID]time.Time // fencedSince holds when this controller first saw each fenced broker as fenced.
+	arrived     map[reassignment.Replica]bool
+	progress    reassignment.ProgressTracker
+	// plan is the remainder of the last plan, or nil. It is reused until planExpiry.
+	plan       *reassignment.Plan
+	planExpiry time.Time
+	// purgeOffset is the metadata offset of the last purge of deleted topics, and purgedAt is its time.
+	purgeOffset kafka.Offset
+	purgedAt    time.Time
+}
+
+// View is the state of the cluster as observed by one planning pass.
+type View struct {
+	reassignment.Input
+	Now time.Time
+	// Time is the cluster time (the median of the brokers' clocks), or 0 if it is unknown.
+	Time   kafka.Timestamp
+	Voters []kafka.BrokerID
+}
+
+// Observe records which brokers are down, and returns the planner's input without disk reports.
+func (c *Scheduler) Observe(image *meta.Image, settings config.Growth, now time.Time) reassignment.Input {
+	fenced, down := map[kafka.BrokerID]time.Time{}, map[kafka.BrokerID]time.Duration{}
+	for _, b := range image.Hosts() {
+		if !b.Fenced {
+			continue
+		}
+		since, known := c.fencedSince[b.ID]
+		if !known {
+			since = now
+		}
+		fenced[b.ID], down[b.ID] = since, now.Sub(since)
+	}
+	c.fencedSince = fenced
+	if !image.IsBalancing() {
+		c.arrived = nil
+	}
+	return reassignment.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.progress.Stalls()}
+}
+
+// Commands makes a new plan and returns the commands to submit now, in order.
+func (c *Scheduler) Commands(s View) []controller.Command { return c.commands(s, planOf(s.Input)) }
+
+// planOf makes a reassignment plan. It returns nil if there is nothing to reassign, or if the feature level does
+// not allow planned reassignments.
+func planOf(in reassignment.Input) *reassignment.Plan {
+	if in.Image.FeatureLevel() < meta.LevelMoves || !reassignment.HasWork(in) {
+		return nil
+	}
+	return reassignment.Make(in)
+}
+
+func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller.Command) {
+	c.progress = c.progress.After(plan, s.Now)
+	c.plan, c.planExpiry = plan, s.Now.Add(planTTL(s.Image))
+	var cramped map[kafka.BrokerID]int64
+	if plan != nil {
+		list, cramped = moveCommands(s.Image, plan), plan.SpaceNeeded
+	}
+	return slices.Concat(list, unregisterCommands(s), c.purges(s, cramped), endHoldCommands(s))
+}
+
+// planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
+// Changed partition sizes and stalled reassignments are noticed up to this late.
+func planTTL(image *meta.Image) time.Duration {
+	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, planInterval), time.Minute)
+}
+
+func (c *Scheduler) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planExpiry) }
+
+// resume returns the remainder of the last plan and the commands for its next step, or nil if a new plan is needed.
+// The view does not have to include replica sizes.
+func (c *Scheduler) resume(s View) (*reassignment.Plan, []controller.Command) {
+	for _, d := range s.Disks {
+		if s.Image.DeletedTotals().Topics > 0 && d.MayPurge(s.Settings) {
+			return nil, nil
+		}
+	}
+	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
+		return nil, nil
+	}
+	return c.plan, moveCommands(s.Image, c.plan)
+}
+
+func moveCommands(image *meta.Image, plan *reassignment.Plan) []controller.Command {
+	if image.IsBalancing() && plan.IsBalanced() {
+		return []controller.Command{controller.SetBalancing{}}
+	}
+	var start controller.StartReassignments
+	for _, m := range plan.Next() {
+		start.Moves = append(start.Moves,
+			controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed})
+	}
+	if len(start.Moves) == 0 {
+		return nil
+	}
+	return []controller.Command{start}
+}
+
+// unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
+// replicas, is not a voter, and has stopped.
+func unregisterCommands(s View) (list []controller.Command) {
+	for d := range s.Image.Departures() {
+		b := s.Image.Broker(d.Broker)
+		if d.Stage == meta.Leaving && b != nil && b.Fenced && s.Image.LoadOf(b.ID).Replicas == 0 && !slices.Contains(s.Voters, b.ID) {
+			list = append(list, controller.UnregisterBroker{Broker: b.ID, IfLeaving: true})
+		}
+	}
+	return list
+}
+
+func (c *Scheduler) purges(s View, cramped map[kafka.BrokerID]int64) []controller.Command {
+	if s.Image.DeletedTotals().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
+		return nil
+	}
+	var purge reassignment.Purge
+	if s.Time != 0 {
+		purge = reassignment.Expired(s.Image, s.Time)
+	}
+	if len(purge.Topics) == 0 && s.Now.Sub(c.purgedAt) >= purgeInterval {
+		purge = reassignment.PurgeForSpace(s.Input, cramped, c.purgeOffset)
+	}
+	if len(purge.Topics) == 0 {
+		return nil
+	}
+	command := controller.PurgeTopics{Reason: purge.Reason, UnlessPaused: true}
+	for _, t := range purge.Topics[:min(len(purge.Topics), maxPurgeBatch)] {
+		command.Topics = append(command.Topics, controller.DeletedTopic{ID: t.ID, At: t.Deleted.At})
+	}
+	return []controller.Command{command}
+}
+
+// maxPurgeBatch is the maximum number of topics that one command purges. It limits the size of the metadata log
+// entry.
+const maxPurgeBatch = 1000
+
+func endHoldCommands(s View) []controller.Command {
+	for t := range s.Image.Held() {
+		if t.Deleted == nil && t.HeldUntil <= s.Time {
+			return []controller.Command{controller.EndHolds{At: s.Time}}
+		}
+	}
+	return nil
+}
+
+// Done records the controller's reply to a command that was returned for the view `s`.
+func (c *Scheduler) Done(s View, command controller.Command, reply controller.Reply) {
+	switch command := command.(type) {
+	case controller.PurgeTopics:
+		c.purgeOffset, c.purgedAt = reply.Offset, s.Now
+	case controller.StartReassignments:
+		for i, m := range command.Moves {
+			if m.Cause == meta.ReassignBalance && reply.Partitions[i].Code == kafka.ErrNone {
+				c.noteArrivals(s.Image, m)
+			}
+		}
+	}
+}
+
+func (c *Scheduler) noteArrivals(image *meta.Image, m controller.PlannedReassignment) {
+	if c.arrived == nil {
+		c.arrived = map[reassignment.Replica]bool{}
+	}
+	p, _ := image.Partition(m.Of) // The partition exists, because the reassignment was planned from this image.
+	for _, id := range m.To {
+		if !p.HasReplica(id) {
+			c.arrived[reassignment.Replica{Of: m.Of, Broker: id}] = true
+		}
+	}
+}

@@ -1,0 +1,240 @@
+package groupconsumer
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// planted is the rule that is broken. The tests of this package do not run in parallel.
+var planted fault
+
+// Plants hides that of plant.None: the tests of this package have its planted faults.
+func (*Group) Plants(f fault) bool { return f == planted }
+
+// topics is metadata: the number of partitions by name. A topic's id is its name.
+type topics map[string]int
+
+func idOf(name string) (id kafka.TopicID) {
+	copy(id[:], name)
+	return id
+}
+
+func nameOf(id kafka.TopicID) string { return strings.TrimRight(string(id[:]), "\x00") }
+
+func (t topics) Topic(name string) (kafka.TopicID, int) { return idOf(name), t[name] }
+func (t topics) Names() iter.Seq[string]                { return slices.Values(slices.Sorted(maps.Keys(t))) }
+func (t topics) Racks(string) [][]string                { return nil }
+
+func (t topics) Name(id kafka.TopicID) string {
+	if t[nameOf(id)] == 0 {
+		return ""
+	}
+	return nameOf(id)
+}
+
+func (t topics) MayDescribe(who Caller, topic string) bool {
+	return who.Principal == "User:ann" && topic != "t-secret"
+}
+
+var ann = Caller{ClientID: "client", Host: "/127.0.0.1", Principal: "User:ann"}
+
+const (
+	session  = 45_000
+	interval = 5000
+	room     = 256 << 10
+)
+
+// shard is a coordinator in miniature, with one group.
+type shard struct {
+	settings          Settings
+	topics            topics
+	now               kafka.Timestamp
+	current, writable bool
+	spare             int64
+	g                 *Group
+	job               *Job
+	batches           [][]effect.Record
+}
+
+func newShard(t topics) *shard {
+	settings := Settings{MaxSize: math.MaxInt32, Assignors: []string{"uniform", "range"}, Upgrade: true}
+	return &shard{settings: settings, topics: t, now: 1_000_000, current: true, writable: true, spare: 1 << 40, g: New("g", 0)}
+}
+
+func (c *shard) do(call func(s *Step)) {
+	s := &Step{
+		Settings: c.settings, Now: c.now, Wall: c.now, Session: session, Interval: interval, Metadata: c.topics,
+		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, FreeMemory: c.spare,
+	}
+	call(s)
+	if len(s.Records) > 0 {
+		c.batches = append(c.batches, s.Records)
+	}
+}
+
+func (c *shard) tick() {
+	if at, ok := c.g.Next(); ok && at <= c.now {
+		c.do(func(s *Step) {
+			if job := c.g.Tick(s); job != nil {
+				c.job = job
+			}
+		})
+	}
+}
+
+func (c *shard) finishJob() {
+	if job := c.job; job != nil {
+		c.job = nil
+		c.do(func(s *Step) { c.g.Adopt(s, job.Run(c.topics)) })
+	}
+}
+
+// pass lets time go by, and has a target computed if one is due.
+func (c *shard) pass(ms kafka.Timestamp) {
+	c.now += ms
+	c.tick()
+	c.finishJob()
+}
+
+func (c *shard) heartbeat(q *wire.ConsumerGroupHeartbeatRequest) (p *wire.ConsumerGroupHeartbeatResponse, after effect.Seq, no *Refusal) {
+	r, no := NewRequest(q, 1, ann, nil)
+	if no == nil {
+		c.do(func(s *Step) { p, after, no = c.g.Heartbeat(s, r) })
+	}
+	return p, after, no
+}
+
+// replayed is the group that records give.
+func (c *shard) replayed(records []effect.Record, apply func(*Replay, effect.Record) error) (g *Group, err error) {
+	var replay Replay
+	for _, r := range records {
+		if err := apply(&replay, r); err != nil {
+			return nil, err
+		}
+	}
+	if len(replay.Names()) == 0 {
+		return New("g", 0), nil
+	}
+	c.do(func(s *Step) { g = replay.Load(s, replay.Names()[0]) })
+	return g, nil
+}
+
+func applyRecord(p *Replay, r effect.Record) error {
+	_, err := p.Apply(r, 1)
+	return err
+}
+
+func (c *shard) reload(t testing.TB) {
+	t.Helper()
+	g, err := c.replayed(slices.Concat(c.batches...), applyRecord)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.g, c.job = g, nil
+}
+
+// dump is what the log must say of a group.
+func dump(g *Group) string {
+	var b strings.Builder
+	fmt.Fprintln(&b, g.epoch)
+	for _, m := range g.ordered() {
+		h := m.currentAssignment
+		if h.leftForRestart {
+			h.previous = 0
+		}
+		fmt.Fprintln(&b, m.id, m.profile, h.epoch, h.previous, h.leftForRestart)
+		for _, held := range slices.Concat(h.assigned, []grant{{}}, h.revoking) {
+			fmt.Fprint(&b, nameOf(held.TopicID), int(held.Partition), held.epoch, ";")
+		}
+	}
+	return b.String()
+}
+
+func joining(id string, topics ...string) *wire.ConsumerGroupHeartbeatRequest {
+	return &wire.ConsumerGroupHeartbeatRequest{
+		Group: "g", MemberID: id, RebalanceTimeoutMillis: 300_000, SubscribedTopicNames: append([]string{}, topics...), Topics: listed(nil),
+	}
+}
+
+func beating(id string, epoch int32) *wire.ConsumerGroupHeartbeatRequest {
+	return &wire.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: id, MemberEpoch: epoch, RebalanceTimeoutMillis: -1}
+}
+
+func listed(list []partition) []wire.ConsumerGroupHeartbeatRequestTopic {
+	topics := []wire.ConsumerGroupHeartbeatRequestTopic{}
+	for id, numbers := range byTopic(list) {
+		topics = append(topics, wire.ConsumerGroupHeartbeatRequestTopic{TopicID: id, Partitions: numbers})
+	}
+	return topics
+}
+
+func assignmentOf(p *wire.ConsumerGroupHeartbeatResponse) (list []partition) {
+	for _, t := range p.Assignment.Topics {
+		list = appendNumbers(list, t.TopicID, t.Partitions)
+	}
+	return list
+}
+
+// prompt is a member that does at once what it is told, and reports that at once.
+type prompt struct {
+	id    string
+	epoch int32
+	holds []partition
+	next  kafka.Timestamp // of its next heartbeat
+	taken int             // partitions that it has taken up
+}
+
+func (c *shard) enter(t testing.TB, q *wire.ConsumerGroupHeartbeatRequest) *prompt {
+	t.Helper()
+	m := &prompt{id: q.MemberID}
+	c.send(t, m, q)
+	return m
+}
+
+func (c *shard) send(t testing.TB, m *prompt, q *wire.ConsumerGroupHeartbeatRequest) {
+	t.Helper()
+	p, _, no := c.heartbeat(q)
+	if no != nil {
+		t.Fatalf("%s: %v", m.id, no)
+	}
+	m.epoch, m.next = p.MemberEpoch, c.now+kafka.Timestamp(p.HeartbeatIntervalMillis)
+	if p.Assignment == nil {
+		return
+	}
+	told := assignmentOf(p)
+	m.taken += len(slices.DeleteFunc(slices.Clone(told), func(p partition) bool { return has(m.holds, p) }))
+	m.holds = told
+	ack := beating(m.id, m.epoch)
+	ack.Topics = listed(told)
+	c.send(t, m, ack)
+}
+
+// settle lets members beat when they are told to, until the group is stable.
+func (c *shard) settle(t testing.TB, members ...*prompt) {
+	t.Helper()
+	for end := c.now + 60_000; c.now < end; {
+		c.pass(50)
+		for _, m := range members {
+			if m.next <= c.now {
+				c.send(t, m, beating(m.id, m.epoch))
+			}
+		}
+		if c.g.State() == Stable {
+			return
+		}
+	}
+	t.Fatalf("the group stays %s:\n%s", c.g.State(), dump(c.g))
+}
+
+func (c *shard) commit(id string, epoch int32, p partition) kafka.ErrorCode {
+	return c.g.CheckCommit(Commit{MemberID: id, Epoch: epoch, Partitions: slices.Values([]partition{p})})
+}

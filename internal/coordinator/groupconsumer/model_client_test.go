@@ -1,0 +1,223 @@
+package groupconsumer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// client is a consumer of the model. Like the Java client, it says each thing once, and everything again after an error.
+type client struct {
+	w            *world
+	id, instance string
+	classic      bool
+	topics       []string
+	pattern      string
+
+	epoch    int32
+	reads    map[partition]int // with the tenure
+	told     []partition
+	reported []partition
+	said     []string // the topics
+	repeat   bool
+}
+
+// stop is the end of a process, or of its membership.
+func (c *client) stop() {
+	clear(c.reads)
+	c.epoch, c.told, c.reported = 0, nil, nil
+}
+
+func (c *client) holds() []partition {
+	return sorted(slices.AppendSeq(slices.Clone(c.told), maps.Keys(c.reads)))
+}
+
+func (c *client) request() *wire.ConsumerGroupHeartbeatRequest {
+	q := beating(c.id, c.epoch)
+	all := c.epoch == 0 || c.repeat
+	if all {
+		q.InstanceID, q.RebalanceTimeoutMillis, q.SubscribedTopicRegex = nullable(c.instance), 3_000_000, &c.pattern
+	}
+	if all || !slices.Equal(c.said, c.topics) {
+		q.SubscribedTopicNames = c.topics
+	}
+	if all || !slices.Equal(c.reported, c.holds()) {
+		q.Topics = listed(c.holds())
+	}
+	return q
+}
+
+// beat sends a heartbeat, whose reply may be lost.
+func (c *client) beat(lost bool) error {
+	if c.classic {
+		return c.beatClassic(lost)
+	}
+	p, after, no := c.w.heartbeat(c.request())
+	c.said, c.reported, c.repeat = c.topics, c.holds(), lost || no != nil
+	switch {
+	case lost:
+	case no != nil:
+		return c.refused(no.Code)
+	case c.epoch == 0 && p.MemberEpoch <= c.w.settings.EpochFloor && planted != mutantNoFloor: // that mutant must show in a commit
+		return errors.New("a member joins below the floor")
+	default:
+		c.w.committed = max(c.w.committed, int(after))
+		if c.epoch = p.MemberEpoch; p.Assignment != nil {
+			c.told = assignmentOf(p)
+		}
+	}
+	return nil
+}
+
+func (c *client) refused(code kafka.ErrorCode) error {
+	switch code {
+	case kafka.ErrCoordinatorNotAvailable, kafka.ErrCoordinatorLoadInProgress, kafka.ErrUnreleasedInstanceID:
+	case kafka.ErrFencedMemberEpoch, kafka.ErrUnknownMemberID, kafka.ErrIllegalGeneration, kafka.ErrFencedInstanceID:
+		c.w.committed = len(c.w.batches)
+		c.stop()
+	default:
+		return fmt.Errorf("%s gets %w", c.id, code)
+	}
+	return nil
+}
+
+// classicMetadata is the subscription of a cooperative consumer.
+func classicMetadata(topics []string, owned []partition) []wire.JoinGroupRequestProtocol {
+	dst := bin.AppendCount(bin.AppendInt16(nil, 1), len(topics), false)
+	for _, topic := range topics {
+		dst = bin.AppendString(dst, topic, false)
+	}
+	dst = bin.AppendCount(bin.AppendNullableBytes(dst, nil, false), len(owned), false)
+	for _, p := range owned {
+		dst = appendNumberList(bin.AppendString(dst, nameOf(p.TopicID), false), []int32{int32(p.Partition)}, false)
+	}
+	return []wire.JoinGroupRequestProtocol{{Name: "cooperative-sticky", Metadata: dst}}
+}
+
+// beatClassic sends a Heartbeat, and JoinGroup and SyncGroup if they are due.
+func (c *client) beatClassic(lost bool) error {
+	w, code := c.w, kafka.ErrRebalanceInProgress
+	if c.epoch > 0 && !c.repeat && slices.Equal(c.said, c.topics) {
+		w.do(func(s *Step) {
+			code = w.g.ClassicHeartbeat(s, &wire.HeartbeatRequest{MemberID: c.id, Generation: c.epoch})
+		})
+	}
+	if code == kafka.ErrNone {
+		return nil
+	}
+	if code != kafka.ErrRebalanceInProgress {
+		return c.refused(code)
+	}
+	fresh := c.epoch == 0
+	if fresh {
+		c.id += "'"
+	}
+	m := ClassicMember{
+		ID: c.id, Instance: nullable(c.instance), Caller: ann, SessionTimeout: session, RebalanceTimeout: 3_000_000,
+		Protocols: classicMetadata(c.topics, c.holds()),
+	}
+	var generation int32
+	w.do(func(s *Step) { generation, code = w.g.Join(s, m, fresh) })
+	if c.repeat = true; lost {
+		return nil
+	}
+	if code != kafka.ErrNone {
+		return c.refused(code)
+	}
+	w.committed, c.epoch, c.said = len(w.batches), generation, c.topics
+	var synced *wire.SyncGroupResponse
+	w.do(func(s *Step) { synced, code = w.g.Sync(s, &wire.SyncGroupRequest{MemberID: c.id, Generation: c.epoch}) })
+	if code == kafka.ErrNone {
+		c.told, _ = readAssignment(synced.MemberAssignment, w.truth)
+		c.repeat = false
+	}
+	return nil
+}
+
+// follow makes the client read what it was told to.
+func (c *client) follow() error {
+	w := c.w
+	maps.DeleteFunc(c.reads, func(p partition, _ int) bool { return !has(c.told, p) })
+	for _, p := range c.told {
+		if nameOf(p.TopicID) == "t-secret" {
+			return fmt.Errorf("%s is given a topic that it may not describe", c.id)
+		}
+		if c.reads[p] != 0 {
+			continue
+		}
+		if slices.ContainsFunc(w.clients, func(other *client) bool { return other.reads[p] != 0 }) {
+			return errors.New("two clients read one partition")
+		}
+		w.tenures++
+		c.reads[p], w.latest[p] = w.tenures, w.tenures
+	}
+	return nil
+}
+
+// commit sends a commit that arrives at any time. It must not count once somebody has begun to read the partition anew.
+func (c *client) commit() error {
+	w, reads := c.w, sorted(slices.Collect(maps.Keys(c.reads)))
+	if len(reads) == 0 {
+		return nil
+	}
+	p := reads[w.random.IntN(len(reads))]
+	id, epoch, tenure := c.id, c.epoch, c.reads[p]
+	w.late = append(w.late, func() error {
+		if w.commit(id, epoch, p) == kafka.ErrNone && w.latest[p] > tenure {
+			return errors.New("an old commit takes the group back")
+		}
+		return nil
+	})
+	return nil
+}
+
+func (c *client) fetch() error {
+	if c.epoch == 0 || c.w.g.members[c.id] == nil {
+		return nil
+	}
+	if code := c.w.g.CheckFetch(&c.id, c.epoch); code != kafka.ErrNone {
+		return fmt.Errorf("a member is not told its offsets: %w", code)
+	}
+	return nil
+}
+
+func (c *client) resubscribe() error {
+	c.topics = [][]string{{"t-a"}, {"t-b"}, {"t-a", "t-b"}}[c.w.random.IntN(3)]
+	return nil
+}
+
+// leave ends the client's membership. A static one comes back under a new id.
+func (c *client) leave() error {
+	c.stop()
+	q := beating(c.id, epochLeave)
+	if c.classic {
+		c.w.do(func(s *Step) { _ = c.w.g.Leave(s, c.id, nil) }) // it is gone whatever the answer
+		return nil
+	}
+	if c.instance != "" {
+		q.MemberEpoch, q.InstanceID = epochStaticLeave, &c.instance
+		c.id += "'"
+	}
+	if _, after, no := c.w.heartbeat(q); no == nil {
+		c.w.committed = max(c.w.committed, int(after))
+	}
+	return nil
+}
+
+// joinLate delivers a copy of the client's first heartbeat. Its reply goes nowhere.
+func (c *client) joinLate() error {
+	if c.classic || c.epoch == 0 {
+		return nil
+	}
+	first := *c
+	first.epoch, first.reads, first.told = 0, nil, nil
+	if _, _, no := c.w.heartbeat(first.request()); no != nil && no.Code != kafka.ErrCoordinatorNotAvailable {
+		return no
+	}
+	return nil
+}

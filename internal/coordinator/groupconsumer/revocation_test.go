@@ -1,0 +1,82 @@
+package groupconsumer
+
+import (
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// slowMember sends every field with each report, and has not acknowledged the two partitions that it was given when b joins.
+type slowMember struct {
+	t           *testing.T
+	c           *shard
+	epoch       int32
+	first, told []partition
+	b           *prompt
+}
+
+func newSlowMember(t *testing.T) *slowMember {
+	a := &slowMember{t: t, c: newShard(topics{"t": 2})}
+	for len(a.told) < 2 {
+		a.reports(nil)
+	}
+	a.first, a.b = a.told, a.c.enter(t, joining("b", "t"))
+	for range 5 {
+		a.reports(nil)
+	}
+	return a
+}
+
+func (a *slowMember) reports(holds []partition) {
+	a.t.Helper()
+	q := joining("a", "t")
+	q.MemberEpoch, q.Topics = a.epoch, listed(holds)
+	p, _, no := a.c.heartbeat(q)
+	if no != nil {
+		a.t.Fatal(no)
+	}
+	a.epoch, a.told = p.MemberEpoch, assignmentOf(p)
+	a.c.pass(1000)
+	if a.b != nil {
+		a.c.send(a.t, a.b, beating("b", a.b.epoch))
+	}
+}
+
+func TestRelease_WaitsForAMemberThatIsOneAssignmentBehind(t *testing.T) {
+	a := newSlowMember(t)
+	a.reports(a.first)
+	if len(a.b.holds) > 0 {
+		t.Fatal("a partition has two owners")
+	}
+	if a.reports(a.told); len(a.b.holds) != 1 {
+		t.Fatalf("b has %v after the release", a.b.holds)
+	}
+}
+
+func TestRelease_OfWhatIsNeverAcknowledgedTakesASession(t *testing.T) {
+	a := newSlowMember(t)
+	for range session / 1000 {
+		a.reports(nil)
+	}
+	a.reports(a.first) // too late: it stays a member, and gains nothing
+	if len(a.b.holds) != 1 || len(a.told) != 1 || a.c.commit("a", a.epoch, a.b.holds[0]) != kafka.ErrStaleMemberEpoch {
+		t.Fatalf("a is told %v, and b has %v", a.told, a.b.holds)
+	}
+}
+
+// A new coordinator does not know the member's last report, so it cannot tell a release from a repetition.
+func TestRelease_WaitsAfterAFailOver(t *testing.T) {
+	a := newSlowMember(t)
+	a.c.reload(t)
+	a.c.pass(1000)
+	for range 3 {
+		a.reports(nil)
+	}
+	if len(a.b.holds) > 0 {
+		t.Fatal("a partition has two owners")
+	}
+	a.reports(a.first)
+	if a.reports(a.told); len(a.b.holds) != 1 {
+		t.Fatalf("b has %v after the release", a.b.holds)
+	}
+}

@@ -1,0 +1,17 @@
+package groupsvc
+
+import "holdfast/internal/coordinator/coordruntime"
+
+// Faults are planted on purpose, in builds made for proving that the rigs can
+// fail. The zero value plants none.
+type Faults struct {
+	coordruntime.Faults
+	// CleanMovesNothing lets the cleaner forget what only old segments say.
+	CleanMovesNothing bool
+	// CleanRaisesEarly lets it take the old segments away before the copies are
+	// committed.
+	CleanRaisesEarly bool
+}
+
+func (f Faults) cleanMovesNothing() bool { return f.Plants(f.CleanMovesNothing) }
+func (f Faults) cleanRaisesEarly() bool  { return f.Plants(f.CleanRaisesEarly) }

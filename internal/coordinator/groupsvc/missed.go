@@ -1,0 +1,85 @@
+package groupsvc
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/coordruntime"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// KeepsMissed reports whether the feature level allows storing gaps, the offset ranges that groups have missed.
+// Below that level, an older broker may have to load the log.
+func (c *Coordinator) KeepsMissed() bool { return c.o.Image().FeatureLevel() >= meta.LevelUnread }
+
+// NoteRemovals handles a TellRemovals request, in which a partition leader reports deleted offset ranges. It
+// returns one ticket for each entry of q.Coordinators. Each ticket's value is a kafka.ErrorCode.
+func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequest) []*Ticket {
+	removals, tickets := group.NewRemovals(q.Removals), make([]*Ticket, len(q.Coordinators))
+	for i, to := range q.Coordinators {
+		if !c.KeepsMissed() { // this broker's metadata is older than the sender's
+			tickets[i] = Refused(w, kafka.ErrCoordinatorLoadInProgress)
+			continue
+		}
+		tickets[i] = c.host.Shard(kafka.PartitionIndex(to.Partition)).CallWrite(w,
+			func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+				return m.NoteRemovals(now, id, removals, int(to.Heard))
+			})
+	}
+	return tickets
+}
+
+// NoteUnread records as missed the unread records after a committed offset that has already expired. It does
+// nothing if this broker does not coordinate the group any more.
+func (c *Coordinator) NoteUnread(r group.UnreadRange) {
+	if c.KeepsMissed() {
+		c.shardOf(r.Group).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteUnread(now, r) })
+	}
+}
+
+// EndExpiry deletes the committed offsets whose retention has ended, and records the unread records after each
+// offset as missed.
+func (c *Coordinator) EndExpiry(rests []group.UnreadRange) {
+	byGroup := map[string][]group.UnreadRange{}
+	for _, r := range rests {
+		byGroup[r.Group] = append(byGroup[r.Group], r)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
+		c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.EndExpiry(now, name, byGroup[name]) })
+	}
+}
+
+// AcceptMissed deletes the group's gaps (missed offset ranges) that an operator has acknowledged. The ticket's
+// value is a kafka.ErrorCode.
+func (c *Coordinator) AcceptMissed(w *purgatory.Waiter, name string, seen []wire.DeleteGroupsRequestAccepted) *Ticket {
+	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.AcceptMissed(now, id, name, seen)
+	})
+}
+
+// DescribeMissed works like Describe, and also returns the offset ranges that the group has missed.
+func (c *Coordinator) DescribeMissed(w *purgatory.Waiter, version int16, name string) *Ticket {
+	return coordruntime.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.DescribeGroupsResponseGroup] {
+		return m.DescribeMissed(version, name)
+	})
+}
+
+// Missed returns the number of missed offsets per group and topic, largest first, for the groups that are loaded on
+// this broker.
+func (c *Coordinator) Missed() (all []group.MissedTotal) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) { all = m.AppendMissed(all) })
+	}
+	slices.SortFunc(all, func(a, b group.MissedTotal) int {
+		return cmp.Or(cmp.Compare(b.Offsets, a.Offsets), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic))
+	})
+	return all
+}
+
+// MissedCount returns the total number of offsets that groups were found to have missed since this broker started.
+func (c *Coordinator) MissedCount() int64 { return c.missed.Load() }

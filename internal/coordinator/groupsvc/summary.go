@@ -1,0 +1,42 @@
+package groupsvc
+
+import (
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Summaries lists the groups that are coordinated here and loaded, with at most
+// so many positions in all; hidden is how many more there are.
+func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) {
+			part, more := m.Summaries(most)
+			for i := range part {
+				most -= len(part[i].Offsets)
+			}
+			all, hidden = append(all, part...), hidden+more
+		})
+	}
+	return all, hidden
+}
+
+// Pending lists the offsets of open transactions in the groups that are coordinated here and loaded, in no order.
+func (c *Coordinator) Pending() (all []group.PendingOffset) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) { all = m.AppendPending(all) })
+	}
+	return all
+}
+
+// Quiet lists the partitions that are coordinated here and loaded, and in which no group is
+// rebalancing.
+func (c *Coordinator) Quiet() (list []kafka.TopicPartition) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) {
+			if m.IsQuiet() {
+				list = append(list, kafka.TopicPartition{Topic: OffsetsTopic, Partition: s.Index()})
+			}
+		})
+	}
+	return list
+}

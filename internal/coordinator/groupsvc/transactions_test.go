@@ -1,0 +1,218 @@
+package groupsvc
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/coordruntime/runtimetest"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
+)
+
+// desk is a coordinator of the group g, which reads the topic t. Producer 7 has a transaction of version 2 in each epoch.
+type desk struct {
+	*Coordinator
+	b    *runtimetest.Broker
+	mark func(w *purgatory.Waiter, m producer.Marker) *Ticket
+	// admitted is the claim that a commit is checked with.
+	admitted func(claim producer.Verification) producer.Verification
+}
+
+func newDesk(t *testing.T) *desk {
+	c, b := stepped(t)
+	one := []kafka.BrokerID{1}
+	b.Apply(&meta.TopicRecord{ID: kafka.TopicID{1}, Name: "t"}, &meta.PartitionRecord{TopicID: kafka.TopicID{1}, Replicas: one, ISR: one,
+		Directories: make([]kafka.DirectoryID, 1), Leader: 1, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1})
+	return &desk{Coordinator: c, b: b, admitted: func(claim producer.Verification) producer.Verification { return claim },
+		mark: func(w *purgatory.Waiter, m producer.Marker) *Ticket { return c.WriteMarker(w, 0, m) }}
+}
+
+func nobody() *purgatory.Waiter { return purgatory.New(1, func() {}) }
+
+func txnOf(epoch kafka.ProducerEpoch) producer.Txn {
+	return producer.Txn{Producer: 7, Epoch: epoch, Number: int64(epoch), Version: 2}
+}
+
+func offsetAt(at int64) *wire.OffsetCommitRequest {
+	q := wire.NewOffsetCommitRequest()
+	q.Group, q.Generation = "g", -1
+	q.Topics = []wire.OffsetCommitRequestTopic{{Topic: "t", TopicID: [16]byte{1},
+		Partitions: []wire.OffsetCommitRequestTopicPartition{{Offset: at}}}}
+	return &q
+}
+
+// verified is a commit up to where the transaction's coordinator has said yes. What it returns does the rest.
+func (d *desk) verified(epoch kafka.ProducerEpoch) func(at int64) *Ticket {
+	by := effect.Producer{ID: 7, Epoch: epoch}
+	j, _ := d.BeginTransactional("g", "id", by) // a refusal shows in the ticket
+	j.Claim.Txn = txnOf(epoch)
+	return func(at int64) *Ticket {
+		j.Claim = d.admitted(j.Claim)
+		return j.Commit(nobody(), group.TxnCommitRequest{Producer: by,
+			CommitRequest: group.CommitRequest{OffsetCommitRequest: offsetAt(at), Version: 5}})
+	}
+}
+
+func (d *desk) finish(epoch kafka.ProducerEpoch, commit bool) *Ticket {
+	return d.mark(nobody(), producer.Marker{Txn: txnOf(epoch), MarkerEpoch: epoch + 1, Commit: commit, LeaderEpoch: d.shardOf("g").Epoch()})
+}
+
+// outcome lets everything be committed first.
+func (d *desk) outcome(t *Ticket) Outcome {
+	d.b.Commit(0)
+	d.steps()
+	if o, ok := t.Outcome(); ok {
+		return o
+	}
+	return Outcome{Code: kafka.ErrRequestTimedOut}
+}
+
+func (d *desk) stable() string {
+	o := d.outcome(d.Fetch(nobody(), "", wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
+		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}}, true, true))
+	if o.Code != kafka.ErrNone {
+		return o.Code.Error()
+	}
+	p := o.Value.(wire.OffsetFetchResponseGroup).Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		return kafka.ErrorCode(p.ErrorCode).Error()
+	}
+	return fmt.Sprint(p.Offset)
+}
+
+func (d *desk) failOver() {
+	d.b.Lead(0, d.shardOf("g").Epoch()+1, 2)
+	d.Reconciled()
+	d.b.Commit(0)
+	d.steps()
+}
+
+// checkTransactions has a producer commit, abort, and come late, with new coordinators in between.
+func (d *desk) checkTransactions() (err error) {
+	want := func(what string, got, want any) {
+		if err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
+			err = fmt.Errorf("%s: %v, want %v", what, got, want)
+		}
+	}
+	d.verified(1)(10)
+	want("a second commit in one transaction", d.outcome(d.verified(1)(11)).Code, kafka.ErrNone)
+	want("before the marker", d.stable(), kafka.ErrUnstableOffsetCommit)
+	d.failOver()
+	want("before the marker, at the next coordinator", d.stable(), kafka.ErrUnstableOffsetCommit)
+	marked := d.finish(1, true)
+	synctest.Wait()
+	d.steps()
+	_, early := marked.Outcome()
+	want("an answer while only the leader has the marker", early, false)
+	want("the marker", d.outcome(marked).Code, kafka.ErrNone)
+	want("after the commit", d.stable(), 11)
+
+	late := d.verified(2)
+	d.verified(2)(20)
+	want("the first marker again", d.outcome(d.finish(1, true)).Code, kafka.ErrNone)
+	want("the abort", d.outcome(d.finish(2, false)).Code, kafka.ErrNone)
+	s := d.shardOf("g")
+	want("a commit that its marker has overtaken", d.outcome(late(21)).Code, kafka.ErrInvalidProducerEpoch)
+	want("the groups are still there", s.Active(), true)
+	want("after the abort", d.stable(), 11)
+	d.failOver()
+	want("after the abort, at the next coordinator", d.stable(), 11)
+	return err
+}
+
+func TestTransactions_EndWithTheirMarkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if err := newDesk(t).checkTransactions(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// TestResolve_EndsPendingOffsets: only those of a transaction in doubt.
+func TestResolve_EndsPendingOffsets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		d.outcome(d.verified(1)(10))
+		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrInvalidTxnState || len(d.Pending()) != 1 {
+			t.Fatalf("without a doubt: %v, and pending are %+v", o.Code, d.Pending())
+		}
+		d.b.Partitions[0].Transactions().MarkInDoubt(7, 0, "no coordinator knows it")
+		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrNone || d.stable() != "10" {
+			t.Errorf("in doubt: %v, and the group is at %s", o.Code, d.stable())
+		}
+	})
+}
+
+var deskMutants = map[string]func(d *desk){
+	"markers go past the shard": func(d *desk) {
+		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
+			s := d.shardOf("g")
+			return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
+				ending := s.Partition().Transactions().End(m, w)
+				return ending.Receipt, ending.Code
+			}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+				return m.EndTransaction(now, id, group.Marker{})
+			})
+		}
+	},
+	"a marker is answered when it is appended": func(d *desk) {
+		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
+			d.WriteMarker(nobody(), 0, m)
+			return Refused(w, kafka.ErrNone)
+		}
+	},
+	"a commit that was verified once is admitted": func(d *desk) {
+		d.admitted = func(claim producer.Verification) producer.Verification {
+			if d.b.Partitions[0].Transactions().Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
+				claim.Txn = txnOf(100)
+			}
+			return claim
+		}
+	},
+}
+
+func TestTransactions_MutantsAreRefuted(t *testing.T) {
+	for name, mutate := range deskMutants {
+		synctest.Test(t, func(t *testing.T) {
+			d := newDesk(t)
+			mutate(d)
+			if err := d.checkTransactions(); err == nil {
+				t.Errorf("mutant %q was not refuted", name)
+			} else {
+				t.Logf("mutant %q: %v", name, err)
+			}
+		})
+	}
+}
+
+// TestClean_MeetsNoTransaction: the feature level rises past compaction to transactions while a pass is under way.
+func TestClean_MeetsNoTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDesk(t)
+		d.outcome(d.Commit(nobody(), 9, offsetAt(5)))
+		s := d.shardOf("g")
+		pass := cleaning{s: s, part: s.Partition(), log: d.o.Log, compacts: d.compacts}
+		if !pass.begin(1) {
+			t.Fatal("no pass is due")
+		}
+		keys, err := pass.newestOf(t.Context(), 0, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.outcome(d.verified(1)(10))
+		if _, err := pass.move(t.Context(), 0, 1, keys); !errors.Is(err, errCompacted) {
+			t.Errorf("the pass goes on without the offset that a pending one may replace: %v", err)
+		}
+		if _, err := pass.newestOf(t.Context(), 0, 2); !errors.Is(err, errCompacted) {
+			t.Errorf("a pending offset counts as the newest of its key: %v", err)
+		}
+	})
+}

@@ -1,0 +1,206 @@
+package txnsvc
+
+// Goal: no transaction waits for an unrelated one, although connections between brokers answer in order.
+//
+// Method: two brokers under a fake clock. Each coordinates producers whose partitions the other one leads, so that markers and
+// verifications go both ways. A seed draws how late each request is. In some worlds one partition's follower is silent.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/coordinator/coordruntime/runtimetest"
+	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
+)
+
+const (
+	// round is how long followers take for a commit.
+	round = 5 * time.Millisecond
+	// pairProducers is how many producers there are. Each has the partition of its number.
+	pairProducers = 4
+)
+
+var pairTopic = kafka.TopicID{1}
+
+// wiring is what the brokers do wrong, if anything.
+type wiring struct {
+	oneConnection bool // for every purpose
+	patientLeader bool // it answers when the markers are committed, however long that takes
+}
+
+type connection struct {
+	to      *office
+	purpose peer.Purpose
+}
+
+type pair struct {
+	wiring
+	ctx     context.Context
+	offices [2]*office
+	data    *runtimetest.Broker
+	group   sync.WaitGroup
+
+	mu struct {
+		sync.Mutex
+		dice    *rand.Rand
+		turns   map[connection]chan struct{}
+		slowest [pairProducers]time.Duration // of the transactions of each producer
+	}
+}
+
+// newPair makes two brokers, each of which takes the other one for broker 1, the leader of everything.
+func newPair(ctx context.Context, t *testing.T, seed uint64, w wiring) *pair {
+	p := &pair{wiring: w, ctx: ctx, offices: [2]*office{newOffice(t), newOffice(t)}, data: runtimetest.New(t, "t", pairProducers)}
+	p.mu.dice, p.mu.turns = rand.New(rand.NewPCG(seed, 3)), map[connection]chan struct{}{}
+	records, one := []meta.Record{&meta.TopicRecord{ID: pairTopic, Name: "t"}}, []kafka.BrokerID{1}
+	for i := range kafka.PartitionIndex(pairProducers) {
+		records = append(records, &meta.PartitionRecord{TopicID: pairTopic, Index: i, Replicas: one, ISR: one, Leader: 1, LeaderEpoch: 1,
+			Directories: make([]kafka.DirectoryID, 1), MinISR: 1, LowestMinISR: 1, TargetReplicas: 1})
+	}
+	for i, o := range p.offices {
+		o.broker.Apply(records...)
+		o.o.Self, o.o.Flush, o.leader = 2, func() {}, leader{o: &o.o, partitions: p.data} // each round begins a flush
+		o.o.Send = func(ctx context.Context, _ kafka.BrokerID, purpose peer.Purpose, q, out wire.Message) error {
+			return p.send(ctx, connection{p.offices[1-i], purpose}, q.(wire.Request), out)
+		}
+		o.group.Go(func() { o.sender.run(ctx) })
+	}
+	return p
+}
+
+// send lets a request take its turn on a connection. It stays there when its sender gives up.
+func (p *pair) send(ctx context.Context, c connection, q wire.Request, out wire.Message) error {
+	if p.oneConnection {
+		c.purpose = peer.Marker
+	}
+	p.mu.Lock()
+	if p.mu.turns[c] == nil {
+		p.mu.turns[c] = make(chan struct{}, 1)
+	}
+	turn, late := p.mu.turns[c], time.Duration(p.mu.dice.Int64N(int64(round)))
+	p.mu.Unlock()
+	answered := make(chan wire.Message, 1)
+	p.group.Go(func() {
+		time.Sleep(late)
+		turn <- struct{}{}
+		answered <- p.answer(c.to, q)
+		<-turn
+	})
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case answer := <-answered:
+		switch out := out.(type) {
+		case *wire.WriteMarkersResponse:
+			*out = *answer.(*wire.WriteMarkersResponse)
+		case *wire.VerifyTransactionResponse:
+			*out = *answer.(*wire.VerifyTransactionResponse)
+		}
+		return nil
+	}
+}
+
+func (p *pair) answer(o *office, q wire.Request) wire.Message {
+	for {
+		answer := o.Handle(p.ctx, q)
+		markers, _ := answer.(*wire.WriteMarkersResponse)
+		if !p.patientLeader || markers == nil || !slices.Contains(markers.Codes, int16(kafka.ErrRequestTimedOut)) || p.ctx.Err() != nil {
+			return answer
+		}
+	}
+}
+
+// produce commits one transaction of version 2 after the other, until the world ends.
+func (p *pair) produce(n int) error {
+	id, coordinator, leader := fmt.Sprint("id", n), p.offices[n%2], p.offices[1-n%2]
+	draw := func(context.Context) (kafka.ProducerID, error) { return kafka.ProducerID(n), nil }
+	first := &wire.InitProducerIDRequest{TransactionalID: &id, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}
+	_, code := coordinator.InitProducerID(txn.Client{Version: 5}, first).Wait(p.ctx, draw)
+	claim := Claim{Partition: kafka.TopicIDPartition{TopicID: pairTopic, Partition: kafka.PartitionIndex(n)}, LeaderEpoch: 1,
+		ProducerID: kafka.ProducerID(n)}
+	for ; code == kafka.ErrNone && p.ctx.Err() == nil; claim.ProducerEpoch++ {
+		began := time.Now()
+		for code = kafka.ErrConcurrentTransactions; code == kafka.ErrConcurrentTransactions && p.ctx.Err() == nil; {
+			code = leader.Verify(p.ctx, id, true, []Claim{claim})[0].Code
+		}
+		if code == kafka.ErrNone {
+			q := &wire.EndTxnRequest{TransactionalID: id, ProducerID: int64(n), ProducerEpoch: int16(claim.ProducerEpoch), Commit: true}
+			_, code = coordinator.EndTxn(txn.Client{Version: 5}, q).Wait(p.ctx, draw)
+		}
+		p.mu.Lock()
+		p.mu.slowest[n] = max(p.mu.slowest[n], time.Since(began))
+		p.mu.Unlock()
+	}
+	if p.ctx.Err() != nil {
+		return nil
+	}
+	return fmt.Errorf("producer %d gets %w", n, code)
+}
+
+// slowestOfPair is the longest transaction of a world. The first silent producers have a silent follower, and do not count.
+func slowestOfPair(t *testing.T, seed uint64, w wiring, silent int) (slowest time.Duration) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		p := newPair(ctx, t, seed, w)
+		var errs [pairProducers]error
+		for n := range pairProducers {
+			p.group.Go(func() { errs[n] = p.produce(n) })
+		}
+		for range 7 * handlerTimeout / round {
+			time.Sleep(round)
+			for n := silent; n < pairProducers; n++ {
+				p.data.Commit(kafka.PartitionIndex(n))
+			}
+			p.offices[0].settle()
+			p.offices[1].settle()
+		}
+		cancel()
+		p.offices[0].group.Wait()
+		p.offices[1].group.Wait()
+		p.group.Wait()
+		if err := errors.Join(errs[:]...); err != nil {
+			t.Fatal(err)
+		}
+		slowest = slices.Max(p.mu.slowest[silent:])
+	})
+	return slowest
+}
+
+func TestConnections_Model(t *testing.T) {
+	for _, c := range []struct {
+		silent int
+		limit  time.Duration
+		mutant wiring
+	}{
+		// Nobody has to wait for a "not yet".
+		{0, handlerTimeout, wiring{oneConnection: true}},
+		// A transaction may meet the first attempt of the other one's marker, and that of its next verification.
+		{1, 4 * handlerTimeout, wiring{patientLeader: true}},
+	} {
+		for seed := range sizetest.Pick[uint64](1, 100) {
+			if slowest := slowestOfPair(t, seed, wiring{}, c.silent); slowest >= c.limit {
+				t.Errorf("seed %d, %d silent: a transaction takes %s", seed, c.silent, slowest)
+			}
+		}
+		var slowest time.Duration
+		for seed := uint64(0); seed < 50 && slowest < c.limit; seed++ {
+			slowest = slowestOfPair(t, seed, c.mutant, c.silent)
+		}
+		if slowest < c.limit {
+			t.Errorf("mutant %+v was not refuted", c.mutant)
+		}
+		t.Logf("mutant %+v: a transaction takes %s", c.mutant, slowest)
+	}
+}

@@ -1,0 +1,390 @@
+package archivestore_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+	"holdfast/tests/harness/sizetest"
+)
+
+// The model is two clusters on one store. The second is a clone of the first's machines or is recovered from them, and either may
+// be lost. Their errands (model_errands_test.go) take turns at every call of the store and every command, and some stand still for
+// long, as a deposed controller does. model_judge_test.go says what may be deleted.
+
+var walks = flag.Uint64("walks", sizetest.Pick[uint64](100, 3000), "walks of TestModel")
+
+const archiveID = "00000000000000a1"
+
+var ctx = context.Background()
+
+// mutant is a rule that is broken on purpose.
+type mutant string
+
+const (
+	sameNames      mutant = "names have no random digits"
+	reuseFailed    mutant = "a later version takes the chunk of a failed attempt"
+	numberLate     mutant = "a point gets its number after its manifests"
+	ownTime        mutant = "a point is kept from its own time on"
+	ignoreRestores mutant = "a point expires under a restore"
+	chunksFirst    mutant = "chunks go before their point"
+	sweepUnnamed   mutant = "what no manifest names is deleted"
+	sweepUnread    mutant = "a point that cannot be read has nothing"
+	emptyAtOnce    mutant = "a purged topic is emptied at once"
+	retireEarly    mutant = "the point under way is taken not to have a purged topic"
+	drillOwns      mutant = "a recovered cluster stays the owner"
+	confirmBlindly mutant = "no listing after a point is stored"
+	expireBlindly  mutant = "no listing before points expire"
+	leaveInSilence mutant = "no conflict object"
+	sweepAtClaim   mutant = "sweeps go on after a claim"
+	forgetPending  mutant = "a point that is not in the store yet is forgotten"
+	tidyAtOnce     mutant = "leftovers go before the next point"
+	tidyOffered    mutant = "a manifest that got no answer is a leftover"
+	tidyDraft      mutant = "an upload that waits for another try is a leftover"
+	tidyDeposed    mutant = "a deposed leader finds leftovers"
+)
+
+func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
+	seen := map[string]int{}
+	for seed := range *walks {
+		m := walk(seed, "", nil)
+		if m.finding != "" {
+			t.Fatalf("seed %d: %s", seed, walk(seed, "", t.Logf).finding)
+		}
+		for what, n := range m.counts {
+			seen[what] += n
+		}
+	}
+	t.Log(seen)
+	for _, what := range []string{"clone", "drill", "lost", "conflict", "displaced", "claimed", "late put", "expired", "restore",
+		"emptied", "deleted with two clusters", "late offer", "resumed", "tidied", "swept beside an expired point"} {
+		if seen[what] == 0 {
+			t.Errorf("no walk has %q", what)
+		}
+	}
+}
+
+// TestModel_RefutesMutants begins each search at the seed that has refuted the mutant last.
+func TestModel_RefutesMutants(t *testing.T) {
+	for _, x := range []struct {
+		mutant
+		shows string
+		from  uint64
+	}{
+		{sameNames, "KEPT", 42},
+		{reuseFailed, "KEPT", 71},
+		{numberLate, "KEPT", 187},
+		{ownTime, "KEPT", 1},
+		{ignoreRestores, "KEPT", 5},
+		{chunksFirst, "LISTED", 570},
+		{sweepUnnamed, "BROKEN", 98},
+		{sweepUnread, "KEPT", 67},
+		{emptyAtOnce, "KEPT", 1},
+		{drillOwns, "KEPT", 30},
+		{expireBlindly, "KEPT", 35},
+		{leaveInSilence, "KEPT", 23},
+		{forgetPending, "ALONE", 7},
+	} {
+		t.Run(string(x.mutant), func(t *testing.T) {
+			for seed := x.from; seed < x.from+1000; seed++ {
+				if m := walk(seed, x.mutant, nil); strings.HasPrefix(m.finding, x.shows) {
+					t.Logf("seed %d: %s", seed, m.finding)
+					return
+				}
+			}
+			t.Error("it is not refuted")
+		})
+	}
+}
+
+type model struct {
+	r        *rand.Rand
+	mutant   mutant
+	now      int64
+	objects  map[string]string
+	late     []func() // puts and offers that have failed, and are still to arrive
+	clusters []*cluster
+	errands  []*errand
+	isCalm   bool // the store does not fail
+	judge
+
+	counts  map[string]int
+	begun   int                  // errands
+	tell    func(string, ...any) // nil: nobody wants a trace
+	finding string
+}
+
+func (m *model) note(format string, args ...any) {
+	if m.tell != nil {
+		m.tell(format, args...)
+	}
+}
+
+func (m *model) find(format string, args ...any) {
+	if m.finding == "" {
+		m.finding = fmt.Sprintf(format, args...)
+	}
+}
+
+func (m *model) chance(n int) bool { return m.r.IntN(n) == 0 }
+
+// errand is something that a cluster does, step by step. It is that cluster's way to the store, too.
+type errand struct {
+	*model
+	*cluster
+	name   string
+	mishap mishap
+	speed  int // one of so many turns is taken
+	resume func() (struct{}, bool)
+	stop   func()
+	yield  func(struct{}) bool
+}
+
+type stopped struct{}
+
+func (m *model) begin(c *cluster, name string, do func(*errand)) *errand {
+	m.begun++
+	e := &errand{model: m, cluster: c, name: fmt.Sprintf("%s %s %d", c.name, name, m.begun), speed: []int{1, 1, 1, 1, 4, 30}[m.r.IntN(6)]}
+	e.resume, e.stop = iter.Pull(func(yield func(struct{}) bool) {
+		defer func() {
+			if what := recover(); what != nil && what != (stopped{}) {
+				panic(what)
+			}
+		}()
+		e.yield = yield
+		do(e)
+	})
+	return e
+}
+
+// pause lets anything else happen.
+func (e *errand) pause() {
+	if !e.yield(struct{}{}) {
+		panic(stopped{})
+	}
+}
+
+func (e *errand) finish() {
+	for more := true; more; {
+		_, more = e.resume()
+	}
+}
+
+func (m *model) do(c *cluster, name string, do func(*errand)) { m.begin(c, name, do).finish() }
+
+func newModel(seed uint64, x mutant, tell func(string, ...any)) *model {
+	m := &model{r: rand.New(rand.NewPCG(seed, 55)), mutant: x, now: 1000, objects: map[string]string{}, judge: newJudge(),
+		counts: map[string]int{}, isCalm: true, tell: tell}
+	m.clusters = []*cluster{newCluster(m)}
+	m.do(m.clusters[0], "init", (*errand).claim)
+	return m
+}
+
+func walk(seed uint64, x mutant, tell func(string, ...any)) *model {
+	m := newModel(seed, x, tell)
+	m.isCalm = false
+	forkAt := m.r.IntN(500)
+	for step := 0; step < 600 && m.finding == ""; step++ {
+		if step == forkAt {
+			m.fork(m.chance(3))
+		}
+		m.step()
+	}
+	for _, e := range m.errands {
+		e.stop()
+	}
+	if m.finding == "" {
+		m.settle()
+	}
+	return m
+}
+
+var usual = []struct {
+	name string
+	do   func(*errand)
+}{{"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"makes a point", (*errand).point},
+	{"makes a point", (*errand).point}, {"expires", (*errand).expire}, {"expires", (*errand).expire}, {"sweeps", (*errand).sweep},
+	{"sweeps", (*errand).sweep}, {"retires", (*errand).retire}, {"tidies", (*errand).tidy}}
+
+func (m *model) step() {
+	c := m.clusters[m.r.IntN(len(m.clusters))]
+	switch draw := m.r.IntN(200); {
+	case draw < 12:
+		m.now++
+	case draw < 14 && len(m.late) > 0:
+		m.late[0]()
+		m.late = m.late[1:]
+	case c.isLost:
+	case draw == 14 && len(m.clusters) == 2 && m.chance(4) && !m.clusters[0].isLost && !m.clusters[1].isLost:
+		m.lose(c)
+	case draw == 15 && len(m.clusters) == 2, draw < 19 && !c.image.Archive().IsOwned():
+		m.errands = append(m.errands, m.begin(c, "claims", (*errand).claim))
+	case draw >= 197:
+		m.do(c, "restores", (*errand).restore)
+	case draw == 20 || draw == 21:
+		m.do(c, "purges", (*errand).purge)
+	case draw == 22 || draw == 23:
+		m.do(c, "elects", (*errand).elect)
+	case draw < 100 && len(m.errands) < 6:
+		x := usual[m.r.IntN(len(usual))]
+		m.errands = append(m.errands, m.begin(c, x.name, x.do))
+	case len(m.errands) > 0:
+		i := m.r.IntN(len(m.errands))
+		for e, steps := m.errands[i], 1+m.r.IntN(8); steps > 0 && m.chance(e.speed); steps-- {
+			if _, more := e.resume(); !more {
+				m.errands = slices.Delete(m.errands, i, i+1)
+				break
+			}
+		}
+	}
+}
+
+func (m *model) lose(c *cluster) {
+	m.note("%s is lost", c.name)
+	m.counts["lost"]++
+	c.isLost = true
+	m.errands = slices.DeleteFunc(m.errands, func(e *errand) bool {
+		if e.cluster == c {
+			e.stop()
+		}
+		return e.cluster == c
+	})
+}
+
+// settle leaves one cluster in peace. Then the store has nothing but what its last ones need.
+func (m *model) settle() {
+	m.isCalm = true
+	for _, put := range m.late {
+		put()
+	}
+	left := slices.DeleteFunc(slices.Clone(m.clusters), func(c *cluster) bool { return c.isLost })
+	c := left[m.r.IntN(len(left))]
+	m.do(c, "ends its restore", func(e *errand) { e.endRestore() })
+	if m.do(c, "looks", func(e *errand) { e.owns() }); !c.image.Archive().IsOwned() {
+		m.do(c, "claims", (*errand).claim)
+	}
+	for _, t := range c.image.Topics() {
+		for m.hasNewerThanManifest(c, partitionOf(t)) { // what an attempt has left, or the other cluster, goes when its version is passed
+			m.do(c, "uploads", func(e *errand) { e.uploadOf(t, true) })
+		}
+	}
+	for range 3 {
+		m.do(c, "makes a point", (*errand).point)
+		m.now += 10
+		m.do(c, "expires", (*errand).expire)
+		m.do(c, "retires", (*errand).retire)
+	}
+	m.do(c, "sweeps", (*errand).sweep)
+	points := c.image.Points()
+	for _, name := range slices.Sorted(maps.Keys(m.objects)) {
+		_, isNeeded := m.points[points[len(points)-1].ID].needs[name]
+		if !isNeeded && !strings.HasSuffix(name, archive.KindClaim) && !strings.HasSuffix(name, archive.KindConflict) &&
+			!strings.HasSuffix(name, objects.Marker) {
+			m.find("GARBAGE: %s stays", name)
+		}
+	}
+	for r := range c.image.Retired() {
+		m.find("GARBAGE: topic %s stays retired", r.ID)
+	}
+}
+
+func (m *model) hasNewerThanManifest(c *cluster, id kafka.TopicIDPartition) bool {
+	for path := range m.objects {
+		version, isOne := archive.VersionOf(strings.TrimPrefix(path, archiveID+"/"+archive.Dir(id)+"/"))
+		if isOne && version >= c.image.Archive().NextVersion(c.image.Manifest(id)) {
+			return true
+		}
+	}
+	return false
+}
+
+var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")
+
+func (e *errand) fails(oneIn int) bool { return !e.isCalm && e.chance(oneIn) }
+
+func (e *errand) store() archivestore.Archive { return archivestore.Archive{Store: e, ID: archiveID} }
+
+func (e *errand) Put(_ context.Context, name string, content []byte) error {
+	e.pause()
+	put := func() {
+		e.note("%s: puts %s", e.name, name)
+		e.objects[name] = string(content)
+		e.overwritten(name)
+	}
+	switch {
+	case e.fails(30):
+		return errStore
+	case e.fails(20):
+		e.counts["late put"]++
+		e.late = append(e.late, put)
+		return errStore
+	}
+	if put(); e.fails(20) {
+		return errStore
+	}
+	return nil
+}
+
+func (e *errand) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
+	e.pause()
+	content, has := e.objects[name]
+	switch {
+	case e.fails(60):
+		return nil, errStore
+	case !has:
+		return nil, objects.Errorf(objects.Missing, "%s is missing", name)
+	}
+	content = content[min(int(from), len(content)):]
+	return []byte(content[:min(most, len(content))]), nil
+}
+
+func (e *errand) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
+	if e.pause(); e.fails(60) {
+		return nil, errStore
+	}
+	e.note("%s: lists %s", e.name, dir)
+	for name := range e.objects {
+		if rest, is := strings.CutPrefix(name, dir+"/"); is {
+			first, _, isDir := strings.Cut(rest, "/")
+			list = append(list, objects.Entry{Name: first, IsDir: isDir, Size: int64(len(e.objects[dir+"/"+first]))})
+		}
+	}
+	slices.SortFunc(list, func(x, y objects.Entry) int { return strings.Compare(x.Name, y.Name) })
+	return slices.Compact(list), nil
+}
+
+func (e *errand) Delete(_ context.Context, allowed permit.Objects, name string) error {
+	if e.pause(); e.fails(60) {
+		return errStore
+	}
+	if err := allowed.Allow(name); err != nil {
+		e.find("%s: %v", name, err)
+	}
+	e.note("%s: deletes %s", e.name, name)
+	if len(e.clusters) == 2 && !e.isCalm {
+		e.counts["deleted with two clusters"]++
+	}
+	e.deleted(name)
+	delete(e.objects, name)
+	return nil
+}
+
+func (e *errand) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.DeleteEach(ctx, e, allowed, names)
+}
+
+func pointPath(id meta.PointID, kind string) string {
+	return archiveID + "/" + archive.PointName(id, kind)
+}

@@ -1,0 +1,233 @@
+package archivestore_test
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+	"holdfast/tests/harness/sizetest"
+)
+
+// madeUp is a store in which all partitions have the same objects, so that 40 million need not exist. Each partition has got a chunk
+// for each point. It only counts deletions, and counts requests as S3 does.
+type madeUp struct {
+	*sample
+	partitions  int
+	directory   []objects.Entry
+	manifests   []archive.Partition // of each point
+	points      []meta.PointID
+	calls, size atomic.Int64
+}
+
+func newMadeUp(t *testing.T, partitions, points int) *madeUp {
+	s := &madeUp{sample: &sample{shelf: shelf{}}, partitions: partitions}
+	s.Archive, s.partition.TopicID = archivestore.Archive{Store: s, ID: archiveID}, kafka.TopicID{1}
+	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
+	var l archive.ChunkList
+	for n := range int64(points) {
+		version := meta.VersionsPerGeneration + n + 1
+		keep := func(kind string, content []byte) string {
+			name := archive.Name(version, 1, kind)
+			s.shelf[s.path(name)] = content
+			s.directory = append(s.directory, objects.Entry{Name: name, Size: int64(len(content))})
+			return name
+		}
+		chunk := s.chunk(t, l.End())
+		chunk.Name = keep(archive.KindChunk, s.shelf[s.path(chunk.Name)])
+		if l.Chunks = append(l.Chunks, chunk); len(l.Chunks) == archive.PageChunks {
+			page := archive.ChunkList{Start: l.Chunks[0].From, Chunks: l.Chunks}
+			content, o := page.Encode()
+			o.Name = keep(archive.KindPage, content)
+			l.Pages, l.Chunks = append(l.Pages, archive.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()}), nil
+		}
+		content, o := l.Encode()
+		o.Name = keep(archive.KindManifest, content)
+		s.manifests = append(s.manifests, archive.Partition{To: l.End(), Bytes: l.Bytes(), Version: version, Manifest: o})
+		s.points = append(s.points, meta.PointID{Generation: 1, Number: n + 1, Random: 1})
+	}
+	return s
+}
+
+func (s *madeUp) Put(ctx context.Context, name string, content []byte) error {
+	s.calls.Add(1)
+	s.size.Add(int64(len(content)))
+	return s.shelf.Put(ctx, name, content)
+}
+
+func (s *madeUp) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	if strings.Count(name, "/") == 3 {
+		name = s.path(path.Base(name))
+	}
+	content, err := s.shelf.Get(ctx, name, from, most)
+	s.calls.Add(1)
+	s.size.Add(int64(len(content)))
+	return content, err
+}
+
+func (s *madeUp) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
+	if path.Base(dir) != archive.PointsDir {
+		list = slices.Clone(s.directory)
+	}
+	for i := 0; i < len(s.points) && path.Base(dir) == archive.PointsDir; i++ {
+		list = append(list, objects.Entry{Name: path.Base(archive.PointName(s.points[i], archive.KindPoint))})
+	}
+	s.calls.Add(int64(1 + len(list)/objects.BatchMax))
+	s.size.Add(int64(len(list) * len(list[0].Name)))
+	return list, nil
+}
+
+func (s *madeUp) Delete(context.Context, permit.Objects, string) error { return nil }
+
+func (s *madeUp) DeleteAll(_ context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.InBatches(allowed, names, func(batch []string) (int, error) {
+		s.calls.Add(1)
+		return len(batch), nil
+	})
+}
+
+func (s *madeUp) each(do func(id kafka.TopicIDPartition)) {
+	for i := range s.partitions {
+		do(kafka.TopicIDPartition{TopicID: s.partition.TopicID, Partition: kafka.PartitionIndex(i)})
+	}
+}
+
+func (s *madeUp) putPoint(t *testing.T, n int) {
+	topic := archive.Topic{ID: archive.TopicID(s.partition.TopicID), Name: "orders"}
+	topic.Partitions = slices.Repeat(s.manifests[n:n+1], s.partitions)
+	must(t, s.PutPoint(ctx, s.points[n], &archive.Point{Body: archive.Body{Topics: []archive.Topic{topic}}}))
+}
+
+// point is what the controller and the readers do for the newest one. The uploads are left out: each reads and writes one manifest.
+func (s *madeUp) point(t *testing.T) {
+	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]archive.Object{}, []archivecall.ReadTask{}
+	s.each(func(id kafka.TopicIDPartition) {
+		manifests[id] = s.manifests[newest].Manifest
+		jobs = append(jobs, archivecall.ReadTask{ID: id, Manifest: manifests[id], Baseline: s.manifests[newest-1].Manifest})
+	})
+	_, err := s.Inventory(ctx)
+	must(t, err)
+	damaged, err := s.CheckManifests(ctx, manifests)
+	must(t, err)
+	s.putPoint(t, newest)
+	for _, o := range s.ReadBack(ctx, jobs, func() bool { return true }) {
+		if !o.Done || len(o.Damaged)+len(damaged) > 0 {
+			t.Fatal(o, damaged)
+		}
+	}
+}
+
+// sweep is the audit, and the deletion of what a third of the points had, as after a day.
+func (s *madeUp) sweep(t *testing.T) {
+	oldest, newest := len(s.points)/3, s.manifests[len(s.points)-1]
+	s.putPoint(t, oldest)
+	roll, err := s.Inventory(ctx)
+	must(t, err)
+	kept, err := s.ReadRetained(ctx, roll, s.points[oldest], nil)
+	must(t, err)
+	confirmed, err := permit.Confirm(1000, 0, 0)
+	must(t, err)
+	sweep := archivestore.Sweep{Archive: s.Archive, Of: &meta.Archive{Generation: 1, Horizon: s.points[oldest].Number}, Confirmed: confirmed}
+	s.each(func(id kafka.TopicIDPartition) {
+		present := &meta.Manifest{ID: id, Version: newest.Version, Random: 1, Size: newest.Manifest.Size, Sum: newest.Manifest.Sum}
+		if damaged, err := s.Audit(ctx, present); err != nil || len(damaged) > 0 {
+			t.Fatal(damaged, err)
+		}
+		part, _ := kept.Partitions(id)
+		must(t, sweep.Partition(ctx, id, part))
+	})
+	if sweep.Deleted != int64(oldest*s.partitions) {
+		t.Fatalf("%d objects are deleted", sweep.Deleted)
+	}
+}
+
+func (s *madeUp) verify(t *testing.T) {
+	r, records := &archivestore.Reader{Store: s, Clock: clock.Real{}}, int64(0)
+	call := archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: s.points[len(s.points)-1].String()}}
+	for done := false; !done; {
+		a := r.Handle(ctx, call, archiveID)
+		if a.Error != nil || len(a.Verified.Damaged) > 0 {
+			t.Fatal(a.Error, a.Verified.Damaged)
+		}
+		records, call.Position, done = records+a.Verified.Records, a.Verified.Next, a.Verified.Done
+	}
+	s.wantAll(t, records)
+}
+
+// restore reads what one does.
+func (s *madeUp) restore(t *testing.T) {
+	point, err := s.Point(ctx, s.points[len(s.points)-1])
+	must(t, err)
+	topic, records := &point.Body.Topics[0], int64(0)
+	s.each(func(id kafka.TopicIDPartition) {
+		for cursor, at := s.Cursor(topic, id.Partition), kafka.Offset(0); at < topic.Partition(id.Partition).To; {
+			piece, err := cursor.Read(ctx, at, archive.BlockBytes)
+			if err != nil {
+				t.Fatal(err)
+			}
+			at, records = piece.End, records+piece.Records
+		}
+	})
+	s.wantAll(t, records)
+}
+
+func (s *madeUp) wantAll(t *testing.T, records int64) {
+	if want := int64(s.partitions) * int64(s.manifests[len(s.points)-1].To); records != want {
+		t.Fatalf("%d of %d records were read", records, want)
+	}
+}
+
+// costOf is requests, bytes of the store, and bytes of memory that were allocated.
+func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
+	now := func() [3]int64 {
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return [3]int64{s.calls.Load(), s.size.Load(), int64(stats.TotalAlloc)}
+	}
+	before := now()
+	cpu := sizetest.CPUTime(t, func() { work(s, t) })
+	c := now()
+	for i := range c {
+		c[i] -= before[i]
+	}
+	t.Logf("%d partitions, %d points: %d requests, %d MB, %d MB allocated, %v of CPU",
+		s.partitions, len(s.points), c[0], c[1]/1e6, c[2]/1e6, cpu)
+	return c
+}
+
+// TestCosts_GrowLinearly has both sizes at once, which TestArchive_CostsGrowLinearly cannot have with real brokers.
+func TestCosts_GrowLinearly(t *testing.T) {
+	sizetest.SkipSweep(t)
+	partitions, points := sizetest.Pick(20, 10_000), 2000
+	whole, tenths := newMadeUp(t, partitions, points), []*madeUp{newMadeUp(t, partitions/10, points), newMadeUp(t, partitions, points/10)}
+	for _, x := range []struct {
+		name string
+		work func(*madeUp, *testing.T)
+	}{{"point", (*madeUp).point}, {"sweep", (*madeUp).sweep}, {"verify", (*madeUp).verify}, {"restore", (*madeUp).restore}} {
+		t.Run(x.name, func(t *testing.T) {
+			large := whole.costOf(t, x.work)
+			for _, tenth := range tenths {
+				small, times := tenth.costOf(t, x.work), ""
+				for i := range large {
+					times += fmt.Sprintf(" %.1f", float64(large[i])/float64(small[i]))
+					if large[i] > 12*small[i] {
+						t.Errorf("%v is more than twelve times %v", large, small)
+					}
+				}
+				t.Log("times:" + times)
+			}
+		})
+	}
+}

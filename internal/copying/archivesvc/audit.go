@@ -1,0 +1,42 @@
+package archivesvc
+
+import (
+	"context"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// audit checks that the objects of the partitions' current manifests exist with the right sizes, and reports
+// damage. This finds objects deleted by a bucket lifecycle rule long before the scrub (the periodic full re-read)
+// would.
+func (p *auditPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
+	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		image := p.s.o.Quorum.Image()
+		m := image.Manifest(id)
+		if m == nil || m.State != meta.Following {
+			continue
+		}
+		damaged, err := a.Audit(ctx, m)
+		if err != nil {
+			return err
+		}
+		var flaws []controller.FoundDamage
+		for _, d := range damaged {
+			flaws = append(flaws, p.s.currentDamage(id, d))
+		}
+		if err := p.s.reportDamage(ctx, p.claim, flaws...); err != nil {
+			return err
+		}
+		// At higher feature levels the metadata records the damage, and the status reports it from there.
+		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
+			p.failing = append(p.failing, partitionError(image, id, &damaged[0].Why))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+// Package archivesvc makes the continuous backups of a cluster, and runs inside every broker. The leader of each
+// partition uploads the partition and deletes its old objects. The active controller creates restore points,
+// verifies them and expires them.
+//
+// Package archive decides what is uploaded and what is deleted. Package restoresvc restores.
+//
+// # Invariants
+//
+//  1. No client request waits for the object store. The exception is DeleteRecords while a restore point is being
+//     created, which waits for at most trimWait.
+//  2. A partition has one upload at a time, until the local metadata shows whether the upload's manifest was
+//     accepted.
+//  3. A restore point records log start offsets, then the committed offsets of groups, then high watermarks. In any
+//     other order, an application's input could count as consumed although its output is not in the point. The high
+//     watermark of a schema registry's topic is recorded after all other manifests are fixed.
+//  4. Before adding a restore point or deleting anything, the service lists the points, and checks the listing
+//     against metadata that is newer than the listing.
+//  5. The controller's in-memory state may be lost at any time.
+//  6. The damaged objects of a restore point are recorded before the point counts as read back.
+//  7. No restore point waits for a deletion, and no deletion waits for another deletion that the store refuses.
+//
+// # File map
+//
+//	service.go            the service, and helpers that all its parts share
+//	run.go                all goroutines
+//	store_monitor.go      whether this broker can use the store
+//	uploader.go           which partitions are uploaded next
+//	upload_retry.go       the upload state of a partition, and its backoff after failures
+//	pending_upload.go     resuming a failed upload
+//	orphan_scan.go        finding and deleting the objects of failed uploads
+//	deletion_retry.go     the backoff and status of each kind of deletion
+//	manifest_queue.go     submitting manifests to the controller in batches
+//	sweeper.go            a leader deletes the expired objects of its partitions
+//	point_scheduler.go    when the controller creates a restore point, and who owns the archive
+//	expirer.go            the controller expires and deletes old restore points
+//	topic_purger.go       the controller deletes the objects of purged topics
+//	delete_permit.go      the checks that precede every deletion
+//	point.go              creating a restore point
+//	schemas.go            schema registry topics in restore points and ownership claims
+//	manifest_check.go     checking that a new point's manifests are in the controller's store
+//	checker.go            the controller's loops that have all objects read back
+//	checker_walk.go       which restore point is read back or scrubbed next
+//	checker_step.go       distributing the reads of one restore point over the brokers
+//	checker_damage.go     tracing and rechecking damaged objects
+//	reader.go             a broker reads objects back, within its rate limits
+//	yield.go              pausing the read-back while restores run
+//	audit.go              a leader compares its manifests with a directory listing
+//	damage.go             recording damaged objects in the metadata
+//	point_health.go       reporting what was read back and what was found
+//	groups.go             the committed offsets in a restore point
+//	body.go               the topics, settings and users in a restore point
+//	claim.go              archive init, archive claim and archive check
+//	repair.go             rewriting a lost marker or claim object
+//	claim_topics.go       whether a claiming cluster has the topics of a restore point
+//	compare.go            whether a claiming cluster has the same last records
+//	adopted.go            checking an earlier owner's points before they expire or are deleted
+//	history.go            previewing what a shorter history deletes
+//	calls.go              handling and sending archive calls
+//	background_reads.go   reads of a slow store that outlast their request
+//	status.go             the backup status
+//	faults.go             injected faults, which prove that tests can fail
+//	faults_on.go          enabling the injected faults in builds with the tag "faults"
+package archivesvc

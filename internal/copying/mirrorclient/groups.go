@@ -1,0 +1,218 @@
+package mirrorclient
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Groups returns the source's groups with their offsets, and implements mirrorsvc.Source. It fails if any broker
+// does not list its groups, because those groups would silently not be migrated.
+func (s *Source) Groups(ctx context.Context, names []string, exact bool) ([]mirrorsource.Group, error) {
+	others, shares, err := s.listGroups(ctx)
+	if len(names) > 0 {
+		shares = slices.DeleteFunc(shares, func(name string) bool { return !slices.Contains(names, name) })
+		others = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(shares, name) })
+	}
+	var groups []mirrorsource.Group
+	if err == nil && len(others) > 0 {
+		groups, err = s.consumerGroups(ctx, others, exact)
+	}
+	if err != nil || len(shares) == 0 {
+		return groups, err
+	}
+	sharing, err := s.shareGroups(ctx, shares, exact)
+	groups = append(groups, sharing...)
+	slices.SortFunc(groups, func(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) })
+	return groups, err
+}
+
+func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool) ([]mirrorsource.Group, error) {
+	groups := map[string]*mirrorsource.Group{}
+	q := kmsg.NewPtrOffsetFetchRequest()
+	q.RequireStable = exact
+	for _, name := range names {
+		groups[name] = &mirrorsource.Group{Name: name, Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its offsets")}
+		g := kmsg.NewOffsetFetchRequestGroup()
+		g.Group = name
+		q.Groups = append(q.Groups, g)
+	}
+	// Read the members before the offsets. A consumer that commits and leaves in between is then seen as a member,
+	// instead of as an empty group with an outdated offset.
+	if exact {
+		if err := s.countMembers(ctx, groups); err != nil {
+			return nil, err
+		}
+	}
+	for _, shard := range s.client.RequestSharded(ctx, q) {
+		if code, refused := errors.AsType[*kerr.Error](shard.Err); shard.Err != nil && (!refused || code != kerr.GroupAuthorizationFailed) {
+			return nil, failure("ask the source for the offsets of groups", shard.Err)
+		}
+		if answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok {
+			for _, g := range answer.Groups {
+				if into := groups[g.Group]; into != nil {
+					takeCommits(into, g)
+				}
+			}
+		}
+	}
+	var list []mirrorsource.Group
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		list = append(list, *groups[name])
+	}
+	return list, nil
+}
+
+// takeCommits copies a group's offsets from an OffsetFetch response to `into`. It keeps the stable offsets even if
+// others are pending in a transaction, because a busy transactional application always has a pending offset.
+func takeCommits(into *mirrorsource.Group, g kmsg.OffsetFetchResponseGroup) {
+	what := "ask the source for the offsets of group " + g.Group
+	if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
+		into.Error = refusal(what, g.ErrorCode)
+		return
+	}
+	var commits []mirrorsource.Commit
+	var pending []string
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			c := mirrorsource.Commit{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition), Offset: kafka.Offset(p.Offset)}
+			if p.Metadata != nil {
+				c.Metadata = *p.Metadata
+			}
+			switch {
+			case p.ErrorCode == kerr.UnstableOffsetCommit.Code:
+				pending = append(pending, t.Topic)
+			case p.ErrorCode != 0:
+				into.Error = refusal(what, p.ErrorCode)
+				return
+			case p.Offset >= 0:
+				commits = append(commits, c)
+			}
+		}
+	}
+	into.Commits, into.Pending, into.Error = commits, slices.Compact(slices.Sorted(slices.Values(pending))), nil
+	if len(pending) > 0 {
+		into.Error = mirrorsource.Errorf(mirrorsource.Failed, "an open transaction at the source has offsets of it in %s", into.Pending[0])
+	}
+}
+
+// listGroups returns the names of the source's groups. Share groups are returned separately, because their offsets
+// are read with other requests.
+func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ error) {
+	const what = "ask the source for its groups"
+	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+		if shard.Err != nil {
+			return nil, nil, failure(what, shard.Err)
+		}
+		answer := shard.Resp.(*kmsg.ListGroupsResponse)
+		if err := refusal(what, answer.ErrorCode); err != nil {
+			return nil, nil, err
+		}
+		for _, g := range answer.Groups {
+			if g.ProtocolType == "share" {
+				shares = append(shares, g.Group)
+			} else {
+				names = append(names, g.Group)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), shares, nil
+}
+
+// countMembers sets the member count and subscriptions of the groups. Only classic groups get an exact count. Any
+// other group counts as having one member unless its state is Empty or Dead.
+func (s *Source) countMembers(ctx context.Context, groups map[string]*mirrorsource.Group) error {
+	const what = "ask the source for the members of groups"
+	var newer []string // non-empty groups that use the consumer protocol (KIP-848)
+	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+		if shard.Err != nil {
+			return failure(what, shard.Err)
+		}
+		answer := shard.Resp.(*kmsg.ListGroupsResponse)
+		if err := refusal(what, answer.ErrorCode); err != nil {
+			return err
+		}
+		for _, g := range answer.Groups {
+			into := groups[g.Group]
+			if into == nil {
+				continue
+			}
+			into.Streams = strings.EqualFold(g.GroupType, "streams")
+			if slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
+				continue
+			}
+			into.Members = 1
+			if strings.EqualFold(g.GroupType, "consumer") {
+				newer = append(newer, g.Group)
+			}
+		}
+	}
+	q := kmsg.NewPtrDescribeGroupsRequest()
+	q.Groups = slices.Sorted(maps.Keys(groups))
+	for _, shard := range s.client.RequestSharded(ctx, q) {
+		if shard.Err != nil {
+			asked := shard.Req.(*kmsg.DescribeGroupsRequest).Groups
+			return failure(what+" such as "+strings.Join(asked[:min(3, len(asked))], ", "), shard.Err)
+		}
+		for _, g := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
+			if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
+				return refusal(what+" such as "+g.Group, g.ErrorCode)
+			}
+			if into := groups[g.Group]; into != nil {
+				into.Members, into.Subscribed = max(into.Members, len(g.Members)), subscribedBy(&g)
+			}
+		}
+	}
+	s.findSubscriptions(ctx, groups, newer)
+	return nil
+}
+
+// subscribedBy returns the topics that the members of a classic group subscribe to. It returns nil unless every
+// member reports its topics, and during a rebalance no member does.
+func subscribedBy(g *kmsg.DescribeGroupsResponseGroup) (topics []string) {
+	for _, m := range g.Members {
+		var told kmsg.ConsumerMemberMetadata
+		if g.ProtocolType != "consumer" || told.ReadFrom(m.ProtocolMetadata) != nil || len(told.Topics) == 0 {
+			return nil
+		}
+		topics = append(topics, told.Topics...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
+}
+
+// findSubscriptions sets the subscribed topics of groups that use the consumer protocol (KIP-848). A group that
+// cannot be described gets no subscriptions, and therefore counts as reading every topic in which it has offsets.
+func (s *Source) findSubscriptions(ctx context.Context, groups map[string]*mirrorsource.Group, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	q := kmsg.NewPtrConsumerGroupDescribeRequest()
+	q.Groups = names
+	for _, shard := range s.client.RequestSharded(ctx, q) {
+		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
+		for i := 0; ok && i < len(answer.Groups); i++ {
+			if g := &answer.Groups[i]; g.ErrorCode == 0 && groups[g.Group] != nil {
+				groups[g.Group].Subscribed = topicsOf(g.Members)
+			}
+		}
+	}
+}
+
+func topicsOf(members []kmsg.ConsumerGroupDescribeResponseGroupMember) (topics []string) {
+	for _, m := range members {
+		if len(m.SubscribedTopics) == 0 || m.SubscribedTopicRegex != nil && *m.SubscribedTopicRegex != "" {
+			return nil
+		}
+		topics = append(topics, m.SubscribedTopics...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
+}

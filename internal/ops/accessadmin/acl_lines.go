@@ -1,0 +1,50 @@
+package accessadmin
+
+import (
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ACLFilter selects ACLs by user and resource names, written as for `acl list`. The zero value selects all ACLs.
+type ACLFilter struct{ Users, Topics, Groups, TransactionalIDs []string }
+
+// ACLLine is a group of ACLs that differ only in their operation, formatted as the commands print them.
+type ACLLine struct {
+	User       string // User is "*" for all users.
+	Denies     bool
+	Operations []string
+	Resource   string
+	Name       string // Name ends in "*" for a prefix, as in "orders-*".
+	Host       string
+	// Idle, if not empty, explains why these ACLs can never match a request.
+	Idle string
+}
+
+// ACLLines returns the ACLs that match a filter, merged into lines and sorted by user.
+func ACLLines(ctx context.Context, cl *kgo.Client, c ACLFilter) (lines []ACLLine, err error) {
+	who, err := Principals(c.Users)
+	if err != nil {
+		return nil, err
+	}
+	places, err := ACLNames{Topics: c.Topics, Groups: c.Groups, Ids: c.TransactionalIDs}.Resources()
+	if err != nil {
+		return nil, err
+	}
+	rules, err := MatchingACLs(ctx, cl, who, places)
+	if err != nil {
+		return nil, err
+	}
+	rows, idle := ACLRows(rules, ""), map[ACLRow]string{}
+	for i, r := range rows {
+		r.Operation = ""
+		idle[r] = rules[i].WhyUnmatchable()
+	}
+	joined, operations := JoinRows(rows)
+	for _, r := range joined {
+		lines = append(lines, ACLLine{User: strings.TrimPrefix(r.Principal, "User:"), Denies: r.Permission == "deny",
+			Operations: operations[r], Resource: r.Resource, Name: r.Shown, Host: r.Host, Idle: idle[r]})
+	}
+	return lines, nil
+}

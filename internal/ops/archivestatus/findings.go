@@ -1,0 +1,246 @@
+// Package archivestatus turns the status of a cluster's backups and restores into findings: what is wrong, and how
+// to fix it. Cluster health, the doctor command, the console and the archive commands all use these findings. The
+// package is pure: it does no I/O.
+package archivestatus
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+)
+
+// These causes are derived from the backup status by this package. Brokers do not report them.
+const (
+	NotBegun      objects.Cause = "not-begun"
+	NotOwner      objects.Cause = "not-owner"
+	Stale         objects.Cause = "stale"
+	Unanswered    objects.Cause = "unanswered"
+	ExpiryBlocked objects.Cause = "kept"
+	SharesDisk    objects.Cause = "shares-disk"
+	Interrupted   objects.Cause = "interrupted"
+	Restoring     objects.Cause = "restoring"
+	Unread        objects.Cause = "unread"
+	Unscrubbed    objects.Cause = "unscrubbed"
+	Yielding      objects.Cause = "yielding"
+	Damaged       objects.Cause = "damaged"
+)
+
+// Finding is one problem with backups or restores, with its severity, cause and suggested fix.
+type Finding = trouble.Issue[objects.Cause]
+
+const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
+
+var fixes = map[objects.Cause]string{
+	objects.NoSettings: "For backups, give every broker and controller the same archive.url with its keys, and restart them one by one.",
+	objects.NoStore: "Mount or create the directory, or create the bucket, and check that archive.url is the same store on every " +
+		"broker. `holdfast archive check` tries it.",
+	objects.NoMarker: "Run `holdfast archive init` on the archive's owner, and stop whatever deletes in the store, such as a " +
+		"lifecycle rule. Restores need no marker.",
+	objects.Denied:      "Correct the keys, or let the brokers put, get, list and delete there. `holdfast archive check` tries it.",
+	objects.Unreachable: "Start the store, or correct archive.s3.endpoint and the network. It is tried again by itself.",
+	objects.Hangs:       "Check the store's server and the network, or mount it again. It is tried again by itself.",
+	objects.Throttled:   "It is tried again by itself. If this lasts, raise the store's limits or archive.interval.ms.",
+	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
+	objects.Missing:     "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " + repairs,
+	objects.Corrupt:     "Check the store's disks. " + repairs,
+	objects.Failing:     "Look in the store's own log why it cannot read that object. " + repairs,
+	objects.Failed:      "`holdfast archive check` tries the store from every broker.",
+	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, " +
+		"and stuck transactions.",
+	archivecall.Expired: "Choose a later point of `holdfast archive list`. If reading takes longer than points are kept, raise " +
+		"archive.history.ms on the archive's owner first.",
+	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
+	archivecall.Retriable:  "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
+}
+
+// Fix returns advice for the user on an error cause, in full sentences. It returns "" for archivecall.Refused,
+// because such an error's own text contains the advice.
+func Fix(cause objects.Cause) string { return fixes[cause] }
+
+// Findings returns all problems with the backups and the running restores, most severe first.
+func Findings(s archivecall.Status) []Finding {
+	all := backupFindings(s)
+	for _, r := range s.Restores {
+		if r.Running {
+			t := restoreFinding(r)
+			t.Restore = r.Number
+			all = append(all, t)
+		}
+	}
+	trouble.Sort(all)
+	return all
+}
+
+var whyNotOwner = map[string]string{
+	"recovered": "this cluster was recovered, or is a copy",
+	"conflict":  "another cluster has written points there, as a clone of these machines would",
+	"displaced": "another cluster has claimed it",
+}
+
+func backupFindings(s archivecall.Status) []Finding {
+	why, isReader := whyNotOwner[s.Ownership]
+	switch {
+	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
+		return nil
+	case s.Archive == "":
+		return []Finding{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
+			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
+				"this cluster was restored from."}}
+	case isReader && s.URL == "": // Without archive.url, this cluster is probably a disaster recovery drill, so only warn.
+		return []Finding{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
+			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
+	case isReader:
+		return []Finding{{Severity: trouble.Problem, Cause: NotOwner,
+			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
+			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
+	}
+	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s))
+}
+
+func pointFindings(s archivecall.Status) (all []Finding) {
+	if age := s.Exposure(); age > s.AgeMax() {
+		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", ageText(age))
+		if s.CompleteAge == archivecall.Never {
+			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", ageText(age))
+		}
+		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
+			Cure: "`holdfast archive status` shows what the next one waits for."})
+	}
+	if t, is := SettingsFinding(s.Interval, s.History); is {
+		all = append(all, t)
+	}
+	if s.ExpiryBlocked != "" {
+		all = append(all, Finding{Severity: trouble.Warning, Cause: ExpiryBlocked, Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
+	}
+	w := s.Watch
+	if w == nil {
+		return append(all, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
+			Cure: "Ask again."})
+	}
+	if s.Lacking > 0 {
+		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
+		if len(w.Incomplete) > 0 && w.Newest != nil {
+			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
+		}
+		all = append(all, Finding{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
+	}
+	if w.PointError != nil {
+		t := Finding{Severity: trouble.Warning, Cause: w.PointError.Cause, Cure: Fix(w.PointError.Cause),
+			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.PointError.Cause, w.PointError.Text)}
+		all = append(all, t)
+	}
+	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
+		t := Finding{Severity: trouble.Passing, Cause: archivecall.Retriable,
+			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))}
+		all = append(all, t)
+	}
+	return all
+}
+
+// brokerFindings returns one finding for each cause that brokers report, with the affected broker ids and the text
+// of one of those brokers. Each broker with failing partitions gets a further finding.
+func brokerFindings(s archivecall.Status) (all []Finding) {
+	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Finding{}
+	add := func(w archivecall.BrokerStatus, t Finding) {
+		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
+			first[t.Cause] = t
+		}
+	}
+	for _, w := range s.Brokers {
+		if w.StoreError != nil {
+			add(w, Finding{Severity: trouble.After(w.FailingFor, archivecall.FailureGrace), Cause: w.StoreError.Cause,
+				Cure: Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)})
+		}
+		if w.Silent {
+			add(w, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
+		}
+		// Use the lowest severity, because this setup is common in a first trial. The doctor command reports it.
+		if w.SharesDisk {
+			add(w, Finding{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
+				Text: "the store is on the disk of the data directory, and is lost with it"})
+		}
+		if len(w.Failing) > 0 {
+			all = append(all, Finding{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
+				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))})
+		}
+	}
+	for cause, ids := range byCause {
+		t := first[cause]
+		t.Text = fmt.Sprintf("broker %s: %s", strings.Join(ids, ", "), t.Text)
+		all = append(all, t)
+	}
+	slices.SortFunc(all, func(x, y Finding) int { return strings.Compare(x.Text, y.Text) })
+	return all
+}
+
+// restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
+// reject writes and have only some of their records.
+func restoreFinding(r archivecall.RestoreStatus) Finding {
+	name := fmt.Sprintf("restore %d", r.Number)
+	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
+		r.Number)
+	if why := ExpiryOf(r); why != nil {
+		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
+	}
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
+		return Finding{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
+			Text: name + " has stopped in " + partitionsText(r.Troubles[i:i+1], 1)}
+	}
+	switch {
+	case r.Phase == "creating":
+		return Finding{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
+			Cure: "If its command has ended, run that again."}
+	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
+		return Finding{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
+			Cure: "Put the object back, and it goes on. " + giveUp}
+	case r.Stalled != nil:
+		return Finding{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
+			Cure: Fix(r.Stalled.Cause)}
+	case len(r.Troubles) > 0:
+		return Finding{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
+			Text: name + " waits in " + partitionsText(r.Troubles, len(r.Troubles))}
+	}
+	return Finding{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
+		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
+}
+
+// ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise
+// nil.
+func ExpiryOf(r archivecall.RestoreStatus) *objects.Error {
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause == archivecall.Expired }); i >= 0 {
+		return &r.Troubles[i].Error
+	}
+	if r.Stalled != nil && r.Stalled.Cause == archivecall.Expired {
+		return r.Stalled
+	}
+	return nil
+}
+
+// ExpiryFix returns advice for a restore whose restore point has expired.
+func ExpiryFix(restore int64) string {
+	return fmt.Sprintf("Delete its topics, and restore them again. %s Or open them as they are with `holdfast archive finish %d`.",
+		Fix(archivecall.Expired), restore)
+}
+
+// partitionsText formats the first partition in `notes` with its error, and says how many more of the `count`
+// partitions are affected.
+func partitionsText(notes []archivecall.PartitionError, count int) string {
+	n, more := notes[0], ""
+	if count > 1 {
+		more = fmt.Sprintf(" and %d more", count-1)
+	}
+	return fmt.Sprintf("%s-%d%s: %s", n.Topic, n.Partition, more, n.Text)
+}
+
+// ageText formats a duration for users, such as 45s, 12m or 3h5m.
+func ageText(d time.Duration) string {
+	if d < 5*time.Minute {
+		return d.Round(time.Second).String()
+	}
+	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+}

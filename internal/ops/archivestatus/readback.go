@@ -1,0 +1,124 @@
+package archivestatus
+
+import (
+	"fmt"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/protocol/kafka"
+)
+
+const readFaster = "If the store works, raise archive.read.bytes.per.second or archive.read.requests.per.second with " +
+	"`holdfast cluster config set`."
+
+const endRestore = "While a restore runs, backups are read for only a fifth of the time. If `holdfast archive status` shows that " +
+	"the restore is stuck, mend or cancel it."
+
+// readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
+// reads are falling behind.
+func readBackFindings(s archivecall.Status) (all []Finding) {
+	r := s.Reading
+	if r == nil {
+		return nil
+	}
+	if r.DamageCount > 0 || r.Uncounted {
+		all = append(all, damageFinding(r))
+	}
+	cure, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
+	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
+	// metadata yet.
+	if s.Restoring > 0 && (r.Unread > 0 || r.ScrubPoint != "" || isOverdue) {
+		cure = endRestore
+		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
+			Text: "reading back and scrubbing take turns with a restore"})
+	}
+	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
+		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
+		if r.Verified == "" {
+			text = "no restore point is sound"
+		}
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Cure: cure,
+			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
+				r.NextPercent, r.Next)})
+	}
+	if isOverdue {
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
+			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
+	}
+	if w := s.Watch; w != nil && w.ReadError != nil {
+		why := w.ReadError
+		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause, Cure: Fix(why.Cause),
+			Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
+	}
+	return all
+}
+
+func damageFinding(r *archivecall.ReadBackStatus) Finding {
+	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
+	switch {
+	case r.DamagedPoints > 0:
+		text = fmt.Sprintf("%s not restore whole: %s", plural(r.DamagedPoints, "restore point does", "restore points do"),
+			DamageText(r.Damage, r.DamageCount))
+	case r.DamageCount > 0:
+		text = "the archive is damaged: " + DamageText(r.Damage, r.DamageCount)
+	}
+	if r.Uncounted && r.DamageCount > 0 {
+		text += "; there are more than can be named"
+	}
+	return Finding{Severity: trouble.Warning, Cause: Damaged, Text: text,
+		Cure: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
+			"whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the store's disks."}
+}
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprint(n, " ", many)
+}
+
+// DamageText describes the first damaged object in `notes`, and says how many more of the `count` damaged objects
+// there are.
+func DamageText(notes []archivecall.PartitionError, count int) string {
+	text := notes[0].Text
+	if notes[0].Topic != "" {
+		text = fmt.Sprintf("in %s-%d, %s", notes[0].Topic, notes[0].Partition, text)
+	}
+	if count > 1 {
+		text += fmt.Sprintf(" (and %s)", plural(count-1, "more object", "more objects"))
+	}
+	return text
+}
+
+// StateText returns a short description of a restore point's state, such as "complete" or "expired". A point that
+// is known to be damaged or expired is never called complete. `proof` may be nil.
+func StateText(h archive.Head, proof *archivecall.PointHealth) string {
+	switch {
+	case proof != nil && proof.Verdict == archivecall.VerdictExpired:
+		return "expired"
+	case proof != nil && proof.Verdict == archivecall.VerdictDamaged:
+		return "damaged: " + plural(proof.DamageCount, "object", "objects")
+	case proof != nil && proof.Verdict == archivecall.VerdictSuspect:
+		return "may be damaged"
+	case h.IsComplete():
+		return "complete"
+	case h.Incomplete == 0:
+		return "incomplete: groups"
+	}
+	return "incomplete: " + plural(h.Incomplete, "partition", "partitions")
+}
+
+// ReadText says how much of a restore point was read back, and when. `ago` formats a time as an age, such as 5m.
+// `proof` may be nil.
+func ReadText(proof *archivecall.PointHealth, ago func(kafka.Timestamp) string) string {
+	switch {
+	case proof == nil, proof.Verdict == archivecall.VerdictExpired:
+		return "unknown"
+	case proof.At == 0:
+		return fmt.Sprintf("%d%%", proof.Percent)
+	case proof.Verdict == archivecall.VerdictVerified:
+		return fmt.Sprintf("100%% %s ago, sound", ago(proof.At))
+	}
+	return fmt.Sprintf("100%% %s ago", ago(proof.At))
+}

@@ -1,0 +1,227 @@
+package failbacksteps
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/failback"
+	"holdfast/internal/copying/mirrorclient"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	fetchBytes = 1 << 20
+	fetchWait  = 250 * time.Millisecond
+	// metadataMaxAge is the maximum age of the cached metadata that is used to find a partition's leader.
+	metadataMaxAge = 500 * time.Millisecond
+)
+
+// clusterClient sends requests to one of the two clusters of a failback, with the command's own credentials.
+type clusterClient struct {
+	name   string
+	at     string // location phrase for messages: "here" or "at the source"
+	client *kgo.Client
+	clock  clock.Clock
+}
+
+func (w Failback) here() clusterClient {
+	return clusterClient{"this cluster", "here", w.Link.Conn.Client, w.Link.Conn.Clock}
+}
+func (w Failback) there() clusterClient {
+	return clusterClient{"the source", "at the source", w.Source, w.Link.Conn.Clock}
+}
+
+// queryCluster runs one mirrorclient query against the cluster with a timeout, and rewords its error for that
+// cluster.
+func queryCluster[T any](ctx context.Context, s clusterClient, question func(context.Context, *mirrorclient.Source) (T, error)) (T, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
+	defer cancel()
+	answer, err := question(ctx, mirrorclient.FromClient(s.client))
+	if err != nil {
+		return answer, s.reworded(mirrorsource.ErrorOf(err))
+	}
+	return answer, nil
+}
+
+// reworded adapts an error text from package mirrorclient, which speaks of a link and its source, to this command
+// and this cluster.
+func (s clusterClient) reworded(err *mirrorsource.Error) *mirrorsource.Error {
+	if err == nil {
+		return nil
+	}
+	words := strings.NewReplacer("at the source", s.at, "the source", s.name, "the link's", "this command's")
+	return mirrorsource.Errorf(err.Cause, "%s", words.Replace(err.Text))
+}
+
+// failed converts a request's error to an error with a cause: Forbidden for an authorization failure, and otherwise
+// Failed, which is retried.
+func (s clusterClient) failed(what string, err error) *mirrorsource.Error {
+	cause := mirrorsource.Failed
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
+		errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		cause = mirrorsource.Forbidden
+	}
+	return mirrorsource.Errorf(cause, "%s %s: %v", what, s.at, err)
+}
+
+func (s clusterClient) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
+	defer cancel()
+	return to.Request(ctx, q)
+}
+
+func (s clusterClient) cluster(ctx context.Context, topics []string) (mirrorsource.Cluster, error) {
+	return queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) (mirrorsource.Cluster, error) {
+		return r.Describe(ctx, topics)
+	})
+}
+
+// offsets returns the offset that `mark` selects for each partition. It fails unless every leader has replied.
+func (s clusterClient) offsets(ctx context.Context, mark mirrorsource.OffsetKind, counts map[string]int) (mirrorsource.Offsets, error) {
+	all, err := queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) (mirrorsource.Offsets, error) {
+		return r.Offsets(ctx, mark, counts)
+	})
+	for topic, offsets := range all {
+		for i, offset := range offsets {
+			if offset == kafka.NoOffset {
+				return nil, mirrorsource.Errorf(mirrorsource.NoLeader, "%s-%d has no leader that answers %s", topic, i, s.at)
+			}
+		}
+	}
+	return all, err
+}
+
+func (s clusterClient) groups(ctx context.Context) ([]mirrorsource.Group, error) {
+	all, err := queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) ([]mirrorsource.Group, error) {
+		return r.Groups(ctx, nil, true)
+	})
+	for i := range all {
+		all[i].Error = s.reworded(all[i].Error)
+	}
+	return all, err
+}
+
+// topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not
+// report them, all operations count as allowed.
+func (s clusterClient) topicPermissions(ctx context.Context, topics []string) (map[string]int32, error) {
+	q := metadataOf(topics...)
+	q.IncludeTopicAuthorizedOperations = true
+	answer, err := s.request(ctx, s.client, q)
+	if err != nil {
+		return nil, s.failed("ask for the rights of the login", err)
+	}
+	all := map[string]int32{}
+	for _, t := range answer.(*kmsg.MetadataResponse).Topics {
+		if t.AuthorizedOperations == math.MinInt32 {
+			t.AuthorizedOperations = math.MaxInt32
+		}
+		if t.Topic != nil {
+			all[*t.Topic] = t.AuthorizedOperations
+		}
+	}
+	return all, nil
+}
+
+// unwritable returns the groups for which the user may not commit offsets, as far as the cluster reports its
+// permissions.
+func (s clusterClient) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
+	defer cancel()
+	for _, shard := range s.client.RequestSharded(ctx, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true}) {
+		if errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+			list = append(list, shard.Req.(*kmsg.DescribeGroupsRequest).Groups...)
+			continue
+		}
+		if shard.Err != nil {
+			return nil, s.failed("ask for the rights of the login", shard.Err)
+		}
+		for _, g := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
+			isTold := g.ErrorCode == 0 && g.AuthorizedOperations != math.MinInt32
+			if g.ErrorCode == kerr.GroupAuthorizationFailed.Code || isTold && g.AuthorizedOperations&(1<<kmsg.ACLOperationRead) == 0 {
+				list = append(list, g.Group)
+			}
+		}
+	}
+	slices.Sort(list)
+	return list, nil
+}
+
+func metadataOf(topics ...string) *kmsg.MetadataRequest {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return q
+}
+
+// target identifies a partition, with the topic id that the topic had when the failback checked it.
+type target struct {
+	kafka.TopicPartition
+	id kafka.TopicID
+}
+
+// toLeader sends a request to the partition's leader once, without retries. Before repeating a write, the caller
+// must find out whether the first attempt was appended.
+func (s clusterClient) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
+	defer cancel()
+	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), metadataMaxAge)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			if t.TopicID == at.id && p.Partition == int32(at.Partition) && p.Leader >= 0 {
+				return s.client.Broker(int(p.Leader)).Request(ctx, q)
+			}
+		}
+	}
+	return nil, kerr.LeaderNotAvailable
+}
+
+// These are the isolation levels of a Fetch request.
+const readUncommitted, readCommitted int8 = 0, 1
+
+func (s clusterClient) fetcher(ctx context.Context, at target, isolation int8) failback.Fetch {
+	return func(from kafka.Offset) (mirrorsource.Fetched, error) {
+		q, want := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		want.Partition, want.FetchOffset, want.PartitionMaxBytes = int32(at.Partition), int64(from), fetchBytes
+		q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, fetchBytes, isolation
+		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.Topic, TopicID: at.id, Partitions: []kmsg.FetchRequestTopicPartition{want}}}
+		answer, err := s.toLeader(ctx, at, q)
+		var f mirrorsource.Fetched
+		if err == nil {
+			f, err = fetchedOf(answer.(*kmsg.FetchResponse))
+		}
+		if err != nil {
+			return f, s.failed("read "+at.String(), err)
+		}
+		return f, nil
+	}
+}
+
+func fetchedOf(answer *kmsg.FetchResponse) (f mirrorsource.Fetched, _ error) {
+	if answer.ErrorCode != 0 || len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return f, kerr.ErrorForCode(answer.ErrorCode)
+	}
+	p := &answer.Topics[0].Partitions[0]
+	if p.ErrorCode == kerr.OffsetOutOfRange.Code {
+		return mirrorsource.Fetched{OutOfRange: true}, nil
+	}
+	for _, a := range p.AbortedTransactions {
+		f.Aborted = append(f.Aborted, mirrorsource.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
+	}
+	f.Batches = p.RecordBatches
+	return f, kerr.ErrorForCode(p.ErrorCode)
+}

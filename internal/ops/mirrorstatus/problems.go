@@ -1,0 +1,174 @@
+package mirrorstatus
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops/trouble"
+)
+
+// These causes are not reported by any broker. This package derives them from a link's status.
+const (
+	Unanswered      mirrorsource.Cause = "unanswered" // a local leader or the controller did not reply
+	Unchecked       mirrorsource.Cause = "unchecked"
+	OpenTransaction mirrorsource.Cause = "open-transaction"
+	Withheld        mirrorsource.Cause = "withheld" // the source sends no records although it has more
+	WideWindow      mirrorsource.Cause = "wide-window"
+	UnknownWindow   mirrorsource.Cause = "unknown-window"
+	NoRound         mirrorsource.Cause = "no-round"
+	LeftOut         mirrorsource.Cause = "left-out"
+	Tombstones      mirrorsource.Cause = "tombstones"
+	LateWrites      mirrorsource.Cause = "late-writes"
+	Held            mirrorsource.Cause = "held"
+)
+
+// Problem describes everything that is wrong with a link for one cause. Its text does not include the link's name.
+type Problem = trouble.Issue[mirrorsource.Cause]
+
+// finding is a problem with one topic, partition or group. Findings with the same severity, cause and predicate are
+// merged into one Problem, which uses the detail of the first.
+type finding struct {
+	severity  trouble.Severity
+	cause     mirrorsource.Cause
+	predicate string
+	topic     string
+	resource  string // empty if the finding is about the whole link
+	detail    string
+	fix       string // empty to use the default advice for the cause
+}
+
+func problemsOf(s mirrorcall.Status) []Problem {
+	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s), failbackFindings(s), schemaFindings(s))
+	return gather(s.Name, append(found, controllerFindings(s, found)...))
+}
+
+func gather(name string, found []finding) []Problem {
+	kindOf := func(f finding) finding { return finding{severity: f.severity, cause: f.cause, predicate: f.predicate} }
+	var firsts []finding
+	places, topics := map[finding][]string{}, map[finding][]string{}
+	for _, f := range found {
+		kind := kindOf(f)
+		if places[kind] == nil {
+			firsts = append(firsts, f)
+		}
+		places[kind] = append(places[kind], f.resource)
+		if f.topic != "" {
+			topics[kind] = append(topics[kind], f.topic)
+		}
+	}
+	troubles := []Problem{}
+	for _, f := range firsts {
+		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
+		troubles = append(troubles, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
+			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
+			Cure:   cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
+	}
+	trouble.Sort(troubles)
+	return troubles
+}
+
+const resourcesShown = 4
+
+func joinFirst(places []string) string {
+	if len(places) <= resourcesShown {
+		return strings.Join(places, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(places[:resourcesShown], ", "), len(places)-resourcesShown)
+}
+
+func resourceOf(n mirrorcall.Note) string { return n.Resource() }
+
+func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
+
+func severityAfter(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
+
+func partitionFindings(s mirrorcall.Status) (found []finding) {
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			if f := partitionFinding(p); f.cause != "" {
+				f.topic, f.resource = t.Name, resourceOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition})
+				found = append(found, f)
+			}
+		}
+	}
+	return found
+}
+
+func partitionFinding(p mirrorcall.Progress) finding {
+	why := cmp.Or(p.Problem, &mirrorsource.Error{Cause: mirrorsource.Failed})
+	switch state := stateOf(p); {
+	case state == Diverged:
+		return finding{severity: trouble.Problem, cause: mirrorsource.Diverged, predicate: "diverged from the source", detail: why.Text}
+	// This counts as severe, because the leader that did not reply may have detected anything, even a divergence.
+	case state == Unknown:
+		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
+	case p.Withheld >= mirrorcall.GracePeriod:
+		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
+			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
+	case state == Checking && p.Problem == nil:
+		return finding{severity: severityAfter(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
+			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
+	case state == Paused, state == Checking:
+		return finding{severity: severityAfter(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
+			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
+	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
+		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
+			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, rounded(p.Blocked))}
+	}
+	return finding{}
+}
+
+// controllerFindings returns the problems that the controller reports, except for those that the findings in
+// `known` already cover.
+func controllerFindings(s mirrorcall.Status, known []finding) (found []finding) {
+	w := s.Controller
+	if w == nil {
+		return []finding{{severity: trouble.Problem, cause: Unanswered,
+			predicate: "the controller has not said what it sees at the source"}}
+	}
+	said := map[finding]bool{}
+	for _, f := range known {
+		if f.severity != trouble.Passing {
+			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
+		}
+	}
+	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Problem.Cause}] {
+		f := finding{severity: severityAfter(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
+			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Problem.Cause)}
+		if w.PollAge == mirrorcall.Never {
+			f.severity = trouble.Warning
+		}
+		if f.cause == mirrorsource.Unreachable && hasFailedOver(s) {
+			f.predicate, f.fix = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
+		}
+		found = append(found, f)
+	}
+	notes := leftOut(s)
+	for _, n := range notes {
+		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, resource: resourceOf(n), detail: n.Text,
+			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
+		if n.Cause == mirrorsource.NameTaken {
+			f.severity = trouble.Problem
+		}
+		if n.Topic == "" || !said[finding{cause: n.Cause, topic: n.Topic}] {
+			found = append(found, f)
+		}
+	}
+	// Not all omissions are stored in the metadata, and the controller's own list is truncated or was lost when the
+	// controller changed.
+	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) {
+		found = append(found, finding{severity: trouble.Warning, cause: LeftOut,
+			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
+	}
+	return found
+}
+
+func hasFailedOver(s mirrorcall.Status) bool {
+	return s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) &&
+		slices.ContainsFunc(s.Topics, func(t mirrorcall.Topic) bool { return t.Phase == "forced" })
+}

@@ -1,6 +1,0 @@
-//go:build faults
-
-package cleaner
-
-// Plants overrides the method of plant.None, so that builds with the faults tag enable the requested faults.
-func (Faults) Plants(asked bool) bool { return asked }

@@ -1,0 +1,90 @@
+package compactionsvc_test
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/replication/compactionsvc"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
+)
+
+// twins are two replicas with a value in one segment and its tombstone in the next.
+func twins(t *testing.T) (r, donor *replica) {
+	r, donor = newReplica(t, 1), newReplica(t, 2)
+	for _, x := range []*replica{r, donor} {
+		for _, first := range []string{"K=v", "K"} {
+			x.put(first, fmt.Sprint(x.log.End(), "=", strings.Repeat("x", 600)))
+			must(t, x.log.Roll())
+		}
+		must(t, x.check())
+	}
+	return r, donor
+}
+
+// remake damages the first segment, and copies the donor's records for it.
+func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
+	entries, err := r.disk.ReadDir(dir)
+	must(r.t, err)
+	first := entries[slices.IndexFunc(entries, func(e vfs.DirEntry) bool { return strings.HasSuffix(e.Name, ".log") })]
+	must(r.t, r.disk.FlipBit(path.Join(dir, first.Name), 500))
+	_, err = r.log.ReadVerified(1, 2, 0, true)
+	rot, _ := errors.AsType[*log.CorruptionError](err)
+	wound, err := r.log.Wound(rot)
+	must(r.t, err)
+	rewrite, err := r.log.Remake(wound, donor.log.CompactionState())
+	for err == nil && rewrite.Remaining().From < rewrite.Remaining().To {
+		rng, failed := donor.log.Read(rewrite.Remaining().From, donor.log.End(), 1<<20, true)
+		b := make([]byte, rng.Length)
+		must(r.t, errors.Join(failed, vfs.ReadFull(rng.Source, b, rng.Position)))
+		rng.Source.Release()
+		err = rewrite.AddCopy(b, donor.log.CompactionState())
+	}
+	return rewrite, err
+}
+
+// TestRemake_AfterReaping: the tombstone that this replica has removed comes back with the value.
+func TestRemake_AfterReaping(t *testing.T) {
+	r, donor := twins(t)
+	r.settle()
+	r.now += 2000
+	r.settle()
+	rewrite, err := r.remake(donor)
+	must(t, err)
+	must(t, rewrite.Replace())
+	must(t, r.verify())
+	r.want(donor.text()...)
+}
+
+// TestRemake_WhileARoundReaps: the copy has the value, and is not used once the tombstone is gone.
+func TestRemake_WhileARoundReaps(t *testing.T) {
+	r, donor := twins(t)
+	r.settle()
+	r.now += 2000
+	round, err := compactionsvc.Begin(r, r.job)
+	must(t, err)
+	done, err := round.Step()
+	must(t, err)
+	rewrite, err := r.remake(donor)
+	for !done && err == nil {
+		done, err = round.Step()
+	}
+	if must(t, err); r.log.Ledger().Reaped == 0 || !errors.Is(rewrite.Replace(), log.ErrChanged) {
+		t.Errorf("the copy is used, with the ledger %+v", r.log.Ledger())
+	}
+}
+
+// TestRemake_InTheMiddleOfACopy: the leader's records that are still to come lack tombstones, so no
+// other replica's values may get in.
+func TestRemake_InTheMiddleOfACopy(t *testing.T) {
+	r, donor := twins(t)
+	must(t, r.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(100, 100) }))
+	if _, err := r.remake(donor); !errors.Is(err, log.ErrNotYet) {
+		t.Errorf("the copy begins: %v", err)
+	}
+}

@@ -1,0 +1,144 @@
+package groupretention
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/platform/shell"
+)
+
+// Wait sums up the data that a topic keeps past its retention only for one group, over the partitions that one
+// broker leads.
+type Wait struct {
+	Topic      string
+	For        GroupOffset // For gives the group and its status. Its offset is not set.
+	Partitions int
+	Bytes      int64
+	Age        time.Duration // Age is the age of the oldest segment.
+}
+
+// TopicGroup is a topic together with one group from its retention.groups.
+type TopicGroup struct{ Topic, Group string }
+
+// Report summarizes what a retention pass found out about the topics with retention.groups.
+type Report struct {
+	Waits   []Wait       // Waits is sorted by size, largest first.
+	Unknown []TopicGroup // Unknown lists the groups in retention.groups that do not exist.
+	// Left is the estimated time until the local disk is so full that the topics in Waits reject producers. It is 0
+	// if the disk is not filling.
+	Left time.Duration
+}
+
+// Tally accumulates the per-partition results of a retention pass into a Report. The zero value is ready to use.
+type Tally struct {
+	waits   map[TopicGroup]*Wait
+	unknown map[TopicGroup]bool
+}
+
+// AddOffsets processes the group offsets of one partition, and records the groups that do not exist.
+func (t *Tally) AddOffsets(topic string, positions []GroupOffset) {
+	for _, p := range positions {
+		if p.Status != NoGroup {
+			continue
+		}
+		if t.unknown == nil {
+			t.unknown = map[TopicGroup]bool{}
+		}
+		t.unknown[TopicGroup{topic, p.Group}] = true
+	}
+}
+
+// AddOverdue records a partition that keeps records past their retention only for the group in `least`.
+func (t *Tally) AddOverdue(topic string, least GroupOffset, bytes int64, age time.Duration) {
+	if t.waits == nil {
+		t.waits = map[TopicGroup]*Wait{}
+	}
+	name := TopicGroup{topic, least.Group}
+	if t.waits[name] == nil {
+		t.waits[name] = &Wait{Topic: topic, For: GroupOffset{Group: least.Group, Status: least.Status}}
+	}
+	w := t.waits[name]
+	w.Partitions, w.Bytes, w.Age = w.Partitions+1, w.Bytes+bytes, max(w.Age, age)
+	// Keep the worst status, because a missing offset needs the operator's attention more than a slow group does.
+	w.For.Status = min(w.For.Status, least.Status)
+}
+
+// Report returns the accumulated results, sorted. `left` becomes Report.Left.
+func (t *Tally) Report(left time.Duration) Report {
+	r := Report{Left: left}
+	for _, w := range t.waits {
+		r.Waits = append(r.Waits, *w)
+	}
+	slices.SortFunc(r.Waits, func(a, b Wait) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.For.Group, b.For.Group))
+	})
+	for name := range t.unknown {
+		r.Unknown = append(r.Unknown, name)
+	}
+	slices.SortFunc(r.Unknown, func(a, b TopicGroup) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group)) })
+	return r
+}
+
+// Text returns the cluster health warning about records that are kept for the group. `left` is Report.Left.
+func (w Wait) Text(left time.Duration) string {
+	text := fmt.Sprintf("topic %s keeps %s past its retention in %d partition(s), up to %s old, because %s",
+		w.Topic, sizeText(w.Bytes), w.Partitions, timeText(w.Age), w.For.Why())
+	if left > 0 {
+		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", timeText(left))
+	}
+	switch w.For.Status {
+	case BeyondLog:
+		seek := shell.Holdfast("group seek", w.For.Group).With("--topic", w.Topic, "--to", "start")
+		return text + fmt.Sprintf(". Tell it where to go on, for example with `%s`", seek)
+	case NoOffset, Committed:
+		return text + fmt.Sprintf(". See `%s`", shell.Holdfast("group describe", w.For.Group))
+	case NoResponse, NoGroup:
+	}
+	return text
+}
+
+// Text returns the cluster health warning about a group in retention.groups that does not exist.
+func (n TopicGroup) Text() string {
+	return fmt.Sprintf("topic %s deletes nothing, because retention.groups names %q, and there is no such group: start its consumers, "+
+		"or correct the name", n.Topic, n.Group)
+}
+
+// RefusedText returns the cluster health message for a topic that rejects producers because it keeps records for a
+// group on a nearly full disk.
+func (r Report) RefusedText(topic, group string, partitions int) string {
+	var kept int64
+	for _, w := range r.Waits {
+		if w.Topic == topic {
+			kept += w.Bytes
+		}
+	}
+	text := fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and ", topic, partitions)
+	if kept == 0 {
+		return text + fmt.Sprintf("the last room is for the commits of %s. Make room: nothing of the topic is overdue here", group)
+	}
+	return text + fmt.Sprintf("it keeps its records for %s (%s past its retention). Let the group read, make room, or give the "+
+		"records up with `%s`", group, sizeText(kept), shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
+}
+
+func sizeText(bytes int64) string {
+	size, units := float64(bytes)/1024, []string{"KiB", "MiB", "GiB", "TiB"}
+	for len(units) > 1 && size >= 1024 {
+		size, units = size/1024, units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", size, units[0])
+}
+
+func timeText(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d/day)
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	case d >= 2*time.Minute:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	}
+	return fmt.Sprintf("%d s", max(0, d/time.Second))
+}

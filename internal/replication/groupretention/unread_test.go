@@ -1,0 +1,89 @@
+package groupretention_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/groupretention"
+)
+
+// recovered starts at 1. Epoch 0 was cut to 3 by a forced recovery, and epoch 1 has grown to 5.
+type recovered struct{}
+
+func (recovered) Start() kafka.Offset { return 1 }
+
+func (recovered) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
+	return map[kafka.LeaderEpoch]kafka.Offset{-1: 5, 0: 3, 1: 5, 2: kafka.NoOffset}[epoch]
+}
+
+// Every pair of positions: nothing is released that one of the groups may not have read, and nothing is held without a reason.
+func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
+	all := []groupretention.GroupOffset{{Status: groupretention.NoResponse, Offset: 5}, {Status: groupretention.NoGroup, Offset: 5},
+		{Status: groupretention.NoOffset, Offset: 5}}
+	for offset := range kafka.Offset(7) {
+		for epoch := kafka.NoLeaderEpoch; epoch <= 2; epoch++ {
+			all = append(all, groupretention.GroupOffset{Status: groupretention.Committed, Offset: offset, Epoch: epoch})
+		}
+	}
+	read := func(p groupretention.GroupOffset) kafka.Offset { // of this log
+		givenUp := p.Epoch == 0 && p.Offset > 3 || p.Epoch == 2 || p.Offset > 5
+		if p.Status != groupretention.Committed || givenUp {
+			return 0
+		}
+		return p.Offset
+	}
+	for _, a := range all {
+		for _, b := range all {
+			a.Group, b.Group = "a", "b"
+			least := groupretention.Slowest([]groupretention.GroupOffset{a, b}, recovered{})
+			if max(1, least.Offset) != max(1, min(read(a), read(b))) { // below the start nothing is left to release
+				t.Errorf("%+v and %+v release %+v", a, b, least)
+			}
+		}
+	}
+}
+
+func TestFill_RefusesAtTheLimitAndReopensBelowIt(t *testing.T) {
+	fill := groupretention.HasRoom
+	for _, x := range []struct {
+		free int64
+		want groupretention.Fill
+	}{{101, groupretention.HasRoom}, {100, groupretention.OverLimit}, {120, groupretention.OverLimit}, {121, groupretention.HasRoom}, {110, groupretention.HasRoom},
+		{39, groupretention.NearlyFull}, {44, groupretention.NearlyFull}, {45, groupretention.OverLimit}, {40, groupretention.OverLimit}} {
+		if fill = fill.Next(groupretention.Disk{Free: x.free, Total: 1000, Reserve: 20, Percent: 90}); fill != x.want {
+			t.Fatalf("with %d free it is %d, want %d", x.free, fill, x.want)
+		}
+	}
+	if groupretention.HasRoom.Refuses(true) || groupretention.OverLimit.Refuses(false) || !groupretention.OverLimit.Refuses(true) || !groupretention.NearlyFull.Refuses(false) {
+		t.Error("a crowded disk refuses for overdue partitions, and a cramped one for all")
+	}
+}
+
+func TestTrend_TellsTheTimeThatIsLeft(t *testing.T) {
+	var trend groupretention.Trend
+	began := time.Unix(1_800_000_000, 0)
+	for i, x := range []struct {
+		free int64
+		want time.Duration
+	}{{700, 0}, {600, 5 * time.Hour}, {500, 4 * time.Hour}, {300, time.Hour}, {900, 0}, {900, 0}} {
+		left := trend.TimeLeft(began.Add(time.Duration(i)*time.Hour), groupretention.Disk{Free: x.free, Total: 1000, Reserve: 10, Percent: 90})
+		if left != x.want {
+			t.Errorf("hour %d: %v left, want %v", i, left, x.want)
+		}
+	}
+}
+
+func TestTally_NamesGroupBytesAgeAndTime(t *testing.T) {
+	var tally groupretention.Tally
+	for hours := range time.Duration(2) {
+		tally.AddOverdue("orders", groupretention.GroupOffset{Group: "billing", Status: groupretention.Committed}, 3<<29, (70+hours)*time.Hour)
+	}
+	r := tally.Report(5 * time.Hour)
+	for _, want := range []string{"3.0 GiB", "2 partition(s)", "2 days", `"billing"`, "about 5 h"} {
+		if text := r.Waits[0].Text(r.Left); !strings.Contains(text, want) {
+			t.Errorf("%q lacks %q", text, want)
+		}
+	}
+}

@@ -1,6 +1,0 @@
-//go:build faults
-
-package bookkeeper
-
-// Plants returns its argument. In a build with the tag "faults", the faults that a test has selected take effect.
-func (Faults) Plants(planted bool) bool { return planted }

@@ -1,0 +1,170 @@
+package drop
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Call is a request about dropped records. Exactly one field is set. Clients may send only Accept.
+type Call struct {
+	// List requests the producers that may match the filter, including those whose topic or client id is unknown.
+	List *Filter `json:"list,omitempty"`
+	// Accept removes the evidence of the producers that definitely match the filter. The response contains the
+	// removed evidence.
+	Accept *Filter `json:"accept,omitempty"`
+	// Streams asks the partition leader for the ProducerState of each listed producer and partition.
+	Streams []Stream `json:"streams,omitempty"`
+}
+
+// Report is the cluster-wide response to a List or Accept call.
+type Report struct {
+	Producers []Producer `json:"producers"` // Sorted by topic, user and client id.
+	// Flaws lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
+	// complete only if this list is empty.
+	Flaws []ReportProblem `json:"flaws,omitempty"`
+	// Crowded is true if a broker had no room for the statistics of some producers. Evidence of dropped records is
+	// not affected.
+	Crowded      bool             `json:"crowded,omitzero"`
+	TelemetryOff []kafka.BrokerID `json:"telemetry_off,omitempty"`
+}
+
+// ReportProblem describes why one broker's part of a Report is incomplete or unreliable.
+type ReportProblem struct {
+	Broker kafka.BrokerID `json:"broker"`
+	Cause  ProblemCause   `json:"cause"`
+	Detail string         `json:"detail,omitzero"`
+}
+
+// ProblemCause is the kind of a ReportProblem.
+type ProblemCause string
+
+// These are the reasons why a broker's part of a report can be incomplete or unreliable.
+const (
+	Silent ProblemCause = "silent" // The broker did not respond, so its evidence is unknown and was not accepted.
+	Older  ProblemCause = "older"  // The broker runs an older version that collects no evidence.
+	// The broker cannot write its evidence file, so a restart would undo the latest changes.
+	Unsaved ProblemCause = "unsaved"
+	// Evidence from before the time in Detail may be missing. Accepting all evidence clears this problem.
+	Unreadable ProblemCause = "unreadable"
+	CutShort   ProblemCause = "cut-short" // The broker has more evidence than fits into a response. Filter by topic or user.
+)
+
+// String describes the problem and its fix, without a final period.
+func (f ReportProblem) String() string {
+	switch f.Cause {
+	case Silent:
+		return fmt.Sprintf("broker %d has not answered, so its signs are unknown (%s)", f.Broker, f.Detail)
+	case Older:
+		return fmt.Sprintf("broker %d runs an older version, which keeps no signs", f.Broker)
+	case Unsaved:
+		return fmt.Sprintf("broker %d %s. A restart would undo the last changes of its signs: check its disk", f.Broker, f.Detail)
+	case Unreadable:
+		return fmt.Sprintf("broker %d may lack signs from before %s, which it could not write or read; "+
+			"`holdfast producer accept --all` ends this", f.Broker, f.Detail)
+	case CutShort:
+		return fmt.Sprintf("broker %d has more signs than an answer holds: ask for one topic or user", f.Broker)
+	default:
+		return fmt.Sprintf("broker %d: %s %s", f.Broker, f.Cause, f.Detail)
+	}
+}
+
+// Producer combines all brokers' statistics and evidence for one topic, user and client id.
+type Producer struct {
+	Activity
+	// Waiting counts the records that were rejected with a retriable error, and that the client may still retry.
+	Waiting int64      `json:"waiting"`
+	Signs   []Evidence `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
+}
+
+// Records returns the number of the producer's dropped records of the given kind.
+func (p *Producer) Records(kind Kind) (n int64) {
+	for _, s := range p.Signs {
+		if s.Kind == kind {
+			n = Sum(n, s.Records)
+		}
+	}
+	return n
+}
+
+// Merge combines the brokers' parts into a Report. Records that several brokers have rejected are counted once, and
+// count as waiting for a retry until they have timed out on all of those brokers.
+func Merge(parts map[kafka.BrokerID]Part) Report {
+	r, all, retries := Report{Producers: []Producer{}}, producers{}, map[retryKey]*PendingRetry{}
+	for _, id := range slices.Sorted(maps.Keys(parts)) {
+		part := parts[id]
+		r.noteProblems(id, &part)
+		for _, a := range part.Activities {
+			all.seen(a.Writer, a.Client, a.LastSeen).add(a.Counts)
+		}
+		for _, e := range part.Entries {
+			all.addEvidence(e)
+		}
+		for _, d := range part.PendingRetries {
+			if known := retries[d.key()]; known != nil {
+				d.extend(known)
+				d.TimedOut = d.TimedOut && known.TimedOut
+			}
+			retries[d.key()] = &d
+		}
+	}
+	for _, d := range retries {
+		if d.TimedOut {
+			all.addEvidence(d.Entry)
+		} else {
+			all.seen(d.Writer, d.Client, d.Last).Waiting += d.Records
+		}
+	}
+	for _, w := range slices.SortedFunc(maps.Keys(all), Writer.compare) {
+		slices.SortFunc(all[w].Signs, worstFirst)
+		r.Producers = append(r.Producers, *all[w])
+	}
+	return r
+}
+
+func (r *Report) noteProblems(id kafka.BrokerID, p *Part) {
+	r.Crowded = r.Crowded || p.Crowded
+	if p.TelemetryOff {
+		r.TelemetryOff = append(r.TelemetryOff, id)
+	}
+	if p.Unsaved != "" {
+		r.Flaws = append(r.Flaws, ReportProblem{id, Unsaved, p.Unsaved})
+	}
+	if !p.Gap.IsZero() {
+		r.Flaws = append(r.Flaws, ReportProblem{id, Unreadable, p.Gap.UTC().Format(time.RFC3339)})
+	}
+	if p.Omitted > 0 {
+		r.Flaws = append(r.Flaws, ReportProblem{Broker: id, Cause: CutShort})
+	}
+}
+
+type producers map[Writer]*Producer
+
+// seen returns the producer's row, and updates it with the newest client details. Details from a produced batch
+// take precedence over those from telemetry, which lack the delivery guarantee.
+func (all producers) seen(w Writer, c Client, at time.Time) *Producer {
+	p := all[w]
+	if p == nil {
+		p = &Producer{Activity: Activity{Writer: w}}
+		all[w] = p
+	}
+	if p.Delivery == "" || c.Delivery != "" && at.After(p.LastSeen) {
+		p.Client = c
+	}
+	if at.After(p.LastSeen) {
+		p.LastSeen = at
+	}
+	return p
+}
+
+func (all producers) addEvidence(e Entry) {
+	p := all.seen(e.Writer, e.Client, e.Last)
+	if i := slices.IndexFunc(p.Signs, func(s Evidence) bool { return s.Cause == e.Cause }); i >= 0 {
+		p.Signs[i].add(e.Evidence)
+	} else {
+		p.Signs = append(p.Signs, e.Evidence)
+	}
+}

@@ -1,0 +1,66 @@
+package dropsvc
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/drop"
+)
+
+// reportRows limits each list of a cluster-wide report. Every broker gets an equal share of the rows.
+const reportRows = 9000
+
+var errNoAnswer = errors.New("no answer in time")
+
+// Report executes a List or Accept call on all brokers and merges the results. Brokers that are down are included,
+// because they may hold evidence, and the report then names them as not responding.
+func (k *Store) Report(ctx context.Context, call drop.Call) drop.Report {
+	var brokers []kafka.BrokerID
+	for _, b := range k.o.Image().Hosts() {
+		brokers = append(brokers, b.ID)
+	}
+	outcomes := askAll(ctx, k.o.Env.Clock, brokers, func(ctx context.Context, id kafka.BrokerID) (drop.Part, error) {
+		if id == k.o.Self {
+			return k.Part(call), nil
+		}
+		return ask[drop.Part](ctx, k, id, call)
+	})
+	parts := map[kafka.BrokerID]drop.Part{}
+	var problems []drop.ReportProblem
+	for _, id := range brokers {
+		switch o := outcomes[id]; {
+		case errors.Is(o.err, kafka.ErrUnsupportedVersion):
+			problems = append(problems, drop.ReportProblem{Broker: id, Cause: drop.Older})
+		case o.err != nil:
+			problems = append(problems, drop.ReportProblem{Broker: id, Cause: drop.Silent, Detail: o.err.Error()})
+		default:
+			parts[id] = o.answer
+		}
+	}
+	r := drop.Merge(parts)
+	r.Flaws = append(problems, r.Flaws...)
+	return r
+}
+
+// Part executes a List or Accept call on this broker only.
+func (k *Store) Part(call drop.Call) (p drop.Part) {
+	switch {
+	case call.Accept != nil:
+		k.with(func(b *drop.Tracker) { p = b.Accept(*call.Accept) })
+		k.save()
+	case call.List != nil:
+		k.with(func(b *drop.Tracker) { p = b.List(*call.List) })
+	}
+	if failure := k.file.failure.Load(); failure != nil {
+		p.Unsaved = *failure
+	}
+	p.TelemetryOff = !k.o.Settings.Telemetry
+	return p.Limit(reportRows / max(1, len(k.o.Image().Hosts())))
+}
+
+func ask[A any](ctx context.Context, k *Store, to kafka.BrokerID, call drop.Call) (A, error) {
+	return peer.Ask[A](ctx, k.o.Send, peer.CallRequest{To: to, Purpose: peer.Report, Tag: wire.DropEvidenceTag, Call: call})
+}

@@ -1,0 +1,52 @@
+package quotasvc
+
+import (
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/platform/clock"
+)
+
+// Client is the throttling state of one connection. The zero value is not throttled. It is safe for concurrent use.
+type Client struct {
+	muted atomic.Pointer[mute]
+	// The cached result of the last quota lookup, because a connection's client id rarely changes.
+	quotas atomic.Pointer[ClientQuotas]
+}
+
+// mute is a period during which the broker reads no requests from a throttled client.
+type mute struct {
+	until time.Time
+	clock clock.Clock
+}
+
+// ThrottledFor returns the remaining time during which no request may be read from the client. Any goroutine may
+// call it.
+func (c *Client) ThrottledFor() time.Duration {
+	if m := c.muted.Load(); m != nil {
+		return max(0, m.until.Sub(m.clock.Now()))
+	}
+	return 0
+}
+
+// Throttle throttles the client for at least `wait` from now, and returns by how much that extends the current
+// throttle.
+func (c *Client) Throttle(by clock.Clock, wait time.Duration) (longer time.Duration) {
+	if wait <= 0 {
+		return 0
+	}
+	now := by.Now()
+	next := &mute{until: now.Add(wait), clock: by}
+	for {
+		old := c.muted.Load()
+		if old != nil && old.until.After(now) {
+			wait = next.until.Sub(old.until)
+		}
+		if wait <= 0 {
+			return 0
+		}
+		if c.muted.CompareAndSwap(old, next) {
+			return wait
+		}
+	}
+}

@@ -1,0 +1,65 @@
+// Package quotasvc enforces client quotas: it charges clients for their usage and computes their throttle times.
+// Packages api and server call it.
+//
+// A client that exceeds its quota gets its response at once, together with the throttle time (KIP-219). The server
+// reads nothing from the connection during that time, but requests in progress continue.
+//
+// Package quota decides which limit applies, package usage keeps the accounts, and package api determines what a
+// request costs.
+package quotasvc
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/security/quota/usage"
+)
+
+// ThrottleTimes holds the total nanoseconds for which clients were throttled, indexed by quota kind.
+type ThrottleTimes [quota.KindsMax]atomic.Int64
+
+// Meter charges the clients of one broker against their quotas. All fields are required. It is safe for concurrent
+// use.
+type Meter struct {
+	Accounts      *usage.Tracker
+	Clock         clock.Clock
+	ThrottleTimes *ThrottleTimes
+}
+
+// Admits charges a new connection to the connection rate quota of its IP address. It returns false if that quota is
+// exhausted.
+func (m *Meter) Admits(limits *quota.Limits, ip string) bool {
+	if limits.Len() == 0 {
+		return true
+	}
+	limit, ok := limits.ForAddress(quota.Address(ip))
+	if !ok {
+		return true
+	}
+	now := m.Clock.Now()
+	_, ok = m.Accounts.Account(quota.Connections, limit.Shared, now).TrySpend(1, limit.Rate, now)
+	return ok
+}
+
+// QuotasFor returns the quotas that apply to a principal and client id, or nil if there are none. The result is
+// cached on the Client, with a copy of clientID.
+func (m *Meter) QuotasFor(c *Client, limits *quota.Limits, who kafka.Principal, clientID string) *ClientQuotas {
+	s := c.quotas.Load()
+	if s == nil || s.limits != limits || s.clientID != clientID {
+		_, user, _ := strings.Cut(string(who), ":")
+		s = &ClientQuotas{meter: m, client: c, limits: limits, clientID: strings.Clone(clientID), of: make(map[quota.Kind]allowance)}
+		for _, k := range quota.Kinds() {
+			if limit, ok := limits.For(k, user, s.clientID); ok {
+				s.of[k] = allowance{m.Accounts.Account(k, limit.Shared, m.Clock.Now()), limit.Rate}
+			}
+		}
+		c.quotas.Store(s)
+	}
+	if len(s.of) == 0 {
+		return nil
+	}
+	return s
+}

@@ -1,0 +1,26 @@
+// Package schemaapi implements the Confluent-compatible API of the schema registry. Requests arrive over HTTP, or
+// from package api in a tagged field of DescribeCluster. Any broker accepts a request and forwards it to the leader
+// of __schemas, which authorizes and answers it.
+//
+// # Invariants
+//
+//  1. A response that says something is absent, the latest, or compatible is sent only after the controller has
+//     confirmed that this broker is still the leader.
+//  2. A request waits at most ten seconds for a leader. A deletion that may already have been executed is not
+//     retried.
+//  3. Only a few schemas are parsed at a time, and never under a lock. All requests together hold a bounded number
+//     of bytes.
+//
+// # Files
+//
+//	server.go    the HTTP server and authentication
+//	service.go   forwarding to the leader
+//	cache.go     each broker's cache of schemas by id
+//	routes.go    the route table and its dispatch on the leader
+//	request.go   parameters, bodies and authorization
+//	ids.go       /schemas
+//	subjects.go  reading and deleting under /subjects
+//	register.go  registration, lookup and /compatibility
+//	settings.go  /config and /mode
+//	transfer.go  export and merge
+package schemaapi

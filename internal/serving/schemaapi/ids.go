@@ -1,0 +1,192 @@
+package schemaapi
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/coordinator/schemastore"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/schemaformats"
+	"holdfast/internal/security/audit"
+)
+
+// schemaResponse is the JSON form of a schema in a response. Older Java clients fail on any additional field.
+type schemaResponse struct {
+	Subject    string             `json:"subject,omitzero"`
+	Version    int32              `json:"version,omitzero"`
+	ID         schema.ID          `json:"id,omitzero"`
+	GUID       string             `json:"guid,omitzero"`
+	Type       schema.Type        `json:"schemaType,omitzero"`
+	References []schema.Reference `json:"references,omitzero"`
+	Metadata   json.RawMessage    `json:"metadata,omitzero"`
+	Text       string             `json:"schema,omitzero"`
+	IsDeleted  bool               `json:"deleted,omitzero"`
+	IsDisputed bool               `json:"disputed,omitzero"`
+}
+
+func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaResponse, err error) {
+	out = schemaResponse{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.AcceptsGUID}
+	if x.Type != schema.Avro {
+		out.Type = x.Type
+	}
+	if r.AcceptsGUID {
+		out.GUID = x.GUID
+	}
+	for _, to := range x.References {
+		out.References = append(out.References, schema.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version})
+	}
+	if x.Type == schema.Protobuf && strings.EqualFold(r.query.Get("format"), "serialized") {
+		err = r.withCPUSlot(ctx, func() (err error) {
+			out.Text, err = schemaformats.Serialize(x, r.Schema)
+			return err
+		})
+	}
+	return out, err
+}
+
+func (r *request) showVersion(ctx context.Context, subject string, v schema.Version) (schemaResponse, error) {
+	x := r.Schema(v.ID)
+	if x == nil || x.Sum != v.Sum {
+		return schemaResponse{}, schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
+			v.ID, v.Number, subject)
+	}
+	out, err := r.show(ctx, x)
+	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.AcceptsGUID
+	return out, err
+}
+
+// textOf wraps a route handler so that the response contains only the schema text.
+func textOf(whole func(context.Context, *request) (any, error)) func(context.Context, *request) (any, error) {
+	return func(ctx context.Context, r *request) (any, error) {
+		answer, err := whole(ctx, r)
+		x, _ := answer.(schemaResponse)
+		return plainText(x.Text), err
+	}
+}
+
+// readableSubject returns a subject that uses the schema id and that the caller may describe. The result isSeen is
+// false if there is none. An id that no subject uses is authorized as the topic __schemas.
+func (r *request) readableSubject(id schema.ID) (subject string, isSeen bool) {
+	subject = kafka.SchemasTopic
+	for subject = range r.SubjectsOf(id) {
+		if r.mayDescribe(subject) {
+			return subject, true
+		}
+	}
+	return subject, r.mayDescribe(subject)
+}
+
+// readable returns the first of the given schemas that the caller may read, and the subject that grants the access.
+func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, _ error) {
+	ids = slices.DeleteFunc(ids, func(id schema.ID) bool { return r.Schema(id) == nil })
+	if len(ids) == 0 {
+		return nil, "", schemastore.NoSchema(r.args[0])
+	}
+	id, isSeen := ids[0], false
+	for i := 0; i < len(ids) && !isSeen; i++ {
+		id = ids[i]
+		subject, isSeen = r.readableSubject(id)
+	}
+	if r.require(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
+		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
+			r.By.Principal)
+	}
+	return r.Schema(id), subject, nil
+}
+
+// id returns the schema id in the URL path. It returns 0, which no schema has, if the path has no valid number.
+func (r *request) id() schema.ID {
+	n, err := strconv.ParseInt(r.args[0], 10, 32)
+	if err != nil {
+		return 0
+	}
+	return schema.ID(n)
+}
+
+func schemaByID(ctx context.Context, r *request) (any, error) { return r.showFirst(ctx, r.id()) }
+
+func schemaByGUID(ctx context.Context, r *request) (any, error) {
+	r.AcceptsGUID = true
+	return r.showFirst(ctx, r.IDsOf(strings.ToLower(r.args[0]))...)
+}
+
+func (r *request) showFirst(ctx context.Context, ids ...schema.ID) (any, error) {
+	x, subject, err := r.readable(ids...)
+	if err != nil {
+		return nil, err
+	}
+	r.skipConfirm, r.grantingSubject = true, subject
+	return r.show(ctx, x)
+}
+
+func (r *request) usesOfID() (list []schemaResponse, _ error) {
+	if _, _, err := r.readable(r.id()); err != nil {
+		return nil, err
+	}
+	for subject, v := range r.VersionsWithID(r.id(), r.scope()) {
+		if r.mayDescribe(subject) {
+			list = append(list, schemaResponse{Subject: subject, Version: v.Number})
+		}
+	}
+	return list, nil
+}
+
+func versionsOfID(_ context.Context, r *request) (any, error) {
+	list, err := r.usesOfID()
+	return paged(r, list), err
+}
+
+func subjectsOfID(_ context.Context, r *request) (any, error) {
+	list, err := r.usesOfID()
+	var names []string
+	for _, x := range list {
+		names = append(names, x.Subject)
+	}
+	return paged(r, slices.Compact(names)), err
+}
+
+// listBytesMax limits the total size of the schemas in one list response.
+const listBytesMax = 8 << 20
+
+func listSchemas(ctx context.Context, r *request) (any, error) {
+	type entry struct {
+		subject string
+		version schema.Version
+	}
+	var all []entry
+	for _, name := range r.names() {
+		versions := r.Versions(name, r.scope())
+		if r.flag("latestOnly") && len(versions) > 1 {
+			versions = versions[len(versions)-1:]
+		}
+		for _, v := range versions {
+			all = append(all, entry{name, v})
+		}
+	}
+	list, size := []schemaResponse{}, 0
+	for _, e := range paged(r, all) {
+		x, err := r.showVersion(ctx, e.subject, e.version)
+		if err != nil {
+			return nil, err
+		}
+		if size += len(e.subject) + r.Schema(x.ID).Size(); size > listBytesMax {
+			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20,
+				len(list))
+		}
+		list = append(list, x)
+	}
+	return list, nil
+}
+
+func erase(ctx context.Context, r *request) (any, error) {
+	if err := r.require(AlterCluster, ""); err != nil {
+		return nil, err
+	}
+	err := r.Erase(ctx, r.id(), r.By.Principal, r.query.Get("reason"))
+	r.audit(audit.Change{Action: "erase", Name: r.args[0], Detail: r.query.Get("reason")}, err)
+	return r.id(), err
+}

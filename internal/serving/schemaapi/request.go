@@ -1,0 +1,158 @@
+package schemaapi
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/coordinator/schemastore"
+	"holdfast/internal/coordinator/schemastoresvc"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/audit"
+)
+
+// request is a schema registry call that is being handled on the leader of __schemas.
+type request struct {
+	schema.Call
+	*schemastoresvc.Session
+	s     *Service
+	args  []string // The values of the wildcards in the route's path.
+	query url.Values
+	// skipConfirm is true if the response is correct even if another broker has become leader, so that the
+	// leadership need not be confirmed.
+	skipConfirm bool
+	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
+	// schema.Answer.Subject.
+	grantingSubject string
+}
+
+func (s *Service) has(by schema.Caller, right Permission, subject string) bool {
+	return by.IsBroker || s.o.Authorizer.Has(by, right, schema.TopicOf(subject))
+}
+
+func (r *request) mayDescribe(subject string) bool { return r.s.has(r.By, Describe, subject) }
+
+func (r *request) require(right Permission, subject string) error {
+	if r.By.IsBroker {
+		return nil
+	}
+	if why := r.s.o.Authorizer.Refusal(r.By, right, schema.TopicOf(subject)); why != "" {
+		return schema.Errorf(schema.Forbidden, "%s", why)
+	}
+	return nil
+}
+
+// defaultContext is the optional prefix of a subject in Confluent's default schema context.
+const defaultContext = ":.:"
+
+// name returns the subject in the URL path, or schema.Global if the route has no subject.
+func (r *request) name() (string, error) {
+	if len(r.args) == 0 {
+		return schema.Global, nil
+	}
+	name := strings.TrimPrefix(r.args[0], defaultContext)
+	return name, schema.CheckSubject(name)
+}
+
+// subject returns the subject in the URL path, and an error if the caller lacks the given permission on it. Anyone
+// may read the global settings, and changing them needs ALTER on the cluster.
+func (r *request) subject(right Permission) (string, error) {
+	name, err := r.name()
+	switch {
+	case err != nil, name == schema.Global && right == Describe:
+		return name, err
+	case name == schema.Global:
+		right = AlterCluster
+	}
+	return name, r.require(right, name)
+}
+
+// subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
+// on the subject.
+func (r *request) subjectVersion(right Permission) (subject string, number int32, _ error) {
+	subject, err := r.subject(right)
+	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
+		return subject, schema.Latest, err
+	}
+	n, err := strconv.ParseInt(r.args[1], 10, 32)
+	if err != nil || n <= 0 {
+		return "", 0, schema.Errorf(schema.InvalidVersion, "%.40q is no version: expected 1 to %d, or latest", r.args[1], math.MaxInt32)
+	}
+	return subject, int32(n), nil
+}
+
+func (r *request) flag(name string) bool { return strings.EqualFold(r.query.Get(name), "true") }
+
+func (r *request) scope() schemastore.Scope {
+	switch {
+	case r.flag("deletedOnly"):
+		return schemastore.OnlyDeleted
+	case r.flag("deleted"):
+		return schemastore.WithDeleted
+	}
+	return schemastore.Live
+}
+
+// paged applies the query parameters offset and limit to a list. It never returns nil, which JSON would encode as
+// null.
+func paged[T any](r *request, list []T) []T {
+	if offset, err := strconv.Atoi(r.query.Get("offset")); err == nil && offset > 0 {
+		list = list[min(offset, len(list)):]
+	}
+	if limit, err := strconv.Atoi(r.query.Get("limit")); err == nil && limit > 0 {
+		list = list[:min(limit, len(list))]
+	}
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+func (r *request) decode(into any) error {
+	if err := json.Unmarshal(r.Body, into); err != nil {
+		return schema.Errorf(schema.BadRequest, "the body is not the JSON object that this route takes: %.200s", err)
+	}
+	return nil
+}
+
+// withCPUSlot runs CPU-intensive work, such as parsing, under a concurrency limit. It converts a panic into an
+// error, so that a parser bug fails only this request.
+func (r *request) withCPUSlot(ctx context.Context, work func() error) (err error) {
+	if r.s.cpuSlots.Acquire(ctx, 1) != nil {
+		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas",
+			leaderWait)
+	}
+	defer r.s.cpuSlots.Release(1)
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = schema.Errorf(schema.InternalError, "the schema cannot be handled, which is a fault of the broker: %v", cause)
+		}
+	}()
+	return work()
+}
+
+// change applies a change to the schema store and records it in the audit log.
+func (r *request) change(ctx context.Context, action, name string, decide func(*schemastore.Change) (detail string, _ error)) error {
+	var detail string
+	err := r.Change(ctx, func(c *schemastore.Change) (err error) {
+		detail, err = decide(c)
+		return err
+	})
+	r.audit(audit.Change{Action: action, Name: name, Detail: detail}, err)
+	return err
+}
+
+// audit writes an audit event if the request has written, or may have written, to the schema store.
+func (r *request) audit(c audit.Change, err error) {
+	if schema.CodeOf(err) == schema.OutcomeUnknown {
+		c.Result = kafka.ErrRequestTimedOut
+	} else if !r.HasWritten() {
+		return
+	}
+	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Host: r.By.From, Listener: r.By.Listener}
+	r.s.o.Audit.Changed(c)
+}

@@ -1,0 +1,174 @@
+package schemaapi
+
+import (
+	"context"
+	"net/http"
+	"runtime"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/coordinator/schemastoresvc"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/audit"
+)
+
+const (
+	// leaderWait is how long a request waits for a leader of __schemas. It is longer than an election takes,
+	// because Flink's client fails at the first 503.
+	leaderWait = 10 * time.Second
+	retryPause = 50 * time.Millisecond
+	// heldBytesMax limits the memory that all requests hold together. Each request is charged requestBytes in
+	// addition to its body.
+	heldBytesMax = 64 << 20
+	requestBytes = 16 << 10
+	cpuSlotsMax  = 2
+)
+
+// Permission is the ACL operation that a request needs, either on the topic of its subject or on the cluster.
+type Permission uint8
+
+// These are the permissions that schema registry requests need. All except AlterCluster apply to the subject's
+// topic.
+const (
+	Describe Permission = iota
+	Write
+	AlterConfigs
+	Delete
+	AlterCluster
+)
+
+// Authorizer checks permissions against the broker's ACLs and security.mode.
+type Authorizer interface {
+	// Refusal returns a message that names the permission that the caller lacks, and records the denial in the
+	// audit log. It returns "" if the caller is authorized.
+	Refusal(by schema.Caller, right Permission, topic string) string
+	// Has reports whether the caller has the permission, without auditing a denial. It is used to filter responses.
+	Has(by schema.Caller, right Permission, topic string) bool
+}
+
+// Options holds the dependencies of a Service. All fields are required.
+type Options struct {
+	Self       kafka.BrokerID
+	Registrar  *schemastoresvc.Registrar
+	Send       peer.Send
+	Authorizer Authorizer
+	Audit      audit.Log
+	Clock      clock.Clock
+}
+
+// Service is the schema registry API of one broker. It is safe for concurrent use.
+type Service struct {
+	o        Options
+	cache    cache
+	held     *semaphore.Weighted
+	cpuSlots *semaphore.Weighted
+}
+
+// New creates a Service. It starts no goroutines.
+func New(o Options) *Service {
+	turns := min(cpuSlotsMax, max(1, runtime.GOMAXPROCS(0)/2))
+	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns))}
+}
+
+var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %d MiB on this broker: try again", heldBytesMax>>20)
+
+// Answer handles a schema registry call. It serves a lookup by id from the cache if possible, and otherwise passes
+// the call to the leader of __schemas.
+func (s *Service) Answer(ctx context.Context, call schema.Call) schema.Answer {
+	if call.Method == http.MethodGet && isOfID(call.Target) && !strings.HasSuffix(call.Target, schema.Uncached) {
+		return s.answerForID(ctx, call)
+	}
+	// Reject unknown routes without waiting for a leader, because serializers start by probing /associations.
+	if _, _, err := findRoute(call); err != nil {
+		return refusal(err)
+	}
+	return s.admit(ctx, call, s.sendWithRetry)
+}
+
+// AsBroker handles a call from the broker itself, which has all permissions. It can be used as a
+// schemacopy.Registry.
+func (s *Service) AsBroker(ctx context.Context, call schema.Call) (schema.Answer, error) {
+	call.By = schema.Caller{IsBroker: true}
+	return s.Answer(ctx, call), nil
+}
+
+// AnswerHere handles a call that another broker has forwarded to this broker as the leader. It never forwards the
+// call again.
+func (s *Service) AnswerHere(ctx context.Context, call schema.Call) schema.Answer {
+	return s.admit(ctx, call, s.serveAsLeader)
+}
+
+func (s *Service) admit(ctx context.Context, call schema.Call, answer func(context.Context, schema.Call) schema.Answer) schema.Answer {
+	size := int64(requestBytes + len(call.Target) + len(call.Body))
+	if !s.held.TryAcquire(size) {
+		return refusal(errBusy)
+	}
+	defer s.held.Release(size)
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	return answer(ctx, call)
+}
+
+// sendWithRetry passes a call to the leader, and retries while the leader is unavailable, until ctx ends. Deletions
+// are not retried.
+func (s *Service) sendWithRetry(ctx context.Context, call schema.Call) schema.Answer {
+	if call.Method == http.MethodDelete {
+		return s.deleteOnce(ctx, call)
+	}
+	var last schema.Answer
+	for {
+		a := s.try(ctx, call)
+		if a.Status != http.StatusServiceUnavailable {
+			return a
+		}
+		if last.Code != schema.OutcomeUnknown && (ctx.Err() == nil || last.Code == 0) || a.Code == schema.OutcomeUnknown {
+			// Keep the most informative error: an attempt that was cut short by ctx says less than the previous
+			// attempt.
+			last = a
+		}
+		if !clock.Wait(ctx, s.o.Clock, retryPause, nil) {
+			return last
+		}
+	}
+}
+
+// deleteOnce waits for a leader by retrying a harmless read, and then sends the deletion only once. A retried
+// deletion of the latest version could delete two versions.
+func (s *Service) deleteOnce(ctx context.Context, call schema.Call) schema.Answer {
+	if a := s.sendWithRetry(ctx, schema.Call{Method: http.MethodGet, Target: "/mode", By: call.By}); a.Code != 0 {
+		return a
+	}
+	if strings.HasPrefix(call.Target, schema.EraseRoute) {
+		defer s.cache.expire()
+	}
+	return s.try(ctx, call)
+}
+
+func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
+	term := s.o.Registrar.Term()
+	switch term.Leader {
+	case s.o.Self:
+		return s.serveAsLeader(ctx, call)
+	case kafka.NoBroker:
+		return refusal(schema.Errorf(schema.Unavailable, "%s has no leader: `holdfast cluster health` says why", kafka.SchemasTopic))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	// Cancel when the leader changes, so that a hung leader cannot use up the whole timeout.
+	defer context.AfterFunc(term.Context, cancel)()
+	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.OutcomeUnknown
+	if call.Method == http.MethodGet {
+		question.Purpose, silence = peer.SchemaRead, schema.Unavailable
+	}
+	a, err := peer.Ask[schema.Answer](ctx, s.o.Send, question)
+	if err != nil {
+		return refusal(schema.Errorf(silence, "broker %d leads %s, and has not answered: %v", term.Leader, kafka.SchemasTopic, err))
+	}
+	return a
+}
