@@ -59,7 +59,7 @@ func warnings(t *tree) (found []finding) {
 // goroutinePackages own goroutines as their job. Elsewhere they start in a file
 // named run.go.
 var goroutinePackages = []string{"server", "node", "datadir", "quorum", "cmd", "tests",
-	"cli", "console", "ops", "machine", "stage", "testbed", "load", "witness"}
+	"cli", "console", "ops", "machine", "labserver", "labcluster", "benchload", "verifier"}
 
 // checkGoroutines keeps the places few where goroutines begin, so that each has
 // an owner who stops it and waits.

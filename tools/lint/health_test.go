@@ -53,7 +53,7 @@ func checkHealthLines(t *tree) (found []finding) {
 	return found
 }
 
-var healthPackages = []string{"node", "verdict"}
+var healthPackages = []string{"node", "healthcheck"}
 
 // healthChecks are the names of the checks of packages node and verdict: in a literal of type Check, or
 // the first argument of its small functions add and say.

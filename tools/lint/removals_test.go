@@ -6,8 +6,8 @@ import (
 )
 
 // keepers are the packages that can reach the files of partitions. quorum has the metadata log and journal has copies.
-var keepers = []string{"log", "logfile", "logcheck", "datadir", "partition", "cleaner", "fetcher", "broker", "coord", "rescue", "node",
-	"archive", "archiver", "restorer"}
+var keepers = []string{"log", "logfile", "logcheck", "datadir", "partition", "compactionsvc", "fetcher", "broker", "repair",
+	"groupsvc", "rescue", "node", "archivestore", "archivesvc", "restoresvc"}
 
 var (
 	// rawRemovals take files or their bytes away. A permit has its own: Delete, DeleteAll, Move and Cut.
