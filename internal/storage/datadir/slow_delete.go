@@ -104,7 +104,7 @@ func (s slowDeleter) shrink(ctx context.Context, allowed permit.Permit, name str
 			return ctx.Err()
 		case <-t.C():
 		}
-		if err := allowed.Truncate(f, size); err != nil {
+		if err := allowed.TruncateFile(f, size); err != nil {
 			return err
 		}
 		t.Reset(pause)

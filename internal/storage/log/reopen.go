@@ -17,7 +17,7 @@ func (l *Log) truncateFile(allowed permit.Permit, s *Segment, size int64) error 
 		return err
 	}
 	f := s.writer()
-	if err := allowed.Truncate(f, size); err != nil {
+	if err := allowed.TruncateFile(f, size); err != nil {
 		return fmt.Errorf("cut segment %s: %w", s.name, err)
 	}
 	if err := s.SyncData(); err != nil {

@@ -298,7 +298,7 @@ func (x *salvage) over(p *piece, s *logfile.Scan, limit kafka.Offset) (goesOn bo
 			return false, err
 		}
 		if !goesOn {
-			return false, x.write(p.seg.name, func(f vfs.File) error { return allowed.Truncate(f, s.Position) })
+			return false, x.write(p.seg.name, func(f vfs.File) error { return allowed.TruncateFile(f, s.Position) })
 		}
 		gap, err := encodeGap(record.Gap{Base: s.Next, End: r.from, Epoch: max(s.Epoch, 0), Reason: x.reason,
 			Size: int(r.at - s.Position)}, x.markersAt(s.Next))

@@ -133,7 +133,7 @@ func (x *salvage) split(allowed permit.Permit, p *piece, s *logfile.Scan, r run,
 	}
 	unfinished := next.seg.name + logfile.SuffixTmp
 	if err := x.write(unfinished, func(f vfs.File) error {
-		return errors.Join(allowed.Truncate(f, next.size), copyBytes(f, p.over, r.at, s.Size))
+		return errors.Join(allowed.TruncateFile(f, next.size), copyBytes(f, p.over, r.at, s.Size))
 	}); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (x *salvage) split(allowed permit.Permit, p *piece, s *logfile.Scan, r run,
 	if err := x.unlist(r.from); err != nil { // before p ends earlier: the file counts from here on
 		return err
 	}
-	if err := x.write(p.seg.name, func(f vfs.File) error { return allowed.Truncate(f, s.Position) }); err != nil {
+	if err := x.write(p.seg.name, func(f vfs.File) error { return allowed.TruncateFile(f, s.Position) }); err != nil {
 		return err
 	}
 	if err := x.bridge(r.from); err != nil {

@@ -75,8 +75,8 @@ func (p Permit) DeleteAll(dir string) error {
 	return p.do(func(fsys vfs.FS) error { return fsys.RemoveAll(dir) })
 }
 
-// Truncate shortens a file to `size` bytes.
-func (p Permit) Truncate(f vfs.File, size int64) error {
+// TruncateFile shortens a file to `size` bytes.
+func (p Permit) TruncateFile(f vfs.File, size int64) error {
 	return p.do(func(vfs.FS) error { return f.Truncate(size) })
 }
 
