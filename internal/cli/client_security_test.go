@@ -278,9 +278,10 @@ func TestDoctor_ConnectNamesTheIssuerThatEndsFirst(t *testing.T) {
 		time.Hour:  {0, `when its authority "CN=issuer" ends`},
 		-time.Hour: {10, `the authority "CN=issuer" in the chain of`},
 	} {
-		cert := root.Intermediate(t, "issuer", valid).IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
-			c.IPAddresses = forThisMachine().IPAddresses
-		}).TLS()
+		cert := root.Intermediate(t, "issuer", valid).IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour,
+			func(c *x509.Certificate) {
+				c.IPAddresses = forThisMachine().IPAddresses
+			}).TLS()
 		file := properties(t, "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password="+password,
 			"ssl.ca.location="+properties(t, root.PEM()))
 		hf(t, "", "doctor", "connect", fakeSecured(t, &cert, nil), "-F", file).want(t, x.code, x.text)

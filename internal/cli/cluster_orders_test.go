@@ -38,12 +38,14 @@ type ordered struct {
 func holding(stage string, replicas int) reassignment.Status {
 	s := reassignment.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
 		SecondsLeft: int64(replicas) * 32, Brokers: []reassignment.BrokerStatus{
-			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7, After: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
+			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7,
+				After: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
 			{ID: 4, State: "up", Stage: stage, DiskPercent: -min(replicas, 1), // an empty one has told of its disk
 				Now: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
 	for i := range replicas {
-		s.Planned = append(s.Planned, reassignment.MoveStatus{Place: reassignment.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
-			From: []kafka.BrokerID{4}, To: []kafka.BrokerID{0}, Cause: "drain", BytesLeft: 1 << 30})
+		s.Planned = append(s.Planned,
+			reassignment.MoveStatus{Place: reassignment.Place{Topic: "orders", Partition: kafka.PartitionIndex(i)},
+				From: []kafka.BrokerID{4}, To: []kafka.BrokerID{0}, Cause: "drain", BytesLeft: 1 << 30})
 	}
 	return s
 }
@@ -172,7 +174,8 @@ func TestOrders(t *testing.T) {
 		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},
 		"somebody cancels": {line: "decommission 4", after: []reassignment.Status{holding("leaving", 1), holding("staying", 0)},
 			order: wire.IntentDecommission, code: 1, says: []string{"cancelled meanwhile"}},
-		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentDecommission, code: 1, says: []string{"not finished"}},
+		"empty, but not marked": {line: "decommission 4 --wait 0s", order: wire.IntentDecommission, code: 1,
+			says: []string{"not finished"}},
 		"a script decommissions": {line: "decommission 4", after: []reassignment.Status{holding("leaving", 1), holding("leaving", 0)},
 			order: wire.IntentDecommission, says: []string{"safe to stop"}},
 		"until it is removed": {line: "decommission 4 --unregister", after: []reassignment.Status{holding("leaving", 0), gone},
@@ -181,7 +184,8 @@ func TestOrders(t *testing.T) {
 			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
 		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
 		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"}, change: func(o *ordered) {
-			o.preview = reassignment.Status{Available: true, Brokers: []reassignment.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
+			o.preview = reassignment.Status{Available: true,
+				Brokers: []reassignment.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
 		}},
 		"too few brokers": {line: "balance -y --expect 3 --wait 0s --if-possible",
 			says: []string{"warning: no balance has begun", "2 of 3 brokers"}},

@@ -87,7 +87,8 @@ func closeOnly(t *testing.T, p patient, topic string) {
 			step.Topics = append(step.Topics, mirrorcall.FailbackTopic{ID: x.ID})
 		}
 	}
-	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.StoreFailbackStep, Link: "old", Step: &step}); err != nil {
+	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.StoreFailbackStep, Link: "old",
+		Step: &step}); err != nil {
 		t.Fatal(err)
 	}
 }

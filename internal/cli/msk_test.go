@@ -193,7 +193,8 @@ func TestMSK_ALinkCopiesWithItsKeys(t *testing.T) {
 			mirrorcall.Call{Kind: mirrorcall.Create, Link: link, Topics: []string{"orders"}})
 		return err
 	}
-	if err := create("keyless"); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.LoginRefused || !strings.Contains(err.Error(), "none") {
+	if err := create("keyless"); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.LoginRefused ||
+		!strings.Contains(err.Error(), "none") {
 		t.Errorf("without its file: %v", err)
 	}
 	if err := create("old"); err != nil {

@@ -44,8 +44,8 @@ func builtFrom() string {
 }
 
 func (a *app) versionCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "version", Short: "Show the version", Example: "  holdfast version\n  holdfast version -O json", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: command.Run(func(*cobra.Command, []string) error {
+	cmd := &cobra.Command{Use: "version", Short: "Show the version", Example: "  holdfast version\n  holdfast version -O json",
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions, RunE: command.Run(func(*cobra.Command, []string) error {
 			v := struct {
 				Version  string `json:"version"`
 				Commit   string `json:"commit,omitempty"`

@@ -317,7 +317,7 @@ func (b *Broker) fill(v map[string]Value) {
 		MetricsPartitions:   int(v["admin.metrics.partitions.max"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),
 	}
-	b.Signs = DropDetection{Telemetry: v[TelemetryKey].Bool, RetryTimeout: millis(v[DropTimeoutKey].Int), Retention: millis(v[DropRetentionKey].Int)}
+	b.Signs = dropDetectionOf(v)
 	b.TopicDefaults = TopicDefaults{
 		Partitions:        int(v["num.partitions"].Int),
 		ReplicationFactor: int(v["default.replication.factor"].Int),

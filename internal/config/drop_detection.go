@@ -15,3 +15,11 @@ const (
 	DropTimeoutKey   = "producer.signs.patience.ms"
 	DropRetentionKey = "producer.signs.retention.ms"
 )
+
+func dropDetectionOf(v map[string]Value) DropDetection {
+	return DropDetection{
+		Telemetry:    v[TelemetryKey].Bool,
+		RetryTimeout: millis(v[DropTimeoutKey].Int),
+		Retention:    millis(v[DropRetentionKey].Int),
+	}
+}

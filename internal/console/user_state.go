@@ -101,7 +101,8 @@ func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed strin
 			return nil, err
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &userState{conn: app, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
+		x = &userState{conn: app, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget},
+			cancel: cancel}
 		x.idle = s.clock.AfterFunc(userIdleTimeout, func() { s.expire(key) })
 		s.all[key] = x
 	}

@@ -111,7 +111,8 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.HTTPCaller) (kafka.Princ
 	if listener == "" || !h.n.built.Load() {
 		return "", nil, errors.New("no listener of this broker takes passwords")
 	}
-	return h.n.api.CheckConsoleLogin(ctx, listener, api.HTTPCaller{From: v.From, Encrypted: v.Encrypted, User: v.User, Password: v.Password})
+	return h.n.api.CheckConsoleLogin(ctx, listener, api.HTTPCaller{From: v.From, Encrypted: v.Encrypted, User: v.User,
+		Password: v.Password})
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts allows reading metrics, but

@@ -28,7 +28,8 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 		return
 	}
 	if d.Broker == v.Broker {
-		v.Checks = append(v.Checks, healthcheck.DemotedBroker(d, v.Storage.Path, meta.Delays{Disk: v.Storage.Delay, Link: v.Network.RoundTrip}))
+		v.Checks = append(v.Checks,
+			healthcheck.DemotedBroker(d, v.Storage.Path, meta.Delays{Disk: v.Storage.Delay, Link: v.Network.RoundTrip}))
 	}
 	for t, state := range image.Unsettled() {
 		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {

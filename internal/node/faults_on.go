@@ -93,7 +93,8 @@ func (p planted) cleaner() compactionsvc.Faults {
 }
 
 func (p planted) coord() groupsvc.Faults {
-	return groupsvc.Faults{Faults: coordruntime.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark")},
+	return groupsvc.Faults{Faults: coordruntime.Faults{CommitEarly: p.has("commit-early"),
+		CommitAtLeader: p.has("commit-before-high-watermark")},
 		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
 }
 

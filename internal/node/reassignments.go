@@ -32,8 +32,8 @@ const (
 // that return its plan.
 
 func newReassigner(n *Node) *reassignmentsvc.Service {
-	return reassignmentsvc.New(reassignmentsvc.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
-		Time: n.time.Now, Disk: n.diskOf})
+	return reassignmentsvc.New(reassignmentsvc.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock,
+		Log: n.o.Log, Config: n.o.Config, Time: n.time.Now, Disk: n.diskOf})
 }
 
 func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*reassignment.Disk, error) {
@@ -102,7 +102,8 @@ func (n *Node) showReassignments(v *admin.View) {
 	if o == nil {
 		return
 	}
-	v.Moves = &admin.Reassignments{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft, DeletedTopics: o.DeletedTopics}
+	v.Moves = &admin.Reassignments{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft,
+		DeletedTopics: o.DeletedTopics}
 	for _, text := range o.Warnings {
 		v.Checks = append(v.Checks, admin.Check{Name: "moves", OK: true, Reason: text})
 	}

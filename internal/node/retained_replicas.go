@@ -55,7 +55,8 @@ func describeNeededReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.B
 
 func describeLeaderlessReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (it has no leader: if its replicas are lost, run `%s`, and then `%s`)", t.Name, s.ID.Partition,
-		reassignmentsvc.ReaddReplicasCommand(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
+		reassignmentsvc.ReaddReplicasCommand(t, s.ID.Partition, self),
+		shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
 }
 
 func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {

@@ -53,7 +53,8 @@ func (g schemaAuth) authenticate(ctx context.Context, v schemaapi.HTTPCaller) (k
 			"or accept them with sasl.plain.without.encryption=true")
 	case listener != "":
 		return g.n.api.CheckSchemaLogin(ctx, listener, v)
-	case v.Certificate != nil && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return sameCertMapping(l, c.Schemas.TLS) }):
+	case v.Certificate != nil &&
+		slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return sameCertMapping(l, c.Schemas.TLS) }):
 		return g.n.schemas.listener.User(v.Certificate)
 	case g.isOpenTo(v.From):
 		return kafka.Anonymous, nil

@@ -102,7 +102,8 @@ func shareGroupChecks(troubles []sharepartitionsvc.Problem) (list []healthcheck.
 		}
 	}
 	for _, t := range firsts[:min(len(firsts), maxStuckChecks)] {
-		list = append(list, healthcheck.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For, healthcheck.DescribeStuck(t.Kind, t.Group, t.Why)))
+		list = append(list, healthcheck.StuckShareGroup(t.Group, t.Topic, partitions[of(t)], t.For,
+			healthcheck.DescribeStuck(t.Kind, t.Group, t.Why)))
 	}
 	if more := len(firsts) - len(list); more > 0 {
 		list = append(list, healthcheck.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})

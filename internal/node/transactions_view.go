@@ -66,8 +66,10 @@ func (n *Node) transactionsIn(r *txnsvc.Report, now kafka.Timestamp, keeps openT
 }
 
 func unfinished(u *txnsvc.Unfinished, now kafka.Timestamp) healthcheck.Transaction {
-	t := healthcheck.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch, Version: int8(u.Transaction.Version),
-		State: u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number, Truncated: u.Truncated}
+	t := healthcheck.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch,
+		Version: int8(u.Transaction.Version),
+		State:   u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number,
+		Truncated: u.Truncated}
 	if u.State == txn.Ongoing {
 		return t
 	}
@@ -79,7 +81,8 @@ func unfinished(u *txnsvc.Unfinished, now kafka.Timestamp) healthcheck.Transacti
 	return t
 }
 
-func addOfPartition(t *healthcheck.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txnsvc.Inspector, keeps openTxnFilter) {
+func addOfPartition(t *healthcheck.Transactions, p *partition.Partition, now kafka.Timestamp, inspector *txnsvc.Inspector,
+	keeps openTxnFilter) {
 	topic, index, of := p.Topic(), p.ID().Partition, p.Transactions()
 	if topic == kafka.TransactionsTopic && p.Offsets().Leading && p.Admits() != kafka.ErrNone {
 		t.Unwritable = append(t.Unwritable, index)

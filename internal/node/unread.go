@@ -22,7 +22,8 @@ func (n *Node) unreadChecks() (list []healthcheck.Check) {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})
 	for _, x := range names[:min(len(names), maxUnreadChecks)] {
-		list = append(list, healthcheck.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
+		list = append(list,
+			healthcheck.Check{Name: "unread records", Damage: true, Reason: report.RefusedText(x.Topic, x.Group, refusing[x])})
 	}
 	for _, w := range report.Waits[:min(len(report.Waits), maxUnreadChecks)] {
 		list = append(list, healthcheck.Check{Name: "unread records", Reason: w.Text(report.Left)})

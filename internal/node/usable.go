@@ -27,7 +27,8 @@ func (n *Node) serviceChecks() []healthcheck.Check {
 func (n *Node) groupChecks(image *meta.Image) []healthcheck.Check {
 	if image.TopicByName(groupsvc.OffsetsTopic) == nil {
 		s := n.broker.Settings()
-		return []healthcheck.Check{healthcheck.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor), len(image.Hosts()))}
+		return []healthcheck.Check{healthcheck.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor),
+			len(image.Hosts()))}
 	}
 	s := n.coord.State(n.dir.Identity().NodeID)
 	return []healthcheck.Check{

@@ -184,7 +184,8 @@ func (n *Node) checks() []admin.Check {
 	add("serving", n.ready.Load(), "the broker is starting or stopping")
 	me := n.quorum.Image().Broker(n.dir.Identity().NodeID)
 	add("admitted", me != nil && !me.Fenced && !n.life.IsIsolated(),
-		"no contact with the controller: other brokers may have taken over this broker's partitions"+brokenLinksSuffix(n.life.Links.Broken()))
+		"no contact with the controller: other brokers may have taken over this broker's partitions"+
+			brokenLinksSuffix(n.life.Links.Broken()))
 	out = append(out, n.stopWait.checks()...)
 	if c := n.insync.Load(); c != nil {
 		out = append(out, *c)

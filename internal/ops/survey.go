@@ -24,7 +24,8 @@ import (
 // StillUnresponsive probes the bootstrap addresses that the command skipped as unresponsive, and returns the
 // addresses that still do not respond.
 func (s *survey) StillUnresponsive() []string {
-	return slices.DeleteFunc(slices.Clone(s.config.Unresponsive), func(b string) bool { return Probe(b, s.config.Secured) != SpokenNothing })
+	return slices.DeleteFunc(slices.Clone(s.config.Unresponsive),
+		func(b string) bool { return Probe(b, s.config.Secured) != SpokenNothing })
 }
 
 // SkipUnresponsive probes all brokers and blocks the client from using any that are down or hung. It returns their

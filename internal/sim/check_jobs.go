@@ -183,7 +183,8 @@ func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
 func (b *shareCheck) noteAcks(at *node, list []sharepartitionsvc.RequestPartition) requestAcks {
 	all := requestAcks{at: at}
 	for _, named := range list {
-		c, q := &partitionAcks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
+		c, q := &partitionAcks{RequestPartition: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)},
+			b.of(named.TopicIDPartition)
 		all.list = append(all.list, c)
 		c.each(func(o kafka.Offset, v sharepartition.AckType) {
 			j := q.at(o)

@@ -104,7 +104,8 @@ func (x *runNotes) checkpoint(n *node) {
 func (c *checker) checkSegmentAge(r *replica, from kafka.Offset) {
 	o := r.p.Offsets()
 	leader := c.w.node(c.leaders[term{r.id, o.Epoch}])
-	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil || from < r.l.CompactionState().SupersedeEnd {
+	if !c.w.plan.has(backFill) || !o.Following || leader == nil || leader.replicas[r.id] == nil ||
+		from < r.l.CompactionState().SupersedeEnd {
 		return
 	}
 	own, begins := segmentAt(r, from)

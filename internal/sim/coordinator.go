@@ -37,8 +37,9 @@ var txnSettings = txn.Settings{MaxTimeout: time.Minute, IDExpiration: 24 * time.
 
 func newCoordinator(n *node) *coordinator {
 	c := &coordinator{n: n}
-	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions", Broker: hostedPartitions{n},
-		Image: func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
+	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions",
+		Broker: hostedPartitions{n},
+		Image:  func() *meta.Image { return n.quorum.Image() }, Clock: n.w.clock, Log: n.log(), New: c.newMachine,
 		Wall: func() kafka.Timestamp { return kafka.Timestamp(n.clock.Now().UnixMilli()) },
 		Act: func(s *shard, markers []txn.Marker) {
 			for _, k := range markers {

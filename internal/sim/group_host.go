@@ -159,12 +159,13 @@ func (h *groupHost) fetch(g *simGroup, name string, reply func(coordruntime.Outc
 			return
 		}
 		at := g.check.nextOrder(h)
-		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) }, func(o coordruntime.Outcome) {
-			for _, p := range offsetsIn(o) {
-				g.check.fetched(p, at)
-			}
-			reply(o)
-		})
+		h.call(func(w *purgatory.Waiter) *coordruntime.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) },
+			func(o coordruntime.Outcome) {
+				for _, p := range offsetsIn(o) {
+					g.check.fetched(p, at)
+				}
+				reply(o)
+			})
 	}
 	if h.IsInDoubt(asked()) {
 		h.n.checkMetadataCurrent(answer)

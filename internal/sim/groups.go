@@ -142,8 +142,8 @@ func (x *groups) commitIn(p *txnProducer, next func()) bool {
 	}
 	c.batch = &txnBatch{of: p, work: p.current, to: x.shard(), producer: p.producer, written: w.moment()}
 	p.add(c.batch, func() {
-		(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) { h.commitInTransaction(c, c.batch, reply) },
-			func(a groupReply) {
+		(&coordinatorConn{w: w}).request(requestLimit,
+			func(h *groupHost, reply func(coordruntime.Outcome)) { h.commitInTransaction(c, c.batch, reply) }, func(a groupReply) {
 				if g.check.answered(c, a.Outcome) {
 					w.count("commits in transactions")
 					next()

@@ -222,10 +222,11 @@ func (x *shareFeature) reset(until time.Duration, done func()) {
 	}
 	(&coordinatorConn{w: w}).request(requestLimit, func(h *groupHost, reply func(coordruntime.Outcome)) {
 		asked := x.check.noteReset(to)
-		h.call(func(waiter *purgatory.Waiter) *coordruntime.Ticket { return h.ResetShares(waiter, shareGroup, to) }, func(o coordruntime.Outcome) {
-			asked.answered(o)
-			reply(o)
-		})
+		h.call(func(waiter *purgatory.Waiter) *coordruntime.Ticket { return h.ResetShares(waiter, shareGroup, to) },
+			func(o coordruntime.Outcome) {
+				asked.answered(o)
+				reply(o)
+			})
 	}, func(a groupReply) {
 		if a.Value != kafka.ErrNone {
 			w.after(4*seekEvery, func() { x.reset(until, done) })

@@ -26,7 +26,8 @@ type livenessState struct {
 }
 
 func (n *node) newLivenessState() livenessState {
-	return livenessState{heartbeater: lifecycle.NewHeartbeater(n.id), brokerSessions: lifecycle.NewSessions(), members: map[kafka.BrokerID]time.Time{}, lastContact: n.w.moment(),
+	return livenessState{heartbeater: lifecycle.NewHeartbeater(n.id), brokerSessions: lifecycle.NewSessions(),
+		members: map[kafka.BrokerID]time.Time{}, lastContact: n.w.moment(),
 		beats: n.loop(n.beat), quorumNotices: n.loop(n.notifyQuorum), deathProbes: n.loop(n.probeSuspects), reports: n.loop(n.reportDeaths)}
 }
 
@@ -63,13 +64,14 @@ func (n *node) beat(rest func(time.Duration)) {
 	case to == kafka.NoBroker:
 		rest(again)
 	case first:
-		ask(n.w, rpc[bool]{from: n, to: n.w.node(to), limit: heartbeatTimeout, handle: func(reply func(bool)) { reply(true) }, done: func(_, ok bool) {
-			if ok {
-				send()
-			} else {
-				rest(again)
-			}
-		}})
+		ask(n.w, rpc[bool]{from: n, to: n.w.node(to), limit: heartbeatTimeout, handle: func(reply func(bool)) { reply(true) },
+			done: func(_, ok bool) {
+				if ok {
+					send()
+				} else {
+					rest(again)
+				}
+			}})
 	default:
 		send()
 	}
@@ -189,8 +191,8 @@ func (n *node) probeSuspects(rest func(time.Duration)) {
 	}
 	for _, q := range questions {
 		to := n.w.node(q.Broker)
-		ask(n.w, rpc[kafka.BrokerEpoch]{from: n, to: to, limit: heartbeatTimeout, handle: func(reply func(kafka.BrokerEpoch)) { reply(to.epoch) },
-			done: func(epoch kafka.BrokerEpoch, ok bool) {
+		ask(n.w, rpc[kafka.BrokerEpoch]{from: n, to: to, limit: heartbeatTimeout,
+			handle: func(reply func(kafka.BrokerEpoch)) { reply(to.epoch) }, done: func(epoch kafka.BrokerEpoch, ok bool) {
 				if ok && !n.w.plant.neverForgive {
 					n.deathDetector.Answered(q, epoch)
 					n.quorumNotices.wake()
@@ -224,8 +226,9 @@ func (n *node) reportDeaths(rest func(time.Duration)) {
 			continue
 		}
 		to := n.w.node(leader)
-		ask(n.w, rpc[kafka.ErrorCode]{from: n, to: to, limit: commandLimit, handle: func(reply func(kafka.ErrorCode)) { to.verifyDeath(r, n.id, reply) },
-			done: func(code kafka.ErrorCode, ok bool) { end(ok && n.deathDetector.Reported(r, code)) }})
+		ask(n.w, rpc[kafka.ErrorCode]{from: n, to: to, limit: commandLimit,
+			handle: func(reply func(kafka.ErrorCode)) { to.verifyDeath(r, n.id, reply) },
+			done:   func(code kafka.ErrorCode, ok bool) { end(ok && n.deathDetector.Reported(r, code)) }})
 	}
 }
 

@@ -44,7 +44,8 @@ func (m *reassigner) plan() {
 	}
 	now := n.w.moment()
 	n.w.undeleter.noteDiskSpace()
-	s := reassignmentsvc.View{Input: m.progress.Observe(n.quorum.Image(), n.file.Growth, now), Now: now, Time: kafka.Timestamp(now.UnixMilli())}
+	s := reassignmentsvc.View{Input: m.progress.Observe(n.quorum.Image(), n.file.Growth, now), Now: now,
+		Time: kafka.Timestamp(now.UnixMilli())}
 	s.Disks = map[kafka.BrokerID]*reassignment.Disk{}
 	for _, other := range n.w.nodes {
 		if works(other) && other.pausedUntil <= n.w.now && !n.w.isCut(n, other) && !n.w.isCut(other, n) {

@@ -189,7 +189,8 @@ func (n *node) boot() {
 func (n *node) openDir() error {
 	n.life++
 	n.running = true
-	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{}, damage: broker.DamagedReplicas{},
+	n.process = process{epoch: -1, applied: kafka.NoOffset, replicas: map[kafka.TopicIDPartition]*replica{},
+		damage:   broker.DamagedReplicas{},
 		sessions: map[kafka.BrokerID]*openSession{}, proposals: broker.Proposals{}, asksISR: n.loop(n.sendProposals)}
 	n.pushings = map[kafka.BrokerID]*pushDriver{}
 	n.fullFollowers = &partition.FullFollowers{}

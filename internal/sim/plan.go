@@ -143,7 +143,8 @@ func (p *plan) downtime(w *World) time.Duration {
 
 // happened returns the names of the enabled features whose effect counter in `counts` is not zero.
 func (p *plan) happened(counts map[string]int) []string {
-	return namesOf(slices.DeleteFunc(slices.Clone(p.features), func(f feature) bool { return counts[cmp.Or(f.effectCounter, f.name)] == 0 }))
+	return namesOf(slices.DeleteFunc(slices.Clone(p.features),
+		func(f feature) bool { return counts[cmp.Or(f.effectCounter, f.name)] == 0 }))
 }
 
 const (

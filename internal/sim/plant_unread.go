@@ -66,7 +66,8 @@ func (x *groupFaults) positions(r *replica, answers []groupretention.GroupOffset
 	for i, p := range list {
 		switch {
 		case planted.doubtReleases && p.Status != groupretention.Committed:
-			list[i] = groupretention.GroupOffset{Group: p.Group, Status: groupretention.Committed, Offset: r.l.End(), Epoch: kafka.NoLeaderEpoch}
+			list[i] = groupretention.GroupOffset{Group: p.Group, Status: groupretention.Committed, Offset: r.l.End(),
+				Epoch: kafka.NoLeaderEpoch}
 		case planted.rememberOffset:
 			list[i] = x.remember(groupPartition{p.Group, r.id.Partition}, p)
 		}

@@ -47,7 +47,8 @@ func (x *archiveFeature) claim(e *coroutine, had *meta.Archive) {
 	}
 	roll, err := store.Inventory(w.context)
 	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
-	if err == nil && store.PutOwnership(w.context, archive.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
+	if err == nil && store.PutOwnership(w.context, archive.KindClaim, take.Generation, take.Random, theCluster) == nil &&
+		e.submit(take) == nil {
 		w.count(claimed)
 	}
 }

@@ -176,7 +176,8 @@ func (m *consumerProtocol) beat() {
 	if refusal != nil {
 		m.w.find("a heartbeat of %s is refused: %s", m.name, refusal.Why)
 	}
-	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.ConsumerHeartbeat(w, request) }, m.answered)
+	m.call(requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket { return h.ConsumerHeartbeat(w, request) },
+		m.answered)
 }
 
 // answered handles a ConsumerGroupHeartbeat response. It sometimes drops the response, as if it had been lost.

@@ -236,7 +236,8 @@ func (x *resolver) inquire(t unresolvedTxn, action txnmarker.Action, number int6
 		done: func(answer txnmarker.Answer, ok bool) {
 			if ok {
 				in := txnmarker.NewInquiry(action, []txnmarker.Question{q}, 1)
-				in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
+				in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0},
+					Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 				x.w.note("%s asks %+v about %s, action %d: %+v, move %d", t.in, q, t.work, action, answer, in.Resolution(0))
 				t.apply(in.Resolution(0))
 			}

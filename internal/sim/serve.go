@@ -177,8 +177,8 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 		row.Dates = wire.FetchResponseTopicPartitionDates{Base: int64(x.Dates.Base), End: int64(x.Dates.End), Epoch: int32(x.Dates.Epoch),
 			First: int64(x.Dates.First), Last: int64(x.Dates.Last)}
 		row.Blind = wire.FetchResponseTopicPartitionBlind{Below: int32(x.Blind.Below), RanUntil: int64(x.Blind.RanUntil)}
-		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.ReapableOnAll), Used: int64(x.Told.SupersedeEnd),
-			Reaped: int64(x.Told.Reaped), Reapings: x.Told.ReapCount, Wanted: int64(x.Told.CleanTarget)}
+		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.ReapableOnAll),
+			Used: int64(x.Told.SupersedeEnd), Reaped: int64(x.Told.Reaped), Reapings: x.Told.ReapCount, Wanted: int64(x.Told.CleanTarget)}
 		if x.Diverging != nil {
 			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
 		}

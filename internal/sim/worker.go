@@ -213,7 +213,8 @@ func (k *shareConsumer) request(l *shareSession) sharepartitionsvc.Request {
 		r.Fetch = &sharepartitionsvc.Fetch{Records: 20 + w.r.IntN(shareInFlight), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
 	}
 	for i := range max(len(k.leaders), w.plan.partitions) {
-		named := sharepartitionsvc.RequestPartition{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
+		named := sharepartitionsvc.RequestPartition{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic,
+			Partition: kafka.PartitionIndex(i)}}
 		for _, h := range l.held {
 			if h.id == named.TopicIDPartition {
 				named.Acks = append(named.Acks, k.acknowledge(h.Range, r.Renews))

@@ -156,8 +156,8 @@ func (v vault) awaitRestore(number int64) (r archivecall.RestoreStatus) {
 }
 
 func restoreAs(topic, as, point string) archivecall.Call {
-	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.RestoreOptions{As: as, GroupOffsets: true},
-		Choice: archivecall.Choice{Point: point}}
+	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic},
+		Restore: archivecall.RestoreOptions{As: as, GroupOffsets: true}, Choice: archivecall.Choice{Point: point}}
 }
 
 // wantRestored restores a topic under a new name, and compares the records of its first partition.

@@ -51,8 +51,8 @@ func (v vault) soundPoint() string {
 // verdicts has the first letter of each listed point's.
 func (v vault) verdicts() (letters string) {
 	for _, p := range v.listed() {
-		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.VerdictDamaged: "d", archivecall.VerdictUnread: "u",
-			archivecall.VerdictSuspect: "?"}[p.Health.Verdict]
+		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.VerdictDamaged: "d",
+			archivecall.VerdictUnread: "u", archivecall.VerdictSuspect: "?"}[p.Health.Verdict]
 	}
 	return letters
 }

@@ -274,7 +274,8 @@ func TestCutover_KeepsADivergedCopyOnlyByForce(t *testing.T) {
 			t.Errorf("%+v", c)
 		}
 		s.wantRefused(s.plan(planned), mirrorsource.Diverged)
-		if p := s.wantPromoted(cutover.Promotion{Force: true, Skip: 20}); len(p.Missing) != 1 || p.Missing[0].Cause != mirrorsource.Diverged {
+		if p := s.wantPromoted(cutover.Promotion{Force: true, Skip: 20}); len(p.Missing) != 1 ||
+			p.Missing[0].Cause != mirrorsource.Diverged {
 			t.Errorf("missing: %v", p.Missing)
 		}
 		s.wantNextOffset("orders", 32)
@@ -406,7 +407,8 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 		if r, err := s.link().Check(t.Context(), cutover.TopicSelector{}); err != nil || r.Count(cutover.Problem) != 1 {
 			t.Errorf("the check of a silent source: %+v, %v", r, err)
 		}
-		if _, err := s.link().PlanPromotion(t.Context(), planned); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
+		if _, err := s.link().PlanPromotion(t.Context(), planned); err == nil ||
+			mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
 			t.Errorf("without force: %v", err)
 		}
 		if p := s.plan(forced); p.Window < 10*time.Second {

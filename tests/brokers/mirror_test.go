@@ -400,7 +400,8 @@ func TestMirror_ASilentSource(t *testing.T) {
 		}
 		<-time.After(time.Minute)
 		s.awaitTrouble("orders", mirrorsource.Unreachable)
-		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.GetTopics}); err == nil || mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
+		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.GetTopics}); err == nil ||
+			mirrorsource.ErrorOf(err).Cause != mirrorsource.Unreachable {
 			t.Errorf("a question: %v", err)
 		}
 		if err := mute.Close(); err != nil {

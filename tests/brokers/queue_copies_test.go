@@ -121,7 +121,8 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		}
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
-		if status := s.status(); len(status.SettingsDiffer) != 1 || !strings.Contains(status.SettingsDiffer[0].Text, "dlq.work is not here") ||
+		if status := s.status(); len(status.SettingsDiffer) != 1 ||
+			!strings.Contains(status.SettingsDiffer[0].Text, "dlq.work is not here") ||
 			status.Window == mirrorcall.Never {
 			t.Errorf("without the dead letter topic: %+v, and the window is %v", status.SettingsDiffer, status.Window)
 		}
@@ -225,7 +226,8 @@ func TestMove_RetentionWaitsForANamedGroupFromItsMoveOn(t *testing.T) {
 		s.there.seek("unnamed", "orders", 5)
 		s.mirror("orders")
 		for group, want := range map[string]int{"billing": 1, "unnamed": 0} {
-			if m := s.moveGroup(group); m.Error != nil || (m.Settings != nil) != (want > 0) || want > 0 && len(m.Settings.RetentionTopics) != want {
+			if m := s.moveGroup(group); m.Error != nil || (m.Settings != nil) != (want > 0) || want > 0 &&
+				len(m.Settings.RetentionTopics) != want {
 				t.Errorf("%+v: %+v", m, m.Settings)
 			}
 		}

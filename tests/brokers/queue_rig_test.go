@@ -219,7 +219,8 @@ func (h *hand) says(verdict sharepartition.AckType, first, last int64, want kafk
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
 		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{verdict}}}
 	answer := ask[*kmsg.ShareAcknowledgeResponse](h.line, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: new("work"), MemberID: &h.id,
-		ShareSessionEpoch: h.epoch - 1, IsRenewAck: verdict == sharepartition.Renew, Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
+		ShareSessionEpoch: h.epoch - 1, IsRenewAck: verdict == sharepartition.Renew,
+		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
 			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{Partition: h.partition, AcknowledgementBatches: batches}}}}})
 	code := answer.ErrorCode
 	if code == 0 {

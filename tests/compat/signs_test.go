@@ -80,7 +80,8 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handDoomed, dropCase.await)
 	play([]mishap{outageThenEnd}, dropCase.end)
 	must(t, c.Start())
-	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound, dropCase.await, dropCase.end)
+	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound,
+		dropCase.await, dropCase.end)
 
 	page := signsPage + judgeDrops(t, c, programs)
 	t.Log(page)

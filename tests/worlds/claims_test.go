@@ -61,7 +61,8 @@ func (s *site) restoreAndCancel(dice *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var begun restore.Plan
-	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1, AllowIncomplete: true, Throttle: new(int64(100))}}
+	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1, AllowIncomplete: true,
+		Throttle: new(int64(100))}}
 	err := s.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	w.note("operator: restore all: number %d: %v", begun.Number, err)
 	if begun.Number > 0 && s.claim(true, dice) {

@@ -18,7 +18,8 @@ func (w *world) tryPoint(point archive.Head, s *stream, as string, dice *rand.Ra
 	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 { // the topic may be younger than the point
 		return
 	}
-	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic}, Options: archivecall.RestoreOptions{As: as}}
+	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic},
+		Options: archivecall.RestoreOptions{As: as}}
 	begun, expired := restore.Plan{}, false
 	what := fmt.Sprintf("restore %s of point %s as %s", s.topic, point.Point, as)
 	w.main.operate(what, dice, func(ctx context.Context, c *ops.Conn) error {

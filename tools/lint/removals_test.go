@@ -10,7 +10,7 @@ var keepers = []string{"log", "logfile", "logcheck", "datadir", "partition", "co
 	"groupsvc", "rescue", "node", "archivestore", "archivesvc", "restoresvc"}
 
 var (
-	// rawRemovals take files or their bytes away. A permit has its own: Delete, DeleteAll, Move and Cut.
+	// rawRemovals take files or their bytes away. A permit has its own: Delete, DeleteAll, Move and TruncateFile.
 	rawRemovals = []string{"Remove", "RemoveAll", "Rename", "Truncate", "removeIfThere"}
 	// boundChanges take records out of a log and leave its files alone.
 	boundChanges = []string{"storeBounds", "exchangeLocked", "raiseStartLocked", "overwrite"}

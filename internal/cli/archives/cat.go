@@ -92,7 +92,8 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	return display.CmpOr(store.Explain(err), out.Flush())
 }
 
-func (o *cat) decodeTopic(ctx context.Context, c *archivestore.ChosenPoint, t *archive.Topic, span position.OffsetRange, out *records.Printer) error {
+func (o *cat) decodeTopic(ctx context.Context, c *archivestore.ChosenPoint, t *archive.Topic, span position.OffsetRange,
+	out *records.Printer) error {
 	switch kept := c.Registry(); {
 	case kept == nil:
 		return failure.WithFix(fmt.Errorf("point %s has no schemas: the cluster's own registry had none", c.ID),

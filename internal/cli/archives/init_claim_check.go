@@ -162,8 +162,8 @@ func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 
 func checkCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
-	return o.setClusterHandler(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.ArgRange(0, 0),
-		Example: "  holdfast archive check"}, o.check)
+	return o.setClusterHandler(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong,
+		Args: command.ArgRange(0, 0), Example: "  holdfast archive check"}, o.check)
 }
 
 func (r *run) check(ctx context.Context, c restore.Cluster) error {

@@ -82,7 +82,8 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 		p.Line("Archive %s in %s: this cluster only reads it (%s).", s.Archive, display.Dash(s.URL), s.Ownership)
 		return
 	}
-	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), durationText(s.Interval), durationText(s.History))
+	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), durationText(s.Interval),
+		durationText(s.History))
 	if s.Points > 0 {
 		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}

@@ -110,4 +110,5 @@ func (r result) notes() (notes []string) {
 	return notes
 }
 
-var statusOf = map[benchload.Outcome]int{benchload.Complete: command.ExitOK, benchload.Failed: command.ExitBad, benchload.Incomplete: command.ExitUnknown}
+var statusOf = map[benchload.Outcome]int{benchload.Complete: command.ExitOK, benchload.Failed: command.ExitBad,
+	benchload.Incomplete: command.ExitUnknown}

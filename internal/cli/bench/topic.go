@@ -139,7 +139,8 @@ func (t *topic) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ops.RequestTimeout)
 	defer cancel()
 	if err := t.remove(ctx); err != nil {
-		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.", t.deleteCommand())
+		return failure.WithFix(fmt.Errorf("delete topic %s, which bench has created: %w", t.name, err), "`%s` removes it.",
+			t.deleteCommand())
 	}
 	t.app.Talk("deleted topic %s", display.Clean(t.name))
 	return nil

@@ -12,7 +12,9 @@ import (
 )
 
 func (a *app) apiCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "api", Aliases: []string{"api-versions"}, Short: "Show which requests the broker supports, and in which versions", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "api", Aliases: []string{"api-versions"},
+		Short: "Show which requests the broker supports, and in which versions", Args: command.ArgRange(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: `Show which requests of Kafka's protocol each broker supports, in which versions, and the
 highest version that this program supports. USED is the version that the two use together,
 or "-" if they have none in common.`,

@@ -24,9 +24,9 @@ import (
 )
 
 func (a *app) clusterCommand() *cobra.Command {
-	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
-		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
+	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.ArgRange(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
 	a.OutputFlag(info)
 	a.ClientFlags(info)
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),

@@ -42,7 +42,8 @@ On a broker's machine, whoever can read the broker's secret needs no login.`
 func (a *app) clusterHealthCommand() *cobra.Command {
 	var wait time.Duration
 	var watch bool
-	cmd := &cobra.Command{Use: "health", Short: "Check the cluster, and say what is wrong", Long: healthLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "health", Short: "Check the cluster, and say what is wrong", Long: healthLong,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster health\n  holdfast cluster health --wait 30s && next-step\n  holdfast cluster health -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if wait < 0 {

@@ -86,7 +86,8 @@ func durationText(d time.Duration) string {
 // historyLoss describes the restore points that would expire at once with the given history. It returns "" if there
 // are none.
 func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history time.Duration) string {
-	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.PreviewExpiry, HistoryChange: archivecall.HistoryChange{History: history}})
+	answer, err := ops.CallArchive(ctx, a.Conn,
+		archivecall.Call{Kind: archivecall.PreviewExpiry, HistoryChange: archivecall.HistoryChange{History: history}})
 	x := answer.Expiring
 	switch {
 	case err == nil && x != nil:

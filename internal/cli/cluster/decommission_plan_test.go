@@ -44,7 +44,8 @@ func TestDeparture_Moves(t *testing.T) {
 }
 
 func TestDeparture_WaitsForAMove(t *testing.T) {
-	d := removalPlanner{leaving: []int32{3}, brokers: inRacks("aaaa"), partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
+	d := removalPlanner{leaving: []int32{3}, brokers: inRacks("aaaa"),
+		partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
 	if moves, err := d.moves(); len(moves) > 0 || err != nil || d.partitionsLeft() != 1 {
 		t.Errorf("moves %v, error %v, %d held", moves, err, d.partitionsLeft())
 	}

@@ -229,7 +229,8 @@ func (o *operation) follow(ctx context.Context, look func(context.Context) (conn
 		return nil
 	}
 	return connect.IfUnfinished(connect.Follow(ctx, o.App.App, o.wait, look),
-		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.", shell.Holdfast(o.commandText())))
+		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.",
+			shell.Holdfast(o.commandText())))
 }
 
 // cancelLeave cancels a drain or a decommission. The request also names brokers for which `stays` is already true,

@@ -91,7 +91,8 @@ var errNoOffset = errors.New("the group has no offset, and auto.offset.reset is 
 // resolveStartOffsets applies auto.offset.reset to each assigned partition without a committed offset. As in Java,
 // the resulting offset is committed even if no record arrives, so that the next run sees what was written in
 // between.
-func (c *consumerRun) resolveStartOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+func (c *consumerRun) resolveStartOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset,
+	error) {
 	<-c.clientReady
 	adm := kadm.NewClient(c.client)
 	list := adm.ListEndOffsets

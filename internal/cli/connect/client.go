@@ -98,7 +98,8 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, er
 		if why := ExplainSecured(ctx, c, err); why != nil {
 			return nil, why
 		}
-		if !vnet.IsRefused(err) && firstMatch(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {
+		if !vnet.IsRefused(err) &&
+			firstMatch(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {
 			err = ErrHTTP
 		}
 		return nil, withTroubles(Explain(c.Brokers, err), a.startingBrokers(ctx, c.Brokers))

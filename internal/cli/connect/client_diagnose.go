@@ -334,8 +334,8 @@ func tlsProblem(address string, err error) (problem, bool) {
 		return problem{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
 			"Set ssl.truststore.location (or ssl.ca.location) to a file with the certificate of that authority."}, true
 	case errors.As(err, &name):
-		return problem{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)), name.Host),
-			SideBroker,
+		return problem{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)),
+			name.Host), SideBroker,
 			"Connect by a name that is in it, or give the broker a certificate with this name " +
 				"(ssl.keystore.location).\nssl.endpoint.identification.algorithm=none accepts any name, and with it any holder of a " +
 				"certificate of " +

@@ -108,7 +108,8 @@ var ofBrokers = []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
 // do not know yet which one.
 func (a *App) brokersFault(ctx context.Context, err error) bool {
 	var code *kerr.Error
-	may := ops.IsUnavailable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &code) && slices.Contains(ofBrokers, code)
+	may := ops.IsUnavailable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
+		errors.As(err, &code) && slices.Contains(ofBrokers, code)
 	return may && !errors.Is(ctx.Err(), context.Canceled) && !a.problemsShown.Load()
 }
 

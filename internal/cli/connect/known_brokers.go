@@ -158,7 +158,8 @@ func (a *App) chooseBootstrap(c ops.ClientConfig) (ask, silent []string) {
 	if found == "" || ops.Probe(brokers[0], c.Secured.Opposite()) != ops.SpokenNothing {
 		return brokers, nil
 	}
-	a.Talk("no answer from %s; asking %s, another broker of the same cluster", display.Clean(strings.Join(brokers, ",")), display.Clean(found))
+	a.Talk("no answer from %s; asking %s, another broker of the same cluster", display.Clean(strings.Join(brokers, ",")),
+		display.Clean(found))
 	return []string{found}, brokers
 }
 

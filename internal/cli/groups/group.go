@@ -422,7 +422,8 @@ func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (
 func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 	var topics []string
 	var yes, dryRun bool
-	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
+	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics",
+		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		Long:    "Delete the offsets that a group committed for topics, as if it had never read them. The\nbroker refuses a topic that members of the group are reading.",
 		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

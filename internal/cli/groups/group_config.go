@@ -227,7 +227,8 @@ func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) 
 	case c.Name == config.DeadLetterTopicKey:
 		a.warnOfDeadLetterTopic(ctx, adm, group, value)
 	case c.Name == config.ShareResetKey:
-		if begun := slices.Sorted(maps.Keys(sharesettings.Committed(sharesettings.Offsets(ctx, adm, group)[group].Offsets))); len(begun) > 0 {
+		if begun := slices.Sorted(maps.Keys(sharesettings.Committed(sharesettings.Offsets(ctx, adm, group)[group].Offsets))); len(
+			begun) > 0 {
 			a.Talk("warning: that counts only for topics that are new to the group, and it has begun in %s; `%s` shows how to go back",
 				display.Clean(display.SomeNames(begun)), shell.Holdfast("group seek", group).With("--to", "start"))
 		}

@@ -48,7 +48,8 @@ func pendingText(g lag.Group) string {
 	if oldest == nil {
 		return ""
 	}
-	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", blockingTxnText(oldest), partitionsText(places))
+	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", blockingTxnText(oldest),
+		partitionsText(places))
 }
 
 func blockingTxnText(h *lag.BlockingTxn) string {

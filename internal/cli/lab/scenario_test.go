@@ -45,7 +45,8 @@ func TestRun_ASafeScenarioThatLosesExitsWith10(t *testing.T) {
 			t.Errorf("exit status %d", status)
 		}
 		var got []labserver.ScenarioReport
-		if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[0].Result != labserver.Unexpected || !slices.Equal(got[0].Lost, []int{4}) {
+		if err := json.Unmarshal(out.Bytes(), &got); err != nil || got[0].Result != labserver.Unexpected ||
+			!slices.Equal(got[0].Lost, []int{4}) {
 			t.Errorf("%v: %s", err, &out)
 		}
 	})

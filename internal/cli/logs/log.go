@@ -23,7 +23,8 @@ import (
 
 func (a *app) logCommand() *cobra.Command {
 	var running bool
-	check := &cobra.Command{Use: "check FILE|DIR...", Short: "Verify segments, indexes and checksums of a stopped broker", Args: command.ArgRange(1, command.Unlimited),
+	check := &cobra.Command{Use: "check FILE|DIR...", Short: "Verify segments, indexes and checksums of a stopped broker",
+		Args: command.ArgRange(1, command.Unlimited),
 		Long: `Verify stored data: the checksums of all batches, offsets, indexes, sidecars, producer
 tables, and the journal of the data directory. Nothing is changed. DIR is a data
 directory or the directory of one partition; FILE is one .log file. Stop the broker

@@ -103,7 +103,8 @@ func (r *run) accept(ctx context.Context, l cutover.Link, cause mirrorcall.LossC
 	write := func(p *page, _ bool) { writeLosses(p, list) }
 	switch {
 	case len(list) == 0:
-		return r.Show(lossesResult{l.Name, "unchanged", list}, func(p *page, _ bool) { p.Line("no such range is open; %s", nothingChanged) })
+		return r.Show(lossesResult{l.Name, "unchanged", list},
+			func(p *page, _ bool) { p.Line("no such range is open; %s", nothingChanged) })
 	case r.dryRun:
 		defer r.Talk(nothingChanged)
 		return r.Show(lossesResult{l.Name, "would-accept", list}, write)

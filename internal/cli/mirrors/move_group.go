@@ -148,7 +148,8 @@ func writeSettings(p *page, list ...mirrorcall.SettingsResult) {
 			p.Line("group %s gets the settings %s", settled.Group, strings.Join(set, " "))
 		}
 		if len(settled.RetentionTopics) > 0 {
-			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group, display.SomeNames(settled.RetentionTopics))
+			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group,
+				display.SomeNames(settled.RetentionTopics))
 		}
 		if len(settled.Subscribed) > 0 {
 			p.Line("group %s gets no offset in %s, and will read that from its start here", settled.Group,

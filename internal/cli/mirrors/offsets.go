@@ -23,7 +23,8 @@ offsets of one group for "holdfast group seek --from-file", which works with Kaf
 func offsetsCommand(a *connect.App) *cobra.Command {
 	o, group := &run{App: a}, ""
 	cmd := &cobra.Command{Use: "offsets LINK", Short: "Show the offsets that the source needs if the move is given up", Long: offsetsLong,
-		Args: command.ArgRange(0, 1), Example: "  holdfast mirror offsets old\n  holdfast mirror offsets old --export billing > billing.csv"}
+		Args:    command.ArgRange(0, 1),
+		Example: "  holdfast mirror offsets old\n  holdfast mirror offsets old --export billing > billing.csv"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().StringVar(&group, "export", "", "print the offsets of this group as TOPIC,PARTITION,OFFSET lines")
 	o.setHandler(cmd, nil, func(ctx context.Context, l cutover.Link) error {

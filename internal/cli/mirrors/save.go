@@ -68,7 +68,8 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	err = l.Save(ctx, plan)
-	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err), unsavedError(l.Name, plan))
+	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err),
+		unsavedError(l.Name, plan))
 }
 
 func writeSalvagePlan(p *page, plan []cutover.Salvage) {

@@ -48,7 +48,8 @@ func (a *app) profileCreateCommand() *cobra.Command {
 	var p connect.Profile
 	var force bool
 	var file string
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create a profile and use it", Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a profile and use it", Args: command.ArgRange(1, 1),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast profile create local -b 127.0.0.1:9092\n  holdfast profile create prod -b broker-1:9093,broker-2:9093 -F " +
 			"client.properties",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
@@ -104,8 +105,8 @@ func (a *app) profileCreateCommand() *cobra.Command {
 }
 
 func (a *app) profileUseCommand() *cobra.Command {
-	return &cobra.Command{Use: "use NAME", Short: "Choose the profile that commands use", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteProfiles,
-		Example: "  holdfast profile use prod",
+	return &cobra.Command{Use: "use NAME", Short: "Choose the profile that commands use", Args: command.ArgRange(1, 1),
+		ValidArgsFunction: a.CompleteProfiles, Example: "  holdfast profile use prod",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			all, err := a.LoadProfiles()
 			if err != nil {
@@ -143,8 +144,8 @@ type listedProfile struct {
 }
 
 func (a *app) profileListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast profile list\n  holdfast profile list -O json",
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the profiles", Args: command.ArgRange(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast profile list\n  holdfast profile list -O json",
 		RunE: command.Run(func(*cobra.Command, []string) error {
 			all, err := a.LoadProfiles()
 			if err != nil {
@@ -173,7 +174,8 @@ func (a *app) profileListCommand() *cobra.Command {
 }
 
 func (a *app) profileShowCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "show [NAME]", Aliases: []string{"print", "current"}, Short: "Show a profile; without a name, the one in use", Args: command.ArgRange(0, 1), ValidArgsFunction: a.CompleteProfiles,
+	cmd := &cobra.Command{Use: "show [NAME]", Aliases: []string{"print", "current"},
+		Short: "Show a profile; without a name, the one in use", Args: command.ArgRange(0, 1), ValidArgsFunction: a.CompleteProfiles,
 		Example: "  holdfast profile show\n  holdfast profile show prod -O json",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -188,7 +190,8 @@ func (a *app) profileShowCommand() *cobra.Command {
 			}
 			return a.Print(command.Listing{Value: listedProfile{Name: name, Current: true, Profile: p.Redacted()}, Text: func(bool) error {
 				_, err := fmt.Fprintf(a.Streams.Out, "Profile:  %s\nBrokers:  %s\nAdmin:    %s\nOptions:  %s\n", display.Clean(name),
-					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)), display.Clean(display.Dash(strings.Join(p.Redacted().Options, " "))))
+					display.Clean(strings.Join(p.Brokers, ",")), display.Clean(display.Dash(p.Admin)),
+					display.Clean(display.Dash(strings.Join(p.Redacted().Options, " "))))
 				if err == nil && p.SchemaRegistry != "" {
 					_, err = fmt.Fprintf(a.Streams.Out, "Registry: %s\n", display.Clean(p.Redacted().SchemaRegistry))
 				}
@@ -200,8 +203,8 @@ func (a *app) profileShowCommand() *cobra.Command {
 }
 
 func (a *app) profileDeleteCommand() *cobra.Command {
-	return &cobra.Command{Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a profile", Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteProfiles,
-		Example: "  holdfast profile delete prod",
+	return &cobra.Command{Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a profile", Args: command.ArgRange(1, 1),
+		ValidArgsFunction: a.CompleteProfiles, Example: "  holdfast profile delete prod",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error {
 			all, err := a.LoadProfiles()
 			if err != nil {

@@ -189,7 +189,8 @@ func (w *shareConsumer) awaitCommand(ctx context.Context, cmd *exec.Cmd, r *kgo.
 			stop()
 		case <-reminder.C():
 			ran += longRunReminder
-			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", recordName(r), ran, cmd.Process.Pid, w.exec.limitText())
+			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", recordName(r), ran, cmd.Process.Pid,
+				w.exec.limitText())
 			reminder.Reset(longRunReminder)
 		case <-tooLate:
 			signalAll(syscall.SIGKILL)

@@ -39,7 +39,8 @@ func (c *consuming) groupOptions(client ops.ClientConfig, topics []string, first
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
 	if client.SessionTimeout > 0 {
-		opts = append(opts, kgo.SessionTimeout(client.SessionTimeout), kgo.HeartbeatInterval(max(client.SessionTimeout/10, time.Millisecond)))
+		opts = append(opts, kgo.SessionTimeout(client.SessionTimeout),
+			kgo.HeartbeatInterval(max(client.SessionTimeout/10, time.Millisecond)))
 	}
 	return opts
 }

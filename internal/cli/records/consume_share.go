@@ -104,7 +104,8 @@ func (c *consuming) readCommittedHint() string {
 
 // setShareStart sets the share group's start offsets in the given topics. The brokers would start at the log end,
 // so that records produced before the first consumer joined would never be delivered.
-func (c *consuming) setShareStart(ctx context.Context, adm *kadm.Client, s plan.GroupOffsetState, from position.Point, topics []string) error {
+func (c *consuming) setShareStart(ctx context.Context, adm *kadm.Client, s plan.GroupOffsetState, from position.Point,
+	topics []string) error {
 	if s.Busy != nil {
 		return kerr.NonEmptyGroup
 	}

@@ -12,7 +12,8 @@ import (
 
 // Decoding returns a function that prints a record after decoding it as `consume --decode` does. Call `end`
 // afterwards; it reports how many keys and values failed to decode.
-func (p *Printer) Decoding(ctx context.Context, with *connect.App, schemas *schemalookup.Client) (each func(*kgo.Record) error, end func()) {
+func (p *Printer) Decoding(ctx context.Context, with *connect.App, schemas *schemalookup.Client) (each func(*kgo.Record) error,
+	end func()) {
 	d := (&app{App: with}).decoderWith(decode.Options{Clock: with.Streams.Clock, Registry: schemas}, p.name)
 	return func(r *kgo.Record) error {
 		decoded, err := d.record(ctx, r)

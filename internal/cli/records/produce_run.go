@@ -384,7 +384,8 @@ func (p *producing) finish(end ending) error {
 		p.app.Talk("sending it again will not help: %s starts with a record that cannot be sent as it is; fix or remove it there", p.keep.path)
 	}
 	p.sayWhy(end, counts, doubt)
-	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownOutcome])
+	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused],
+		counts[produce.UnknownOutcome])
 	switch {
 	case keepErr != nil:
 		return keepErr
@@ -415,7 +416,8 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 	case doubt != "":
 		p.app.Talk("may or may not be stored: %s", doubt)
 	case p.o.giveUpAfter <= 0 || end.interrupted:
-		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownOutcome], p.waits.where(), p.waits.why())
+		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownOutcome],
+			p.waits.where(), p.waits.why())
 	}
 	if end.interrupted && end.unread {
 		p.app.Talk("interrupted, and nothing was sent: %s: %s", p.waits.where(), p.waits.why())
@@ -426,7 +428,8 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 // never be taken: a script that resumes until it succeeds would do so for ever.
 func (p *producing) stuck(end ending, counts [3]int64) bool {
 	hopeless := counts[produce.Refused] > 0 || end.read != nil && !end.unread && p.source.keepFault == nil
-	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 && counts[produce.UnknownOutcome] == 0
+	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 &&
+		counts[produce.UnknownOutcome] == 0
 }
 
 // settle leaves the unacked file as its reader expects it.

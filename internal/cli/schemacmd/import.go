@@ -122,7 +122,8 @@ func (t *transfer) execute(planned, question, done string, work func() error) er
 		return err
 	}
 	t.IsComplete = len(t.Left) == 0
-	return t.showResult(done, "Records that name what was left out cannot be decoded from the copy. Put that right, and run the command again.")
+	return t.showResult(done,
+		"Records that name what was left out cannot be decoded from the copy. Put that right, and run the command again.")
 }
 
 func (t *transfer) runImport(ctx context.Context) error {

@@ -178,7 +178,8 @@ func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.CreateACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results,
+		func(r *kmsg.CreateACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
@@ -268,7 +269,8 @@ func (o aclFlags) matcher(who []kafka.Principal) (func(access.Rule) bool, error)
 	}
 	return func(r access.Rule) bool {
 		return (len(who) == 0 || slices.Contains(who, r.Principal)) && (len(o.hosts) == 0 || slices.Contains(o.hosts, r.Host)) &&
-			(len(places) == 0 || slices.Contains(places, accessadmin.ACLResource{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
+			(len(places) == 0 || slices.Contains(places,
+				accessadmin.ACLResource{Resource: r.Resource, Name: access.Name{Pattern: r.Pattern, Text: r.Name}})) &&
 			(len(operations) == 0 || slices.Contains(operations, aclAction{r.Operation, r.Permission}))
 	}, nil
 }
@@ -323,7 +325,8 @@ func deleteRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 	if err != nil {
 		return nil, err
 	}
-	return refusalsOf(rules, answer.Results, func(r *kmsg.DeleteACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
+	return refusalsOf(rules, answer.Results,
+		func(r *kmsg.DeleteACLsResponseResult) error { return accessadmin.ACLError(r.ErrorCode, r.ErrorMessage) })
 }
 
 // showACLs prints a table of ACLs to stderr, ahead of a confirmation prompt.

@@ -143,7 +143,8 @@ func FuzzApplyFile(f *testing.F) {
 			return
 		}
 		for _, s := range w.subjects {
-			if !s.entity.IsValid() || slices.ContainsFunc(s.rules, func(r access.Rule) bool { return !r.IsValid() || r.WhyUnmatchable() != "" }) {
+			if !s.entity.IsValid() ||
+				slices.ContainsFunc(s.rules, func(r access.Rule) bool { return !r.IsValid() || r.WhyUnmatchable() != "" }) {
 				t.Errorf("%s: %v", s, s.rules)
 			}
 		}

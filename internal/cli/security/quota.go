@@ -89,7 +89,8 @@ func quotaKeys(suffix string) func(*cobra.Command, []string, string) ([]string, 
 
 func (a *App) quotaSetCommand() *cobra.Command {
 	var who quotaEntity
-	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set quotas", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: quotaKeys("="),
+	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Set quotas", Args: command.ArgRange(1, command.Unlimited),
+		ValidArgsFunction: quotaKeys("="),
 		Example: "  holdfast quota set producer_byte_rate=10MiB consumer_byte_rate=50MiB --user billing\n" +
 			"  holdfast quota set request_percentage=50 --default-client-id\n" +
 			"  holdfast quota set connection_creation_rate=20 --ip 10.0.0.7",

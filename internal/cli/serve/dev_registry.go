@@ -51,7 +51,10 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 	switch {
 	case badSet != nil || badDefault != nil, asSet.Schemas.Listen != "", asDefault.Schemas.Listen == "":
 		return r // An invalid setting is not reported here, because the caller runs into it too.
-	case slices.ContainsFunc(asSet.SchemaRegistry(), func(s config.Setting) bool { return s.Key == schemalookup.URLProperty && s.Value != "" }):
+	case slices.ContainsFunc(asSet.SchemaRegistry(), func(s config.Setting) bool {
+		return s.Key == schemalookup.URLProperty &&
+			s.Value != ""
+	}):
 		// Leave the port free: the external registry starts after the brokers, and may need it.
 		return devRegistry{whyOff: schemalookup.URLProperty + " names another one"}
 	}

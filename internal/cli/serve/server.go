@@ -80,7 +80,8 @@ and "holdfast config check FILE" checks a file.`
 
 func (a *app) serverCommand() *cobra.Command {
 	var o serverOptions
-	cmd := &cobra.Command{Use: "server", Short: "Run a broker, for scripts and services", Long: serverLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "server", Short: "Run a broker, for scripts and services", Long: serverLong, Args: command.ArgRange(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast server --data-dir /var/lib/holdfast --listeners PLAINTEXT://0.0.0.0:9092\n  holdfast server --config server.properties --set log.retention.hours=24\n" +
 			"  holdfast server --node-id 1 --data-dir d1 --listeners PLAINTEXT://127.0.0.1:9092 --admin-listen 127.0.0.1:9644 --bootstrap 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context(), o, devRegistry{}) })}
@@ -114,7 +115,8 @@ With -O json, dev reports events of its brokers as one JSON object per line.`
 
 func (a *app) devCommand() *cobra.Command {
 	o := serverOptions{dev: true}
-	cmd := &cobra.Command{Use: "dev", Short: "Run three durable brokers on this machine, without configuration", Long: devLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "dev", Short: "Run three durable brokers on this machine, without configuration", Long: devLong,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast dev\n  holdfast dev --brokers 1\n  holdfast dev --secure\n  holdfast dev --listeners " +
 			"PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

@@ -30,7 +30,9 @@ func (a *app) configCommand() *cobra.Command {
 		RunE: command.Run(func(_ *cobra.Command, args []string) error { return a.checkConfig(args, withEnv) })}
 	check.Flags().BoolVar(&withEnv, "env", false, "check KAFKA_ and HOLDFAST_ variables too, as a broker reads them; FILE is then optional")
 	a.OutputFlag(check)
-	keys := &cobra.Command{Use: "keys", Short: "List every setting with its default and meaning", Example: "  holdfast config keys\n  holdfast config keys --topic -O json", Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions}
+	keys := &cobra.Command{Use: "keys", Short: "List every setting with its default and meaning",
+		Example: "  holdfast config keys\n  holdfast config keys --topic -O json", Args: command.ArgRange(0, 0),
+		ValidArgsFunction: cobra.NoFileCompletions}
 	var topic bool
 	keys.Flags().BoolVar(&topic, "topic", false, "list topic settings instead of broker settings")
 	keys.RunE = command.Run(func(*cobra.Command, []string) error { return a.listKeys(topic) })

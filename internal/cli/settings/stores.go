@@ -18,7 +18,8 @@ func checkStores(b *config.Broker, settings []config.Setting) (found []config.Fi
 		f := config.Finding{Verdict: config.VerdictAccepted, Key: config.StoreURLKey(name), Value: store.URL}
 		if _, err := archivestore.OpenStore(store, e); err != nil {
 			f.Verdict, f.Text = config.VerdictRefused, fmt.Sprintf("the broker would start, but could not use this store: %v", err)
-		} else if _, err := e.FS.Stat(store.Directory); err != nil && store.Directory != "" { // A missing directory is only a warning, because the config file may be for another machine.
+		} else if _, err := e.FS.Stat(store.Directory); err != nil &&
+			store.Directory != "" { // A missing directory is only a warning, because the config file may be for another machine.
 			f.Text = fmt.Sprintf("this machine cannot use the directory (%v); a broker needs it mounted, and never creates it", err)
 		} else {
 			continue

@@ -43,7 +43,8 @@ type simFlags struct {
 
 func (a *app) simCommand() *cobra.Command {
 	var f simFlags
-	c := &cobra.Command{Use: "sim", Short: "Simulate clusters with faults, to find bugs in replication", Long: simLong, Example: simExample, Args: command.ArgRange(0, 0)}
+	c := &cobra.Command{Use: "sim", Short: "Simulate clusters with faults, to find bugs in replication", Long: simLong,
+		Example: simExample, Args: command.ArgRange(0, 0)}
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "the first seed")
 	c.Flags().Uint64Var(&f.seeds, "seeds", 1, "how many seeds to run, starting with --seed")
 	c.Flags().IntVar(&f.steps, "steps", sim.StepsDefault, "events before all faults stop")

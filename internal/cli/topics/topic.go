@@ -151,8 +151,8 @@ type topicCreate struct {
 
 func (a *App) topicCreateCommand() *cobra.Command {
 	var o topicCreate
-	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast topic create orders -p 6\n" +
+	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.ArgRange(1, command.Unlimited),
+		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast topic create orders -p 6\n" +
 			"  holdfast topic create audit -p 1 --set retention.ms=-1 --set acks.policy=reject\n" +
 			"  holdfast topic create orders --if-not-exists",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -319,8 +319,8 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
 			continue
 		}
-		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.ReplicationFactor(d), Internal: d.IsInternal,
-			MirrorOf: links[d.Topic], Closed: closed[d.Topic]}
+		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.ReplicationFactor(d),
+			Internal: d.IsInternal, MirrorOf: links[d.Topic], Closed: closed[d.Topic]}
 		if d.ID != (kadm.TopicID{}) {
 			t.ID = kafka.UUID(d.ID).String()
 		}
@@ -329,7 +329,8 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 			firstErr = display.CmpOr(firstErr, fmt.Errorf("%s: %w", d.Topic, d.Err))
 		}
 		for _, p := range d.Partitions {
-			if healthcheck.IsUnderReplicated(p.Replicas, healthcheck.InSync(p.ISR, absent), arrivals.Adding(d.Topic, p.Partition, p.Replicas)) {
+			if healthcheck.IsUnderReplicated(p.Replicas, healthcheck.InSync(p.ISR, absent),
+				arrivals.Adding(d.Topic, p.Partition, p.Replicas)) {
 				t.UnderReplicated++
 			}
 		}

@@ -48,7 +48,8 @@ and goes on, so try --dry-run there.`
 func (a *App) topicApplyCommand() *cobra.Command {
 	var files []string
 	var dryRun, yes bool
-	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			wanted, err := topicsOfFiles(a, files)

@@ -218,7 +218,8 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 func (a *App) topicAddPartitionsCommand() *cobra.Command {
 	var o TopicAlter
 	var more int
-	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
+	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited),
+		ValidArgsFunction: a.CompleteTopics,
 		Long: "Add partitions to topics. New records may then go to another partition than older ones with\n" +
 			"the same key, and be read before them.",
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",

@@ -202,7 +202,8 @@ const groupsAfterPurge = "After the purge its groups may be forgotten, stopped o
 var errUnanswered = errors.New("the broker's answer leaves it out")
 
 // printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
-func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic, kept []reassignment.DeletedTopic) error {
+func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic,
+	kept []reassignment.DeletedTopic) error {
 	var list []topicResult
 	var firstErr error
 	var back []shell.Command

@@ -58,7 +58,8 @@ ends it. The same goes for the transactions of a partition of __transaction_stat
 
 func (a *App) topicRecoverCommand() *cobra.Command {
 	o := topicRecover{}
-	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas", Long: topicRecoverLong, Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
+	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas",
+		Long: topicRecoverLong, Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic recover orders -p 0                show what is missing, or what each replica has\n" +
 			"  holdfast topic recover orders -p 0 --reason 'rm on the wrong disk' --yes\n" +
 			"  holdfast topic recover orders -p 0 --from 3       show what is lost if broker 3 leads\n" +

@@ -185,11 +185,11 @@ func (p *describedPartition) addSilence(live []int32, silent map[int32]string) {
 
 // judged is what a verdict over the partition goes by.
 func (p *describedPartition) judged() *healthcheck.Partition {
-	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), MinISR: p.MinISR,
-		Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
+	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR),
+		MinISR: p.MinISR, Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
 	for _, r := range p.States {
-		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown, Silent: display.Clean(r.Unknown),
-			Fault: display.Clean(r.Fault)}
+		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown,
+			Silent: display.Clean(r.Unknown), Fault: display.Clean(r.Fault)}
 		if r.Lag != nil {
 			x.Lacks = *r.Lag
 		}

@@ -58,12 +58,13 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		want    string
 		warns   bool // of the coordinator's
 	}{
-		"the same number":          {1, healthcheck.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
-		"a later number":           {1, healthcheck.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},
-		"a later number, in doubt": {1, healthcheck.OpenTransaction{Partition: 1, Number: 3, Doubt: "x"}, "a t-1; (producer 7) t-1; ", false},
-		"no number":                {1, healthcheck.OpenTransaction{Partition: 1}, "a t-1; ", true},
-		"no number, not joined":    {1, healthcheck.OpenTransaction{Doubt: "x"}, "a t-1; (producer 7) t-0; ", false},
-		"version 2 needs none":     {2, healthcheck.OpenTransaction{}, "a t-0 t-1; ", false},
+		"the same number": {1, healthcheck.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
+		"a later number":  {1, healthcheck.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},
+		"a later number, in doubt": {1, healthcheck.OpenTransaction{Partition: 1, Number: 3, Doubt: "x"}, "a t-1; (producer 7) t-1; ",
+			false},
+		"no number":             {1, healthcheck.OpenTransaction{Partition: 1}, "a t-1; ", true},
+		"no number, not joined": {1, healthcheck.OpenTransaction{Doubt: "x"}, "a t-1; (producer 7) t-0; ", false},
+		"version 2 needs none":  {2, healthcheck.OpenTransaction{}, "a t-0 t-1; ", false},
 	} {
 		c.open.Topic, c.open.Producer, c.open.First = "t", 7, 40
 		report := healthcheck.Transactions{Open: []healthcheck.OpenTransaction{c.open},
@@ -88,7 +89,8 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 
 func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
 	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	report := healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
+	report := healthcheck.Transactions{
+		Unfinished: []healthcheck.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
 	list := txns.Merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
 	if text := tableOf(list[0]); !strings.Contains(text, "cannot commit") {
 		t.Error(text)

@@ -56,7 +56,8 @@ func TestCodec_EncodingsAreUnchanged(t *testing.T) {
 	}
 	for _, line := range got {
 		if !slices.Contains(want, line) {
-			t.Errorf("this encoding is not in %s; if the change only adds to it, run the test with -update-encodings:\n%s", encodingsFile, line)
+			t.Errorf("this encoding is not in %s; if the change only adds to it, run the test with -update-encodings:\n%s",
+				encodingsFile, line)
 		}
 	}
 }

@@ -193,7 +193,8 @@ func TestCodec_RefusesWhatIsNoCommand(t *testing.T) {
 func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range []Command{AllocateProducerIDs{Broker: 1, Epoch: 2}, DeleteTopics{Topics: []TopicRef{{Name: "a"}}},
 		CreateTopics{}, RegisterBroker{ID: 3},
-		MarkBrokers{Stage: 1}, StartReassignments{Moves: []PlannedReassignment{{To: []kafka.BrokerID{1}}}}, UndeleteTopic{Name: "a"}, PurgeTopics{}} {
+		MarkBrokers{Stage: 1}, StartReassignments{Moves: []PlannedReassignment{{To: []kafka.BrokerID{1}}}}, UndeleteTopic{Name: "a"},
+		PurgeTopics{}} {
 		b, err := EncodeCommand(c)
 		if err != nil {
 			f.Fatal(err)

@@ -94,8 +94,8 @@ func (c NoteDamage) decide(d *decision) (Reply, error) {
 		if room--; isNamed {
 			d.emit(newDamagedObject(a, m, x.DamagedObject))
 		} else {
-			d.emit(&meta.DamagedObject{DamageKey: meta.DamageOverflow, Found: x.Found, In: meta.PointID{Generation: a.Generation}, Trace: meta.Bounded,
-				Until: a.NextPoint + 1})
+			d.emit(&meta.DamagedObject{DamageKey: meta.DamageOverflow, Found: x.Found, In: meta.PointID{Generation: a.Generation},
+				Trace: meta.Bounded, Until: a.NextPoint + 1})
 		}
 	}
 	return Reply{}, nil

@@ -12,7 +12,8 @@ import (
 
 // chunkFlaw is in the offsets 0 to 4 of a manifest.
 func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundDamage {
-	return controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: name}, To: 5, Blocks: 1, In: in}}
+	return controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: name},
+		To: 5, Blocks: 1, In: in}}
 }
 
 func (w *world) noteFlaws(all ...controller.FoundDamage) {
@@ -81,7 +82,8 @@ func TestNoteFlaws_OnlyALeaderThatKnowsAllRepairs(t *testing.T) {
 	if w.image.Manifest(m.ID).State != meta.PartlyDamaged || w.accepts(unaware) || w.accepts(knowsOne) || !w.accepts(next()) {
 		t.Errorf("got\n%s", w.image)
 	}
-	oldManifest := controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: "old"}}}
+	oldManifest := controller.FoundDamage{Made: m.Version,
+		DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: "old"}}}
 	if w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}), oldManifest); w.image.Manifest(m.ID).State != meta.Following {
 		t.Error("what the manifest no longer lists has it repaired")
 	}

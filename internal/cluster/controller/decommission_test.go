@@ -153,7 +153,8 @@ func TestStartMoves_Refusals(t *testing.T) {
 	w.fence(2)
 	w.fence(3)
 	before := w.image
-	stale := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5}, Cause: meta.ReassignReplace}
+	stale := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5},
+		Cause: meta.ReassignReplace}
 	for want, why := range map[string]string{
 		"broker 3 is down":    w.plan("a", meta.ReassignReplace, 1, 4, 3), // it would never end
 		"broker 6 is down, o": w.plan("a", meta.ReassignReplace, 1, 4, 6),
@@ -161,7 +162,8 @@ func TestStartMoves_Refusals(t *testing.T) {
 		"has a cause":         w.plan("a", meta.NotPlanned, 1, 4, 5),
 		"not being moved":     w.plan("a", meta.ReassignReplace),
 		"no leader":           w.plan("alone", meta.ReassignReplace, 4),
-		"has changed":         w.mustDo(controller.StartReassignments{Moves: []controller.PlannedReassignment{stale}}).Partitions[0].Message,
+		"has changed": w.mustDo(
+			controller.StartReassignments{Moves: []controller.PlannedReassignment{stale}}).Partitions[0].Message,
 	} {
 		if !strings.Contains(why, want) {
 			t.Errorf("%q, want %q", why, want)

@@ -91,7 +91,8 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 	case other != nil:
 		d.endDemotion(*other, meta.Regular)
 	}
-	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays, Departing: d.registeredBrokers(c.Departing)}
+	next := &meta.Demotion{Broker: c.Broker, Rank: meta.DemotedByHand, Since: d.in.Now, Delays: c.Delays,
+		Departing: d.registeredBrokers(c.Departing)}
 	if old.IsWithin(probationMemory, d.in.Now) {
 		next.Probation = old.Probation
 	}

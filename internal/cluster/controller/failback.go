@@ -81,7 +81,8 @@ func (c AdvanceFailback) decide(d *decision) (Reply, error) {
 			return Reply{}, refuse(kafka.ErrInvalidRequest, "topic %s has too many groups, or is listed twice", x.ID)
 		}
 		seen[x.ID] = true
-		if t := d.image.TopicByID(x.ID); t != nil && t.Mirror != nil && t.Mirror.Link == c.Link && !slices.Equal(t.Mirror.GroupMarks, x.GroupMarks) {
+		if t := d.image.TopicByID(x.ID); t != nil && t.Mirror != nil && t.Mirror.Link == c.Link &&
+			!slices.Equal(t.Mirror.GroupMarks, x.GroupMarks) {
 			m := *t.Mirror
 			m.GroupMarks = x.GroupMarks
 			d.emit(&m)
@@ -150,7 +151,8 @@ func (c VerifyFailback) decide(d *decision) (Reply, error) {
 		if t == nil {
 			continue
 		}
-		if e, isKnown := t.Mirror.FailbackEndOf(v.ID.Partition); !isKnown || e.IsLost == v.IsLost || t.Mirror.Failback.Attempt != v.Attempt {
+		if e, isKnown := t.Mirror.FailbackEndOf(v.ID.Partition); !isKnown || e.IsLost == v.IsLost ||
+			t.Mirror.Failback.Attempt != v.Attempt {
 			continue
 		}
 		if byID[t.ID] == nil {

@@ -153,7 +153,8 @@ func (c AcceptLosses) decide(d *decision) (Reply, error) {
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(c.Numbers))) {
 		x := known[number]
 		if x == nil {
-			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers", ledgerName, number)
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers",
+				ledgerName, number)
 		}
 		if x.IsOpen() {
 			d.emit(meta.Acceptance{Number: number, Attribution: meta.Attribution{At: d.in.Now, By: c.By, Reason: c.Reason}}.Clipped())

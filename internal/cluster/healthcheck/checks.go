@@ -48,7 +48,8 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	}
 	if len(names) > 0 {
 		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
-			"adds a replica", byDefault.MinISR, listNamesOf(names, count), shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
+			"adds a replica", byDefault.MinISR, listNamesOf(names, count),
+			shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
 	}
 	return c
 }

@@ -94,8 +94,9 @@ func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) Check {
 }
 
 var notDemoted = map[slowbroker.Reason]string{
-	slowbroker.Due:            "It is about to be demoted",
-	slowbroker.Busy:           "It is not demoted, because its disk is busy, maybe with other programs, and a demotion takes no load off it",
+	slowbroker.Due: "It is about to be demoted",
+	slowbroker.Busy: "It is not demoted, because its disk is busy, maybe with other programs, and a " +
+		"demotion takes no load off it",
 	slowbroker.OthersSlow:     "It is not demoted, because the other brokers are not ten times as fast",
 	slowbroker.TooFew:         "It is not demoted, because fewer than two other brokers report their delays",
 	slowbroker.OnlyController: "It holds no partitions, so only changes of metadata may wait for it",

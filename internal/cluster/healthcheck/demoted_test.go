@@ -13,7 +13,8 @@ import (
 func wantOneProblem(t *testing.T, c *healthcheck.Cluster, text string) {
 	t.Helper()
 	h := c.Evaluate()
-	if said := h.Of(healthcheck.Problem, healthcheck.Unknown); len(said) != 1 || !strings.Contains(said[0], text) || h.UnderReplicated != 1 {
+	if said := h.Of(healthcheck.Problem, healthcheck.Unknown); len(said) != 1 || !strings.Contains(said[0], text) ||
+		h.UnderReplicated != 1 {
 		t.Errorf("%+v, want only %q", h, text)
 	}
 }

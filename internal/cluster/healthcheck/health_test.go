@@ -78,7 +78,8 @@ func TestHealth_Brokers(t *testing.T) {
 		want   []healthcheck.Reason
 	}{
 		{healthcheck.Broker{ID: 4, Fenced: true}, nil},
-		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"}, []healthcheck.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"},
+			[]healthcheck.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []healthcheck.Reason{{problem,
 			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
 				"Read its log before you replace its disk"}}},
@@ -96,9 +97,11 @@ func TestHealth_Brokers(t *testing.T) {
 		{check(healthcheck.Check{Name: "logs", OK: true, Reason: "rot"}), []healthcheck.Reason{{warning, "broker 4, logs: rot"}}},
 		{check(healthcheck.Check{Name: "data", OK: true, Damage: true, Reason: "corrupt"}), []healthcheck.Reason{{problem,
 			"broker 4, data: corrupt"}}},
-		{healthcheck.Broker{ID: 4, NoController: true, Voters: 3}, []healthcheck.Reason{{problem, "broker 4 knows of no controller: 2 of the 3 " +
-			"voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`); topics and leaders " +
-			"cannot change"}}},
+		{healthcheck.Broker{ID: 4, NoController: true, Voters: 3},
+			[]healthcheck.Reason{{problem, "broker 4 knows of no controller: 2 of the 3 " +
+				"voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`); " +
+				"topics and leaders " +
+				"cannot change"}}},
 	} {
 		cluster := healthcheck.Cluster{Brokers: []healthcheck.Broker{c.broker}}
 		if h := cluster.Health(); !slices.Equal(h.Reasons, c.want) {

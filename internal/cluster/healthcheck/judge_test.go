@@ -75,7 +75,8 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		c := wellOf(x.brokers, x.voters)
 		x.change(c)
 		h := c.Evaluate()
-		if says := strings.Join(h.Of(healthcheck.Problem, healthcheck.Unknown, healthcheck.Warning), "; "); h.IsHealthy() != x.well || says != x.says {
+		if says := strings.Join(h.Of(healthcheck.Problem, healthcheck.Unknown, healthcheck.Warning), "; "); h.IsHealthy() != x.well ||
+			says != x.says {
 			t.Errorf("%s: well %v, %q; want %v, %q", x.name, h.IsHealthy(), says, x.well, x.says)
 		}
 		for _, b := range c.Brokers {

@@ -30,7 +30,8 @@ const (
 func OpenTails(image *meta.Image) Check {
 	c := Check{Name: setAside, OK: true}
 	if open, places := openIncidents(image, true); open > 0 {
-		c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places)) + "`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
+		c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places)) +
+			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
 	}
 	return c
 }

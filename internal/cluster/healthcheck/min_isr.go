@@ -27,7 +27,8 @@ func MinISRHeadroom(image *meta.Image) Check {
 	}
 	if len(names) > 0 {
 		c.Reason = fmt.Sprintf("%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. "+
-			"With %d brokers, `%s` adds a replica", what, ListNames(names), enough, shell.Holdfast("topic alter", names[0]).With("-r", enough))
+			"With %d brokers, `%s` adds a replica", what, ListNames(names), enough,
+			shell.Holdfast("topic alter", names[0]).With("-r", enough))
 	}
 	return c
 }

@@ -23,7 +23,8 @@ func TestPolicy_AnInvalidSettingIsAProblemAndAPauseAWarning(t *testing.T) {
 func TestPolicy_FilesThatDifferAreNamedOnce(t *testing.T) {
 	var c healthcheck.Cluster
 	for id := range kafka.BrokerID(3) {
-		c.Brokers = append(c.Brokers, healthcheck.Broker{ID: id, Checks: []healthcheck.Check{{Name: "defaults", OK: true, Reason: "they differ"}}})
+		c.Brokers = append(c.Brokers,
+			healthcheck.Broker{ID: id, Checks: []healthcheck.Check{{Name: "defaults", OK: true, Reason: "they differ"}}})
 	}
 	h := c.Health()
 	if got := h.Of(healthcheck.Warning); !slices.Equal(got, []string{"defaults: they differ"}) {

@@ -238,7 +238,8 @@ func (j *stopChecker) partition(p Partition) {
 	switch {
 	case p.Deleted:
 		if len(left) == 0 && slices.ContainsFunc(p.ISR, j.stops) {
-			j.addFinding(p, obstacleKind{severity: Warning}, "it is deleted, and could not be read after an undelete while these brokers are away")
+			j.addFinding(p, obstacleKind{severity: Warning},
+				"it is deleted, and could not be read after an undelete while these brokers are away")
 		}
 	case p.MinISR == 0:
 		j.addFinding(p, unanswered, "min.insync.replicas could not be asked")

@@ -91,7 +91,8 @@ func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, conc
 	connected := j.connectedISR(j.links.unproven, p.Leader, left)
 	switch {
 	case len(connected) >= p.MinISR:
-		j.updateHeadroom(connected, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
+		j.updateHeadroom(connected, p.MinISR,
+			func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
 		j.checkRemainingReplicas(p, connected)
 	case len(j.connectedISR(j.links.broken, p.Leader, left)) >= p.MinISR:
 		j.addFinding(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
@@ -123,7 +124,8 @@ func (j *stopChecker) isStranded(p Partition) bool {
 func (j *stopChecker) strandedLeader(p Partition) {
 	if slices.Contains(j.links.weakAcksLeaders, fmt.Sprint(p.Leader)) {
 		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)
-		j.addFinding(p, obstacleKind{severity: Problem, advice: advice}, "its leader has acknowledged records with acks=1 that no other replica may have")
+		j.addFinding(p, obstacleKind{severity: Problem, advice: advice},
+			"its leader has acknowledged records with acks=1 that no other replica may have")
 		return
 	}
 	j.addFinding(p, obstacleKind{severity: Warning}, "its leader reaches too few replicas: the others take writes again without it")

@@ -75,7 +75,8 @@ func TestCanStop(t *testing.T) {
 		{"another waits to stop", "345", "345", 2, check(5, healthcheck.Check{Name: healthcheck.Stopping}), "4", no, "wrong with broker 5"},
 		{"another stops", "345", "345", 2, check(5, healthcheck.Check{Name: "serving"}), "4", no, "wrong with broker 5"},
 		{"another is full", "345", "345", 2, check(5, healthcheck.Check{Name: "disk space"}), "4", no, "wrong with broker 5"},
-		{"a cause under any name", "345", "345", 2, check(5, healthcheck.Check{Cause: healthcheck.DiskFull}), "4", no, "wrong with broker 5"},
+		{"a cause under any name", "345", "345", 2, check(5, healthcheck.Check{Cause: healthcheck.DiskFull}), "4", no,
+			"wrong with broker 5"},
 		{"a cause of a newer version", "345", "345", 2, check(5, healthcheck.Check{Cause: "new"}), "4", no, "wrong with broker 5"},
 		{"another replica fails", "345", "345", 2,
 			func(c cluster) { c.Partitions[0].States = []healthcheck.Replica{{Broker: 5, Fault: "EIO"}} }, "4", no, "1 of 3 replicas"},
@@ -185,7 +186,8 @@ func TestWaitBeforeStop(t *testing.T) {
 			Leader: digits(x.isr)[0], Adding: digits(x.adding), Removing: digits(x.removing), MinISR: 2, LowestMinISR: 2,
 			TargetReplicas: len(x.replicas) - len(x.adding)})
 		if x.deleted {
-			records = append(records, &meta.TopicLifecycle{ID: topic, Name: meta.WithID("t", topic), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{}}})
+			records = append(records, &meta.TopicLifecycle{ID: topic, Name: meta.WithID("t", topic),
+				Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{}}})
 		}
 		image, _, err := meta.Empty().Apply(100, records)
 		if err != nil {

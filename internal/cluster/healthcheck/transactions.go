@@ -26,11 +26,13 @@ const (
 
 // OffsetsLossNotice tells the operator the consequences of losing records in __consumer_offsets. A coordinator
 // cannot distinguish a group whose offsets were lost from a new group.
-const OffsetsLossNotice = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
+const OffsetsLossNotice = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins " +
+	"where auto.offset.reset\n" +
 	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
 
 // SchemasLossNotice tells the operator the consequences of losing records in __schemas.
-const SchemasLossNotice = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its schema cannot be\n" +
+const SchemasLossNotice = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its " +
+	"schema cannot be\n" +
 	"decoded. `holdfast schema check TOPIC` names the ids that are missing. Registering such a schema again brings its\n" +
 	"id back; one that was imported needs the import again."
 
@@ -272,11 +274,13 @@ func (t *Transactions) coordinatorChecks() (list []Check) {
 	age := func(x *Transaction) int64 { return x.AgeMs }
 	if x, more := oldest(t.Unfinished, age, func(x *Transaction) bool { return x.InDoubt }); x != nil {
 		list = append(list, transactionProblem("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
-			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, roundedDuration(x.AgeMs), describeCommand(x.ID, x.Producer)))
+			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, roundedDuration(x.AgeMs),
+			describeCommand(x.ID, x.Producer)))
 	}
 	if x, more := oldest(t.Unfinished, age, (*Transaction).IsStuck); x != nil {
 		list = append(list, transactionProblem("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
-			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, roundedDuration(x.EndingMs), describeMarkers(x.Outstanding),
+			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, roundedDuration(x.EndingMs),
+			describeMarkers(x.Outstanding),
 			describeCommand(x.ID, x.Producer)))
 	}
 	return list
@@ -355,7 +359,8 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 }
 
 func (o *OpenTransaction) describeBlocking() string {
-	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First, roundedDuration(o.AgeMs))
+	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First,
+		roundedDuration(o.AgeMs))
 }
 
 func describeMarkers(markers []Marker) string {

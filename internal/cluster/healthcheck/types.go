@@ -89,7 +89,8 @@ type Broker struct {
 	// only if nothing listens at this broker's advertised address.
 	UnadvertisedAddress string
 	Checks              []Check
-	DemotedLag          DemotedLag // DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
+	// DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
+	DemotedLag DemotedLag
 	// Links lists this broker's links to other brokers that are not known to be healthy, and its links to fenced
 	// members.
 	Links []reach.Link

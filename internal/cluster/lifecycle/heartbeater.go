@@ -146,7 +146,8 @@ func NewControlledShutdown(now time.Time) ControlledShutdown {
 // HandleReply evaluates the reply to a shutdown heartbeat, or its error. `majority` is LastMajorityContact if this
 // broker is the active controller, and `now` otherwise. If `over` is true, the broker stops, and a non-nil `why`
 // explains why it stops without permission. Otherwise the broker sends the next heartbeat after the delay `again`.
-func (f *ControlledShutdown) HandleReply(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
+func (f *ControlledShutdown) HandleReply(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration,
+	over bool, why error) {
 	switch {
 	case err == nil && a.MayShutDown:
 		return 0, true, nil
@@ -154,7 +155,8 @@ func (f *ControlledShutdown) HandleReply(a controller.HeartbeatResult, err error
 		return 0, true, errNoLeader // This controller has lost contact with the majority of the voters.
 	case err == nil:
 		f.lastReply = now
-	case errors.Is(err, kafka.ErrStaleBrokerEpoch), errors.Is(err, kafka.ErrUnsupportedVersion), now.Sub(f.lastReply) > shutdownReplyTimeout:
+	case errors.Is(err, kafka.ErrStaleBrokerEpoch), errors.Is(err, kafka.ErrUnsupportedVersion),
+		now.Sub(f.lastReply) > shutdownReplyTimeout:
 		return 0, true, err
 	}
 	return shutdownPollInterval, false, nil

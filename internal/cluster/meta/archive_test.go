@@ -14,8 +14,9 @@ func archiveSamples() map[string]meta.Record {
 	return map[string]meta.Record{
 		"archive": &meta.Archive{ID: "00000000000000a1", Generation: 2, Claim: 1<<48 - 2, Since: 1234567890123, Ownership: meta.Conflicted,
 			NextPoint: 301, Horizon: 200},
-		"manifest": &meta.Manifest{ID: kafka.TopicIDPartition{TopicID: topicID(3), Partition: 300}, Version: 2*meta.VersionsPerGeneration + 9,
-			Random: 1<<48 - 3, Size: 4000, Sum: 1<<32 - 1, State: meta.Damaged, Start: 100, End: 123456789000, Bytes: 1 << 40, Epoch: 5,
+		"manifest": &meta.Manifest{ID: kafka.TopicIDPartition{TopicID: topicID(3), Partition: 300},
+			Version: 2*meta.VersionsPerGeneration + 9,
+			Random:  1<<48 - 3, Size: 4000, Sum: 1<<32 - 1, State: meta.Damaged, Start: 100, End: 123456789000, Bytes: 1 << 40, Epoch: 5,
 			Break: 2*meta.VersionsPerGeneration + 3, Whole: 2*meta.VersionsPerGeneration + 4, WholeAt: 1234567890124, Used: 200},
 		"point":        &meta.Point{ID: point, Began: 1234567890125, Stored: 1234567890126, Lacking: 7},
 		"remove-point": &meta.RemovePoint{Number: 300},

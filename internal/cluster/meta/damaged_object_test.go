@@ -17,7 +17,8 @@ func soundSamples() map[string]meta.Record {
 		"walk": &meta.Walk{Of: meta.Scrub, Stage: meta.ReadsChanges, Began: 1234567890131, Proven: 1234567890132, Ended: 1234567890133,
 			Point: p.ID, Next: kafka.TopicIDPartition{TopicID: topicID(4), Partition: 7}, Open: []meta.WalkCursor{{ID: m.ID, Offset: 500}},
 			Bytes: 1 << 33, Total: 1 << 34},
-		"flaw": &meta.DamagedObject{DamageKey: key, Topic: "orders", Size: 1 << 24, Sum: 1<<32 - 2, From: 400, To: 900, Blocks: 16, Cause: "missing",
+		"flaw": &meta.DamagedObject{DamageKey: key, Topic: "orders", Size: 1 << 24, Sum: 1<<32 - 2, From: 400, To: 900,
+			Blocks: 16, Cause: "missing",
 			Text: "it is gone", Found: 1234567890134, Version: m.Version, In: p.ID, Trace: meta.OpenEnded, First: 250, Until: 301},
 	}
 }

@@ -66,7 +66,8 @@ func (m *Mirror) IsFailingBack() bool {
 // IsLostAtSource reports whether the failback completed but the source cluster has since lost some of the topic's
 // records. m may be nil.
 func (m *Mirror) IsLostAtSource() bool {
-	return m.IsClosed() && m.Failback.Phase == FailedBack && slices.ContainsFunc(m.Failback.Ends, func(e FailbackEnd) bool { return e.IsLost })
+	return m.IsClosed() && m.Failback.Phase == FailedBack &&
+		slices.ContainsFunc(m.Failback.Ends, func(e FailbackEnd) bool { return e.IsLost })
 }
 
 // FailbackEndOf returns the end of the partition's failed-back records, if it is known. m may be nil.

@@ -27,12 +27,14 @@ func growthSamples() map[string]meta.Record {
 		"topic":     &meta.TopicRecord{ID: topicID(3), Name: "orders", OldProducers: 123456789000, Directory: hidden},
 		"topic-deleted": &meta.TopicLifecycle{ID: topicID(3), Name: hidden,
 			Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1234567890123, Until: 1234567899999, By: "User:ann", Reused: true}}},
-		"topic-restored": &meta.TopicLifecycle{ID: topicID(3), Name: "orders", Lifecycle: meta.Lifecycle{HeldUntil: 1234567890123, Restored: true}},
+		"topic-restored": &meta.TopicLifecycle{ID: topicID(3), Name: "orders",
+			Lifecycle: meta.Lifecycle{HeldUntil: 1234567890123, Restored: true}},
 	}
 }
 
 func deletion(n int, name string) *meta.TopicLifecycle {
-	return &meta.TopicLifecycle{ID: topicID(n), Name: meta.WithID(name, topicID(n)), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 5, Until: 9}}}
+	return &meta.TopicLifecycle{ID: topicID(n), Name: meta.WithID(name, topicID(n)),
+		Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 5, Until: 9}}}
 }
 
 // checkFates compares what the image keeps ready of deleted topics with a look at all.

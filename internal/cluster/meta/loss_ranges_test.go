@@ -16,7 +16,8 @@ func cutoverSamples() map[string]meta.Record {
 				{Cause: meta.RangeLate, State: meta.RangeSaved, From: 2000, To: 2003, Offsets: 3, At: 1234567899999}}},
 		"mirror-returning": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", Phase: meta.Promoted, Ends: []kafka.Offset{100},
 			Failback: &meta.Failback{Phase: meta.FailingBack, Attempt: 2, Producer: 4000, Ends: []meta.FailbackEnd{
-				{There: 130, Here: 140, Last: 129, Sum: 1<<63 + 5, IsLost: true}, {Last: kafka.NoOffset}}}, GroupMarks: []uint64{7, 1 << 63}},
+				{There: 130, Here: 140, Last: 129, Sum: 1<<63 + 5, IsLost: true}, {Last: kafka.NoOffset}}},
+			GroupMarks: []uint64{7, 1 << 63}},
 		"omission": &meta.Omission{Link: "old", Subject: meta.Subject{Topic: "orders", Partition: -1}, Cause: "missing", Text: "why",
 			Gone: true, Since: 1234567890123, Noted: 77},
 		"mirror-2": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", SourceID: kafka.TopicID{2}, Phase: meta.Promoted,

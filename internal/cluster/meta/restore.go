@@ -28,7 +28,8 @@ func (p RestorePhase) String() string {
 
 // Origin identifies a restore point together with the object store and archive that hold it.
 type Origin struct {
-	Store   string  `json:"Store"` // Store is the store's name in the brokers' configuration files. It is empty for the store in archive.url.
+	// Store is the store's name in the brokers' configuration files. It is empty for the store in archive.url.
+	Store   string  `json:"Store"`
 	Archive string  `json:"Archive"`
 	Point   PointID `json:"Point"`
 }

@@ -154,8 +154,8 @@ func Make(in Input) *Plan {
 	for i := range l.parts {
 		if p := &l.parts[i]; p.IsReassigning() {
 			p.blocker = l.whyStalled(p)
-			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.bytesLeft,
-				blocker: p.blocker, size: p.size})
+			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move,
+				Bytes: p.bytesLeft, blocker: p.blocker, size: p.size})
 			l.cancelIfObsolete(p)
 		}
 	}

@@ -55,7 +55,8 @@ func PurgeForSpace(in Input, needed map[kafka.BrokerID]int64, since kafka.Offset
 		}
 		purge := Purge{topicsToFreeDisk(in, d), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
 		if len(purge.Topics) == 0 && needed[id] > 0 {
-			purge = Purge{oldestTotaling(image, d, needed[id]), fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
+			purge = Purge{oldestTotaling(image, d, needed[id]),
+				fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
 		}
 		if len(purge.Topics) == 0 && d.LacksFiles {
 			purge = Purge{oldestOn(image, id), fmt.Sprintf("broker %d has reached its limit of open files", id)}

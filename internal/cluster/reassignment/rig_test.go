@@ -186,7 +186,8 @@ func (c *cluster) report(id kafka.BrokerID) *reassignment.Disk {
 }
 
 func (c *cluster) input() reassignment.Input {
-	in := reassignment.Input{Image: c.image, Settings: c.settings, Down: c.down, Arrived: c.arrived, Disks: map[kafka.BrokerID]*reassignment.Disk{}}
+	in := reassignment.Input{Image: c.image, Settings: c.settings, Down: c.down, Arrived: c.arrived,
+		Disks: map[kafka.BrokerID]*reassignment.Disk{}}
 	for id, d := range c.disks {
 		if c.isLive(id) && !d.silent {
 			in.Disks[id] = c.report(id)
@@ -242,8 +243,8 @@ func (c *cluster) begin(moves []reassignment.Move) {
 	var start controller.StartReassignments
 	for _, m := range moves {
 		c.checkMove(m)
-		start.Moves = append(start.Moves, controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause,
-			Narrowed: m.Narrowed})
+		start.Moves = append(start.Moves, controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch,
+			To: m.To, Cause: m.Cause, Narrowed: m.Narrowed})
 	}
 	c.checkBusy(moves)
 	for n, r := range c.do(start).Partitions {

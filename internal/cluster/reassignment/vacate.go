@@ -47,7 +47,8 @@ func (l *layout) cancelIfObsolete(p *plannedPartition) {
 	mustGo := func(id kafka.BrokerID) bool { return l.host(id).mustVacate() }
 	overflows := func(id kafka.BrokerID) bool {
 		d := l.in.Disks[id]
-		return d != nil && !p.InSync(id) && (d.Full || d.Total > 0 && d.Used() > d.bytesAtPercent(max(repairFillPercent, l.in.Settings.MoveFill)))
+		return d != nil && !p.InSync(id) &&
+			(d.Full || d.Total > 0 && d.Used() > d.bytesAtPercent(max(repairFillPercent, l.in.Settings.MoveFill)))
 	}
 	unwanted := p.Move == meta.ReassignDrain && !slices.ContainsFunc(p.Removing, mustGo) ||
 		p.Move == meta.ReassignBalance && !l.in.Image.IsBalancing()

@@ -57,7 +57,8 @@ func adviceOnEmptied(id kafka.BrokerID, disk *reassignment.Disk) string {
 		return fmt.Sprintf("broker %d is decommissioned: stop it, but keep its disk until you have looked at its %d stray directories",
 			id, disk.Strays)
 	}
-	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id, clusterCommand("decommission", id))
+	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id,
+		clusterCommand("decommission", id))
 }
 
 // adviceOn returns a warning for a broker that needs an operator's attention, such as a drained or long-dead
@@ -74,11 +75,13 @@ func adviceOn(in reassignment.Input, b *meta.Broker, hosts int) string {
 	case stage != meta.Staying:
 		return ""
 	case overdue && empty:
-		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID, clusterCommand("decommission", b.ID))
+		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID,
+			clusterCommand("decommission", b.ID))
 	case overdue && reassignment.MayBeCutOff(in.Image, b):
 		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
 			b.ID, clusterCommand("decommission", b.ID))
-	case b.IsLive() && empty && !in.Image.IsBalancing() && in.Image.ReplicaCount()-in.Image.DeletedTotals().Replicas >= minReplicasForWarning*hosts:
+	case b.IsLive() && empty && !in.Image.IsBalancing() &&
+		in.Image.ReplicaCount()-in.Image.DeletedTotals().Replicas >= minReplicasForWarning*hosts:
 		return fmt.Sprintf("broker %d holds no replicas: `holdfast cluster balance` gives it its share", b.ID)
 	}
 	return ""

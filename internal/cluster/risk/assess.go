@@ -15,8 +15,8 @@ import (
 // modify `c`.
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
-	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.ProducerFindings), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
-		Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
+	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.ProducerFindings),
+		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
 	sum := newMarginAccumulator()
 	for i := range c.Topics {
@@ -97,7 +97,8 @@ type assessment struct {
 }
 
 func newAssessment(c Cluster) *assessment {
-	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, cache: map[string]*partitionRisk{}, unknown: slices.Clone(c.Unknown)}
+	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, cache: map[string]*partitionRisk{},
+		unknown: slices.Clone(c.Unknown)}
 	a.broken = c.Broken
 	for _, m := range c.Members {
 		a.members[m.ID] = m
@@ -234,8 +235,8 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), forMirror(t, consumerFindings(t)), missedFindings(t), shareGroupFindings(t),
-		t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
+	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), forMirror(t, consumerFindings(t)),
+		missedFindings(t), shareGroupFindings(t), t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.voterFindings...)
 	}

@@ -59,7 +59,8 @@ func producerFindings(t *Topic) []Finding {
 		return nil
 	}
 	return []Finding{{Level: Warning, Cause: NoAcks, What: "records sent with acks=0 can be lost, and their producer never learns of it",
-		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" + clientFixes(t.Writers),
+		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" +
+			clientFixes(t.Writers),
 		Commands: []string{alterCommand(t.Name, "acks.policy", "reject")}}}
 }
 

@@ -112,5 +112,6 @@ func maxWaitFindings(t *Topic, readers []GroupPosition) []Finding {
 	}
 	return []Finding{{Level: Warning, Cause: NearRetention, Partitions: old, Advice: "get the group's consumers going",
 		What: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
-		Why:  fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt, formatMillis(t.Waiting.MaxMs))}}
+		Why: fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt,
+			formatMillis(t.Waiting.MaxMs))}}
 }

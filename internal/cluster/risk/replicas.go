@@ -136,7 +136,8 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Why, f.Advice = a.explainOutOfSync(x.partitions)
 		f.Commands = []string{awaitHealth}
 	default:
-		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, domainNoun(x.cause), first.MinISR)
+		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, domainNoun(x.cause),
+			first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
 			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", domainNoun(x.cause))
 		}

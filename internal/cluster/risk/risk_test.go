@@ -88,7 +88,8 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 		}),
 		"until then keep more holdfast topic alter t --set retention.ms=1728000000": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
-				t.RetentionMs, t.Readers = week, []risk.GroupPosition{{Group: "g", Committed: 4, FirstRecent: 5, End: 9, Oldest: 240 * time.Hour}}
+				t.RetentionMs, t.Readers = week,
+					[]risk.GroupPosition{{Group: "g", Committed: 4, FirstRecent: 5, End: 9, Oldest: 240 * time.Hour}}
 			}),
 		"until then keep more holdfast topic alter t --set retention.bytes=2000": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {

@@ -23,7 +23,8 @@ func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
 		return a.members.spread(wanted, enoughReplicas)
 	case SameHost, SameRack:
 		target := a.members.spread(wanted, len(p.Replicas))
-		if target != nil && !slices.ContainsFunc(a.exposuresWhenHealthy(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {
+		if target != nil &&
+			!slices.ContainsFunc(a.exposuresWhenHealthy(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {
 			return target
 		}
 	}

@@ -25,21 +25,23 @@ var ErrNoMedian = errors.New("the controller has not heard the clocks of all liv
 
 // ErrLastRunUnknown means that the time stored by the broker's previous run could not be read, so nothing may
 // expire by age for now.
-var ErrLastRunUnknown = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
-	"run. Check them: they count an hour after its start, or after a clean stop and start")
+var ErrLastRunUnknown = errors.New(
+	"holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
+		"run. Check them: they count an hour after its start, or after a clean stop and start")
 
 // Clock is a broker's view of the cluster time, which is the median of all brokers' clocks. It is safe for
 // concurrent use.
 type Clock struct {
-	clock          clock.Clock
-	log            *slog.Logger
-	required       func() bool
-	began          time.Time
-	calendar       clock.Calendar
-	last           atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
-	other          atomic.Pointer[receivedMedian] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
-	floor          atomic.Pointer[floor]          // floor is the latest time that the cluster is known to have reached, or nil.
-	lastRunUnknown atomic.Bool                    // lastRunUnknown is true if the time stored by the previous run could not be read.
+	clock    clock.Clock
+	log      *slog.Logger
+	required func() bool
+	began    time.Time
+	calendar clock.Calendar
+	last     atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
+	// other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
+	other          atomic.Pointer[receivedMedian]
+	floor          atomic.Pointer[floor] // floor is the latest time that the cluster is known to have reached, or nil.
+	lastRunUnknown atomic.Bool           // lastRunUnknown is true if the time stored by the previous run could not be read.
 	// beforeStop is the time at which the broker last stopped, if it was down for between shortStop and longStop.
 	// It is nil otherwise.
 	beforeStop atomic.Pointer[floor]

@@ -64,7 +64,8 @@ func (c *Clock) Restore(kept kafka.Timestamp) {
 			"stopped", stopped.Round(time.Minute), "waits", downtimeGrace)
 	case stopped > shortStop:
 		c.beforeStop.Store(&floor{reached: kept, at: now})
-		c.log.Info("retention does not count the time of this broker's stop yet", "stopped", stopped.Round(time.Minute), "waits", downtimeGrace)
+		c.log.Info("retention does not count the time of this broker's stop yet", "stopped", stopped.Round(time.Minute),
+			"waits", downtimeGrace)
 	}
 }
 

@@ -94,7 +94,8 @@ func (x *snapshotLimiter) list(r *console.Request) error {
 	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
 		return err
 	}
-	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list", Data: v, Live: refreshInterval})
+	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list",
+		Data: v, Live: refreshInterval})
 }
 
 // byLag orders groups by descending lag. A group with unknown lag sorts before a group with zero lag.

@@ -28,8 +28,8 @@ func Pages() console.PageSet {
 			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
 		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},
-		Routes: map[string]func(*console.Request) error{"GET /moves": showReassignments, "GET /mirrors": showMirrors, "GET /backups": showBackups,
-			"GET /backups/points": showPoints, "GET /deleted": showDeleted},
+		Routes: map[string]func(*console.Request) error{"GET /moves": showReassignments, "GET /mirrors": showMirrors,
+			"GET /backups": showBackups, "GET /backups/points": showPoints, "GET /deleted": showDeleted},
 	}
 }
 
@@ -47,7 +47,8 @@ func reportOf[T any](r *console.Request, route string, every time.Duration) (rep
 	if err := r.MustSeeCluster(); err != nil {
 		return report[T]{}, err
 	}
-	value, err := console.Cached(r, route, every, func(ctx context.Context) (T, error) { return console.ControllerReport[T](ctx, r, route) })
+	value, err := console.Cached(r, route, every,
+		func(ctx context.Context) (T, error) { return console.ControllerReport[T](ctx, r, route) })
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport):
 		return report[T]{Older: true}, nil

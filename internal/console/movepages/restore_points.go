@@ -41,7 +41,8 @@ func rowOf(p archivecall.PointInfo, ago func(kafka.Timestamp) string) pointRow {
 	switch {
 	case p.Health != nil && len(p.Health.Damage) > 0:
 		row.Tone, row.Damage = "bad", archivestatus.DamageText(p.Health.Damage, p.Health.DamageCount)
-	case !p.IsComplete(), p.Health != nil && (p.Health.Verdict == archivecall.VerdictSuspect || p.Health.Verdict == archivecall.VerdictExpired):
+	case !p.IsComplete(), p.Health != nil &&
+		(p.Health.Verdict == archivecall.VerdictSuspect || p.Health.Verdict == archivecall.VerdictExpired):
 		row.Tone = "warn"
 	}
 	return row

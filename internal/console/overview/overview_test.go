@@ -79,7 +79,8 @@ func TestBetween(t *testing.T) {
 	if got, want := trafficBetween(before, after, 2*time.Second), [valueCount]float64{100, 0, 2, 1, 8, 1.5}; got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if idle := trafficBetween(after, after, time.Second); idle[bytesIn] != 0 || !math.IsNaN(idle[ackMedian]) || !math.IsNaN(idle[flushMean]) {
+	if idle := trafficBetween(after, after, time.Second); idle[bytesIn] != 0 || !math.IsNaN(idle[ackMedian]) ||
+		!math.IsNaN(idle[flushMean]) {
 		t.Errorf("an idle cluster has %v", idle)
 	}
 }

@@ -58,8 +58,8 @@ func proposeResend(r *console.Request, group string, words resend.Args) (proposa
 	shown := resendPlan{Report: p.Report}
 	shown.Named, shown.Pager = console.Paginate(r, p.LeftLetters)
 	notice := new(string)
-	return proposal{plan: shown, lossKinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group), resultNotice: notice,
-		apply: func() error {
+	return proposal{plan: shown, lossKinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group),
+		resultNotice: notice, apply: func() error {
 			done, err := p.Send(r.Context())
 			*notice = fmt.Sprintf("%d job(s) were sent, and %d letter(s) cannot go.", done.Jobs, done.Left)
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {

@@ -32,7 +32,8 @@ type fixture struct {
 // start takes the time of the round before a page is sent. With 0 it is one step, however fast the machine is.
 func start(t *testing.T, o consoletest.Options, first time.Duration) fixture {
 	o.Set = append(o.Set, "transaction.state.log.num.partitions=1")
-	c := consoletest.Start(t, o, WithTiming(Timing{First: first, Stream: time.Hour, PollInterval: 10 * time.Millisecond, TailMax: time.Hour}))
+	c := consoletest.Start(t, o,
+		WithTiming(Timing{First: first, Stream: time.Hour, PollInterval: 10 * time.Millisecond, TailMax: time.Hour}))
 	return fixture{c, t, c.Browser()}
 }
 

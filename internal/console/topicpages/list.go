@@ -115,7 +115,8 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 	asking.Wait()
 	rows := make([]listRow, len(topics))
 	for i, t := range topics {
-		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.replicationFactor(), State: t.state()}
+		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.replicationFactor(),
+			State: t.state()}
 		for _, p := range t.partitions {
 			at := topicPartition{t.name, p.Partition}
 			s, known := spans[at]

@@ -109,7 +109,8 @@ func logDirsRequest(topics ...topic) *wire.DescribeLogDirsRequest {
 // describeLogDirs sends a DescribeLogDirs request to each broker. The user needs DESCRIBE permission on the
 // cluster. The messages are converted to and from franz-go's types, which carry Holdfast's extra fields as unknown
 // tags.
-func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32, q *wire.DescribeLogDirsRequest) brokerResults[map[topicPartition]logDirEntry] {
+func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32,
+	q *wire.DescribeLogDirsRequest) brokerResults[map[topicPartition]logDirEntry] {
 	const firstWithTags = 2
 	question := q.Append(nil, firstWithTags)
 	return queryBrokers(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]logDirEntry, error) {

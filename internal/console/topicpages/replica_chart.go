@@ -47,8 +47,9 @@ func (p *partition) Picture() replicaChart {
 	}
 	left := max(v.From, p.committed.start)
 	for _, x := range p.Replicas {
-		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lagOf(x), Left: v.width(v.From, left), InMemory: v.width(left, x.Received),
-			OnDisk: v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.committed.end))})
+		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lagOf(x), Left: v.width(v.From, left),
+			InMemory: v.width(left, x.Received),
+			OnDisk:   v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.committed.end))})
 	}
 	return v
 }

@@ -108,7 +108,8 @@ func (p *partition) idleLabel() statusLabel {
 	case silent != nil:
 		return statusLabel{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
 	case unable != nil:
-		return statusLabel{warning, "would wait", brokersText(unable) + " cannot store the next write, and must leave the in-sync set first"}
+		return statusLabel{warning, "would wait", brokersText(unable) +
+			" cannot store the next write, and must leave the in-sync set first"}
 	case p.isMirror:
 		return statusLabel{good, "mirror", "producers are refused; what the link copies is stored at " + brokersText(ids)}
 	case p.PageCache:

@@ -46,7 +46,8 @@ func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Veri
 	return s.call(w, effect.HasRoom, &claim, ask, append([]Check{admit}, checks...))
 }
 
-func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Verification, ask CallFunc[M, A], checks []Check) *Ticket {
+func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *producer.Verification, ask CallFunc[M, A],
+	checks []Check) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
 		return Refused(w, code)

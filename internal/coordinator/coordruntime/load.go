@@ -60,7 +60,8 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 		return false, kafka.ErrNotLeaderOrFollower
 	}
 	if l.pass == nil {
-		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart, tombstoneRemovals: s.part.Log().CompactionState().ReapCount}
+		l.pass = &pass[M]{machine: s.h.o.New(s), from: o.LogStart, next: o.LogStart,
+			tombstoneRemovals: s.part.Log().CompactionState().ReapCount}
 	}
 	p := l.pass
 	if p.next < l.end {

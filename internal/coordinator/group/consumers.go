@@ -35,7 +35,8 @@ func (m *Machine) Consumers() *Consumers { return &m.consumers }
 // step builds the input for one call into package groupconsumer for the named group.
 func (c *Consumers) step(name string, now kafka.Timestamp) *groupconsumer.Step {
 	m := c.m
-	s := &groupconsumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, FreeMemory: m.limitFor(name).Members - m.weight.Members}
+	s := &groupconsumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1,
+		FreeMemory: m.limitFor(name).Members - m.weight.Members}
 	s.EpochFloor = m.settings.GenerationFloor
 	if around := m.settings.Surroundings; around != nil {
 		session, interval := around.Timing(name)

@@ -51,7 +51,8 @@ func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []UnreadRang
 	for _, r := range rests {
 		key, _ := g.find(r.ID.TopicID, r.ID.Partition)
 		c, there := g.stored(r.ID)
-		if o.half() || !there || c.offset != r.ExpiredOffset || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 || !o.isDue(g, key, c) {
+		if o.half() || !there || c.offset != r.ExpiredOffset || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 ||
+			!o.isDue(g, key, c) {
 			continue
 		}
 		o.addUnread(r)

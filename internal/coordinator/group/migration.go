@@ -21,7 +21,8 @@ func (d consumerCall) upgraded(r *groupconsumer.Request) (*groupconsumer.Group, 
 	switch {
 	case !r.Joins():
 		// Return UNKNOWN_MEMBER_ID, after which clients rejoin. GROUP_ID_NOT_FOUND would be fatal for them.
-		return nil, &groupconsumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
+		return nil,
+			&groupconsumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
 	case g.phase == empty:
 		return groupconsumer.New(g.name, g.generation), nil
 	case g.protocolType != consumerProtocol:

@@ -210,7 +210,8 @@ func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
 			if s := m.topicState(id); s.Name != "" && !s.Deleted {
-				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.ListsGroup != nil && s.ListsGroup(group)})
+				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.ListsGroup != nil &&
+					s.ListsGroup(group)})
 			}
 		}
 	}

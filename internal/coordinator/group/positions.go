@@ -96,7 +96,8 @@ func (m *Machine) Committed() Read[[]Committed] {
 func (c *Shares) committed(name string) (all []Committed) {
 	for _, x := range c.table.States(name) {
 		log, _ := c.m.logOf(x.TopicIDPartition)
-		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.safeOffset(x.Start, x.Epoch), Share: true})
+		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.safeOffset(x.Start, x.Epoch),
+			Share: true})
 	}
 	if queues := c.table.Subscriptions(name); len(queues) > 0 {
 		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, ShareTopics: queues})

@@ -65,7 +65,8 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 	for _, g := range m.shares.table.Summaries() {
 		if types(sharegroup.Kind) && states(g.State) {
 			groups = append(groups,
-				wire.ListGroupsResponseGroup{Group: g.Group, ProtocolType: sharegroup.Kind, GroupState: g.State, GroupType: sharegroup.Kind})
+				wire.ListGroupsResponseGroup{Group: g.Group, ProtocolType: sharegroup.Kind, GroupState: g.State,
+					GroupType: sharegroup.Kind})
 		}
 	}
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}

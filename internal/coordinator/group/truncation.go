@@ -219,7 +219,8 @@ func (m *Machine) withholdUnverified(g *group, topics []wire.OffsetFetchResponse
 	for _, t := range topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if p.Offset >= 0 && m.isUnverified(g, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
+			if p.Offset >= 0 &&
+				m.isUnverified(g, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
 				p.Offset, p.LeaderEpoch = int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch)
 				p.ErrorCode = int16(kafka.ErrUnstableOffsetCommit)
 			}

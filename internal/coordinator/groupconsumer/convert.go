@@ -33,7 +33,8 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 			return nil, stillClassic("its members use an assignor that the broker cannot take over")
 		}
 		claims[i] = owned
-		g.restore(s, &member{id: c.ID, profile: p, currentAssignment: currentAssignment{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
+		g.restore(s,
+			&member{id: c.ID, profile: p, currentAssignment: currentAssignment{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
 	}
 	for i := range from.Members {
 		// A cooperative member may still be reading partitions that the last generation revoked and has not

@@ -47,7 +47,8 @@ func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 		one := wire.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.id, InstanceID: nullable(m.instance), RackID: nullable(m.rack), MemberEpoch: m.epoch, MemberType: typeConsumer,
 			ClientID: m.ClientID, ClientHost: m.Host, SubscribedTopics: m.topics, SubscribedTopicRegex: nullable(m.pattern),
-			Assignment: wireAssignment(partitionsOf(m.held()), s.Metadata), TargetAssignment: wireAssignment(m.target, s.Metadata), HoldingMillis: -1,
+			Assignment: wireAssignment(partitionsOf(m.held()), s.Metadata), TargetAssignment: wireAssignment(m.target, s.Metadata),
+			HoldingMillis: -1,
 		}
 		if m.isClassic() {
 			one.MemberType = typeClassic

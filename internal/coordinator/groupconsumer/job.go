@@ -57,7 +57,8 @@ type assignorInput struct {
 func newAssignorInput(metadata Metadata) *assignorInput {
 	return &assignorInput{
 		metadata: metadata, topicIndexes: map[kafka.TopicID]int32{},
-		matches: map[string][]string{}, matched: map[string]struct{}{}, bySubscriber: map[patternSubscriber]*topicSet{}, variants: map[string][]*topicSet{},
+		matches: map[string][]string{}, matched: map[string]struct{}{}, bySubscriber: map[patternSubscriber]*topicSet{},
+		variants: map[string][]*topicSet{},
 	}
 }
 

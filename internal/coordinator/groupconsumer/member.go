@@ -44,7 +44,8 @@ func (p *profile) sameSubscription(q *profile) bool {
 }
 
 func (p *profile) equal(q *profile) bool {
-	return p.sameSubscription(q) && p.Caller == q.Caller && p.rebalanceTimeout == q.rebalanceTimeout && p.sessionTimeout == q.sessionTimeout &&
+	return p.sameSubscription(q) && p.Caller == q.Caller && p.rebalanceTimeout == q.rebalanceTimeout &&
+		p.sessionTimeout == q.sessionTimeout &&
 		slices.EqualFunc(p.protocols, q.protocols, func(a, b wire.JoinGroupRequestProtocol) bool {
 			return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 		})

@@ -186,7 +186,8 @@ func (c *Notifier) findUnreadAt(ctx context.Context, leader kafka.BrokerID, list
 			continue
 		}
 		found := response.Rests[i]
-		rest := group.UnreadRange{Group: x.group, ID: x.id, ExpiredOffset: x.offset, From: kafka.Offset(found.From), To: kafka.Offset(found.To)}
+		rest := group.UnreadRange{Group: x.group, ID: x.id, ExpiredOffset: x.offset, From: kafka.Offset(found.From),
+			To: kafka.Offset(found.To)}
 		if x.isDue {
 			due = append(due, rest)
 		} else {

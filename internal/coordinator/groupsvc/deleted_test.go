@@ -20,7 +20,8 @@ func (d *desk) change(r meta.Record) {
 }
 
 func hidingT() *meta.TopicLifecycle {
-	return &meta.TopicLifecycle{ID: idOfT, Name: meta.WithID("t", idOfT), Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1, Until: 2}}}
+	return &meta.TopicLifecycle{ID: idOfT, Name: meta.WithID("t", idOfT),
+		Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1, Until: 2}}}
 }
 
 func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {

@@ -101,7 +101,8 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.awaitsConsumers(t) || t.Mirror.IsFailingBack()}
+		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.awaitsConsumers(t) ||
+			t.Mirror.IsFailingBack()}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.ListsGroup = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}

@@ -124,7 +124,8 @@ func (s *site) check() error {
 	for id, x := range s.head.SchemasFrom(0) {
 		s.meant[id] = x.Sum
 		for _, r := range x.References {
-			if v, _ := s.head.resolveVersion(subjectVersion{r.Subject, r.Version}); s.head.Schema(v.ID) == nil || s.head.Schema(v.ID).Sum != r.Sum {
+			if v, _ := s.head.resolveVersion(subjectVersion{r.Subject, r.Version}); s.head.Schema(v.ID) == nil ||
+				s.head.Schema(v.ID).Sum != r.Sum {
 				return fmt.Errorf("the reference of id %d to %s %d leads to id %d", id, r.Subject, r.Version, v.ID)
 			}
 		}

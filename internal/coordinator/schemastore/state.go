@@ -63,8 +63,9 @@ func Empty() *State {
 	byPlace := func(a, b pin) int {
 		return cmp.Or(compareSubjectVersions(a.subjectVersion, b.subjectVersion), cmp.Compare(a.by, b.by))
 	}
-	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare), versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
-		uses: ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
+	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare),
+		versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
+		uses:     ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
 		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
 }
 

@@ -79,8 +79,8 @@ type Term struct {
 // New returns a Registrar, which does nothing until Start is called. The context of every Term is derived from ctx.
 func New(ctx context.Context, o Options) *Registrar {
 	r := &Registrar{o: o, life: ctx}
-	r.host = coordruntime.New(coordruntime.Options[*machine, schemastore.Snapshot]{Topic: kafka.SchemasTopic, Noun: "schemas", Broker: o.Broker,
-		Image: o.Image, Submit: o.Submit, Wall: o.Broker.Confirmer().Stamp, Clock: o.Clock, Log: o.Log, Faults: o.Faults,
+	r.host = coordruntime.New(coordruntime.Options[*machine, schemastore.Snapshot]{Topic: kafka.SchemasTopic, Noun: "schemas",
+		Broker: o.Broker, Image: o.Image, Submit: o.Submit, Wall: o.Broker.Confirmer().Stamp, Clock: o.Clock, Log: o.Log, Faults: o.Faults,
 		New: newMachine, Act: func(s *shard, committed []schemastore.Snapshot) { publish(s, committed[len(committed)-1]) }})
 	r.beginTermLocked(o.Self)
 	r.Changed(o.Image())

@@ -38,8 +38,8 @@ type bench struct {
 
 func newBench() *bench {
 	b := &bench{topics: topics{"a": 2}}
-	b.around = Step{FreeStateBytes: math.MaxInt64, Step: groupconsumer.Step{Settings: groupconsumer.Settings{MaxSize: 2, EpochFloor: 100}, Now: 1,
-		Session: 45_000, Metadata: b.topics, Current: true, Writable: true, Seq: 1, Room: 256 << 10, FreeMemory: math.MaxInt64}}
+	b.around = Step{FreeStateBytes: math.MaxInt64, Step: groupconsumer.Step{Settings: groupconsumer.Settings{MaxSize: 2, EpochFloor: 100},
+		Now: 1, Session: 45_000, Metadata: b.topics, Current: true, Writable: true, Seq: 1, Room: 256 << 10, FreeMemory: math.MaxInt64}}
 	return b
 }
 

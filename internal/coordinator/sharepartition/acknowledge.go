@@ -75,7 +75,8 @@ func ackRanges(acks []Ack) iter.Seq2[Range, AckType] {
 // acknowledge applies all acknowledgements, or none if h does not hold all their locks (ok is false). It returns
 // the records that have entered the Archiving state, and whether the change must be stored. `released` is the kind
 // of failure that a Release counts as.
-func (q *State) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released FailureKind) (archived []Range, durable, ok bool) {
+func (q *State) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released FailureKind) (archived []Range,
+	durable, ok bool) {
 	for r, v := range ackRanges(acks) {
 		if !q.holds(h, r, v == Gap) {
 			return nil, false, false

@@ -121,8 +121,9 @@ func (m *model) failf(format string, args ...any) {
 }
 
 func (m *model) step(call func(*sharegroup.Step)) {
-	s := &sharegroup.Step{FreeStateBytes: math.MaxInt64, Step: groupconsumer.Step{Settings: groupconsumer.Settings{MaxSize: 1}, Metadata: oneTopic{},
-		Current: true, Writable: true, Seq: effect.Seq(len(m.batches) + 1), Room: 1 << 20, FreeMemory: math.MaxInt64}}
+	s := &sharegroup.Step{FreeStateBytes: math.MaxInt64,
+		Step: groupconsumer.Step{Settings: groupconsumer.Settings{MaxSize: 1}, Metadata: oneTopic{},
+			Current: true, Writable: true, Seq: effect.Seq(len(m.batches) + 1), Room: 1 << 20, FreeMemory: math.MaxInt64}}
 	if call(s); len(s.Records) > 0 {
 		m.batches = append(m.batches, s.Records)
 	}
@@ -323,7 +324,8 @@ func (m *model) fetch(l *leader) {
 	}
 	q.Expire(m.moment(l).Now, limits, nil)
 	end := kafka.Offset(len(l.log))
-	if l.isSolo = (len(l.held) == 0 || m.mutant == suspectMixes) && q.NextEligible(sharepartition.ModeSuspect, limits, end).Len() > 0; l.isSolo {
+	if l.isSolo = (len(l.held) == 0 || m.mutant == suspectMixes) &&
+		q.NextEligible(sharepartition.ModeSuspect, limits, end).Len() > 0; l.isSolo {
 		a.Mode = sharepartition.ModeSuspect
 	}
 	read := q.NextEligible(a.Mode, limits, end)
@@ -446,7 +448,8 @@ func (m *model) act() {
 	case n < 90 && m.isCrashy:
 		m.leave(l)
 	case n < 90:
-		m.acknowledge(l, []sharepartition.AckType{sharepartition.Accept, sharepartition.Accept, sharepartition.Release, sharepartition.Reject}[m.IntN(4)])
+		m.acknowledge(l, []sharepartition.AckType{sharepartition.Accept, sharepartition.Accept, sharepartition.Release,
+			sharepartition.Reject}[m.IntN(4)])
 	case n < 94:
 		m.post(l)
 	case n < 96:

@@ -244,7 +244,8 @@ func failed(count int16, ranges ...Range) (list []Unfinished) {
 func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
 	limits := Limits{Deliveries: 5, InFlight: 100}
 	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, ClockReading{})
-	q.StartLocks(1, q.Acquire(1, FetchLimit{Records: 9, Max: 9}, limits, ReadResult{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
+	q.StartLocks(1,
+		q.Acquire(1, FetchLimit{Records: 9, Max: 9}, limits, ReadResult{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
 	q.Expire(5, limits, func(Holder, Range) FailureKind { return SilentShared })
 	old, current := q.stored(0, ClockReading{Now: 5}), q.stored(0, ClockReading{Clock: 1, Now: 5})
 	if got := old.Encode(); !bytes.Equal(got, []byte{0, 0, 4, 0, 0, 0, 0, 1, 0, 4, 2}) {

@@ -100,7 +100,8 @@ type deadLetterBatch struct {
 // batch is committed. It returns nil if there is nothing to write, or if the dead letter topic cannot be used.
 func (t *leaderState) deadLetterTask() *Task {
 	if p := t.uncommitted; p != nil {
-		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, OnResponse: t.deadLetterCallback(p)}
+		return &Task{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request },
+			OnResponse: t.deadLetterCallback(p)}
 	}
 	d, settings := t.owner.d, *t.settings()
 	p := &deadLetterBatch{topic: settings.DeadLetterTopic, archiving: t.lease.State().Archiving()}
@@ -119,7 +120,8 @@ func (t *leaderState) deadLetterTask() *Task {
 	}
 	// A batch of several dead letters may exceed the segment size although each one alone would fit. After that
 	// error, write one dead letter per batch.
-	w := deadLetterWriter{deadLetterBatch: p, owner: t.owner, source: t.part.Name().Plain, copyRecord: settings.CopyRecord, maxBytes: deadLetterBytesMax}
+	w := deadLetterWriter{deadLetterBatch: p, owner: t.owner, source: t.part.Name().Plain, copyRecord: settings.CopyRecord,
+		maxBytes: deadLetterBytesMax}
 	if t.deadLetters.code == kafka.ErrRecordListTooLarge {
 		w.maxBytes = 1
 	}

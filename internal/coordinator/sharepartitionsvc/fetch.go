@@ -192,7 +192,8 @@ func (l *fetchPass) fetchLimit(s *sessionPartition) sharepartition.FetchLimit {
 
 // readAndAcquire makes one log read, with Dispatcher.mu released, and acquires records from it. It returns the
 // offset at which the read ended, or 0 if the read was not used.
-func (l *fetchPass) readAndAcquire(s *sessionPartition, a sharepartition.FetchLimit, wanted sharepartition.Range) (kafka.Offset, kafka.ErrorCode) {
+func (l *fetchPass) readAndAcquire(s *sessionPartition, a sharepartition.FetchLimit, wanted sharepartition.Range) (kafka.Offset,
+	kafka.ErrorCode) {
 	d, t := l.d, s.p.leader
 	if l.buffer == nil {
 		l.buffer = buffers.Get().(*[]byte)

@@ -72,7 +72,8 @@ func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
 		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
-		got, rng := batches{found: sharepartition.ReadResult{Range: sharepartition.Range{First: a.from, End: a.from}}, buffer: buffer}, result.Range
+		got, rng := batches{found: sharepartition.ReadResult{Range: sharepartition.Range{First: a.from, End: a.from}}, buffer: buffer},
+			result.Range
 		got.firstAborted = kafka.NoOffset
 		if rng.Source == nil {
 			return got, result.Code

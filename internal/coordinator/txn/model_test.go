@@ -549,7 +549,8 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 		carried: map[Transaction][]*work{}, began: map[Transaction]kafka.Timestamp{}, granted: map[Producer]*client{},
 		highest: map[kafka.ProducerID]kafka.ProducerEpoch{}, fills: seed%5 == 1, remakes: seed%5 == 2,
 	}
-	first := saved{producer: Producer{ID: 1}, timeout: modelTimeout, updated: wallAhead, last: noLastAction, txn: Transaction{Producer: noProducer}}
+	first := saved{producer: Producer{ID: 1}, timeout: modelTimeout, updated: wallAhead, last: noLastAction,
+		txn: Transaction{Producer: noProducer}}
 	if seed%4 == 0 {
 		first.producer.Epoch = 32760
 	}

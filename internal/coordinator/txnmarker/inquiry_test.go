@@ -163,7 +163,8 @@ func TestJudge_KeepsAStoredDecision(t *testing.T) {
 			"nothing proves it":          {Query, 0, MarkInDoubt},
 		} {
 			q := Question{Number: c.number, InDoubt: true}
-			answer, _ := Evaluate(c.action, q, txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
+			answer, _ := Evaluate(c.action, q,
+				txn.Finding{Outcome: outcome, Decision: txn.Committed, Transaction: txn.Transaction{Number: 2}})
 			in := NewInquiry(c.action, []Question{q}, 1)
 			in.AddResponse(&wire.FindTransactionsResponse{Asked: []int32{0}, Results: []wire.FindTransactionsResponseResult{answer.Wire()}})
 			if got := in.Resolution(0); got != c.want {

@@ -132,7 +132,8 @@ func (c *Coordinator) Handle(ctx context.Context, request wire.Request) wire.Mes
 
 // requestBroker sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no
 // response arrives.
-func requestBroker[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) (response R) {
+func requestBroker[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose,
+	q wire.Request) (response R) {
 	if to == c.o.Self {
 		return c.Handle(ctx, q).(R)
 	}

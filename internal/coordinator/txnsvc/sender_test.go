@@ -26,8 +26,8 @@ type office struct {
 func newOffice(t *testing.T) *office {
 	b := runtimetest.New(t, kafka.TransactionsTopic, 1)
 	c := &Coordinator{o: Options{Image: b.Image, Clock: b.Clock, Log: slog.New(slog.DiscardHandler)}}
-	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Broker: b, Image: b.Image, Wall: b.Wall,
-		Clock: b.Clock, Log: c.o.Log, Act: c.act, New: func(s *shard) *txn.Machine {
+	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Broker: b,
+		Image: b.Image, Wall: b.Wall, Clock: b.Clock, Log: c.o.Log, Act: c.act, New: func(s *shard) *txn.Machine {
 			return txn.New(txn.Settings{MaxTimeout: time.Hour, IDExpiration: time.Hour, Epoch: s.Epoch()})
 		}})
 	c.sender = newSender(c)

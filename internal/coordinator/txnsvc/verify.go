@@ -94,7 +94,8 @@ func (c *Coordinator) verifyWithRetries(ctx context.Context, q *wire.VerifyTrans
 		if verdict, final := c.verifyOnce(ctx, purpose, q); final {
 			return verdict
 		}
-		if c.o.Clock.Since(began) >= verifyTimeout || !clock.Wait(ctx, c.o.Clock, max(0, verifyRetryInterval-c.o.Clock.Since(attempt)), nil) {
+		if c.o.Clock.Since(began) >= verifyTimeout ||
+			!clock.Wait(ctx, c.o.Clock, max(0, verifyRetryInterval-c.o.Clock.Since(attempt)), nil) {
 			return Verdict{Code: kafka.ErrConcurrentTransactions}
 		}
 	}

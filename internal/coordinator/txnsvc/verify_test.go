@@ -27,8 +27,8 @@ func claimOn(topic byte, index int, id kafka.ProducerID, epoch kafka.ProducerEpo
 
 // TestGather_RefusesWhatItDoesNotAsk: the coordinator's yes is about one producer, and must reach no other claim.
 func TestGather_RefusesWhatItDoesNotAsk(t *testing.T) {
-	q, verdicts := buildVerifyRequest([]Claim{claimOn(2, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 8, 1), claimOn(1, 0, 7, 2)},
-		onlyTopic())
+	q, verdicts := buildVerifyRequest([]Claim{claimOn(2, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 8, 1),
+		claimOn(1, 0, 7, 2)}, onlyTopic())
 	if len(q.Partitions) != 1 || q.ProducerID != 7 || q.ProducerEpoch != 1 {
 		t.Errorf("asked: %+v", q)
 	}

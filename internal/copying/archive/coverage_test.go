@@ -44,7 +44,8 @@ func TestCover_Of(t *testing.T) {
 		{"excluded meanwhile", func(x *sight) { *x.m = meta.Manifest{Version: 6, State: meta.Excluded} }, 20, 20, "anew", false},
 	} {
 		x := sight{m: &meta.Manifest{Version: 6, Size: 99, State: meta.Following, Start: 10, End: 200}}
-		x.Coverage = archive.Coverage{Before: newLeader().m, Start: 20, End: &archive.LeaderOffsets{Epoch: 3, High: 200, Matches: true, Version: 5}}
+		x.Coverage = archive.Coverage{Before: newLeader().m, Start: 20,
+			End: &archive.LeaderOffsets{Epoch: 3, High: 200, Matches: true, Version: 5}}
 		c.change(&x)
 		p, isFinal := x.Evaluate(x.m, x.lostAt)
 		if p.From != c.from || p.To != c.to || isFinal != c.isFinal ||

@@ -19,7 +19,8 @@ func TestRoll_TheLastPointOfEachHistoryIsToBeJudged(t *testing.T) {
 		"2-3-000000000001", "3-1-000000000001"} {
 		names = append(names, point+".point")
 	}
-	if got := fmt.Sprint(archive.InventoryOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
+	if got := fmt.Sprint(
+		archive.InventoryOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
 		t.Errorf("they are %s", got)
 	}
 }

@@ -52,10 +52,15 @@ func TestNext(t *testing.T) {
 		{"damaged", func(x *leader) { x.m.State = meta.Damaged }, renew},
 		{"the log starts at its end", func(x *leader) { x.l.Start, x.w.End = 100, 205 }, extend},
 		{"the log starts beyond its end", func(x *leader) { x.l.Start, x.w.End = 101, 205 }, outcome{archive.Replace, 101, 101, 0}},
-		{"reaped up to its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 100}, 205 }, extend},
-		{"reaped beyond its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 101}, 205 }, renew},
+		{"reaped up to its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 100}, 205 },
+			extend},
+		{"reaped beyond its end", func(x *leader) { x.l.Compaction, x.w.End = compaction.PeerState{SupersedeEnd: 150, Reaped: 101}, 205 },
+			renew},
 		{"cleaned beyond what a new leader knows", func(x *leader) { x.l.Compaction.SupersedeEnd, x.w.End = 201, 205 }, rest},
-		{"cleaned beyond the end of a recovered log", func(x *leader) { x.l.Compaction.SupersedeEnd, x.l.Stable, x.w.End = 211, 210, 210 }, extend},
+		{"cleaned beyond the end of a recovered log", func(x *leader) {
+			x.l.Compaction.SupersedeEnd, x.l.Stable, x.w.End = 211,
+				210, 210
+		}, extend},
 		{"twice the size", func(x *leader) { x.l.Compaction.SupersedeEnd, x.m.Bytes, x.isQuiet = 50, 2001, true }, shrink},
 		{"twice the size, during a point", func(x *leader) { x.l.Compaction.SupersedeEnd, x.m.Bytes = 50, 2001 }, rest},
 		{"twice the size, by retention", func(x *leader) { x.m.Bytes, x.isQuiet = 2001, true }, rest},
@@ -103,8 +108,10 @@ func TestTask_UnderTheCleaner(t *testing.T) {
 	x := newLeader()
 	extend := archive.Task{Action: archive.Extend, Until: 200, Chunks: 2, Log: x.l}
 	renew := archive.Task{Action: archive.Replace, Until: 200, Floor: 100, Chunks: 2, Log: x.l}
-	reaped, again := compaction.PeerState{SupersedeEnd: 150, Reaped: 120}, compaction.PeerState{SupersedeEnd: 150, Reaped: 120, ReapCount: 1}
-	if !extend.MayMissTombstone(119, reaped, 210) || extend.MayMissTombstone(120, reaped, 210) || extend.MayMissTombstone(110, reaped, 110) {
+	reaped, again := compaction.PeerState{SupersedeEnd: 150, Reaped: 120},
+		compaction.PeerState{SupersedeEnd: 150, Reaped: 120, ReapCount: 1}
+	if !extend.MayMissTombstone(119, reaped, 210) || extend.MayMissTombstone(120, reaped, 210) ||
+		extend.MayMissTombstone(110, reaped, 110) {
 		t.Error("new chunks miss a tombstone just where one was reaped within the log, and beyond the read")
 	}
 	if renew.MayMissTombstone(20, reaped, 210) || !renew.MayMissTombstone(20, again, 210) {

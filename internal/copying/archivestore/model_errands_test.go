@@ -119,7 +119,8 @@ func (e *errand) claim() {
 	}
 	roll, err := e.store().Inventory(ctx)
 	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
-	if err == nil && e.store().PutOwnership(ctx, archive.KindClaim, take.Generation, take.Random, kafka.ClusterID{1}) == nil && e.submit(take) {
+	if err == nil && e.store().PutOwnership(ctx, archive.KindClaim, take.Generation, take.Random, kafka.ClusterID{1}) == nil &&
+		e.submit(take) {
 		e.isCopy = false
 		e.counts["claimed"] += int(min(take.Replaces.Generation, 1))
 	}

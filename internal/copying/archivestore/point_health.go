@@ -47,7 +47,8 @@ func HealthOf(image *meta.Image, archive string, id meta.PointID, notes int, was
 
 // DamageError converts the metadata record of a damaged object into an error for display to users.
 func DamageError(f *meta.DamagedObject) archivecall.PartitionError {
-	return archivecall.PartitionError{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
+	return archivecall.PartitionError{Topic: f.Topic, Partition: f.ID.Partition,
+		Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
 }
 
 // readAt returns when the restore point was last read back completely, or 0 if it never was. Points of an earlier

@@ -155,8 +155,8 @@ func (l *life) upload() {
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
 func (l *life) flawOf(e archive.Entry, in meta.PointID) *meta.DamagedObject {
-	return &meta.DamagedObject{DamageKey: meta.DamageKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks,
-		Version: l.m.Version, In: in}
+	return &meta.DamagedObject{DamageKey: meta.DamageKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From,
+		To: e.To, Blocks: e.Blocks, Version: l.m.Version, In: in}
 }
 
 func (l *life) listed(manifest archive.Object) map[string]archive.Entry {

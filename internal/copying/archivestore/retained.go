@@ -24,7 +24,8 @@ type Retained struct {
 
 // ReadRetained reads the oldest unexpired restore point, and the expired points in `lingering`, which are still in
 // the store.
-func (a Archive) ReadRetained(ctx context.Context, roll archive.Inventory, oldest meta.PointID, lingering []meta.PointID) (*Retained, error) {
+func (a Archive) ReadRetained(ctx context.Context, roll archive.Inventory, oldest meta.PointID, lingering []meta.PointID) (*Retained,
+	error) {
 	point, err := a.ReadOldest(ctx, roll, oldest)
 	if err != nil {
 		return nil, err

@@ -139,7 +139,8 @@ func (s *madeUp) sweep(t *testing.T) {
 	must(t, err)
 	confirmed, err := permit.Confirm(1000, 0, 0)
 	must(t, err)
-	sweep := archivestore.Sweep{Archive: s.Archive, Of: &meta.Archive{Generation: 1, Horizon: s.points[oldest].Number}, Confirmed: confirmed}
+	sweep := archivestore.Sweep{Archive: s.Archive, Of: &meta.Archive{Generation: 1, Horizon: s.points[oldest].Number},
+		Confirmed: confirmed}
 	s.each(func(id kafka.TopicIDPartition) {
 		present := &meta.Manifest{ID: id, Version: newest.Version, Random: 1, Size: newest.Manifest.Size, Sum: newest.Manifest.Sum}
 		if damaged, err := s.Audit(ctx, present); err != nil || len(damaged) > 0 {

@@ -27,8 +27,8 @@ func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) 
 		_, end := p.Log().EpochFloor(epoch)
 		return end
 	})
-	l = archive.LogState{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd, Bytes: p.Log().Size(),
-		Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
+	l = archive.LogState{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd,
+		Bytes: p.Log().Size(), Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
 	if o.HighWatermark < o.EpochStart {
 		l.High = kafka.NoOffset
 	}

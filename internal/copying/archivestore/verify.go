@@ -24,7 +24,8 @@ const (
 
 // Verify reads and checks the topics in `names` (all topics if empty), starting at the position `at`, for about two
 // seconds. Damaged objects are listed in the result. An error means that the store itself fails.
-func (c *ChosenPoint) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.VerifyPosition) (v archivecall.VerifyResult, _ error) {
+func (c *ChosenPoint) Verify(ctx context.Context, now clock.Clock, names []string,
+	at archivecall.VerifyPosition) (v archivecall.VerifyResult, _ error) {
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
 	w := &pointVerifier{a: c.Archive, topics: c.Named(names), unopened: at}
 	for began := now.Now(); now.Since(began) < verifyFor && len(v.Damaged) < archivecall.ItemsMax && !w.isDone(); {

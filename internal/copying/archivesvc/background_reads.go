@@ -54,7 +54,8 @@ func (all *backgroundReads) handle(ctx context.Context, call archivecall.Call) a
 		return r.reply
 	default:
 	}
-	a := archivecall.Reply{Error: objects.Errorf(archivecall.Retriable, "the store is slow, and broker %d is still reading it", all.s.o.Self)}
+	a := archivecall.Reply{Error: objects.Errorf(archivecall.Retriable, "the store is slow, and broker %d is still reading it",
+		all.s.o.Self)}
 	ticket := archivecall.Ticket{Broker: all.s.o.Self, Number: all.s.o.Env.Rand.Uint64() | 1}
 	if isAwaited && all.park(ticket, r) {
 		a.Ticket = ticket

@@ -64,8 +64,9 @@ func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Wal
 	for id, t := range point.ByID() {
 		for i, p := range t.Partitions {
 			index := kafka.PartitionIndex(i)
-			j := partitionTask{topic: t.Name, part: p, ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
-				Manifest: manifestOf(t, index), Baseline: manifestOf(others[id], index)}}
+			j := partitionTask{topic: t.Name, part: p,
+				ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
+					Manifest: manifestOf(t, index), Baseline: manifestOf(others[id], index)}}
 			from, isOpen := places[j.ID]
 			switch j.From = from; {
 			case j.Manifest.Name == "" || j.Manifest == j.Baseline:

@@ -76,7 +76,8 @@ func (s *Service) initArchive(ctx context.Context, call archivecall.Call, submit
 			lostClaimFix(ctx, archivestore.Archive{Store: r.Store, ID: had.ID}))
 	case len(answer.Archives) > 0:
 		return answer, refuse("the store has an archive already: %s. `holdfast archive restore --all` restores it here, `holdfast "+
-			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one", archivestore.Describe(answer.Archives))
+			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one",
+			archivestore.Describe(answer.Archives))
 	}
 	if call.DryRun {
 		answer.Checks, err = s.check(ctx, image, "")
@@ -233,7 +234,8 @@ func (h localTopics) checkTopics(ctx context.Context, point *archivestore.Chosen
 
 // takeOwnership makes this cluster the archive's owner. It writes the claim to the store before updating the
 // metadata, so that the previous owner stops before this cluster starts.
-func (s *Service) takeOwnership(ctx context.Context, a archivestore.Archive, generation int64, image *meta.Image, submit mirrorsvc.Submit) error {
+func (s *Service) takeOwnership(ctx context.Context, a archivestore.Archive, generation int64, image *meta.Image,
+	submit mirrorsvc.Submit) error {
 	command := controller.TakeArchive{Claim: controller.Claim{Archive: a.ID, Generation: generation},
 		Random: archive.Random(s.o.Env.Rand.Uint64()), At: s.clusterTime()}
 	if had := image.Archive(); had != nil {

@@ -26,7 +26,8 @@ type localTopics struct {
 }
 
 func (s *Service) localTopicsOf(ctx context.Context, image *meta.Image) localTopics {
-	h := localTopics{s: s, image: image, copies: map[kafka.TopicID][]*meta.Topic{}, progress: map[kafka.TopicIDPartition]mirrorcall.Progress{}}
+	h := localTopics{s: s, image: image, copies: map[kafka.TopicID][]*meta.Topic{},
+		progress: map[kafka.TopicIDPartition]mirrorcall.Progress{}}
 	for t := range image.EachTopic() {
 		if t.Mirror != nil && t.Deleted == nil {
 			h.copies[t.Mirror.SourceID] = append(h.copies[t.Mirror.SourceID], t)
@@ -196,7 +197,8 @@ func (h localTopics) isProven(point *archivestore.ChosenPoint, c *comparison, ma
 		}
 		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}
 		m := h.image.Manifest(id)
-		return m != nil && marks[id].Matches && marks[id].Version == m.Version && archive.ObjectOf(m) == c.listed.Partition(c.index).Manifest
+		return m != nil && marks[id].Matches && marks[id].Version == m.Version &&
+			archive.ObjectOf(m) == c.listed.Partition(c.index).Manifest
 	})
 }
 

@@ -67,7 +67,8 @@ func (c *comparison) mismatch(isSame map[kafka.TopicIDPartition]bool) *objects.E
 		case same:
 			return nil
 		case !told:
-			why = objects.Errorf(archivecall.Retriable, "perhaps offset %d and earlier ones; no leader here has compared them", c.sample.To-1)
+			why = objects.Errorf(archivecall.Retriable, "perhaps offset %d and earlier ones; no leader here has compared them",
+				c.sample.To-1)
 		}
 	}
 	return why

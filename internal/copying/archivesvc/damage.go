@@ -25,7 +25,8 @@ const damageBatch = 200
 func objectDamage(topic string, id kafka.TopicIDPartition, in meta.PointID, d archivecall.Damage) controller.FoundDamage {
 	e := d.Entry
 	made, _ := archive.VersionOf(e.Name) // Names in a manifest always parse.
-	return controller.FoundDamage{Made: made, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: id, Name: e.Name}, Topic: topic, In: in,
+	return controller.FoundDamage{Made: made, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: id, Name: e.Name},
+		Topic: topic, In: in,
 		Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks, Cause: string(d.Why.Cause), Text: d.Why.Text}}
 }
 
@@ -36,7 +37,8 @@ func pointKey(id meta.PointID) meta.DamageKey {
 // pointDamage builds the report for a restore point whose own object is missing or corrupt.
 func pointDamage(id meta.PointID, err error) controller.FoundDamage {
 	why := objects.ErrorOf(err)
-	return controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: pointKey(id), In: id, Cause: string(why.Cause), Text: why.Text}}
+	return controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: pointKey(id), In: id, Cause: string(why.Cause),
+		Text: why.Text}}
 }
 
 // currentDamage builds the report for a damaged object of a partition's current manifest.

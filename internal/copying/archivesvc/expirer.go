@@ -27,7 +27,8 @@ type expirer struct {
 }
 
 func newExpirer(s *Service) *expirer {
-	return &expirer{s: s, expireRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints}, deleteRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints}}
+	return &expirer{s: s, expireRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints},
+		deleteRetry: &deletionRetry{s: s, kind: archivecall.ExpiredPoints}}
 }
 
 func (e *expirer) poll(ctx context.Context) {

@@ -56,7 +56,8 @@ type orphanList struct {
 }
 
 func newOrphanCleaner(s *Service) *orphanCleaner {
-	return &orphanCleaner{s: s, retry: &deletionRetry{s: s, kind: archivecall.OrphanedObjects}, scans: map[kafka.TopicIDPartition]orphanScan{}}
+	return &orphanCleaner{s: s, retry: &deletionRetry{s: s, kind: archivecall.OrphanedObjects},
+		scans: map[kafka.TopicIDPartition]orphanScan{}}
 }
 
 // noteLeadership schedules a scan for orphaned objects if the leader epoch or the archive's ownership claim is new.

@@ -108,7 +108,8 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archivestore.Archive) 
 // everything the restore point has read so far (see Service.leaderOffsets). So even a deposed leader was the leader
 // after that moment, and its high watermark covers all that the point needs. archive.Coverage.Evaluate detects
 // records lost later, by the reported leader epoch.
-func (m *pointBuilder) fetchOffsets(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]archive.LeaderOffsets {
+func (m *pointBuilder) fetchOffsets(ctx context.Context,
+	ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]archive.LeaderOffsets {
 	image, leaders := m.s.o.Quorum.Image(), map[kafka.BrokerID]bool{}
 	for id := range ids {
 		if p, exists := image.Partition(id); exists && p.Leader != kafka.NoBroker {

@@ -54,7 +54,8 @@ func (s *Service) Run(ctx context.Context) {
 func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
 	for ok := true; ok; {
 		led := u.poll(ctx, group)
-		ok = u.s.wait(ctx, time.Duration(led)*pausePerPartition, nil) && u.s.wait(ctx, min(scaledPause(pollInterval, led), uploadBackoffMax), u.kick)
+		ok = u.s.wait(ctx, time.Duration(led)*pausePerPartition, nil) &&
+			u.s.wait(ctx, min(scaledPause(pollInterval, led), uploadBackoffMax), u.kick)
 	}
 }
 

@@ -43,7 +43,8 @@ func (m *pointBuilder) await(ctx context.Context) (*meta.Image, error) {
 func checkRegistries(listed, last *meta.Image) error {
 	for _, name := range registryTopics {
 		if t := last.TopicByName(name); t != nil && !isExcluded(t) && listed.TopicByID(t.ID) == nil {
-			return objects.Errorf(archivecall.Retriable, "topic %s was created while the point was made, which would lack its schemas", name)
+			return objects.Errorf(archivecall.Retriable, "topic %s was created while the point was made, which would lack its schemas",
+				name)
 		}
 	}
 	return nil

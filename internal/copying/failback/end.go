@@ -53,7 +53,8 @@ func (e End) Check(end kafka.Offset, fetch Fetch) (Verdict, error) {
 			return e.checkBatch(b)
 		}
 	}
-	return Unknown, mirrorsource.Errorf(mirrorsource.Failed, "the source sends no records from offset %d on, although it ends at %d", e.Last, end)
+	return Unknown, mirrorsource.Errorf(mirrorsource.Failed, "the source sends no records from offset %d on, although it ends at %d",
+		e.Last, end)
 }
 
 func (e End) checkBatch(b mirror.VerifiedBatch) (Verdict, error) {

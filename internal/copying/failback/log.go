@@ -57,7 +57,8 @@ func (l *batchReader) fill() error {
 		}
 	}
 	if len(l.fetched) == 0 {
-		return mirrorsource.Errorf(mirrorsource.Failed, "a fetch from offset %d has brought nothing, although the log ends at %d", l.next, l.end)
+		return mirrorsource.Errorf(mirrorsource.Failed, "a fetch from offset %d has brought nothing, although the log ends at %d",
+			l.next, l.end)
 	}
 	return nil
 }

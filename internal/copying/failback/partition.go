@@ -64,7 +64,8 @@ func (p Partition) sequenceAt(there kafka.Offset) kafka.Sequence {
 }
 
 func removed(at kafka.Offset) error {
-	return mirrorsource.Errorf(Removed, "retention, a trim or compaction has removed offset %d here, which was written after the promotion", at)
+	return mirrorsource.Errorf(Removed,
+		"retention, a trim or compaction has removed offset %d here, which was written after the promotion", at)
 }
 
 func trimmed(at kafka.Offset) error {
@@ -88,7 +89,8 @@ func (p Partition) checkEnds(from Cursor) error {
 	case p.Here.Start > p.First:
 		return removed(p.First)
 	case p.There.End < from.There:
-		return mirrorsource.Errorf(mirrorsource.Shorter, "the source ends at offset %d, and has acknowledged up to %d", p.There.End, from.There)
+		return mirrorsource.Errorf(mirrorsource.Shorter, "the source ends at offset %d, and has acknowledged up to %d",
+			p.There.End, from.There)
 	}
 	return nil
 }
@@ -172,7 +174,8 @@ func (t *sourceTail) read(wanted kafka.Offset) error {
 	case err != nil:
 		return err
 	case !more:
-		return mirrorsource.Errorf(Trimmed, "compaction at the source has left nothing from offset %d on, so its writer is not known", wanted)
+		return mirrorsource.Errorf(Trimmed, "compaction at the source has left nothing from offset %d on, so its writer is not known",
+			wanted)
 	case b.IsFiller():
 		return nil
 	case !t.isFailedBack(b):
@@ -184,7 +187,8 @@ func (t *sourceTail) read(wanted kafka.Offset) error {
 }
 
 func (t *sourceTail) isFailedBack(b mirror.VerifiedBatch) bool {
-	return b.ProducerID == t.of.Producer && !b.IsAbortedOrMarker && b.BaseOffset >= t.of.Base && b.BaseSequence == t.of.sequenceAt(b.BaseOffset)
+	return b.ProducerID == t.of.Producer && !b.IsAbortedOrMarker && b.BaseOffset >= t.of.Base &&
+		b.BaseSequence == t.of.sequenceAt(b.BaseOffset)
 }
 
 func isSame(a, b record.Record) bool {
@@ -242,9 +246,10 @@ func recordsIn(s Side, from, end kafka.Offset) (list []record.Record, _ error) {
 // FirstOnlyHere returns the first offset at or after `from` whose record this cluster has and the source has
 // deleted, or NoOffset if there is none.
 func (p Partition) FirstOnlyHere(from kafka.Offset) (kafka.Offset, error) {
-	here := batchReader{fetch: p.Here.Fetch, next: max(from, p.Here.Start), end: min(p.There.Start, p.Base), gone: func(at kafka.Offset) error {
-		return mirrorsource.Errorf(mirrorsource.Failed, "offset %d has just been deleted here", at)
-	}}
+	here := batchReader{fetch: p.Here.Fetch, next: max(from, p.Here.Start), end: min(p.There.Start, p.Base),
+		gone: func(at kafka.Offset) error {
+			return mirrorsource.Errorf(mirrorsource.Failed, "offset %d has just been deleted here", at)
+		}}
 	for {
 		b, due, more, err := here.batch()
 		if err != nil || !more {

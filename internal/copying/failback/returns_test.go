@@ -257,11 +257,13 @@ func TestGroups_Choose(t *testing.T) {
 		"a writer that was killed":     {pending, has(), false, "undecided"},
 		"a named one that runs":        {running(has(at("mirror", 8))), has(), true, "has-members"},
 		"a reader at the source":       {has(), running(has(at("back", 1))), false, "has-members"},
-		"one that hides its offsets":   {mirrorsource.Group{Error: mirrorsource.Errorf(mirrorsource.Forbidden, "no")}, has(), false, "forbidden"},
-		"two kinds":                    {has(mirrorsource.Commit{Topic: "back", Share: true}), has(at("other", 1)), false, "group-unfit"},
+		"one that hides its offsets": {mirrorsource.Group{Error: mirrorsource.Errorf(mirrorsource.Forbidden, "no")},
+			has(), false, "forbidden"},
+		"two kinds": {has(mirrorsource.Commit{Topic: "back", Share: true}), has(at("other", 1)), false, "group-unfit"},
 	} {
 		c.here.Name, c.there.Name = "g", "g"
-		g := failback.Groups{Here: []mirrorsource.Group{c.here}, There: []mirrorsource.Group{c.there}, Shared: mirrorsource.Offsets{"stays": {20}},
+		g := failback.Groups{Here: []mirrorsource.Group{c.here}, There: []mirrorsource.Group{c.there},
+			Shared: mirrorsource.Offsets{"stays": {20}},
 			Topics: map[string]failback.TopicState{"back": failback.FailsBack, "mirror": failback.Mirrored, "went": failback.FailedBack}}
 		if c.isNamed {
 			g.Named = []string{"g"}

@@ -47,8 +47,9 @@ func batchesOf(data []byte, aborted []mirrorsource.Aborted) iter.Seq2[batch, *mi
 // there is no error.
 func firstBatch(data []byte) (batch, *mirrorsource.Error) {
 	if record.IsOldFormat(data) {
-		return batch{}, mirrorsource.Errorf(mirrorsource.OldFormat, "the source has messages in a format from before Kafka 0.11, which Holdfast "+
-			"does not store; raise message.format.version there and let retention delete them, or copy it with MirrorMaker 2")
+		return batch{},
+			mirrorsource.Errorf(mirrorsource.OldFormat, "the source has messages in a format from before Kafka 0.11, which Holdfast "+
+				"does not store; raise message.format.version there and let retention delete them, or copy it with MirrorMaker 2")
 	}
 	if len(data) < record.HeaderSize {
 		return batch{}, nil
@@ -64,7 +65,8 @@ func firstBatch(data []byte) (batch, *mirrorsource.Error) {
 	case err != nil:
 		return batch{}, mirrorsource.Errorf(mirrorsource.Corrupt, "%v", err)
 	case h.Attributes.Compression() > record.Zstd, int64(h.Count) > int64(h.LastOffsetDelta)+1, h.LastOffsetDelta == math.MaxInt32:
-		return batch{}, mirrorsource.Errorf(mirrorsource.Corrupt, "the batch at offset %d has an unknown codec, or a wrong count", h.BaseOffset)
+		return batch{}, mirrorsource.Errorf(mirrorsource.Corrupt, "the batch at offset %d has an unknown codec, or a wrong count",
+			h.BaseOffset)
 	}
 	return batch{Header: h, bytes: data[:h.Size()]}, nil
 }
@@ -76,7 +78,8 @@ type abortTracker struct {
 }
 
 func newAbortTracker(list []mirrorsource.Aborted) *abortTracker {
-	return &abortTracker{pending: slices.SortedFunc(slices.Values(list), func(a, b mirrorsource.Aborted) int { return cmp.Compare(a.First, b.First) })}
+	return &abortTracker{pending: slices.SortedFunc(slices.Values(list),
+		func(a, b mirrorsource.Aborted) int { return cmp.Compare(a.First, b.First) })}
 }
 
 func (a *abortTracker) isAbortedOrMarker(b batch) bool {

@@ -86,8 +86,9 @@ func copyings() map[string]copying {
 		"a batch that is cut short":         {f: answer(4, batch(0, "ab", 0), batch(2, "cd", 0)[:70]), want: "0a 1b"},
 		"a hole wider than a batch":         {f: answer(0, batch(1<<31+5, "a", 0)), want: "0-2147483647 2147483647-2147483653 2147483653a"},
 		"a wrong checksum":                  {f: answer(4, batch(0, "ab", 0), damaged), want: "0a 1b", cause: mirrorsource.Corrupt},
-		"offsets that go back":              {f: answer(4, batch(0, "ab", 0), batch(1, "cd", 0)), want: "0a 1b", cause: mirrorsource.Corrupt},
-		"format 1":                          {f: answer(2, old), cause: mirrorsource.OldFormat},
+		"offsets that go back": {f: answer(4, batch(0, "ab", 0), batch(1, "cd", 0)), want: "0a 1b",
+			cause: mirrorsource.Corrupt},
+		"format 1": {f: answer(2, old), cause: mirrorsource.OldFormat},
 	}
 }
 

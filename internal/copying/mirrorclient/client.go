@@ -162,10 +162,11 @@ func refusal(what string, code int16) *mirrorsource.Error {
 	case nil:
 		return nil
 	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
-		return mirrorsource.Errorf(mirrorsource.LoginRefused, "%s: the source refuses the link's login (%s); check its mechanism and credentials",
-			what, err.Message)
+		return mirrorsource.Errorf(mirrorsource.LoginRefused,
+			"%s: the source refuses the link's login (%s); check its mechanism and credentials", what, err.Message)
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:
-		return mirrorsource.Errorf(mirrorsource.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source", what, err.Message)
+		return mirrorsource.Errorf(mirrorsource.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source",
+			what, err.Message)
 	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
 		kerr.ReplicaNotAvailable, kerr.KafkaStorageError,
 		// A broker that has just started also returns these errors, so only a Metadata response decides whether a

@@ -40,7 +40,8 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 	q := kmsg.NewPtrOffsetFetchRequest()
 	q.RequireStable = exact
 	for _, name := range names {
-		groups[name] = &mirrorsource.Group{Name: name, Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its offsets")}
+		groups[name] = &mirrorsource.Group{Name: name,
+			Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its offsets")}
 		g := kmsg.NewOffsetFetchRequestGroup()
 		g.Group = name
 		q.Groups = append(q.Groups, g)

@@ -108,7 +108,8 @@ func (r *reader) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.Reply,
 // and the partitions that the session must forget.
 func (s *session) request(f mirrorsvc.Fetch) *kmsg.FetchRequest {
 	if s.id == 0 || s.epoch <= 0 || f.Scope != mirrorsvc.IncrementalFetch {
-		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*sessionPartition, len(f.Partitions)), map[kafka.TopicID]string{}
+		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*sessionPartition, len(f.Partitions)),
+			map[kafka.TopicID]string{}
 	}
 	s.fetches++
 	q := kmsg.NewPtrFetchRequest()
@@ -187,7 +188,8 @@ func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) ma
 				f.Stable = f.End
 			}
 			for _, a := range p.AbortedTransactions {
-				f.Aborted = append(f.Aborted, mirrorsource.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
+				f.Aborted = append(f.Aborted, mirrorsource.Aborted{Producer: kafka.ProducerID(a.ProducerID),
+					First: kafka.Offset(a.FirstOffset)})
 			}
 			all[k.index] = f
 		}
@@ -206,7 +208,8 @@ func (r *reader) findStarts(ctx context.Context, wants []mirrorsource.FetchParti
 		}
 		w := wants[i]
 		asked[kafka.TopicPartition{Topic: w.Topic, Partition: w.Partition}] = i
-		answers[i] = mirrorsource.Fetched{Error: mirrorsource.Errorf(mirrorsource.NoLeader, "%s has not told where its log starts", r.address)}
+		answers[i] = mirrorsource.Fetched{Error: mirrorsource.Errorf(mirrorsource.NoLeader, "%s has not told where its log starts",
+			r.address)}
 		if _, named := places[w.Topic]; !named {
 			places[w.Topic] = len(q.Topics)
 			q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: w.Topic})
@@ -227,7 +230,8 @@ func (r *reader) findStarts(ctx context.Context, wants []mirrorsource.FetchParti
 		for _, p := range t.Partitions {
 			i, ok := asked[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]
 			if ok && p.ErrorCode == 0 && p.Offset >= 0 {
-				answers[i] = mirrorsource.Fetched{OutOfRange: true, Start: kafka.Offset(p.Offset), Stable: kafka.NoOffset, End: kafka.NoOffset}
+				answers[i] = mirrorsource.Fetched{OutOfRange: true, Start: kafka.Offset(p.Offset), Stable: kafka.NoOffset,
+					End: kafka.NoOffset}
 			}
 		}
 	}

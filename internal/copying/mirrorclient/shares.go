@@ -21,7 +21,8 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 	groups := map[string]*mirrorsource.Group{}
 	q := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	for _, name := range names {
-		groups[name] = &mirrorsource.Group{Name: name, Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its start offsets")}
+		groups[name] = &mirrorsource.Group{Name: name,
+			Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its start offsets")}
 		q.Groups = append(q.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
 	}
 	untold := s.findShareMembers(ctx, groups)

@@ -23,7 +23,8 @@ const (
 	trimsAtOnce   mutant = "a start counts at once"
 )
 
-var topics = []mirrorrounds.Topic{{Name: "input", ID: kafka.TopicID{1}, Partitions: 1}, {Name: "results", ID: kafka.TopicID{2}, Partitions: 1}}
+var topics = []mirrorrounds.Topic{{Name: "input", ID: kafka.TopicID{1}, Partitions: 1},
+	{Name: "results", ID: kafka.TopicID{2}, Partitions: 1}}
 
 // model is a job at the source that writes one result for each input, commits, and purges what it has read.
 type model struct {

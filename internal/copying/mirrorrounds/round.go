@@ -162,7 +162,8 @@ func (r *Round) CheckProgress(progress map[kafka.TopicIDPartition]mirrorcall.Pro
 
 // checkPartition returns why the round must still wait for a partition, or nil. `again` is true if the source's
 // high watermarks may be outdated and must be read again.
-func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *mirrorsource.Error, again bool) {
+func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress,
+	askedAt time.Time) (why *mirrorsource.Error, again bool) {
 	s := r.seen[id]
 	if s == nil && p.State != mirrorcall.Unknown {
 		s = &partitionWait{epoch: p.Epoch, skipped: p.Skipped}
@@ -198,7 +199,8 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 	case p.Withheld > 0 && p.SourceEnd >= end:
 		return mirrorsource.Errorf(mirrorsource.Failed, "the source sends no records from offset %d on", p.End), false
 	case p.Blocked > 0:
-		return mirrorsource.Errorf(mirrorsource.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)), false
+		return mirrorsource.Errorf(mirrorsource.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)),
+			false
 	}
 	hasShrunk := p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
 	return mirrorsource.Errorf(mirrorsource.Failed, "%d offsets are left to copy", max(0, end-p.End)), hasShrunk
@@ -253,13 +255,14 @@ func (r *Round) limit(group string, c mirrorsource.Commit, id kafka.TopicIDParti
 	// List the group as left out, because after a failover it would repeat more records than the replication lag
 	// says.
 	if from, has := r.unchecked[id]; has && from < min(end, c.Offset) {
-		why := mirrorsource.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records", from, c.Topic,
-			c.Partition)
+		why := mirrorsource.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records",
+			from, c.Topic, c.Partition)
 		r.listed = append(r.listed, mirrorcall.Note{Group: group, Partition: -1, Error: *why})
 		return from
 	}
 	if c.Offset > end {
-		why := mirrorsource.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here", c.Offset)
+		why := mirrorsource.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here",
+			c.Offset)
 		r.limited = append(r.limited, mirrorcall.Note{Group: group, Topic: c.Topic, Partition: c.Partition, Error: *why})
 	}
 	return min(c.Offset, end)

@@ -272,7 +272,8 @@ func (p *Chunk) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) 
 			continue
 		}
 		if p.IsCompacted {
-			x.Headers = append(x.Headers, record.KeyValue{Key: localOffsetHeader, Value: []byte(localOffsetValue(p.Rewinds, at.Add(int64(b.Count()))))})
+			x.Headers = append(x.Headers,
+				record.KeyValue{Key: localOffsetHeader, Value: []byte(localOffsetValue(p.Rewinds, at.Add(int64(b.Count()))))})
 		}
 		b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)
 	}

@@ -217,7 +217,8 @@ func (l *sourceFetcher) probe(ctx context.Context, last Reply, maxBytes int) {
 	i := starved[l.probed%len(starved)]
 	r := l.replicas[i]
 	r.fetchPartition.From = r.copyState.From()
-	reply, ok := l.sendFetch(ctx, Fetch{Partitions: []mirrorsource.FetchPartition{r.fetchPartition}, MaxBytes: min(maxBytes, replyMin), Scope: SessionlessFetch})
+	reply, ok := l.sendFetch(ctx, Fetch{Partitions: []mirrorsource.FetchPartition{r.fetchPartition}, MaxBytes: min(maxBytes, replyMin),
+		Scope: SessionlessFetch})
 	f, answered := reply.Partitions[0]
 	if !ok || !answered {
 		return
@@ -247,7 +248,8 @@ func (l *sourceFetcher) handleResponses(ctx context.Context, answers map[int]mir
 	for _, i := range waiting {
 		if r := l.replicas[i]; len(l.handleResponse(ctx, i, answers[i], until)) > 0 {
 			l.replicas[i] = nil
-			l.pause(r, cmp.Or(mirrorsource.ErrorOf(err), mirrorsource.Errorf(mirrorsource.Refused, "what is known of a loss is not stored yet")))
+			l.pause(r, cmp.Or(mirrorsource.ErrorOf(err),
+				mirrorsource.Errorf(mirrorsource.Refused, "what is known of a loss is not stored yet")))
 		}
 	}
 }

@@ -60,7 +60,8 @@ func (s *Service) snapshotTopics(ctx context.Context, from Source, chooses func(
 
 // startsOfNew reads the source's log start offsets for the topics that have no mirror yet. Offsets that the source
 // deletes after this point, before they are copied, count as skipped.
-func (s *Service) startsOfNew(ctx context.Context, from Source, cluster mirrorsource.Cluster, names []string) (mirrorsource.Offsets, error) {
+func (s *Service) startsOfNew(ctx context.Context, from Source, cluster mirrorsource.Cluster, names []string) (mirrorsource.Offsets,
+	error) {
 	image, counts := s.o.Quorum.Image(), map[string]int{}
 	for _, name := range names {
 		if image.Served().TopicByName(name) == nil && storesRanges(image) {
@@ -128,7 +129,8 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 	for _, t := range mirrorsOf(f.image, l.Name) {
 		// The round also waits for a topic that the source merely failed to describe, because that topic may hold
 		// the output of the groups whose offsets are copied.
-		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !mirrorrounds.IsPermanent(gone.Cause)) {
+		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() &&
+			(gone == nil || !mirrorrounds.IsPermanent(gone.Cause)) {
 			f.topics = append(f.topics, mirrorrounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}
@@ -239,7 +241,8 @@ func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
 // alter applies the source's partition counts and settings to the link's mirrors. It returns notes for the mirrors
 // whose source topics are gone or cannot be followed. `surveyed` is the metadata image from which the snapshot's
 // topics were chosen.
-func (k *linkController) alter(ctx context.Context, l meta.Link, v topicSnapshot, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
+func (k *linkController) alter(ctx context.Context, l meta.Link, v topicSnapshot, surveyed *meta.Image) (listed []mirrorcall.Note,
+	_ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress

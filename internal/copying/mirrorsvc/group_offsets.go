@@ -140,7 +140,8 @@ func groupOffsetOf(t *meta.Topic, x group.Committed) mirrorcall.GroupOffset {
 	hasMissedExpected := hasDiverged && t.Mirror.IsCopying() && d.At < t.LossRangesOf(x.Partition).Sentinel.End
 	return mirrorcall.GroupOffset{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
 		Unverified: isOpen && x.Offset > unchecked.From || hasMissedExpected,
-		Commit:     mirrorsource.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
+		Commit: mirrorsource.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata,
+			Share: x.Share}}
 }
 
 // uncheckedFrom returns the first unchecked offset of each partition of the link that has an open unchecked range.

@@ -40,7 +40,8 @@ type groupSettingsCopier struct {
 	unlisted error
 }
 
-func (s *Service) newGroupSettingsCopier(ctx context.Context, from Source, link string, submit Submit, groups []mirrorsource.Group) *groupSettingsCopier {
+func (s *Service) newGroupSettingsCopier(ctx context.Context, from Source, link string, submit Submit,
+	groups []mirrorsource.Group) *groupSettingsCopier {
 	x := &groupSettingsCopier{s: s, from: from, submit: submit, link: link, owners: map[string]settingsOwner{}, shares: map[string]bool{},
 		listed: map[string]bool{}}
 	var listed []string
@@ -57,7 +58,8 @@ func (s *Service) newGroupSettingsCopier(ctx context.Context, from Source, link 
 // followSettings copies group settings as the last part of a standby's sync round, and returns notes for the
 // settings that could not be copied. `all` holds the source's groups, and `copied` names the groups whose committed
 // offsets the round has copied.
-func (k *linkController) followSettings(ctx context.Context, from Source, all []mirrorsource.Group, copied []string) (notes []mirrorcall.Note) {
+func (k *linkController) followSettings(ctx context.Context, from Source, all []mirrorsource.Group,
+	copied []string) (notes []mirrorcall.Note) {
 	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	x := k.s.newGroupSettingsCopier(ctx, from, k.name, k.s.submit, all)
@@ -81,7 +83,8 @@ func (k *linkController) followSettings(ctx context.Context, from Source, all []
 
 // copyMigratedSettings handles the CopyGroupSettings call. It gives migrated groups the source's settings, share
 // group subscriptions and retention.groups entries.
-func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.SettingsResult, error) {
+func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call,
+	submit Submit) ([]mirrorcall.SettingsResult, error) {
 	all, err := from.Groups(ctx, nil, false)
 	if err != nil {
 		return nil, err
@@ -111,7 +114,8 @@ func resultFor(list []mirrorcall.SettingsResult, group string) ([]mirrorcall.Set
 // copyRetentionGroups adds each migrated group to a mirror's retention.groups if the source topic lists the group
 // there, so that local retention also waits for the group. A normal promotion copies the whole list, but a forced
 // promotion or a restore does not.
-func (x *groupSettingsCopier) copyRetentionGroups(ctx context.Context, list []mirrorcall.SettingsResult, all []mirrorsource.Group, moved []string) (
+func (x *groupSettingsCopier) copyRetentionGroups(ctx context.Context, list []mirrorcall.SettingsResult, all []mirrorsource.Group,
+	moved []string) (
 	[]mirrorcall.SettingsResult, error) {
 	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
 	for i := range all {
@@ -145,7 +149,8 @@ func (x *groupSettingsCopier) addRetentionGroup(ctx context.Context, settled *mi
 		changes = append(changes, controller.ConfigChange{Key: config.GroupsMaxKey, Op: controller.ConfigSet, Value: &longest})
 	}
 	if why := x.alter(ctx, meta.TopicResource(topic), changes...); why != nil {
-		settled.NotCopied = append(settled.NotCopied, *mirrorsource.Errorf(why.Cause, "the retention of %s does not wait for it: %s", topic, why.Text))
+		settled.NotCopied = append(settled.NotCopied, *mirrorsource.Errorf(why.Cause, "the retention of %s does not wait for it: %s",
+			topic, why.Text))
 		return
 	}
 	settled.RetentionTopics = append(settled.RetentionTopics, topic)
@@ -221,7 +226,8 @@ func (x *groupSettingsCopier) copyGroup(ctx context.Context, settled *mirrorcall
 
 // change applies config changes to a group. If the changes are refused together, it retries them one by one, so
 // that a value that this cluster does not allow blocks no other change.
-func (x *groupSettingsCopier) change(ctx context.Context, settled *mirrorcall.SettingsResult, of meta.Resource, changes []controller.ConfigChange) {
+func (x *groupSettingsCopier) change(ctx context.Context, settled *mirrorcall.SettingsResult, of meta.Resource,
+	changes []controller.ConfigChange) {
 	if len(changes) == 0 {
 		return
 	}
@@ -257,8 +263,8 @@ func (x *groupSettingsCopier) alter(ctx context.Context, of meta.Resource, chang
 func (x *groupSettingsCopier) enableDeadLetters(ctx context.Context, name string) *mirrorsource.Error {
 	t := x.s.o.Quorum.Image().Served().TopicByName(name)
 	if t == nil {
-		return mirrorsource.Errorf(mirrorsource.Missing, "its dead letter topic %s is not here: copy it too, or create it with %s=true", name,
-			config.DeadLettersKey)
+		return mirrorsource.Errorf(mirrorsource.Missing, "its dead letter topic %s is not here: copy it too, or create it with %s=true",
+			name, config.DeadLettersKey)
 	}
 	value, isSet := t.Configs[config.DeadLettersKey]
 	if !isSet && t.Mirror != nil && t.Mirror.Link == x.link {
@@ -272,7 +278,8 @@ func (x *groupSettingsCopier) enableDeadLetters(ctx context.Context, name string
 		}
 	}
 	if value != "true" {
-		return mirrorsource.Errorf(mirrorsource.Refused, "its dead letter topic %s takes no letters: set its %s=true", name, config.DeadLettersKey)
+		return mirrorsource.Errorf(mirrorsource.Refused, "its dead letter topic %s takes no letters: set its %s=true",
+			name, config.DeadLettersKey)
 	}
 	return nil
 }

@@ -114,7 +114,8 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	return moved
 }
 
-func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []mirrorsource.Commit, into *mirrorcall.CommitResult) *mirrorsource.Error {
+func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []mirrorsource.Commit,
+	into *mirrorcall.CommitResult) *mirrorsource.Error {
 	code := kafka.ErrNone
 	for range loadTries {
 		// Check just before the commit: a sync round that has outlasted a promotion would otherwise reset a group
@@ -171,8 +172,9 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []mirrorsource
 		case c.Offset < 0:
 			return nil, mirrorsource.Errorf(mirrorsource.Refused, "%d is no offset", c.Offset)
 		case t.Mirror.IsStandby() && call.Kind != mirrorcall.CopyGroups:
-			return nil, mirrorsource.Errorf(mirrorsource.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
-				c.Topic)
+			return nil,
+				mirrorsource.Errorf(mirrorsource.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
+					c.Topic)
 		case !t.Mirror.IsStandby() && call.Kind == mirrorcall.CopyGroups:
 			return nil, mirrorsource.Errorf(mirrorsource.Refused, "topic %s was promoted", c.Topic)
 		default:
@@ -234,7 +236,8 @@ func (s *Service) diffCommits(ctx context.Context, kind mirrorcall.Kind, group s
 
 // withOtherMetadata returns the commits that have metadata which differs from the metadata of the group's local
 // offset.
-func (s *Service) withOtherMetadata(ctx context.Context, group string, commits []mirrorsource.Commit) ([]mirrorsource.Commit, kafka.ErrorCode) {
+func (s *Service) withOtherMetadata(ctx context.Context, group string, commits []mirrorsource.Commit) ([]mirrorsource.Commit,
+	kafka.ErrorCode) {
 	commits = slices.DeleteFunc(commits, func(c mirrorsource.Commit) bool { return c.Metadata == "" })
 	if len(commits) == 0 {
 		return nil, kafka.ErrNone
@@ -289,7 +292,8 @@ func (s *Service) commitOffsets(ctx context.Context, group string, topics map[st
 	return kafka.ErrNone
 }
 
-func (s *Service) resetShares(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []mirrorsource.Commit) kafka.ErrorCode {
+func (s *Service) resetShares(ctx context.Context, group string, topics map[string]kafka.TopicID,
+	commits []mirrorsource.Commit) kafka.ErrorCode {
 	var to []sharegroup.ResetTarget
 	for _, c := range commits {
 		id := kafka.TopicIDPartition{TopicID: topics[c.Topic], Partition: c.Partition}

@@ -186,7 +186,8 @@ func (k *linkController) round(ctx context.Context, from Source, l meta.Link) (l
 
 // followTopics runs the FollowTopics step of a sync round. It stores the topics that cannot be followed
 // immediately, so that a topic name conflict is visible even while the initial copy takes hours.
-func (k *linkController) followTopics(ctx context.Context, from Source, l meta.Link, r *mirrorrounds.Round) (*meta.Image, []mirrorcall.Note, error) {
+func (k *linkController) followTopics(ctx context.Context, from Source, l meta.Link, r *mirrorrounds.Round) (*meta.Image,
+	[]mirrorcall.Note, error) {
 	f, err := k.follow(ctx, from, l)
 	if err != nil {
 		return nil, nil, err

@@ -100,7 +100,8 @@ func (k *linkController) promotedAt(ctx context.Context, from Source, l meta.Lin
 
 // endsOf returns the source's metadata and high watermarks for the topics. It requests the topics by name, because
 // only then does the source distinguish a missing topic from one that the link's user may not see.
-func (k *linkController) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (mirrorsource.Cluster, mirrorsource.Offsets, error) {
+func (k *linkController) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (mirrorsource.Cluster, mirrorsource.Offsets,
+	error) {
 	if len(topics) == 0 {
 		return mirrorsource.Cluster{}, nil, nil
 	}

@@ -140,8 +140,9 @@ func (k *linkController) storeTombstones(ctx context.Context, from Source, l met
 			case isTold && here.End != kafka.NoOffset:
 				end = here.End + 1
 			default:
-				untold = mirrorsource.Errorf(mirrorsource.NoLeader, "%s may have missed tombstones, and neither the source nor a leader here tells "+
-					"its end", kafka.TopicPartition{Topic: t.Name, Partition: p.Index})
+				untold = mirrorsource.Errorf(mirrorsource.NoLeader,
+					"%s may have missed tombstones, and neither the source nor a leader here tells "+
+						"its end", kafka.TopicPartition{Topic: t.Name, Partition: p.Index})
 				continue
 			}
 			ranges = append(ranges, controller.PartitionRange{ID: id, Cause: meta.RangeTombstones, To: end})

@@ -85,7 +85,8 @@ func (r *replica) find(c mirrorsource.Cluster, cluster string) (mirrorsource.Top
 	return findPartition(c, cluster, r.topic, r.sourceID, r.id.Partition)
 }
 
-func findPartition(c mirrorsource.Cluster, cluster, topic string, id kafka.TopicID, index kafka.PartitionIndex) (mirrorsource.Topic, *mirrorsource.Error) {
+func findPartition(c mirrorsource.Cluster, cluster, topic string, id kafka.TopicID, index kafka.PartitionIndex) (mirrorsource.Topic,
+	*mirrorsource.Error) {
 	t, err := c.Find(cluster, topic, id)
 	switch {
 	case err != nil:

@@ -126,8 +126,9 @@ func unfollowed(image *meta.Image, l meta.Link, v topicSnapshot, matches func(st
 		case !isCopied && matches(name, there):
 			listed = append(listed, topicNote(name, mirrorsource.Errorf(mirrorcall.DeletedHere, "its copy was deleted here")))
 		case isCopied && len(here.Partitions) < len(there.Partitions):
-			listed = append(listed, topicNote(name, mirrorsource.Errorf(mirrorcall.FirstCopy, "it has %d partitions at the source, and %d here",
-				len(there.Partitions), len(here.Partitions))))
+			listed = append(listed,
+				topicNote(name, mirrorsource.Errorf(mirrorcall.FirstCopy, "it has %d partitions at the source, and %d here",
+					len(there.Partitions), len(here.Partitions))))
 		}
 	}
 	return listed

@@ -160,7 +160,8 @@ func (x *saveTask) mayRepeat() bool {
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part
 // as uncertain for an operator to resolve.
-func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saveTask, mirrorcall.SaveProgress, error) {
+func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saveTask,
+	mirrorcall.SaveProgress, error) {
 	r.To = min(r.To, below)
 	err := s.storeRanges(ctx, []controller.PartitionRange{{ID: r.ID, Cause: meta.RangeUncertain, From: r.From, To: r.To}})
 	if err == nil {

@@ -203,7 +203,8 @@ func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.S
 // as an omission instead, because committed offsets must keep being copied.
 func (k *linkController) copySchemas(ctx context.Context, r *mirrorrounds.Round) error {
 	k.updateStatus(func(w *mirrorcall.ControllerStatus) {
-		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic, mirrorsource.Errorf(mirrorsource.Failed, "the schemas are being copied"))}
+		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic,
+			mirrorsource.Errorf(mirrorsource.Failed, "the schemas are being copied"))}
 	})
 	found, err := k.schemas.await(ctx, k.s.o.Clock.Now())
 	switch gap := found.Gap(); {

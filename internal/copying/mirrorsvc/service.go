@@ -81,8 +81,8 @@ type Service struct {
 func New(o Options) *Service {
 	savings := make(chan *saveTask, 1)
 	savings <- nil
-	return &Service{o: o, saveSlot: savings, changed: make(chan struct{}, 1), digestSlots: make(chan struct{}, 2), sources: map[string]Source{},
-		copiers: map[string]*copier{}, controllers: map[string]*linkController{}}
+	return &Service{o: o, saveSlot: savings, changed: make(chan struct{}, 1), digestSlots: make(chan struct{}, 2),
+		sources: map[string]Source{}, copiers: map[string]*copier{}, controllers: map[string]*linkController{}}
 }
 
 // Reconciled notifies the service that this broker's partitions have been updated to newer metadata. It never
@@ -100,8 +100,9 @@ func (s *Service) source(name string) (Source, error) {
 	}
 	properties := s.o.Config.Link(name)
 	if len(properties) == 0 {
-		return nil, mirrorsource.Errorf(mirrorsource.NoSettings, "broker %d has no link %q: set %s%[2]s.%[4]s on every broker and controller, "+
-			"and restart them one by one", s.o.Self, name, config.LinkPrefix, config.LinkServers)
+		return nil,
+			mirrorsource.Errorf(mirrorsource.NoSettings, "broker %d has no link %q: set %s%[2]s.%[4]s on every broker and controller, "+
+				"and restart them one by one", s.o.Self, name, config.LinkPrefix, config.LinkServers)
 	}
 	open, err := s.o.Open(properties)
 	if err != nil {

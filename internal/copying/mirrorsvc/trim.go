@@ -16,9 +16,11 @@ func (c *copier) trim(ctx context.Context) {
 	for _, r := range c.all() {
 		s := r.view.Load()
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
-		if start := s.copyState.SourceOffsets().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
+		if start := s.copyState.SourceOffsets().Start; isChecked && start > r.p.Log().Start() &&
+			belowKept(image, r, start) > r.p.Log().Start() {
 			starts[r] = start
-		} else if r.crowded.Load() { // The flag stays set until the sync rounds have copied the committed offsets that match the early trim.
+		} else if r.crowded.Load() {
+			// The flag stays set until the sync rounds have copied the committed offsets that match the early trim.
 			here := r.p.Log().Start()
 			r.crowded.Store(r.trim.Allowed(here, c.link().Rounds) < here)
 		}
@@ -59,7 +61,9 @@ func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.Mirro
 		}
 		if t.Mirror.IsStandby() && !crowded {
 			start = allowed
-		} else if t.Mirror.IsStandby() && allowed < start { // Trim before the committed offsets have been copied, because a full disk would keep every sync round from finishing.
+		} else if t.Mirror.IsStandby() &&
+			// Trim before the committed offsets have been copied, because a full disk would keep every sync round from finishing.
+			allowed < start {
 			r.crowded.Store(true)
 		}
 		if start = belowKept(image, r, start); start > r.p.Log().Start() {

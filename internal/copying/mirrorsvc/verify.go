@@ -31,8 +31,8 @@ func calledPartition(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta
 			}
 		}
 	}
-	return nil, meta.Partition{}, mirrorsource.Errorf(mirrorsource.Missing, "partition %d of %v is no mirror of link %s", call.Partition, call.Topics,
-		call.Link)
+	return nil, meta.Partition{}, mirrorsource.Errorf(mirrorsource.Missing, "partition %d of %v is no mirror of link %s",
+		call.Partition, call.Topics, call.Link)
 }
 
 // digest returns the digests of the first local records (here) and source records (there) from the offset call.From

@@ -81,7 +81,8 @@ func (p *restorePlanner) verifiedPointHint() string {
 		return "No point is known to be sound; `holdfast archive verify --point POINT` tries one"
 	}
 	text := "The newest sound point is " + pointText(newest)
-	if earlier := p.verifiedBefore(p.point.ID.Number); earlier != nil && earlier != newest && earlier.ID.Generation == p.point.ID.Generation {
+	if earlier := p.verifiedBefore(p.point.ID.Number); earlier != nil && earlier != newest &&
+		earlier.ID.Generation == p.point.ID.Generation {
 		text += ", and the newest before this one is " + pointText(earlier)
 	}
 	return text + "; choose with --point, if it has the topics. The next point will have what the cluster still has"

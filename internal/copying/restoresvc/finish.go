@@ -158,12 +158,14 @@ func (x restoreProgress) describeMissing(r meta.Range) archivecall.PartitionErro
 	} else if r.From < r.To {
 		text += " yet, and nothing is known to stop them"
 	}
-	return archivecall.PartitionError{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
+	return archivecall.PartitionError{Topic: r.Topic, Partition: r.Partition,
+		Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
 }
 
 // end commits the groups' offsets, and then has the controller end the restore. The offsets come first, because a
 // consumer without a committed offset would start at the end of the log. `point` may be nil.
-func (s *Service) end(ctx context.Context, point *archivestore.ChosenPoint, x restoreProgress, command controller.EndRestore, submit mirrorsvc.Submit) error {
+func (s *Service) end(ctx context.Context, point *archivestore.ChosenPoint, x restoreProgress, command controller.EndRestore,
+	submit mirrorsvc.Submit) error {
 	r := x.restore
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
 	if point != nil {
@@ -241,7 +243,8 @@ func shareTopicsFunc(point *archivestore.ChosenPoint, x restoreProgress, isElsew
 // in `command`. If a group may accept them later, commitOffsets returns a retriable error, unless the restore is
 // ended by force.
 func (s *Service) commitOffsets(ctx context.Context, r *meta.Restore, groups []mirrorsource.Group, command *controller.EndRestore) error {
-	for i, m := range s.o.Mirrors.HandleCall(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups}, nil).CommitResults {
+	for i, m := range s.o.Mirrors.HandleCall(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Link: r.Link(), Commits: groups},
+		nil).CommitResults {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]

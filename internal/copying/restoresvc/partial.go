@@ -80,7 +80,8 @@ func (p *restorePlanner) adviseUndelete(t *archive.Topic) {
 
 // markIncomplete adds to `command` the restored topics that remain incomplete even with all records from the
 // restore point, because the backed-up topic was itself incomplete or a partial copy.
-func (s *Service) markIncomplete(ctx context.Context, point *archivestore.ChosenPoint, x restoreProgress, command *controller.EndRestore) error {
+func (s *Service) markIncomplete(ctx context.Context, point *archivestore.ChosenPoint, x restoreProgress,
+	command *controller.EndRestore) error {
 	image, all := s.o.Quorum.Image(), point.ByID()
 	var mirrors []*archive.Topic
 	copies := map[archive.TopicID]kafka.TopicID{}

@@ -203,9 +203,11 @@ func (p *restorePlanner) listTopics() {
 		case t.Deleted && wish.All:
 			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case wish.All && p.image.IsInternal(name):
-			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
+			p.Skipped = append(p.Skipped,
+				archivecall.SkippedTopic{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
 		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
-			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
+			p.Skipped = append(p.Skipped,
+				archivecall.SkippedTopic{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
 			p.partial = append(p.partial, name)
 		case isTaken && wish.SkipExisting:
 			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it exists here"})

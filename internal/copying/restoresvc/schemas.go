@@ -23,7 +23,8 @@ func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 	t, wish := p.point.Registry(), p.call.Restore
 	switch {
 	case t == nil && wish.OnlySchemas:
-		p.addObstacle("topic %s in point %s is a client's, and not the registry's; restore it with --topic", kafka.SchemasTopic, p.Point.Point)
+		p.addObstacle("topic %s in point %s is a client's, and not the registry's; restore it with --topic", kafka.SchemasTopic,
+			p.Point.Point)
 		return nil
 	case t == nil:
 		return nil
@@ -44,8 +45,8 @@ func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 	p.schemas, err = p.point.Schemas(ctx)
 	if archivestore.IsDamage(err) {
 		p.s.o.Damaged(ctx, Damage{Origin: p.origin(), Topic: t, Err: err})
-		p.addObstacle("%v. Put the object back, or choose another point with --point%s", p.s.orExpired(ctx, p.point.Archive, p.origin(), err),
-			p.skipSchemasHint())
+		p.addObstacle("%v. Put the object back, or choose another point with --point%s",
+			p.s.orExpired(ctx, p.point.Archive, p.origin(), err), p.skipSchemasHint())
 		return nil
 	}
 	if err != nil {
@@ -97,7 +98,8 @@ func (p *restorePlanner) restoreSchemas(ctx context.Context) error {
 func (p *restorePlanner) mergeSchemas(ctx context.Context, isDry bool) error {
 	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Mode: schema.MergeRestore, IsDryRun: isDry})
 	if err != nil {
-		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s", err, p.skipSchemasHint())
+		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s",
+			err, p.skipSchemasHint())
 	}
 	p.Schemas = &archivecall.PlannedSchemas{InPoint: len(p.schemas.Schemas), Added: merged.Schemas, Subjects: merged.Subjects}
 	var blocking, passing []string
@@ -113,7 +115,8 @@ func (p *restorePlanner) mergeSchemas(ctx context.Context, isDry bool) error {
 		case o.Cause == schema.Incomplete:
 			blocking = append(blocking, o.Text+"; --allow-incomplete goes on without it")
 		default:
-			blocking = append(blocking, o.Text+", so records with that id would be misread; restore into another cluster"+p.skipSchemasHint())
+			blocking = append(blocking, o.Text+", so records with that id would be misread; restore into another cluster"+
+				p.skipSchemasHint())
 		}
 	}
 	reportFirst(p.addObstacle, blocking)

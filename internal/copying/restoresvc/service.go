@@ -98,8 +98,8 @@ func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
 // running restores.
 func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivecall.RestoreStatus) {
 	for _, r := range image.Restores() {
-		x := archivecall.RestoreStatus{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
-			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
+		x := archivecall.RestoreStatus{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(),
+			Phase: r.Phase.String(), Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
 			Notes: r.Notes, NoteCount: r.NoteCount}
 		if r.IsRunning() {
 			s.addProgress(ctx, image, r, &x)
@@ -129,7 +129,8 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 				x.Copied++
 			}
 			if p.Problem != nil && len(x.Troubles) < archivecall.ItemsMax {
-				x.Troubles = append(x.Troubles, archivecall.PartitionError{Topic: t.Name, Partition: state.Index, Error: storeErrorOf(p.Problem)})
+				x.Troubles = append(x.Troubles, archivecall.PartitionError{Topic: t.Name, Partition: state.Index,
+					Error: storeErrorOf(p.Problem)})
 			}
 		}
 	}

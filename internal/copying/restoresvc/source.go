@@ -238,7 +238,8 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.
 
 // readPiece reads from the cursor, and adapts the read size to about what the network transfers in fetchFor. Larger
 // reads are avoided because records arrive only when a read ends, and are all lost if the read fails.
-func (l *pointFetcher) readPiece(ctx context.Context, cursor *archivestore.Cursor, from kafka.Offset, room int) (archivestore.Piece, error) {
+func (l *pointFetcher) readPiece(ctx context.Context, cursor *archivestore.Cursor, from kafka.Offset, room int) (archivestore.Piece,
+	error) {
 	began := l.s.o.Clock.Now()
 	piece, err := cursor.Read(ctx, from, min(room, archive.BlockBytes+l.step))
 	switch took := l.s.o.Clock.Since(began); {

@@ -140,7 +140,8 @@ func (w *walker) readVersions(ctx context.Context, l *subjectListing, numbers []
 
 // unsupportedSettings lists subject settings that Holdfast lacks and cannot ignore, because they change what
 // producers write or which schema they find.
-var unsupportedSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMetadata", "overrideMetadata", "alias", "compatibilityGroup"}
+var unsupportedSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMetadata", "overrideMetadata", "alias",
+	"compatibilityGroup"}
 
 func (ask Registry) readSettings(ctx context.Context, l *subjectListing) error {
 	var config map[string]any

@@ -82,7 +82,8 @@ func (w *walker) read(ctx context.Context) (*Snapshot, error) {
 }
 
 // gather combines the subject listings into one snapshot, and adds the schemas whose ids no listing has.
-func (w *walker) gather(ctx context.Context, list []*subjectListing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Snapshot, error) {
+func (w *walker) gather(ctx context.Context, list []*subjectListing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Snapshot,
+	error) {
 	for {
 		raw, known := &Snapshot{Obstacles: slices.Clone(obstacles)}, map[schema.ID]apiSchema{}
 		for _, l := range list {

@@ -36,7 +36,8 @@ func grantsOnly(list []byte, owner, user uint32) bool {
 		return false
 	}
 	for entry := range slices.Chunk(list[4:], aclEntrySize) {
-		tag, permissions, id := binary.LittleEndian.Uint16(entry), binary.LittleEndian.Uint16(entry[2:]), binary.LittleEndian.Uint32(entry[4:])
+		tag, permissions, id := binary.LittleEndian.Uint16(entry), binary.LittleEndian.Uint16(entry[2:]),
+			binary.LittleEndian.Uint32(entry[4:])
 		if harmless := permissions == 0 || tag == aclOwner || tag == aclMask || tag == aclUser && id == user; !harmless {
 			return false
 		}

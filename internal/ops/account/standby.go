@@ -71,7 +71,8 @@ func stageOfMirror(link mirrorcall.Status, m mirrorcall.Topic) Stage {
 		}
 		copied.known += h.spans[int32(p.Partition)].size()
 		behind.known += p.Lag()
-		if p.State != mirrorcall.Copying || p.SourceEnd == kafka.NoOffset || p.LastFetchAge == mirrorcall.Never || p.LastFetchAge > mirrorcall.GracePeriod {
+		if p.State != mirrorcall.Copying || p.SourceEnd == kafka.NoOffset || p.LastFetchAge == mirrorcall.Never ||
+			p.LastFetchAge > mirrorcall.GracePeriod {
 			behind.isPartial = true
 			s.noteUnknown("where partition %d ends at the source now", p.Partition)
 		}

@@ -115,7 +115,8 @@ func pointFindings(s archivecall.Status) (all []Finding) {
 		all = append(all, t)
 	}
 	if s.ExpiryBlocked != "" {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: ExpiryBlocked, Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
+		all = append(all, Finding{Severity: trouble.Warning, Cause: ExpiryBlocked,
+			Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
 	}
 	w := s.Watch
 	if w == nil {

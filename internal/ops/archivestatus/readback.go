@@ -48,8 +48,8 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {
 		why := w.ReadError
-		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause, Cure: Fix(why.Cause),
-			Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
+		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause,
+			Cure: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
 	}
 	return all
 }

@@ -39,7 +39,8 @@ func grantsOf(a mirrorsource.Access) grants {
 			Principal: kafka.Principal(x.Principal), Host: x.Host, Operation: access.Operation(x.Operation),
 			Permission: access.Permission(x.Permission)}
 		if why := whyUnsupported(r); why != "" {
-			g.unsupported, g.denies = append(g.unsupported, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies || r.Permission != access.Allow
+			g.unsupported, g.denies = append(g.unsupported, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies ||
+				r.Permission != access.Allow
 			continue
 		}
 		g.rules = append(g.rules, r)

@@ -268,7 +268,8 @@ func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here 
 		if g.Error != nil && len(g.Pending) == 0 {
 			hidden = append(hidden, g.Name)
 		}
-		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.ShareMemberTopics, func(topic string) bool { return slices.Contains(topics, topic) }) {
+		if g.IsShare() && inside > 0 ||
+			slices.ContainsFunc(g.ShareMemberTopics, func(topic string) bool { return slices.Contains(topics, topic) }) {
 			sharing = append(sharing, g.Name)
 		}
 		if slices.ContainsFunc(g.Commits, func(x mirrorsource.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {

@@ -30,6 +30,7 @@ func closedError(t mirrorcall.Topic) *mirrorsource.Error {
 	if t.Failback.Phase == mirrorcall.FailingBack {
 		return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
 	}
-	return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here, and has gone back to the source; delete it, keep it under another "+
-		"name with `holdfast topic undelete --as`, and copy it anew", t.Name)
+	return mirrorsource.Errorf(mirrorsource.Refused,
+		"topic %s is closed here, and has gone back to the source; delete it, keep it under another "+
+			"name with `holdfast topic undelete --as`, and copy it anew", t.Name)
 }

@@ -73,11 +73,13 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	refused := map[string]*mirrorsource.Error{}
 	for _, p := range left {
 		if active[p.Group] {
-			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers, "group %s has offsets in the deleted copy, and members; stop them, "+
-				"so that it keeps its offsets in the new one", p.Group)
+			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers,
+				"group %s has offsets in the deleted copy, and members; stop them, "+
+					"so that it keeps its offsets in the new one", p.Group)
 		} else if min(there.starts.Of(p.Topic, p.Partition), there.ends.Of(p.Topic, p.Partition)) == kafka.NoOffset {
-			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell the end of partition %d, which the offset of "+
-				"group %s needs; start its brokers", p.Partition, p.Group)
+			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader,
+				"the source does not tell the end of partition %d, which the offset of "+
+					"group %s needs; start its brokers", p.Partition, p.Group)
 		}
 	}
 	for i, t := range plan.Topics {
@@ -100,9 +102,10 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 	if err != nil {
 		return err
 	}
-	if !slices.EqualFunc(plan.Groups, inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable)), func(planned, now GroupMigration) bool {
-		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b mirrorsource.Commit) bool { return a.Offset <= b.Offset })
-	}) {
+	if !slices.EqualFunc(plan.Groups, inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable)),
+		func(planned, now GroupMigration) bool {
+			return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b mirrorsource.Commit) bool { return a.Offset <= b.Offset })
+		}) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
 			"%s. Run the command again.", done)
 	}

@@ -25,7 +25,8 @@ func (l Link) copyGroupSettings(ctx context.Context, moves []GroupMigration, cal
 	for _, m := range moves {
 		if m.Share {
 			settled = append(settled, mirrorcall.SettingsResult{Group: m.Group,
-				NotCopied: []mirrorsource.Error{*mirrorsource.Errorf(mirrorsource.Failed, "its settings and subscriptions are not copied: %v", err)}})
+				NotCopied: []mirrorsource.Error{*mirrorsource.Errorf(mirrorsource.Failed,
+					"its settings and subscriptions are not copied: %v", err)}})
 		}
 	}
 	return settled

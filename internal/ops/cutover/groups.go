@@ -195,7 +195,8 @@ func (c topicSet) behind(g mirrorsource.Group, ends mirrorsource.Offsets, ago ti
 		switch {
 		case !t.IsCopying():
 		case end == kafka.NoOffset || int(x.Partition) >= len(t.Partitions):
-			return mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader at the source, or is not copied yet", at(x.Topic, x.Partition))
+			return mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader at the source, or is not copied yet",
+				at(x.Topic, x.Partition))
 		case !t.Partitions[x.Partition].HasReached(min(x.Offset, end), ago):
 			why := lagOf(t.Partitions[x.Partition], min(x.Offset, end))
 			return mirrorsource.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)

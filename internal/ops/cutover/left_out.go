@@ -13,7 +13,8 @@ func (s promotionScope) omissions() (list []Obstacle) {
 		return nil
 	}
 	if s.status.Listed > len(s.status.Omitted) {
-		list = append(list, obstacle(mirrorstatus.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed))
+		list = append(list, obstacle(mirrorstatus.LeftOut, "", "the last round has left out %d topics, partitions or groups",
+			s.status.Listed))
 	}
 	stored := map[string]bool{}
 	for _, o := range s.status.Omitted {

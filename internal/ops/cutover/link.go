@@ -160,7 +160,8 @@ func (l Link) Unknown(ctx context.Context) error {
 	}
 	if err == nil && !slices.Contains(names, l.Name) {
 		slices.Sort(names)
-		why := mirrorsource.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name, cmp.Or(strings.Join(names, ", "), "none"))
+		why := mirrorsource.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name,
+			cmp.Or(strings.Join(names, ", "), "none"))
 		return failure.WithFix(why, "%s.", Fix(l.Name, NoLink))
 	}
 	return nil

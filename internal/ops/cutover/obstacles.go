@@ -85,8 +85,10 @@ func obstacle(cause mirrorsource.Cause, place, format string, args ...any) Obsta
 
 // isPermanent reports whether waiting cannot resolve an obstacle with this cause.
 func isPermanent(c mirrorsource.Cause) bool {
-	return slices.Contains([]mirrorsource.Cause{mirrorsource.Diverged, mirrorsource.Missing, mirrorsource.Recreated, mirrorsource.OtherCluster, mirrorsource.Forbidden,
-		mirrorsource.OldFormat, mirrorsource.NameTaken, mirrorsource.HasMembers, mirrorstatus.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
+	return slices.Contains([]mirrorsource.Cause{mirrorsource.Diverged, mirrorsource.Missing, mirrorsource.Recreated,
+		mirrorsource.OtherCluster, mirrorsource.Forbidden,
+		mirrorsource.OldFormat, mirrorsource.NameTaken, mirrorsource.HasMembers, mirrorstatus.LeftOut, Written, Consumed,
+		Unfinished, Unmirrored, NoGroup,
 		mirrorstatus.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
 }
 

@@ -23,7 +23,8 @@ func atRest() (promotionScope, sourceSnapshot) {
 	return promotionScope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sourceSnapshot{
 		cluster: mirrorsource.Cluster{ID: "c",
 			Topics: map[string]mirrorsource.Topic{"t": {ID: topic.SourceID, Partitions: make([]mirrorsource.Partition, 1)}}},
-		settings: map[string]map[string]string{"t": settings}, starts: mirrorsource.Offsets{"t": {0}}, ends: mirrorsource.Offsets{"t": {100}},
+		settings: map[string]map[string]string{"t": settings}, starts: mirrorsource.Offsets{"t": {0}},
+		ends:   mirrorsource.Offsets{"t": {100}},
 		groups: []mirrorsource.Group{{Name: "g", Commits: []mirrorsource.Commit{{Topic: "t", Offset: 40}}}}}
 }
 
@@ -68,7 +69,8 @@ func TestObstacles(t *testing.T) {
 		"a write":                        {func(w world) { w.ends["t"][0], w.p.End = 101, 101 }, Written},
 		"members":                        {func(w world) { w.groups[0].Members = 1 }, Consumed},
 		"a commit without members":       {func(w world) { w.groups[0].Commits[0].Offset++ }, Consumed},
-		"hidden offsets":                 {func(w world) { w.groups[0].Error = &mirrorsource.Error{Cause: mirrorsource.Forbidden} }, mirrorsource.Forbidden},
+		"hidden offsets": {func(w world) { w.groups[0].Error = &mirrorsource.Error{Cause: mirrorsource.Forbidden} },
+			mirrorsource.Forbidden},
 		"lag":                            {func(w world) { w.p.End = 99 }, Behind},
 		"an answer from before the ends": {func(w world) { w.p.LastFetchAge = time.Minute }, Behind},
 		"an open transaction":            {func(w world) { w.p.End, w.p.Blocked = 90, time.Second }, mirrorstatus.OpenTransaction},
@@ -107,7 +109,8 @@ func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
 		{mirrorcall.Status{Rounds: 9, Window: 12 * time.Second}, nil},
 		{mirrorcall.Status{Rounds: 9, Listed: 1}, []mirrorsource.Cause{mirrorstatus.LeftOut}},
 	} {
-		if got := causesOf(promotionScope{status: c.status, pattern: &TopicSelector{}}.roundObstacles(7, 10*time.Second)); !slices.Equal(got, c.want) {
+		if got := causesOf(promotionScope{status: c.status, pattern: &TopicSelector{}}.roundObstacles(7, 10*time.Second)); !slices.Equal(
+			got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
 		}
 	}
@@ -127,8 +130,8 @@ func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
 func TestMove_StaysWithinTheCopy(t *testing.T) {
 	here := topicSetOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
-	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
-		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
+	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"},
+		{Topic: "other", Offset: 1}, {Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
 	want := []mirrorsource.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
 	changes := []Change{{Limited, "copying", 0, 100, 95}, {Limited, "promoted", 0, 12, 10}, {NoPartition, "promoted", 1, 3, kafka.NoOffset}}
 	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Changes, changes) || strings.Contains(fmt.Sprint(changes), "%!") ||
@@ -181,7 +184,8 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 		{mirrorsource.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
 			Operation: read, Permission: deny}, true},
 	} {
-		if g := grantsOf(mirrorsource.Access{ACLs: []mirrorsource.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
+		if g := grantsOf(mirrorsource.Access{ACLs: []mirrorsource.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies ||
+			len(g.file().Users) > 0 {
 			t.Errorf("%+v: %+v", c.acl, g)
 		}
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 func TestSlipsInAPatternAreNamed(t *testing.T) {
-	cluster := mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {}, "shop": {}, "shop.carts": {}, "__consumer_offsets": {}}}
+	cluster := mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {}, "shop": {}, "shop.carts": {},
+		"__consumer_offsets": {}}}
 	for pattern, want := range map[string]string{
 		`orders, shop\..*,`: "",
 		"*":                 "",

@@ -151,7 +151,8 @@ func (r Promotion) skipArguments(topics []mirrorcall.Topic) (offsets int64, only
 }
 
 func (r Promotion) scopeOf(status mirrorcall.Status) (promotionScope, error) {
-	s := promotionScope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
+	s := promotionScope{status: status, topics: copying(r.Topics.here(status)),
+		named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
 	chosen := r.Topics.here(status)
 	switch closed := slices.IndexFunc(chosen, isClosed); {
 	case closed >= 0 && !r.Topics.IsAll():
@@ -388,7 +389,8 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	for _, t := range p.scope.topics {
 		if r.needsComparison(t, l.Conn.Clock.Now()) && !p.compared[t.ID] {
 			for _, x := range t.Partitions {
-				jobs = append(jobs, comparisonJob{topic: t, partition: x.Partition, end: p.snapshot.ends.Of(t.Name, x.Partition), byKey: true})
+				jobs = append(jobs, comparisonJob{topic: t, partition: x.Partition, end: p.snapshot.ends.Of(t.Name, x.Partition),
+					byKey: true})
 			}
 			p.compared[t.ID] = true
 		}

@@ -140,7 +140,8 @@ func (r *Report) checkReaders(told mirrorsource.Access, here grants, settings ma
 		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessFix})
 	default:
 		r.compareReadPolicies(readPolicyOf(grantsOf(told), told.Broker), readPolicyOf(here, settings), topics)
-		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != mirrorsource.Hidden })
+		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey},
+			func(key string) bool { return told.Broker[key] != mirrorsource.Hidden })
 		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
 			Fix: "Compare them in the brokers' files"})
 		r.conclude(about, "the same logins may read on both sides")
@@ -148,8 +149,9 @@ func (r *Report) checkReaders(told mirrorsource.Access, here grants, settings ma
 }
 
 func (r *Report) compareReadPolicies(there, here readPolicy, topics []string) {
-	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source", Names: here.extraReaders(there, topics),
-		Fix: "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
+	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source",
+		Names: here.extraReaders(there, topics),
+		Fix:   "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
 	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(wildcardPrincipal)+" ") }) {
 		more.Level = Problem
 	}
@@ -168,7 +170,8 @@ func (r *Report) checkLogins(there, here grants) {
 	var others []string
 	for _, rule := range there.rules {
 		name := strings.TrimPrefix(string(rule.Principal), "User:")
-		if rule.Principal != wildcardPrincipal && name != "ANONYMOUS" && !slices.Contains(there.users, name) && !slices.Contains(here.users, name) {
+		if rule.Principal != wildcardPrincipal && name != "ANONYMOUS" && !slices.Contains(there.users, name) &&
+			!slices.Contains(here.users, name) {
 			others = append(others, name)
 		}
 	}

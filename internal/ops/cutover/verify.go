@@ -213,7 +213,8 @@ func (t *comparisonPass) pass(ctx context.Context, s logPair) error {
 			return err
 		}
 		if here.Short && here.To == here.From {
-			return mirrorsource.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on", from)
+			return mirrorsource.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on",
+				from)
 		}
 		// The source has confirmed that its log ends here, or its log starts after the compared range.
 		if there.To == there.From {
@@ -278,7 +279,8 @@ func (p leaderLogPair) digests(ctx context.Context, from, to kafka.Offset) (here
 		a, err := p.link.call(ctx, call)
 		isEmpty := a.There.To == a.There.From && a.There.From < to
 		if err == nil && isEmpty && !a.There.Ended {
-			err = mirrorsource.Errorf(mirrorstatus.Withheld, "the source sends no records from offset %d on, although it has more", a.There.From)
+			err = mirrorsource.Errorf(mirrorstatus.Withheld, "the source sends no records from offset %d on, although it has more",
+				a.There.From)
 		}
 		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {

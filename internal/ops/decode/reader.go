@@ -119,7 +119,8 @@ func (r *Reader) find(ctx context.Context, p part, id schemalookup.ID) (v lookup
 	case r.registryErr != nil:
 		return v, r.registryErr
 	case !r.budget.take(p):
-		return lookupResult{cause: TooManyIDs, err: fmt.Errorf("schema %s was not asked for: these records have too many schema ids", id)}, nil
+		return lookupResult{cause: TooManyIDs, err: fmt.Errorf("schema %s was not asked for: these records have too many schema ids",
+			id)}, nil
 	}
 	v, r.registryErr = r.decoder.lookUp(ctx, id)
 	return v, r.registryErr

@@ -29,7 +29,8 @@ func TestGather_OtherBrokersMayWriteWithFewerReplicasThanTheMinISR(t *testing.T)
 		minISR   int
 	}{{true, []kafka.BrokerID{0}, 1}, {true, []kafka.BrokerID{0, 1}, 2}, {false, []kafka.BrokerID{0}, 2}} {
 		p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Replicas: c.replicas, ISR: c.replicas[:1], MinISR: 2}
-		got := Gather(t.Context(), cl, &healthcheck.Cluster{Foreign: c.foreign, Partitions: []healthcheck.Partition{p}}, kadm.Metadata{}).Topics[0]
+		got := Gather(t.Context(), cl, &healthcheck.Cluster{Foreign: c.foreign, Partitions: []healthcheck.Partition{p}},
+			kadm.Metadata{}).Topics[0]
 		doubted := strings.Contains(strings.Join(got.Unknown, "\n"), "min.insync.replicas")
 		if got.Partitions[0].MinISR != c.minISR || doubted != (c.minISR < p.MinISR) {
 			t.Errorf("%+v: %+v", c, got)

@@ -14,14 +14,16 @@ import (
 // behind its source, and maps to mirrorBehind.
 var (
 	mirrorFindings = map[mirrorsource.Cause]*risk.Finding{
-		mirrorsource.Diverged:         {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		mirrorsource.Recreated:        {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		mirrorstatus.Tombstones:       {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
-		mirrorstatus.LateWrites:       {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
-		mirrorstatus.Uncompared:       {Cause: risk.LateWrites, What: "records that the source took after the promotion may be missing here"},
-		mirrorstatus.SkippedRecords:   {Cause: risk.MirrorDiffers, What: "the mirror lacks records that its source had"},
-		mirrorstatus.UncheckedRecords: {Cause: risk.MirrorDiffers, What: "the mirror may have the only copy of records, and deletes nothing"},
-		mirrorstatus.Held:             {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
+		mirrorsource.Diverged:   {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrorsource.Recreated:  {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrorstatus.Tombstones: {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
+		mirrorstatus.LateWrites: {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
+		mirrorstatus.Uncompared: {Cause: risk.LateWrites,
+			What: "records that the source took after the promotion may be missing here"},
+		mirrorstatus.SkippedRecords: {Cause: risk.MirrorDiffers, What: "the mirror lacks records that its source had"},
+		mirrorstatus.UncheckedRecords: {Cause: risk.MirrorDiffers,
+			What: "the mirror may have the only copy of records, and deletes nothing"},
+		mirrorstatus.Held: {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
 	}
 	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
 )

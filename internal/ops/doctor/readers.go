@@ -47,7 +47,8 @@ func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	r.addRetention(ctx)
 	r.listOffsets(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
 	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
-	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart },
+		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
 	r.listOffsets(ctx, func(t *risk.Topic) int64 {
 		if t.RetentionMs < 0 {
 			return atStart
@@ -93,7 +94,8 @@ func (r *groupCollector) dropUnanswered(what string, answered func(kafka.TopicPa
 		}
 	}
 	if slices.Sort(names); len(names) > 0 {
-		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", healthcheck.ListNames(slices.Compact(names)), what)
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s",
+			healthcheck.ListNames(slices.Compact(names)), what)
 	}
 }
 
@@ -163,7 +165,8 @@ func (r *groupCollector) addRetention(ctx context.Context) {
 
 // listOffsets looks up the offset at the timestamp `when` in every partition, with one request per leader. It calls
 // `take` with the result for each of the partition's groups.
-func (r *groupCollector) listOffsets(ctx context.Context, when func(*risk.Topic) int64, take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
+func (r *groupCollector) listOffsets(ctx context.Context, when func(*risk.Topic) int64,
+	take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
 	if len(r.all) == 0 {
 		return
 	}
@@ -214,13 +217,17 @@ func (r *groupCollector) dropMarkers(ctx context.Context, source lag.Source) {
 	}
 	groups := source.Lags(ctx, slices.Collect(maps.Keys(suspects)))
 	for i, g := range groups {
-		groups[i].Offsets = slices.DeleteFunc(g.Offsets, func(p lag.PartitionLag) bool { return !slices.Contains(suspects[g.Group], p.TopicPartition) })
+		groups[i].Offsets = slices.DeleteFunc(g.Offsets,
+			func(p lag.PartitionLag) bool { return !slices.Contains(suspects[g.Group], p.TopicPartition) })
 	}
 	source.FindAges(ctx, groups, lag.ReadBudget{})
 	for _, g := range groups {
 		for _, p := range g.Offsets {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.GroupPosition) bool { return x.Group == g.Group && p.Lag == 0 && p.Error == "" })
+			r.all[at] = slices.DeleteFunc(r.all[at], func(x risk.GroupPosition) bool {
+				return x.Group == g.Group &&
+					p.Lag == 0 && p.Error == ""
+			})
 		}
 	}
 }

@@ -58,7 +58,8 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 
 // missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not
 // exist. It checks dead letter topics even if they are not being assessed.
-func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Group, all map[string]sharesettings.Settings) map[string]string {
+func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Group,
+	all map[string]sharesettings.Settings) map[string]string {
 	var names []string
 	for _, s := range all {
 		if s.DeadLetterTopic != "" {

@@ -100,7 +100,8 @@ func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
 	case drop.Idempotent, drop.Transactional:
 	}
 	if p.Unknown > 0 {
-		add(UnknownOutcome, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came", d.retries, d.errors)
+		add(UnknownOutcome, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came",
+			d.retries, d.errors)
 	}
 	return all
 }

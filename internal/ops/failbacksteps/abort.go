@@ -93,7 +93,10 @@ func (w Failback) presentEnds(ctx context.Context) (ends failbackEnds, present i
 	if len(s.obstacles) > 0 {
 		return nil, 0, mirrorsource.Errorf(s.obstacles[0].Cause, "%s", s.obstacles[0])
 	}
-	parts := slices.DeleteFunc(s.parts(), func(x part) bool { return x.topic.Failback.Phase == "" || int(x.index) >= len(x.topic.Failback.Epochs) })
+	parts := slices.DeleteFunc(s.parts(), func(x part) bool {
+		return x.topic.Failback.Phase == "" ||
+			int(x.index) >= len(x.topic.Failback.Epochs)
+	})
 	found, failures, bases := make([]failback.End, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
 	forEachConcurrently(len(parts), func(i int) {
 		p := w.partition(ctx, &s, parts[i])

@@ -341,7 +341,8 @@ func (w Failback) survey(ctx context.Context, s *failbackSnapshot, x part, posit
 		first, err := p.FirstOnlyHere(g.Here)
 		if f.err = cmp.Or(f.err, err); first != kafka.NoOffset {
 			f.obstacles = append(f.obstacles, failback.Obstaclef(failback.Unread, "group "+g.group,
-				"it has not read offset %d of %s, and the source has deleted everything below %d", first, x.topicPartition(), p.There.Start))
+				"it has not read offset %d of %s, and the source has deleted everything below %d", first, x.topicPartition(),
+				p.There.Start))
 		}
 	}
 	return f

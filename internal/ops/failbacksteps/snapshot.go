@@ -123,7 +123,8 @@ func (w Failback) takeSnapshot(ctx context.Context, includeLost bool) (s failbac
 	return s, w.renewPhases(ctx, &s, chosen)
 }
 
-func (v *clusterView) readOffsets(ctx context.Context, of clusterClient, topics []mirrorcall.Topic, end mirrorsource.OffsetKind) (err error) {
+func (v *clusterView) readOffsets(ctx context.Context, of clusterClient, topics []mirrorcall.Topic,
+	end mirrorsource.OffsetKind) (err error) {
 	counts := map[string]int{}
 	for _, t := range topics {
 		counts[t.Name] = len(v.cluster.Topics[t.Name].Partitions)
@@ -141,7 +142,8 @@ func (w Failback) renewPhases(ctx context.Context, s *failbackSnapshot, chosen [
 		return err
 	}
 	if !slices.EqualFunc(now, chosen, func(a, b mirrorcall.Topic) bool {
-		return a.ID == b.ID && a.Failback.Phase == b.Failback.Phase && a.Failback.Attempt == b.Failback.Attempt && len(a.Failback.Epochs) == len(b.Failback.Epochs)
+		return a.ID == b.ID && a.Failback.Phase == b.Failback.Phase && a.Failback.Attempt == b.Failback.Attempt &&
+			len(a.Failback.Epochs) == len(b.Failback.Epochs)
 	}) {
 		return errors.New("the topics have changed while they were looked at")
 	}

@@ -84,7 +84,8 @@ func (s clusterClient) produce(ctx context.Context, at target, b failback.Batch)
 	case p.ErrorCode != 0:
 		return s.refused(what, failback.Unfit, p.ErrorCode, p.ErrorMessage)
 	case kafka.Offset(p.BaseOffset) != b.At:
-		return mirrorsource.Errorf(failback.Written, "somebody else has just written at the source: offset %d became %d", b.At, p.BaseOffset)
+		return mirrorsource.Errorf(failback.Written, "somebody else has just written at the source: offset %d became %d",
+			b.At, p.BaseOffset)
 	}
 	return nil
 }

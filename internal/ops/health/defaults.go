@@ -101,7 +101,8 @@ func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, broker
 	seen, err := FetchDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
 	if err != nil {
 		// Missing information about an older version is always only a warning.
-		return []healthcheck.Reason{{Severity: healthcheck.Warning, Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
+		return []healthcheck.Reason{{Severity: healthcheck.Warning,
+			Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
 	}
 	for _, line := range seen.DurabilityWarnings(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
 		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Problem, Text: line})

@@ -37,7 +37,8 @@ func mirrorReasons(links []mirrorstatus.Link, err error) (reasons []healthcheck.
 	}
 	for _, l := range links {
 		reasons = append(reasons, reasonsOf("mirror: link "+l.Name+": ", l.Troubles)...)
-		transient = transient || slices.ContainsFunc(l.Troubles, func(t mirrorstatus.Problem) bool { return t.Cause == mirrorstatus.Unanswered })
+		transient = transient ||
+			slices.ContainsFunc(l.Troubles, func(t mirrorstatus.Problem) bool { return t.Cause == mirrorstatus.Unanswered })
 	}
 	return reasons, transient
 }

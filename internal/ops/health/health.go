@@ -69,8 +69,10 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	v.Reasons = append(v.Reasons, durabilityStalls(ctx, a, adm, s.Brokers)...)
 	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillUnresponsive() {
-			v.Reasons = append(v.Reasons, healthcheck.Reason{Severity: healthcheck.Problem, Text: "nothing answers at " + display.Clean(address) +
-				", although all brokers are up: its listener or its broker is gone, and clients that know only this address are cut off"})
+			v.Reasons = append(v.Reasons,
+				healthcheck.Reason{Severity: healthcheck.Problem, Text: "nothing answers at " + display.Clean(address) +
+					", although all brokers are up: its listener or its broker is gone, and clients that know only this " +
+					"address are cut off"})
 		}
 	}
 	ofLinks, linksMayPass := mirrorReasons(s.Mirrors(ctx, a))

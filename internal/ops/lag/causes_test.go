@@ -8,8 +8,8 @@ import (
 
 // at is a partition that holds the offsets 10 to 99, and of which member m has committed some.
 func at(partition int32, committed int64, change ...func(*PartitionLag)) PartitionLag {
-	p := PartitionLag{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100, Lag: max(0, 100-committed),
-		StableLag: Unknown, BehindMs: 60_000, Member: "m"}
+	p := PartitionLag{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100,
+		Lag: max(0, 100-committed), StableLag: Unknown, BehindMs: 60_000, Member: "m"}
 	if committed < 0 {
 		p.Lag, p.BehindMs = Unknown, Unknown
 	}

@@ -206,7 +206,8 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 	if end < 0 && wire.MissedCause(x.Cause).MayKeepRecords() {
 		end = x.To
 	}
-	if i := slices.IndexFunc(g.Offsets, func(p PartitionLag) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {
+	if i := slices.IndexFunc(g.Offsets,
+		func(p PartitionLag) bool { return p.TopicPartition == TopicPartition{topic, x.Partition} }); i >= 0 {
 		to = max(to, g.Offsets[i].Start)
 	}
 	if to >= end {

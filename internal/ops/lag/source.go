@@ -70,7 +70,8 @@ func (g Group) WithListing(listed *Group) Group {
 }
 
 // ListWithoutLag is like List, but fetches no members, offsets or lags. Every returned group therefore has Err set.
-func (s Source) ListWithoutLag(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
+func (s Source) ListWithoutLag(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError,
+	err error) {
 	var asking fanout.Group
 	var types map[string]string
 	asking.Go(func() { types = s.nonClassicTypes(ctx) })

@@ -23,8 +23,9 @@ const (
 
 // fixes holds the advice for each cause. LINK is a placeholder for the link's name.
 var fixes = map[mirrorsource.Cause]string{
-	mirrorsource.NoSettings:   "Give every broker and controller the same mirror.link.LINK settings, and restart them one by one",
-	mirrorsource.Unreachable:  "Check the source, mirror.link.LINK.bootstrap.servers, and that the addresses which it advertises can be reached",
+	mirrorsource.NoSettings: "Give every broker and controller the same mirror.link.LINK settings, and restart them one by one",
+	mirrorsource.Unreachable: "Check the source, mirror.link.LINK.bootstrap.servers, and that the addresses " +
+		"which it advertises can be reached",
 	mirrorsource.LoginRefused: "Correct the TLS and SASL settings under mirror.link.LINK, or the user at the source",
 	mirrorsource.Forbidden:    "Let the link's user read and describe these topics, their settings and their groups at the source",
 	mirrorsource.OtherCluster: "Point mirror.link.LINK.bootstrap.servers at the first cluster again; another source needs another link",

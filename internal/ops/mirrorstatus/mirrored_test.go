@@ -17,7 +17,8 @@ func copying(end, sourceEnd kafka.Offset, bytes int64) mirrorcall.Progress {
 }
 
 func statusOf(topics ...[]mirrorcall.Progress) mirrorcall.Status {
-	s := mirrorcall.Status{Name: "old", Window: mirrorcall.Never, WindowMax: 5 * time.Minute, Rate: 1000, Controller: &mirrorcall.ControllerStatus{}}
+	s := mirrorcall.Status{Name: "old", Window: mirrorcall.Never, WindowMax: 5 * time.Minute, Rate: 1000,
+		Controller: &mirrorcall.ControllerStatus{}}
 	for i, partitions := range topics {
 		s.Topics = append(s.Topics, mirrorcall.Topic{Name: fmt.Sprint("t", i), Phase: "mirror", Partitions: partitions})
 	}
@@ -106,7 +107,8 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		}}},
 		{"", changes{forced}},
 		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
-		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Controller.Late = []mirrorcall.LateRange{{Topic: "t0", To: 1}} }}},
+		{"warning late-writes",
+			changes{forced, func(s *mirrorcall.Status) { s.Controller.Late = []mirrorcall.LateRange{{Topic: "t0", To: 1}} }}},
 		{"warning login-refused", changes{forced, func(s *mirrorcall.Status) {
 			s.Controller.PollAge, s.Controller.Problem = mirrorcall.Never, mirrorsource.Errorf(mirrorsource.LoginRefused, "no")
 		}}},
@@ -129,7 +131,8 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 }
 
 func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
-	p := mirrorcall.Progress{State: mirrorcall.Paused, Stopped: time.Hour, Problem: mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")}
+	p := mirrorcall.Progress{State: mirrorcall.Paused, Stopped: time.Hour,
+		Problem: mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")}
 	partitions := slices.Repeat([]mirrorcall.Progress{p}, 500)
 	for i := range partitions {
 		partitions[i].Partition = kafka.PartitionIndex(i)
@@ -144,7 +147,8 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 	for phase, want := range map[string]string{"forced": "as expected after a forced promotion", "promoted": "Check the source"} {
 		s := statusOf()
-		s.Topics, s.Controller.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")
+		s.Topics, s.Controller.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}},
+			mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")
 		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}

@@ -43,7 +43,8 @@ type finding struct {
 }
 
 func problemsOf(s mirrorcall.Status) []Problem {
-	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s), failbackFindings(s), schemaFindings(s))
+	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s),
+		failbackFindings(s), schemaFindings(s))
 	return gather(s.Name, append(found, controllerFindings(s, found)...))
 }
 

@@ -25,7 +25,8 @@ func lagFindings(s mirrorcall.Status) []finding {
 		f = finding{cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	case s.PartialWindow > 0:
-		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + describeOmitted(s)}
+		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " +
+			describeOmitted(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
 		if s.Exposure() >= mirrorcall.GracePeriod {
@@ -70,7 +71,8 @@ func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
 		}
 	}
 	if s.Controller != nil {
-		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Controller.Listed), func(n mirrorcall.Note) bool { return stored[n.Resource()] })...)
+		notes = append(notes,
+			slices.DeleteFunc(slices.Clone(s.Controller.Listed), func(n mirrorcall.Note) bool { return stored[n.Resource()] })...)
 	}
 	return slices.DeleteFunc(notes, func(n mirrorcall.Note) bool { return endsByItself(n.Cause) })
 }

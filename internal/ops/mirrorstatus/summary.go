@@ -104,7 +104,8 @@ func All(all mirrorcall.Links) (list []Link) {
 // Summarize returns the summary of one link's status.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
-		WindowMax: s.WindowMax, Omitted: s.Omitted, PartialWindow: s.PartialWindow, Outside: Outside(s), Topics: []Topic{}, Troubles: problemsOf(s)}
+		WindowMax: s.WindowMax, Omitted: s.Omitted, PartialWindow: s.PartialWindow, Outside: Outside(s), Topics: []Topic{},
+		Troubles: problemsOf(s)}
 	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
 	if s.Controller != nil {

@@ -39,7 +39,8 @@ func FuzzLetter(f *testing.F) {
 		headers := []record.KeyValue{{Key: headerPrefix + "partition", Value: partition}}
 		one, _ := parseDeadLetter(record.Record{Key: key, Value: value, Headers: headers})
 		other, _ := parseDeadLetter(record.Record{Key: otherKey, Value: otherValue, Headers: headers})
-		if one.origin.partition < 0 || one.fingerprint == other.fingerprint && (!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
+		if one.origin.partition < 0 || one.fingerprint == other.fingerprint &&
+			(!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
 			t.Errorf("%+v, %+v", one, other)
 		}
 	})

@@ -125,7 +125,8 @@ type ledger struct {
 }
 
 func newLedger(x topicOffsets) *ledger {
-	return &ledger{topicOffsets: x, open: map[int64]*claimSet{}, batchOf: map[fingerprint]*claimedBatch{}, earlier: map[fingerprint]*claimedBatch{}}
+	return &ledger{topicOffsets: x, open: map[int64]*claimSet{}, batchOf: map[fingerprint]*claimedBatch{},
+		earlier: map[fingerprint]*claimedBatch{}}
 }
 
 // applyClaim applies the claim at the ledger offset `at`, and reports whether it is valid. A claim is invalid if

@@ -501,7 +501,8 @@ func silentLeader(o office) {
 		conn, err := dialPlainly(ctx, address)
 		return dropping{conn, "unanswered"}, err
 	})
-	p, err := resend.Prepare(o.t.Context(), conn, resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{Timeout: 3 * time.Second}})
+	p, err := resend.Prepare(o.t.Context(), conn,
+		resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{Timeout: 3 * time.Second}})
 	o.must(err)
 	done, err := p.Send(o.t.Context())
 	if o.must(err); summary(done) != "1 sent, 0 before, 0 twice, 0 unpicked, 0 unconfirmed" {

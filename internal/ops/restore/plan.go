@@ -100,7 +100,8 @@ func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error)
 }
 
 func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archivecall.Plan, error) {
-	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Options, DryRun: dryRun})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Options,
+		DryRun: dryRun})
 	switch {
 	case err != nil:
 		return archivecall.Plan{}, err

@@ -81,7 +81,8 @@ const damagedMax = 100_000
 
 // Verify reads every byte that a restore of `topics` would read, and calls `onProgress` between two requests.
 // Damaged objects are listed in the result and do not cause an error.
-func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, onProgress func(Verification)) (Verification, error) {
+func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, onProgress func(Verification)) (Verification,
+	error) {
 	c, err := Show(ctx, from, choice, topics)
 	if err != nil {
 		return Verification{}, err

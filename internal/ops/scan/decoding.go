@@ -80,7 +80,8 @@ func (r *round) beginDecodePass(ctx context.Context) *decodePass {
 	decodeCtx, stop := clock.Within(ctx, c, decodeTimeout)
 	registryCtx, giveUp := context.WithCancelCause(decodeCtx)
 	timer := c.AfterFunc(registryWait, func() { giveUp(errRegistryTimeout) })
-	s := &decodePass{Decoders: r.Decoders, scanner: r.scanner, decodeCtx: decodeCtx, registryCtx: registryCtx, registryOK: !r.scanner.outage.isRecent(c)}
+	s := &decodePass{Decoders: r.Decoders, scanner: r.scanner, decodeCtx: decodeCtx, registryCtx: registryCtx,
+		registryOK: !r.scanner.outage.isRecent(c)}
 	if !s.registryOK {
 		giveUp(errRegistryTimeout)
 	}

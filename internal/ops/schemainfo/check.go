@@ -57,7 +57,8 @@ type CheckResult struct {
 // Check reads the partitions up to their current end offsets, and looks up every schema id found in the given parts
 // of their records.
 func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) CheckResult {
-	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[schemalookup.ID]int{Key: {}, Value: {}}}
+	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}},
+		index: map[Part]map[schemalookup.ID]int{Key: {}, Value: {}}}
 	c.read(ctx, l, partitions, parts)
 	var registryErr error // After one registry failure, the remaining ids are not looked up.
 	for i := range c.Uses {

@@ -12,12 +12,13 @@ func TestCheckMarkers(t *testing.T) {
 		found   []*MarkerSearch
 		refusal string // of a commit
 	}{
-		"open everywhere":            {[]*MarkerSearch{nil, nil}, ""},
-		"searched in vain":           {[]*MarkerSearch{nil, none}, ""},
-		"the same marker":            {[]*MarkerSearch{nil, committed}, ""},
-		"the opposite marker":        {[]*MarkerSearch{unread, aborted}, "t-1 has its abort marker"},
-		"both markers":               {[]*MarkerSearch{committed, aborted}, "t-1 has its abort marker"},
-		"not searched":               {[]*MarkerSearch{none, unread}, "t-1 may have its marker, but could not be searched (it has no leader)"},
+		"open everywhere":     {[]*MarkerSearch{nil, nil}, ""},
+		"searched in vain":    {[]*MarkerSearch{nil, none}, ""},
+		"the same marker":     {[]*MarkerSearch{nil, committed}, ""},
+		"the opposite marker": {[]*MarkerSearch{unread, aborted}, "t-1 has its abort marker"},
+		"both markers":        {[]*MarkerSearch{committed, aborted}, "t-1 has its abort marker"},
+		"not searched": {[]*MarkerSearch{none, unread},
+			"t-1 may have its marker, but could not be searched (it has no leader)"},
 		"not searched, but is known": {[]*MarkerSearch{unread, committed}, ""},
 	} {
 		x := &Transaction{ID: "payer"}

@@ -210,7 +210,8 @@ func noteDecisions(list []*Transaction, described []kadm.DescribedTransaction) {
 
 func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 	t := &Transaction{ID: d.TxnID, State: d.State, Producer: d.ProducerID, Epoch: d.ProducerEpoch, Coordinator: d.Coordinator,
-		Began: d.StartTimestamp, AgeMs: -1, TimeoutMs: d.TimeoutMillis, Partitions: []*Partition{}, byPartition: map[topicPartition]*Partition{}}
+		Began: d.StartTimestamp, AgeMs: -1, TimeoutMs: d.TimeoutMillis, Partitions: []*Partition{},
+		byPartition: map[topicPartition]*Partition{}}
 	if slices.Contains(Unfinished, d.State) {
 		t.AgeMs = max(0, now.UnixMilli()-d.StartTimestamp)
 	}

@@ -261,7 +261,8 @@ func (c *checker) acceptsRules(r *node, v variant) (found findings) {
 		wanted := r.rules.at[keyword]
 		if c.spendOn(v, keyword) && wanted.kinds&v.kinds != 0 && !v.has(func(w *node) bool {
 			given := w.rules.at[keyword]
-			return given != nil && (c.isAlike(&wanted.fingerprint, &given.fingerprint) || slices.Contains(narrowerTypes[wanted.text], given.text))
+			return given != nil &&
+				(c.isAlike(&wanted.fingerprint, &given.fingerprint) || slices.Contains(narrowerTypes[wanted.text], given.text))
 		}) {
 			found = found.and(find(keywordChanged, r, "the reader's %s, or what it depends on, differs from the writer's, "+
 				"and that cannot be shown to be harmless; keep it as it was", keyword))

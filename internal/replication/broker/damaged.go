@@ -127,7 +127,8 @@ func (s DamagedReplicas) NoteMissed(self kafka.BrokerID, p *partition.Partition,
 
 // NoteOpenFailed handles a log that failed to open with `err`. It records the failure and returns true if the log
 // is corrupt and can be rebuilt from another replica. Other failures may be temporary and are not recorded.
-func (s DamagedReplicas) NoteOpenFailed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image, err error) bool {
+func (s DamagedReplicas) NoteOpenFailed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image,
+	err error) bool {
 	if _, rot := errors.AsType[*log.CorruptionError](err); !rot && !vfs.BadSector(err) || len(state.Replicas) < 2 {
 		return false
 	}
@@ -231,7 +232,8 @@ func (s DamagedReplicas) Reconcile(self kafka.BrokerID, image *meta.Image) (read
 // open. If the leader's log fails to open too, the corrupt local log may be all that is left.
 func (s DamagedReplicas) AwaitingLeader(self kafka.BrokerID, image *meta.Image) (ids []kafka.TopicIDPartition) {
 	for id, d := range s {
-		if state, ok := image.Partition(id); ok && d.closed && d.leaderReadyEpoch != state.LeaderEpoch && d.replica(id).CanBeMadeAnew(self, state) {
+		if state, ok := image.Partition(id); ok && d.closed && d.leaderReadyEpoch != state.LeaderEpoch &&
+			d.replica(id).CanBeMadeAnew(self, state) {
 			ids = append(ids, id)
 		}
 	}

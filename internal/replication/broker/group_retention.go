@@ -89,7 +89,8 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 // committedOffsets fetches the groups' offsets after the local metadata has reached the offset `committed`, so that
 // a deposed coordinator is never queried. A deposed coordinator could return offset 1,000 after its successor has
 // stored a reset to 0.
-func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset, questions []groupretention.OffsetQuery) [][]groupretention.GroupOffset {
+func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset,
+	questions []groupretention.OffsetQuery) [][]groupretention.GroupOffset {
 	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, metadataWaitTimeout)
 	defer cancel()
 	if b.o.Readers == nil || b.AwaitApplied(bounded, committed) != nil {

@@ -57,7 +57,8 @@ func waitingRig(t testing.TB, partitions int) (*rig, *coordinators) {
 	for i := range kafka.PartitionIndex(partitions) {
 		r.produce(kafka.TopicIDPartition{TopicID: made.ID, Partition: i}, 10)
 	}
-	for len(r.GroupRetentionReport().Waits) == 0 || r.GroupRetentionReport().Waits[0].Partitions < partitions { // segments roll as checkpoints close files
+	// segments roll as checkpoints close files
+	for len(r.GroupRetentionReport().Waits) == 0 || r.GroupRetentionReport().Waits[0].Partitions < partitions {
 		<-time.After(50 * time.Millisecond)
 		r.pass()
 	}

@@ -36,7 +36,8 @@ func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 		defer await()
 		return decide()
 	})
-	reply := partition.Replicated{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5, Told: compaction.PeerState{SupersedeEnd: 5, Reaped: 4}}
+	reply := partition.Replicated{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5,
+		Told: compaction.PeerState{SupersedeEnd: 5, Reaped: 4}}
 	if err := r.partition(id).Replicate(reply); !errors.Is(err, partition.ErrStillElectable) {
 		r.t.Fatal(err)
 	}

@@ -93,8 +93,8 @@ func (b *Broker) sendProposals(ctx context.Context) (again bool) {
 		refused, resend, r := false, false, reply.ISR[i]
 		b.proposals.with(func(of Proposals) { refused, resend = of.HandleResult(x, r) })
 		if refused {
-			b.o.Log.Info("a change of the in-sync replicas was refused", "topic", x.Partition.Topic(), "partition", x.Partition.ID().Partition,
-				"code", r.Code, "reason", r.Message)
+			b.o.Log.Info("a change of the in-sync replicas was refused", "topic", x.Partition.Topic(), "partition",
+				x.Partition.ID().Partition, "code", r.Code, "reason", r.Message)
 			x.Refuse()
 		}
 		again = again || resend

@@ -107,8 +107,8 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 	delete(b.mu.spares, id)
 	if !isReplaced(before, after) {
 		begun := RetainedReplica{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
-		b.mu.spares[id] = &retainedState{RetainedReplica: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch,
-			ownEnd: math.MaxInt64}
+		b.mu.spares[id] = &retainedState{RetainedReplica: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(),
+			epoch: before.LeaderEpoch, ownEnd: math.MaxInt64}
 	}
 }
 
@@ -285,7 +285,8 @@ func (b *Broker) refreshReadRange(ctx context.Context, s *RetainedReplica, leade
 
 // replicaOffsets requests the offset range of another broker's replica. The second result is false if that broker
 // did not reply.
-func (b *Broker) replicaOffsets(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog, ok bool) {
+func (b *Broker) replicaOffsets(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition) (held controller.StartedLog,
+	ok bool) {
 	if b.o.Logs == nil {
 		return held, false
 	}

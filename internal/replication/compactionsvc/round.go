@@ -77,7 +77,8 @@ func (j *Job) assess(p Replica, sealed kafka.Offset) (x assessment, err error) {
 	now := j.Now()
 	p.UpdateTombstoneExpiry(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
-	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested, IsMirror: c.Copied,
+	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, RequestedEnd: j.Requested,
+		IsMirror:    c.Copied,
 		CleanTarget: marks.Wanted, Full: j.Full, ReapableOnAll: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err

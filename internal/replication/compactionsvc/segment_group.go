@@ -115,7 +115,8 @@ func (r *Round) write(start kafka.Offset) (x segmentGroup, err error) {
 	}
 	enough := r.p.Config().SegmentBytes / 2
 	for _, s := range list {
-		if x.segments > 0 && (x.rewrite == nil || x.rewrite.Size() >= enough || x.rewrite.Size()+s.Size > spare || x.bytes >= groupBytesMax) {
+		if x.segments > 0 && (x.rewrite == nil || x.rewrite.Size() >= enough || x.rewrite.Size()+s.Size > spare ||
+			x.bytes >= groupBytesMax) {
 			break
 		}
 		err = r.read(max(s.Base, x.from), s.End).each(func(batch []byte, h *record.Header) error {

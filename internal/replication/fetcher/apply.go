@@ -85,8 +85,8 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 // toldIn is what an answer says about compaction.
 func toldIn(p *wire.FetchResponseTopicPartition) compaction.PeerState {
 	c := &p.Compaction
-	return compaction.PeerState{ReapableOnAll: kafka.Offset(c.Everywhere), SupersedeEnd: kafka.Offset(c.Used), Reaped: kafka.Offset(c.Reaped),
-		ReapCount: c.Reapings, CleanTarget: kafka.Offset(c.Wanted)}
+	return compaction.PeerState{ReapableOnAll: kafka.Offset(c.Everywhere), SupersedeEnd: kafka.Offset(c.Used),
+		Reaped: kafka.Offset(c.Reaped), ReapCount: c.Reapings, CleanTarget: kafka.Offset(c.Wanted)}
 }
 
 // noteSession says where the followers of an answer to the session go from here.

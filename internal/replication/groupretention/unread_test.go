@@ -50,13 +50,15 @@ func TestFill_RefusesAtTheLimitAndReopensBelowIt(t *testing.T) {
 	for _, x := range []struct {
 		free int64
 		want groupretention.Fill
-	}{{101, groupretention.HasRoom}, {100, groupretention.OverLimit}, {120, groupretention.OverLimit}, {121, groupretention.HasRoom}, {110, groupretention.HasRoom},
+	}{{101, groupretention.HasRoom}, {100, groupretention.OverLimit}, {120, groupretention.OverLimit}, {121, groupretention.HasRoom},
+		{110, groupretention.HasRoom},
 		{39, groupretention.NearlyFull}, {44, groupretention.NearlyFull}, {45, groupretention.OverLimit}, {40, groupretention.OverLimit}} {
 		if fill = fill.Next(groupretention.Disk{Free: x.free, Total: 1000, Reserve: 20, Percent: 90}); fill != x.want {
 			t.Fatalf("with %d free it is %d, want %d", x.free, fill, x.want)
 		}
 	}
-	if groupretention.HasRoom.Refuses(true) || groupretention.OverLimit.Refuses(false) || !groupretention.OverLimit.Refuses(true) || !groupretention.NearlyFull.Refuses(false) {
+	if groupretention.HasRoom.Refuses(true) || groupretention.OverLimit.Refuses(false) || !groupretention.OverLimit.Refuses(true) ||
+		!groupretention.NearlyFull.Refuses(false) {
 		t.Error("a crowded disk refuses for overdue partitions, and a cramped one for all")
 	}
 }
@@ -68,7 +70,8 @@ func TestTrend_TellsTheTimeThatIsLeft(t *testing.T) {
 		free int64
 		want time.Duration
 	}{{700, 0}, {600, 5 * time.Hour}, {500, 4 * time.Hour}, {300, time.Hour}, {900, 0}, {900, 0}} {
-		left := trend.TimeLeft(began.Add(time.Duration(i)*time.Hour), groupretention.Disk{Free: x.free, Total: 1000, Reserve: 10, Percent: 90})
+		left := trend.TimeLeft(began.Add(time.Duration(i)*time.Hour),
+			groupretention.Disk{Free: x.free, Total: 1000, Reserve: 10, Percent: 90})
 		if left != x.want {
 			t.Errorf("hour %d: %v left, want %v", i, left, x.want)
 		}
@@ -78,7 +81,8 @@ func TestTrend_TellsTheTimeThatIsLeft(t *testing.T) {
 func TestTally_NamesGroupBytesAgeAndTime(t *testing.T) {
 	var tally groupretention.Tally
 	for hours := range time.Duration(2) {
-		tally.AddOverdue("orders", groupretention.GroupOffset{Group: "billing", Status: groupretention.Committed}, 3<<29, (70+hours)*time.Hour)
+		tally.AddOverdue("orders", groupretention.GroupOffset{Group: "billing", Status: groupretention.Committed}, 3<<29,
+			(70+hours)*time.Hour)
 	}
 	r := tally.Report(5 * time.Hour)
 	for _, want := range []string{"3.0 GiB", "2 partition(s)", "2 days", `"billing"`, "about 5 h"} {

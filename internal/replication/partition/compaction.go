@@ -260,7 +260,8 @@ func (p *Partition) isCompacted(r Replicated) bool {
 
 func (p *Partition) copyStateLocked() compaction.FollowerLog {
 	r, rules, own := p.tombstonesLocked(), &p.mu.following.rules, p.log.Ledger()
-	return compaction.FollowerLog{Start: p.log.Start(), End: p.log.End(), FirstSource: r.began, Cleaned: own.Cleaned, SupersedeEnd: own.SupersedeEnd, Reaped: own.Reaped,
+	return compaction.FollowerLog{Start: p.log.Start(), End: p.log.End(), FirstSource: r.began, Cleaned: own.Cleaned,
+		SupersedeEnd: own.SupersedeEnd, Reaped: own.Reaped,
 		PredatesRecovery: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
 
@@ -283,7 +284,8 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 // copyRulesLocked decides whether the follower must discard its log and copy the partition again (`anew`). If not,
 // `inherited` merges the leader's compaction state into the follower's ledger. Injected faults can alter both
 // results.
-func (p *Partition) copyRulesLocked(c compaction.FollowerLog, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
+func (p *Partition) copyRulesLocked(c compaction.FollowerLog, r Replicated) (anew bool,
+	inherited func(compaction.Ledger) compaction.Ledger) {
 	_, matched := p.mu.following.rules.Progress(0)
 	// Check for deleted keys only when the follower first reconnects. A leader of release 0.1.0 removes tombstones
 	// while a follower is still copying, so a continuous check would restart the copy forever.

@@ -32,7 +32,8 @@ func (p *Partition) OffsetQuery() (groupretention.OffsetQuery, bool) {
 // Release returns the permit to delete the records that all groups in retention.groups have committed, and the
 // offset of the group that is furthest behind. `positions` must answer an OffsetQuery that was sent after
 // `confirmed` was obtained.
-func (p *Partition) Release(confirmed permit.Confirmed, positions []groupretention.GroupOffset) (permit.Released, groupretention.GroupOffset) {
+func (p *Partition) Release(confirmed permit.Confirmed, positions []groupretention.GroupOffset) (permit.Released,
+	groupretention.GroupOffset) {
 	groups := make([]string, len(positions))
 	for i, x := range positions {
 		groups[i] = x.Group

@@ -195,7 +195,8 @@ func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	}
 	lacks := r.From != p.log.End() || r.LogStart < p.log.Start()
 	counts := p.mu.lead.InSync(r.Replica) && slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
-	if lacks || !counts || p.mu.failed != nil || p.mu.lead.IsBackingOff(now) || !x.isPushable() || p.log.CompactionState().SupersedeEnd > 0 {
+	if lacks || !counts || p.mu.failed != nil || p.mu.lead.IsBackingOff(now) || !x.isPushable() ||
+		p.log.CompactionState().SupersedeEnd > 0 {
 		return false
 	}
 	if !r.Pusher.Begin(p, Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked()}) {

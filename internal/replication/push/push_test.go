@@ -52,7 +52,8 @@ func TestPush_EndsInAFetch(t *testing.T) {
 		"a report that is refused": func(x *pair) {
 			x.write(10)
 			x.deliver()
-			x.sender.HandleReports(report{id: x.leader.ID(), epoch: x.epoch, broker: incarnation - 1, durable: x.leader.Log().End()}.append(nil))
+			x.sender.HandleReports(report{id: x.leader.ID(), epoch: x.epoch, broker: incarnation - 1,
+				durable: x.leader.Log().End()}.append(nil))
 		},
 		"a stream that is lost": func(x *pair) {
 			x.write(10)

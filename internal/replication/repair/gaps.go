@@ -37,8 +37,8 @@ func (x *gapWriter) run(ctx context.Context) (log.Losses, error) {
 	}
 	slices.SortFunc(x.dropped, func(a, b log.Wound) int { return cmp.Compare(a.From, b.From) })
 	dropped := offsetsOf(x.dropped)
-	x.repairer.o.Log.Warn("an operator gave up corrupt records", "topic", x.p.Topic(), "partition", x.id.Partition, "offsets", dropped.String(),
-		"reason", x.Reason)
+	x.repairer.o.Log.Warn("an operator gave up corrupt records", "topic", x.p.Topic(), "partition", x.id.Partition,
+		"offsets", dropped.String(), "reason", x.Reason)
 	if err != nil {
 		err = fmt.Errorf("%w. Given up so far: %s", err, dropped)
 	}

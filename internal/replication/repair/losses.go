@@ -33,7 +33,8 @@ type lossRecorder struct {
 // covers reports whether the offsets may be dropped, which requires that they are in the loss ledger or that the
 // feature level has no ledger.
 func (g *lossRecorder) covers(x log.Lost) bool {
-	return g.level < meta.LevelDeletion || slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
+	return g.level < meta.LevelDeletion ||
+		slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
 }
 
 // commit writes to the loss ledger those ranges of `lost` that are not recorded yet, and then notifies the group

@@ -14,7 +14,8 @@ import (
 // remake rewrites the segment that holds the corrupt range w with batches from the replica on broker `from`. If
 // either replica has removed tombstones, further segments are rewritten too. The argument `donor` is the compaction
 // state that the other replica reported last.
-func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.PeerState) error {
+func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID,
+	donor compaction.PeerState) error {
 	r, err := beginRemake(p, w, donor)
 	if err != nil {
 		return err

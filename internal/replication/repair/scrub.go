@@ -280,7 +280,8 @@ func (b *Repairer) NoteUnreadable(p *partition.Partition, err error) {
 	}
 	b.mu.Unlock()
 	if say {
-		b.o.Log.Error("stored records cannot be read; clients will try again", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
+		b.o.Log.Error("stored records cannot be read; clients will try again", "topic", p.Topic(), "partition", p.ID().Partition,
+			"error", err)
 	}
 }
 

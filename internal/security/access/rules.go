@@ -65,7 +65,8 @@ func compareByPrincipal(a, b aclKey) int {
 
 // None returns an empty set of ACLs.
 func None() *Rules {
-	return &Rules{byResource: ordered.New[aclKey, operationSet](compareByResource), byPrincipal: ordered.New[aclKey, operationSet](compareByPrincipal)}
+	return &Rules{byResource: ordered.New[aclKey, operationSet](compareByResource),
+		byPrincipal: ordered.New[aclKey, operationSet](compareByPrincipal)}
 }
 
 // Len returns the number of ACLs in the set.

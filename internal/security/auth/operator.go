@@ -164,7 +164,8 @@ type OperatorClient struct {
 // NewOperatorClient starts an operator authentication. The nonce must never have been used before. `isOwn` must
 // report whether this process has the given connection open.
 func NewOperatorClient(secret Secret, nonce Nonce, isOwn func(Connection) bool) *OperatorClient {
-	return &OperatorClient{operatorHandshake{secret: secret, state: greeted, prove: operatorTranscript.prove, login: operatorTranscript{nonces: [2]Nonce{nonce}}}, isOwn}
+	return &OperatorClient{operatorHandshake{secret: secret, state: greeted, prove: operatorTranscript.prove,
+		login: operatorTranscript{nonces: [2]Nonce{nonce}}}, isOwn}
 }
 
 // Hello returns the operator's first message: the version and the nonce.

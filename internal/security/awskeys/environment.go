@@ -68,7 +68,8 @@ func (e *Environment) Keys(ctx context.Context) (Keys, *Error) {
 }
 
 func (e *Environment) load(ctx context.Context) (aws.Config, error) {
-	client := awshttp.NewBuildableClient().WithTimeout(requestTimeout).WithTransportOptions(func(t *http.Transport) { t.DialContext = e.dial })
+	client := awshttp.NewBuildableClient().WithTimeout(requestTimeout).WithTransportOptions(
+		func(t *http.Transport) { t.DialContext = e.dial })
 	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewAhead }
 	found, err := awsconfig.LoadDefaultConfig(ctx,
 		awsconfig.WithRegion(e.Region),

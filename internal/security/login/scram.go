@@ -107,8 +107,9 @@ func isDelegationToken(message string) bool {
 }
 
 func otherAuthorizationID(name string) *RefusedError {
-	return &RefusedError{User: name, ClientMessage: "Authentication failed: Client requested an authorization id that is different from username",
-		Why: "the client asked to act as another user than the one that logs in"}
+	return &RefusedError{User: name,
+		ClientMessage: "Authentication failed: Client requested an authorization id that is different from username",
+		Why:           "the client asked to act as another user than the one that logs in"}
 }
 
 // Identity implements Exchange.

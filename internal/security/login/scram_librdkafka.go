@@ -33,7 +33,8 @@ func (d *doubledNonce) begin(client, server string) {
 	binding, rest, _ := strings.Cut(client, ",")
 	as, bare, _ := strings.Cut(rest, ",")
 	both, _, _ := strings.Cut(strings.TrimPrefix(server, "r="), ",")
-	d.finalPrefix = "c=" + base64.StdEncoding.EncodeToString([]byte(binding+","+as+",")) + ",r=" + strings.TrimSuffix(both, d.serverNonce) + both
+	d.finalPrefix = "c=" + base64.StdEncoding.EncodeToString([]byte(binding+","+as+",")) + ",r=" +
+		strings.TrimSuffix(both, d.serverNonce) + both
 	d.authMessage = bare + "," + server + "," + d.finalPrefix
 }
 

@@ -119,7 +119,8 @@ func (p *Partition) isUnhealthy() bool {
 }
 
 func partitionStreams(v *View) (streams []stream) {
-	lists := [...][]labelled{eachReplica: v.partitionsEmitted(eachReplica), oneBroker: v.partitionsEmitted(oneBroker), theLeader: v.partitionsEmitted(theLeader)}
+	lists := [...][]labelled{eachReplica: v.partitionsEmitted(eachReplica), oneBroker: v.partitionsEmitted(oneBroker),
+		theLeader: v.partitionsEmitted(theLeader)}
 	condensed := v.isCondensed()
 	for _, m := range partitionMetrics() {
 		streams = append(streams, stream{m.kind, m.name, m.help, func(e *exposition) { m.put(e, lists[m.by], condensed) }})

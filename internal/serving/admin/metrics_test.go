@@ -48,7 +48,8 @@ func TestMetrics_NamesStayApart(t *testing.T) {
 
 // A sum that lacks a partition would look like a counter that was reset, and then like records that are given up.
 func TestMetrics_AQueueWithoutAnAnswerHasNoSums(t *testing.T) {
-	queues := ShareMetrics{List: []ShareTopicMetrics{{Group: "whole", Topic: "t", Dropped: 3}, {Group: "part", Topic: "t", Dropped: 1, Unknown: 1}}}
+	queues := ShareMetrics{List: []ShareTopicMetrics{{Group: "whole", Topic: "t", Dropped: 3},
+		{Group: "part", Topic: "t", Dropped: 1, Unknown: 1}}}
 	look := func() View { return View{Queues: func() ShareMetrics { return queues }} }
 	w := httptest.NewRecorder()
 	New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.

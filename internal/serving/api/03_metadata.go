@@ -52,7 +52,8 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		return a.respondWithAll(r, &q), nil
 	}
 	answer := a.describeNamed(r.Conn, &q, v)
-	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
+	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 && wantsCreation(&q, v) &&
+		!a.settings().AutoCreateTopics {
 		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
 			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
 	}

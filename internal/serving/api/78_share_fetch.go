@@ -75,7 +75,8 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	switch {
 	case q.IsRenewAck && (q.MaxBytes != 0 || q.MinBytes != 0 || q.MaxRecords != 0 || q.MaxWaitMillis != 0):
 		return nil, invalidShare("a fetch that renews locks asks for no records, and does not wait")
-	case asked.Epoch == sharepartitionsvc.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n sharepartitionsvc.RequestPartition) bool { return len(n.Acks) > 0 }):
+	case asked.Epoch == sharepartitionsvc.EpochOpen &&
+		slices.ContainsFunc(asked.Partitions, func(n sharepartitionsvc.RequestPartition) bool { return len(n.Acks) > 0 }):
 		return nil, invalidShare("the request that opens a session cannot acknowledge records")
 	}
 	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareFetchLimits(r, q)

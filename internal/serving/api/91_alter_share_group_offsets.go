@@ -144,7 +144,8 @@ func shareChangeResult(o groupsvc.Outcome) (kafka.ErrorCode, *string) {
 
 // planShareReset validates the request. It returns the response to send if the coordinator accepts the reset, and
 // the new start offsets to pass to the coordinator.
-func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []sharegroup.ResetTarget) {
+func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse,
+	[]sharegroup.ResetTarget) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
 	var targets []sharegroup.ResetTarget
 	for _, in := range q.Topics {
@@ -160,7 +161,8 @@ func (a *API) planShareReset(r *Request, q *wire.AlterShareGroupOffsetsRequest) 
 				code = kafka.ErrInvalidRequest
 			default:
 				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(p.Partition)}
-				targets = append(targets, sharegroup.ResetTarget{StartOffset: sharegroup.StartOffset{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
+				targets = append(targets, sharegroup.ResetTarget{StartOffset: sharegroup.StartOffset{TopicIDPartition: id,
+					Start: kafka.Offset(p.StartOffset)}})
 			}
 			one.Partitions = append(one.Partitions,
 				wire.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})

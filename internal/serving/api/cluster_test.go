@@ -77,7 +77,8 @@ func startCluster(t *testing.T) *cluster {
 		c.broker.Run(ctx)
 		close(done)
 	}()
-	groups := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: c.quorum.Image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: quiet, Submit: c.quorum.Submit})
+	groups := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: c.quorum.Image, Clock: c.ground.Clock, Rand: c.ground.Rand,
+		Log: quiet, Submit: c.quorum.Submit})
 	transactions := txnsvc.New(txnsvc.Options{Self: 1, Broker: c.broker, Groups: groups, Image: c.quorum.Image, Flush: dir.Flush,
 		Clock: c.ground.Clock, Log: quiet})
 	a := api.New(api.Options{Broker: c.broker, Flusher: dir, Coord: groups, Quorum: c.quorum, Clock: c.ground.Clock, Log: quiet,

@@ -29,8 +29,10 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 		for i, name := range []string{"stays", "goes"} {
 			ids[i] = c.topic(name, 1)
 		}
-		with := func(image func() *meta.Image, submit func(context.Context, controller.Command) (controller.Reply, error), use func(*groupsvc.Coordinator)) {
-			k := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: image, Clock: c.ground.Clock, Rand: c.ground.Rand, Log: slog.New(slog.DiscardHandler), Submit: submit})
+		with := func(image func() *meta.Image, submit func(context.Context, controller.Command) (controller.Reply, error),
+			use func(*groupsvc.Coordinator)) {
+			k := groupsvc.New(groupsvc.Options{Broker: c.broker, Image: image, Clock: c.ground.Clock, Rand: c.ground.Rand,
+				Log: slog.New(slog.DiscardHandler), Submit: submit})
 			k.Start()
 			synctest.Wait()
 			use(k)
@@ -54,7 +56,9 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 			for i, name := range []string{"stays", "goes"} {
 				q.Topics = append(q.Topics, wire.OffsetFetchRequestGroupTopic{Topic: name, TopicID: ids[i], Partitions: []int32{0}})
 			}
-			got := call(func(w *purgatory.Waiter) *groupsvc.Ticket { return k.Fetch(w, "", q, false, true) }).(wire.OffsetFetchResponseGroup)
+			got := call(func(w *purgatory.Waiter) *groupsvc.Ticket {
+				return k.Fetch(w, "", q, false, true)
+			}).(wire.OffsetFetchResponseGroup)
 			for i := range offsets {
 				offsets[i] = got.Topics[i].Partitions[0].Offset
 			}

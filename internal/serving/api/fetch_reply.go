@@ -343,8 +343,8 @@ func (b *building) records(res partition.ReadResult) {
 // to a follower's progress, compactionTag what a broker has to know about compaction.
 func (b *building) partitionTags(res answered) {
 	n := 0
-	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone, res.Told != (compaction.PeerState{}),
-		res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0} {
+	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone,
+		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0} {
 		if has {
 			n++
 		}

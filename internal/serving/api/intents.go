@@ -35,7 +35,8 @@ func (a *API) handleIntent(r *Request, q *wire.AlterPartitionAssignmentsRequest)
 // invalid, or if the reassignment planner finds that the operation cannot be carried out.
 func (a *API) intentCommand(ctx context.Context, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
-	stages := map[int8]meta.Stage{wire.IntentCancelDrain: meta.Staying, wire.IntentDrain: meta.Draining, wire.IntentDecommission: meta.Leaving}
+	stages := map[int8]meta.Stage{wire.IntentCancelDrain: meta.Staying, wire.IntentDrain: meta.Draining,
+		wire.IntentDecommission: meta.Leaving}
 	stage, marks := stages[q.Intent]
 	switch level := a.o.Quorum.Image().FeatureLevel(); {
 	case len(q.Topics) == 0 && (q.Intent == wire.IntentDemote || q.Intent == wire.IntentPromote):

@@ -37,7 +37,8 @@ func (w *observedDenials) end() {
 
 // observe records that the ACLs would have denied the client the permission x on the named resource.
 func (a *API) observe(c *Conn, x *permission, name string) {
-	asked := access.DeniedRequest{Request: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide, Listener: c.listenerLabel()}
+	asked := access.DeniedRequest{Request: question(c, x.op, x.resource, name), Clusterwide: x.extra == clusterwide,
+		Listener: c.listenerLabel()}
 	now := a.o.Clock.Now()
 	a.watch.mu.Lock()
 	defer a.watch.mu.Unlock()

@@ -32,10 +32,12 @@ func (a *API) shareRequest(r *Request, group, member *string, epoch int32) (shar
 		return sharepartitionsvc.Request{}, no
 	}
 	if member == nil || strings.TrimSpace(*member) == "" || len(*member) > sharegroup.MemberIDMax || len(*group) > sharegroup.NameMax {
-		return sharepartitionsvc.Request{}, invalidShare("the member id is empty or longer than 36 bytes, or the group id longer than 32,767")
+		return sharepartitionsvc.Request{},
+			invalidShare("the member id is empty or longer than 36 bytes, or the group id longer than 32,767")
 	}
 	c, key := r.Conn, r.Header.Key
-	return sharepartitionsvc.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares, Epoch: epoch, Wake: c.Wake,
+	return sharepartitionsvc.Request{Group: *group, Member: *member, Principal: c.Principal, Connection: &c.shares,
+		Epoch: epoch, Wake: c.Wake,
 		CheckAccess: func(id kafka.TopicIDPartition) kafka.ErrorCode { return a.checkSharePartition(c, key, id) }}, nil
 }
 
@@ -72,14 +74,16 @@ func mergeDuplicates(list []sharepartitionsvc.RequestPartition) (once []sharepar
 	return once
 }
 
-func (a *API) beginShareRequest(r *Request, asked sharepartitionsvc.Request, answer func(*pendingShare, []*sharepartitionsvc.Outcome) wire.Message) (
+func (a *API) beginShareRequest(r *Request, asked sharepartitionsvc.Request,
+	answer func(*pendingShare, []*sharepartitionsvc.Outcome) wire.Message) (
 	Pending, *sharegroup.Refusal) {
 	asked.Partitions = mergeDuplicates(asked.Partitions)
 	x, no := a.o.Dispatcher.Begin(asked)
 	if no != nil {
 		return nil, no
 	}
-	return &pendingShare{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header, work: r.work}, x: x, answer: answer}, nil
+	return &pendingShare{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header, work: r.work},
+		x: x, answer: answer}, nil
 }
 
 // refusedShare counts a rejected share request. It also logs the error, unless the client can recover by opening a

@@ -82,7 +82,8 @@ func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 			all = append(all, Entry{Writer: key.Writer, Evidence: Evidence{Cause: key.Cause, Records: records}})
 		}
 	}
-	all = selectFairly(all, rows, Entry.owner, func(x, y Entry) int { return cmp.Or(worstFirst(x.Evidence, y.Evidence), x.compare(y.Writer)) })
+	all = selectFairly(all, rows, Entry.owner,
+		func(x, y Entry) int { return cmp.Or(worstFirst(x.Evidence, y.Evidence), x.compare(y.Writer)) })
 	for _, e := range all {
 		delete(sums, entryKey{e.Writer, e.Cause})
 	}

@@ -40,7 +40,8 @@ func (d *PendingRetry) key() retryKey { return retryKey{d.Writer, d.Stream} }
 func sequenceDiff(s, of kafka.Sequence) int64 { return int64(int32(s-of) << 1 >> 1) }
 
 func pendingRetryOf(x *Batch) *PendingRetry {
-	return &PendingRetry{Entry: x.entry(NotRetried), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp, leaderEpoch: x.LeaderEpoch}
+	return &PendingRetry{Entry: x.entry(NotRetried), Stream: x.Stream, From: x.Sequence, To: x.lastSequence(), Stamp: x.Stamp,
+		leaderEpoch: x.LeaderEpoch}
 }
 
 // extend merges the sequence range of `more` into d, without counting any sequence number twice.

@@ -200,7 +200,8 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 		b.Note(batch(0, kafka.ErrInvalidRecord, single, func(x *Batch) { x.User = "User:late" }))
 		p := b.List(Filter{})
 		most := func(l limits) int { return min(l.rows, users*l.share+2) }
-		if len(p.Entries) > 3*most(storedLimits)+1 || len(p.PendingRetries) > most(storedLimits) || len(p.Activities) > most(activityLimits) {
+		if len(p.Entries) > 3*most(storedLimits)+1 || len(p.PendingRetries) > most(storedLimits) ||
+			len(p.Activities) > most(activityLimits) {
 			t.Errorf("%d users: %d entries, %d doubts, %d writers", users, len(p.Entries), len(p.PendingRetries), len(p.Activities))
 		}
 		totals, sum := p.Totals(100, func(string) bool { return true }), int64(0)

@@ -51,8 +51,9 @@ func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaRespons
 func (r *request) showVersion(ctx context.Context, subject string, v schema.Version) (schemaResponse, error) {
 	x := r.Schema(v.ID)
 	if x == nil || x.Sum != v.Sum {
-		return schemaResponse{}, schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
-			v.ID, v.Number, subject)
+		return schemaResponse{},
+			schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
+				v.ID, v.Number, subject)
 	}
 	out, err := r.show(ctx, x)
 	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.AcceptsGUID

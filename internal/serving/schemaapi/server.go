@@ -94,7 +94,8 @@ func (d *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *httpHandler) answer(r *http.Request) schema.Answer {
-	call := schema.Call{Method: r.Method, Target: r.URL.RequestURI(), AcceptsGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != ""}
+	call := schema.Call{Method: r.Method, Target: r.URL.RequestURI(),
+		AcceptsGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != ""}
 	if r.Method == http.MethodHead {
 		call.Method = http.MethodGet
 	}

@@ -162,7 +162,8 @@ func (s *Service) try(ctx context.Context, call schema.Call) schema.Answer {
 	defer cancel()
 	// Cancel when the leader changes, so that a hung leader cannot use up the whole timeout.
 	defer context.AfterFunc(term.Context, cancel)()
-	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call}, schema.OutcomeUnknown
+	question, silence := peer.CallRequest{To: term.Leader, Purpose: peer.SchemaChange, Tag: wire.SchemasTag, Call: call},
+		schema.OutcomeUnknown
 	if call.Method == http.MethodGet {
 		question.Purpose, silence = peer.SchemaRead, schema.Unavailable
 	}

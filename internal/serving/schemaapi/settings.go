@@ -51,7 +51,8 @@ func (r *request) configChange() (x configChange, _ error) {
 		switch value := all[key]; {
 		case key == "compatibilityLevel" && value != nil: // GET /config uses this key, and some clients send it back.
 			x.Level = cmp.Or(x.Level, schema.Level(fmt.Sprint(value)))
-		case key == "compatibility", key == "compatibilityPolicy", key == "normalize", schemaformats.IsEmpty(value), value == "", value == false:
+		case key == "compatibility", key == "compatibilityPolicy", key == "normalize", schemaformats.IsEmpty(value),
+			value == "", value == false:
 		case strings.HasSuffix(key, "RuleSet"):
 			return x, schema.Errorf(schema.InvalidRuleSet, "this registry has no rule sets: leave %.40q out", key)
 		default:

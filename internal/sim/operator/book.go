@@ -40,7 +40,8 @@ func (b *WriteLog) Add(key string, at, bytes int64) int {
 // Advance marks the entries that may have been deleted or compacted, given that the limits `a` were in force until
 // the time `now`.
 func (b *WriteLog) Advance(now int64, a Allowance) {
-	for b.deletable < len(b.entries) && (now-b.entries[b.deletable].at >= a.Age || b.bytes-b.entries[b.deletable].cumulativeBytes >= a.Bytes) {
+	for b.deletable < len(b.entries) &&
+		(now-b.entries[b.deletable].at >= a.Age || b.bytes-b.entries[b.deletable].cumulativeBytes >= a.Bytes) {
 		b.deletable++
 	}
 	b.expired = max(b.expired, now-a.Age)

@@ -37,7 +37,8 @@ func TestDecide_WantedByTheLeader(t *testing.T) {
 	segments := []Segment{{End: 100, Size: 1000}, {Base: 100, End: 110, Size: 10}, {Base: 110, End: 120, Size: 10}}
 	settings := Settings{MaxLag: int64(Never), SegmentAge: int64(Never), Ratio: 0.5}
 	for wanted, want := range map[kafka.Offset][2]bool{0: {}, 100: {}, 105: {false, true}, 115: {true, false}, 125: {}} {
-		p := Decide(View{Segments: segments, Ledger: Ledger{Cleaned: 100}, HighWatermark: 120, LastStable: 120, CleanTarget: wanted}, settings)
+		p := Decide(View{Segments: segments, Ledger: Ledger{Cleaned: 100}, HighWatermark: 120, LastStable: 120, CleanTarget: wanted},
+			settings)
 		if got := [2]bool{p.Roll, p.Run != ""}; got != want {
 			t.Errorf("wanted up to %d: roll and run %v, expected %v", wanted, got, want)
 		}

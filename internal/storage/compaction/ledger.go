@@ -53,7 +53,8 @@ func (l Ledger) IsZero() bool {
 
 // Equal reports whether two ledgers have the same content.
 func (l Ledger) Equal(o Ledger) bool {
-	return l.Cleaned == o.Cleaned && l.SupersedeEnd == o.SupersedeEnd && l.Reaped == o.Reaped && l.Last == o.Last && slices.Equal(l.Waiting, o.Waiting)
+	return l.Cleaned == o.Cleaned && l.SupersedeEnd == o.SupersedeEnd && l.Reaped == o.Reaped && l.Last == o.Last &&
+		slices.Equal(l.Waiting, o.Waiting)
 }
 
 // WorstCaseLedger returns the state to assume for a log whose ledger file is unreadable: any record below the log

@@ -55,7 +55,8 @@ func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, e
 	var searched []lookup
 	l.mu.Lock()
 	for _, s := range segments {
-		m.indexes = append(m.indexes, txnIndexSource{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.intactIndex(s) })})
+		m.indexes = append(m.indexes,
+			txnIndexSource{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.intactIndex(s) })})
 		if s.transactions != nil && s.end > table.End() {
 			searched = append(searched, lookup{s: s, known: s.segmentState})
 		}
@@ -158,11 +159,13 @@ func (x *salvage) indexSources() (all []txnIndexSource) {
 		switch name = path.Join(x.l.dir, name); suffix {
 		case logfile.SuffixTransactions:
 			if _, of, err := logfile.ReadTransactions(x.l.fsys, name); err == nil && of.Key == x.l.key {
-				all = append(all, txnIndexSource{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.readTxnIndex(name) })})
+				all = append(all,
+					txnIndexSource{of.Base, of.End, sync.OnceValue(func() *logfile.TransactionList { return x.readTxnIndex(name) })})
 			}
 		case logfile.SuffixSidecar:
 			if side, err := logfile.ReadSidecarHead(x.l.fsys, name); err == nil && side.Key == x.l.key && !side.Transactional {
-				all = append(all, txnIndexSource{side.Base, side.End, func() *logfile.TransactionList { return &logfile.TransactionList{} }})
+				all = append(all,
+					txnIndexSource{side.Base, side.End, func() *logfile.TransactionList { return &logfile.TransactionList{} }})
 			}
 		}
 	}

@@ -72,7 +72,8 @@ func FuzzSealed(f *testing.F) {
 	f.Add(Bounds{Start: 3, Cut: 9, Cutting: true}.Encode(id.Key))
 	f.Add(State{Point: 9}.Encode(id.Key))
 	f.Add(Manifest{{SegmentName{0, 4}, 9}, {SegmentName{20, 2}, 30}}.Encode(id.Key))
-	f.Add(EncodeLedger(compaction.Ledger{Cleaned: 5, SupersedeEnd: 6, Waiting: []compaction.TombstoneRange{{From: 1, End: 2, Since: 3}}}, id.Key))
+	f.Add(EncodeLedger(compaction.Ledger{Cleaned: 5, SupersedeEnd: 6, Waiting: []compaction.TombstoneRange{{From: 1, End: 2, Since: 3}}},
+		id.Key))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, b := range [][]byte{b, resealed(b)} {
 			if x, key, err := decodeLedger(b); err == nil && !bytes.Equal(EncodeLedger(x, key), b) {

@@ -166,7 +166,8 @@ func (s *termStep) produce(sent, b uint8) {
 func (s *termStep) verified() {
 	v := s.verification
 	s.verification = verification{}
-	s.append(Verification{TransactionalID: "id", Guard: VerificationGuard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)}, Txn: s.name(v.into)}, v.sent, v.b)
+	s.append(Verification{TransactionalID: "id", Guard: VerificationGuard{LeaderEpoch: kafka.LeaderEpoch(v.leaderEpoch)},
+		Txn: s.name(v.into)}, v.sent, v.b)
 }
 
 func (s *termStep) append(c Verification, sent, b uint8) {

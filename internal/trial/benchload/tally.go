@@ -188,7 +188,8 @@ func (t *Tally) Figures() Figures {
 		s, end := &t.slices[i], time.Duration(i+1)*t.step()
 		f.Records += s.acked
 		if end <= measured {
-			f.Timeline = append(f.Timeline, Point{Rounded(end.Seconds()), Rounded(float64(s.acked) / t.step().Seconds()), s.acks.quantile(0.99)})
+			f.Timeline = append(f.Timeline, Point{Rounded(end.Seconds()), Rounded(float64(s.acked) / t.step().Seconds()),
+				s.acks.quantile(0.99)})
 		}
 	}
 	if measured > 0 {

@@ -22,7 +22,8 @@ func killBothAndWrite(s *labSession) (string, error) {
 	}
 	// Wait until the leader refuses writes. Before that it would append the record, and the followers would copy it
 	// when they return.
-	err := s.await(normal, "the leader takes no writes", func(p *labcluster.Snapshot) bool { return p.Broker(leader).Role != labcluster.Leader })
+	err := s.await(normal, "the leader takes no writes",
+		func(p *labcluster.Snapshot) bool { return p.Broker(leader).Role != labcluster.Leader })
 	if err != nil {
 		return "", err
 	}
@@ -37,7 +38,8 @@ func killBothAndWrite(s *labSession) (string, error) {
 
 func dropRecord(s *labSession) (string, error) {
 	s.cluster.DropPending()
-	if err := s.await(relaxedPace, "the writer has given up", func(p *labcluster.Snapshot) bool { return p.Writer.Dropped > 0 }); err != nil {
+	if err := s.await(relaxedPace, "the writer has given up",
+		func(p *labcluster.Snapshot) bool { return p.Writer.Dropped > 0 }); err != nil {
 		return "", err
 	}
 	s.events.add(&s.now, bad, "The writer has given record %d up.", s.now.Writer.Dropped)
@@ -49,7 +51,10 @@ func bringBackForNobody(s *labSession) (string, error) {
 	if err := s.do(labcluster.Action{Verb: labcluster.Repair}); err != nil {
 		return "", err
 	}
-	err := s.await(normal, "all brokers are back", func(p *labcluster.Snapshot) bool { return allInSync(p) && isRead(p) && p.SeenWriter != nil })
+	err := s.await(normal, "all brokers are back", func(p *labcluster.Snapshot) bool {
+		return allInSync(p) && isRead(p) &&
+			p.SeenWriter != nil
+	})
 	if err != nil {
 		return "", err
 	}

@@ -27,7 +27,10 @@ func loseLargeAndWrite(s *labSession) (string, error) {
 }
 
 func awaitNewLeader(s *labSession) (string, error) {
-	err := s.await(normal, "another broker leads", func(p *labcluster.Snapshot) bool { return p.Partition.Leader != firstLeader && isRead(p) })
+	err := s.await(normal, "another broker leads", func(p *labcluster.Snapshot) bool {
+		return p.Partition.Leader != firstLeader &&
+			isRead(p)
+	})
 	return fmt.Sprintf("The brokers probe each other with large messages, and have found %s broken. Broker %d has every acknowledged "+
 		"record, and leads now. It has acknowledged record %d, %s after the fault.", linksText(s.now.Partition.Broken),
 		s.now.Partition.Leader, s.now.Count.Acknowledged, web.Duration(s.now.At-s.events.lastAction)), err

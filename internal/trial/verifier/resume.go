@@ -31,7 +31,8 @@ func FromFile(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, 
 		w.notes = append(w.notes, fmt.Sprintf("the last %d bytes of the file were not written completely, and do not count", file.Torn))
 	}
 	if file.Damaged > 0 {
-		w.unverified = append(w.unverified, fmt.Sprintf("%d bytes of the file are damaged: what was noted there cannot be checked", file.Damaged))
+		w.unverified = append(w.unverified, fmt.Sprintf("%d bytes of the file are damaged: what was noted there cannot be checked",
+			file.Damaged))
 	}
 	return w, nil
 }

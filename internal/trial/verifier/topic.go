@@ -26,8 +26,9 @@ const (
 )
 
 var (
-	errOtherTopic    = errors.New("the topic is not the one that was written to: it was created again, or this is another cluster")
-	errNoTopic       = errors.New("the cluster does not know the topic: it was deleted, the cluster has lost it, or this is another cluster")
+	errOtherTopic = errors.New("the topic is not the one that was written to: it was created again, or this is another cluster")
+	errNoTopic    = errors.New(
+		"the cluster does not know the topic: it was deleted, the cluster has lost it, or this is another cluster")
 	errNoLeader      = errors.New("it has no leader")
 	errNotInResponse = errors.New("the broker's answer says nothing about it")
 )

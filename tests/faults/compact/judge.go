@@ -79,7 +79,8 @@ func (l *Ledger) Judge(log []record.Record, limits Limits) (v Verdict) {
 		case w.next == 0 && w.size > 0:
 			v.note(history.LostWrite, "the last value of key %d, at offset %d, is gone", w.key, w.offset)
 		case w.next == 0 && has && l.writes[shown].size > 0:
-			v.note(KeyResurrected, "key %d was deleted at offset %d, and has the value of offset %d", w.key, w.offset, l.writes[shown].offset)
+			v.note(KeyResurrected, "key %d was deleted at offset %d, and has the value of offset %d", w.key, w.offset,
+				l.writes[shown].offset)
 		case kept(w), w.size > 0 && kept(l.writes[w.next]):
 			v.note(RemovedAboveLimit, "offset %d of key %d is gone, with the limit at %d", w.offset, w.key, limits.Offset)
 		case w.next == 0 && w.at > limits.Tombstones.UnixMilli():

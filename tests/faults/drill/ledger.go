@@ -47,7 +47,8 @@ type Ledger struct {
 
 // NewLedger returns an empty Ledger.
 func NewLedger() *Ledger {
-	return &Ledger{trims: map[sites.Partition][]timedOffset{}, commits: map[sites.Partition][]timedOffset{}, ends: map[sites.Partition]int64{}}
+	return &Ledger{trims: map[sites.Partition][]timedOffset{}, commits: map[sites.Partition][]timedOffset{},
+		ends: map[sites.Partition]int64{}}
 }
 
 func partitionOf(r *kgo.Record) sites.Partition {

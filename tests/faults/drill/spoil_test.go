@@ -135,7 +135,8 @@ func (s *spoiling) awaitSound() string {
 }
 
 func (s *spoiling) read(point string) *archivestore.ChosenPoint {
-	c, err := (&archivestore.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point}, "", nil)
+	c, err := (&archivestore.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point},
+		"", nil)
 	must(s.t, err)
 	return c
 }

@@ -31,7 +31,8 @@ var menus = model.Menus(
 
 // blockingSuffixes are the name suffixes of settings that can make writes, reads or commits fail. The test applies
 // such a setting briefly, and removes it before checking that the cluster serves.
-var blockingSuffixes = []string{"max.message.bytes", "message.max.bytes", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}
+var blockingSuffixes = []string{"max.message.bytes", "message.max.bytes", "message.timestamp.before.max.ms",
+	"message.timestamp.after.max.ms"}
 
 func mayBlockClients(key string) bool {
 	return slices.ContainsFunc(blockingSuffixes, func(end string) bool { return strings.HasSuffix(key, end) })

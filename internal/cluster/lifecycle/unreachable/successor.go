@@ -75,7 +75,8 @@ func (j *Evaluator) IsBestConnected(m Input, self kafka.BrokerID, voters []kafka
 	}
 	told := j.reportedLinks(m)
 	broken := reach.BrokenOf(told)
-	return len(broken) > 0 && slices.Equal(broken.Best(append(j.eligibleVoters(m, self, voters), self), j.running(m, told)), []kafka.BrokerID{self})
+	return len(broken) > 0 && slices.Equal(broken.Best(append(j.eligibleVoters(m, self, voters), self), j.running(m, told)),
+		[]kafka.BrokerID{self})
 }
 
 // betterVoters returns the voters that reach the most running members, provided that they reach more than the

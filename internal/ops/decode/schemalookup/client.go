@@ -91,7 +91,8 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string {
-	what := map[FailureKind]string{NoResponse: "does not answer", Refused: "refuses the login", Failed: "fails", Untrusted: "is not trusted"}
+	what := map[FailureKind]string{NoResponse: "does not answer", Refused: "refuses the login", Failed: "fails",
+		Untrusted: "is not trusted"}
 	return fmt.Sprintf("the schema registry at %s %s: %v", e.Registry, what[e.Kind], e.Err)
 }
 

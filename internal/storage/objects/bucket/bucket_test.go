@@ -345,7 +345,8 @@ func FuzzRefusal(f *testing.F) {
 	f.Add(400, []byte("<Error><Code>InvalidRegion</Code><Region>r</Region></Error>"))
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
 		r := readErrorResponse(&http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))})
-		if v := diagnose(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" || strings.ContainsAny(printable(v.text), "\n\x1b") {
+		if v := diagnose(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" ||
+			strings.ContainsAny(printable(v.text), "\n\x1b") {
 			t.Errorf("got %+v", v)
 		}
 	})

@@ -82,7 +82,8 @@ func produce(ctx context.Context, o options) (string, error) {
 	go func() { each <- rates(writing, &acked, float64(o.size)/1e6) }()
 	wait(ctx, o.warm)
 	var before, readBefore int64
-	used, err := m.during(func() { before, readBefore = acked.Load(), read.Load() }, func() { o.last(ctx, &acked, o.total*int64(o.clients)) })
+	used, err := m.during(func() { before, readBefore = acked.Load(), read.Load() },
+		func() { o.last(ctx, &acked, o.total*int64(o.clients)) })
 	n, readBytes := acked.Load()-before, float64(read.Load()-readBefore)*float64(o.size)
 	if err == nil && o.total > 0 && acked.Load() < o.total*int64(o.clients) {
 		err = fmt.Errorf("only %d of %d records were acknowledged within %v", acked.Load(), o.total*int64(o.clients), totalMax)
