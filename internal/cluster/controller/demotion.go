@@ -56,7 +56,7 @@ func (d *decision) checkDemotable(id kafka.BrokerID) *Error {
 }
 
 // IsDemotionBlocked reports whether broker `id` cannot be demoted because another broker already is. A demoted
-// broker that is fenced or drained does not block the demotion.
+// broker does not block the demotion if it is fenced, or if it has no replicas while broker `id` has some.
 func IsDemotionBlocked(image *meta.Image, id kafka.BrokerID) bool {
 	other := image.Demoted()
 	if other == nil || image.Broker(other.Broker).Fenced {

@@ -116,7 +116,8 @@ func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	return nil
 }
 
-// reservation is the name of an internal topic that clients could still use for their own topics in older versions.
+// reservation reserves the name of an internal topic from the feature level `from` on. Below that level, a client's
+// topic may still have the name.
 type reservation struct {
 	topic string
 	from  meta.FeatureLevel

@@ -155,8 +155,8 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 }
 
 // detachFromLink removes the link from a topic's mirror state, so that the topic can outlive the link. A topic that
-// is still copying is marked as promoted by force. Such a topic is always deleted, so it gets new leader epochs if
-// it is undeleted.
+// is still copying is marked as promoted by force. Its leader epochs need no bump here: only deleted topics are
+// detached while copying, and an undelete bumps the epochs.
 func (d *decision) detachFromLink(t *meta.Topic) {
 	m := *t.Mirror
 	if m.Link = ""; m.IsCopying() {

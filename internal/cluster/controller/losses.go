@@ -77,7 +77,7 @@ func (d *decision) noteShortReplicas(b *meta.Broker, copies []ShortReplica) {
 
 // resumeAfterLoss lets a sole replica continue from offset `end` in a new leader epoch, as after a forced recovery.
 // The lost tail may have held transaction markers or batches of open transactions, so leaders and coordinators use
-// the record to find the transactions that are in doubt.
+// the partition's meta.ForcedRecovery to find the transactions that are in doubt.
 func (x *transition) resumeAfterLoss(end kafka.Offset, reason string) {
 	if old := x.old.Forced; old != nil {
 		if old.Reason == reason { // The reason includes the broker's start number, so this is a duplicate report.

@@ -17,7 +17,8 @@ func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) in
 		return HorizonIfVerified(image, settings, now)
 	}
 	horizon := horizonBy(image, settings, now, image.Verification().IsVerified)
-	// An unreadable restore point would be kept, and the objects that it needs are unknown.
+	// Let no further restore point expire while an unreadable point would be kept, because it is unknown which
+	// objects that point needs.
 	if horizon <= image.UnreadablePoint() {
 		return image.Archive().Horizon
 	}

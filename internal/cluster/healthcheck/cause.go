@@ -68,7 +68,7 @@ var causeEffects = map[Cause]causeEffect{
 	NotServing:    {availability: Joining, unreliable: true},
 	NotAdmitted:   {availability: Joining, unreliable: true},
 	WaitsToStop:   {availability: Leaving},
-	CutOff:        {}, // A cut-off broker is evaluated by its broken links instead.
+	CutOff:        {}, // For a broker that most others cannot reach, the broken peer links decide its availability instead.
 	StorageFailed: {availability: Unwritable, unreliable: true},
 	DiskFull:      {availability: Unwritable, unreliable: true},
 	DiskHangs:     {availability: Unwritable, unreliable: true},
@@ -82,8 +82,8 @@ var causeEffects = map[Cause]causeEffect{
 var causeByCheckName = map[string]Cause{"serving": NotServing, "admitted": NotAdmitted, Stopping: WaitsToStop, "storage": StorageFailed,
 	"disk space": DiskFull, "logs": LogsClosed, "data": CorruptData, "diverged": Diverged}
 
-// EffectiveCause returns the check's Cause, or the cause implied by its name if the field is not set. It returns ""
-// if there is none.
+// EffectiveCause returns the check's Cause. If that field is not set, as by an older broker, the cause of a problem
+// is derived from the check's name. It returns "" if there is no cause.
 func (c Check) EffectiveCause() Cause {
 	switch {
 	case c.Cause != "":

@@ -20,7 +20,7 @@ func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 }
 
 // OffsetsTopicCreatable warns if __consumer_offsets, which does not exist yet, cannot be created because its
-// replication factor `copies` exceeds the number of brokers.
+// replication factor `factor` exceeds the number of brokers.
 func OffsetsTopicCreatable(copies, brokers int) Check {
 	c := Check{Name: "groups", OK: true}
 	if copies > brokers {

@@ -59,7 +59,9 @@ func (c *Cluster) Evaluate() Health {
 	switch {
 	case c.Foreign:
 		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
-	case h.IsHealthy(): // Skip this for an unhealthy cluster, where the results would only repeat the known problems.
+	// Check whether each broker may be stopped only in a healthy cluster. Otherwise the results would just repeat
+	// the known problems.
+	case h.IsHealthy():
 		h.checkStoppable(c)
 	}
 	return h
@@ -231,7 +233,7 @@ func (h *Health) topic(partitions []Partition) {
 		switch {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
 			leaderless = append(leaderless, p.Partition)
-		// The message about the leader's broker already explains this.
+		// The leader cannot store records. The message about its broker already explains why writes are refused.
 		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
 			h.Refusing++
 		case len(inSync) < p.MinISR:
@@ -242,7 +244,8 @@ func (h *Health) topic(partitions []Partition) {
 			suspended = append(suspended, p.Partition)
 		case isShort && !h.lacksOnlyImpaired(p, inSync):
 			behind = append(behind, p.Partition)
-		case p.RefusesFor != "": // The leader's own check already reports this.
+		// The leader rejects producers because of retention.groups, which its own check already reports.
+		case p.RefusesFor != "":
 			h.Refusing++
 		}
 		if isShort {

@@ -92,7 +92,8 @@ func (s StoppingBroker) neededLinks(image *meta.Image, stays func(kafka.BrokerID
 		if !slices.Contains(members, s.Self) || len(left) < need || len(s.Broken.Connected(left)) >= need {
 			return
 		}
-		// Otherwise too few members are connected even with this broker, and waiting would not help.
+		// Wait only if this broker and the members that it reaches are enough for the majority or min ISR. If they
+		// are not, keeping this broker running would not help.
 		if len(s.Broken.Reached(s.Self, left))+1 >= need {
 			missed = missed.With(s.Broken.Among(left)...)
 		}

@@ -25,8 +25,8 @@ type BrokenLinkHandler struct {
 	mu struct {
 		sync.Mutex
 		judge unreachable.Evaluator
-		// answers holds this broker's replies to requests to give up leadership. Every heartbeat repeats the
-		// replies until a controller has accepted one.
+		// answers holds this broker's replies to the controller's requests to give up leadership. Every heartbeat
+		// repeats the replies until a heartbeat succeeds.
 		answers []wire.Leadership
 	}
 }
@@ -53,7 +53,8 @@ func (d *BrokenLinkHandler) cutOff() (ids []kafka.BrokerID) {
 }
 
 // isBestConnected reports whether this controller reaches more members than every other voter, and should therefore
-// keep the controller role.
+// keep the controller role. It is also true on a new controller until the brokers' link reports have had time to
+// arrive.
 func (d *BrokenLinkHandler) isBestConnected() (is bool) {
 	voters := d.voters()
 	d.with(func(j *unreachable.Evaluator, m unreachable.Input) { is = j.IsBestConnected(m, d.l.self, voters) })

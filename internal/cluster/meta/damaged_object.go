@@ -107,7 +107,7 @@ func (i *Image) DamagedObject(key DamageKey) *DamagedObject {
 }
 
 // DamagedObjectsOf returns the damaged archive objects of a partition. With a zero id, it returns the damaged
-// objects of restore points.
+// objects of restore points, and the DamageOverflow record if there is one.
 func (i *Image) DamagedObjectsOf(id kafka.TopicIDPartition) (all []*DamagedObject) {
 	for key, f := range ordered.From(i.backups.damaged, DamageKey{ID: id}) {
 		if key.ID != id {

@@ -70,8 +70,9 @@ func (c Cause) String() string { return cmp.Or(causeNames[c], "unknown") }
 // IsLoss reports whether the cause means that a partition lost, or may have lost, acknowledged records.
 func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside && c != SchemaErased }
 
-// needsAcceptance reports whether an operator must acknowledge an entry with this cause. That is not needed if the
-// operator made the decision or chose page-cache mode.
+// needsAcceptance reports whether an operator must acknowledge a loss ledger entry with this cause. That is not
+// needed if the operator made the decision or chose page-cache mode. A mirror's losses are accepted in its loss
+// ranges instead.
 func (c Cause) needsAcceptance() bool {
 	return c == RecordsLost || c == EarlierLosses || c == TailSetAside
 }

@@ -13,7 +13,7 @@ import (
 // MinISRKey is the name of the topic setting for the minimum number of in-sync replicas.
 const MinISRKey = "min.insync.replicas"
 
-// TopicsBelow returns the number of topics that have a replication factor below `factor` and do not set
+// TopicsBelow returns the number of non-deleted topics that have a replication factor below `factor` and do not set
 // min.insync.replicas themselves.
 func (i *Image) TopicsBelow(factor int) (n int) {
 	for _, topics := range i.factors[:max(0, min(factor, len(i.factors)))] {

@@ -143,7 +143,8 @@ func (l LossRanges) FirstOpen(cause RangeCause) (LossRange, bool) {
 	return LossRange{}, false
 }
 
-// Uncovered returns the parts of r that no stored range already covers.
+// Uncovered returns the parts of r that no stored range with the same cause covers. Ranges in the state
+// RangeRewound cover nothing, and a RangeEarlier range also covers RangeSkipped.
 func (l LossRanges) Uncovered(r LossRange) (parts []LossRange) {
 	// RangeEarlier ranges lie below RangeSkipped ranges, so the relevant ranges come in ascending order.
 	for _, known := range l.List {
@@ -174,7 +175,7 @@ func (l LossRanges) With(r LossRange) LossRanges {
 }
 
 // Settled returns the loss ranges with the offsets in `done` advanced to done.State. Only ranges with the same
-// cause and a lower state are changed.
+// cause and a lower state are changed, and only accepted or saved ranges can become RangeRewound.
 func (l LossRanges) Settled(done LossRange) LossRanges {
 	var list []LossRange
 	for _, r := range l.List {

@@ -21,7 +21,9 @@ const (
 // checkpoint exists at a time, and nothing else touches the snapshot files meanwhile.
 type checkpoint struct {
 	snapshot
-	remember bool          // remember saves core.remember, which is restored if the write fails.
+	// remember is true if a change of the quorum's members requires this snapshot. If the write fails,
+	// core.remember is set again, so that the snapshot is retried.
+	remember bool
 	written  chan struct{} // written is closed when the write ends. From then on the Raft loop owns encoded and err.
 	encoded  []byte
 	err      error
@@ -78,8 +80,8 @@ func (c *core) beginSnapshot() error {
 	if err != nil {
 		return fmt.Errorf("snapshot at %d: %w", applied, err)
 	}
-	// Save the vote file first, so that its log end is never below a locally written snapshot. `remake` relies on
-	// this to recognize a snapshot that came from another member.
+	// Save the vote file first, so that its log end is never below a locally written snapshot. storage.remake
+	// relies on this to recognize a snapshot that came from another member.
 	if err := c.store.saveWitness(); err != nil {
 		return err
 	}

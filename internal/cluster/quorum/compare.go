@@ -39,9 +39,9 @@ const (
 	comparePoll = 2 * time.Millisecond
 )
 
-// Compare blocks until this data directory may register: every voter was asked, a majority replied, and no voter
-// remembers the directory holding more than it does. If the directory is stale, the quorum stops and the error
-// wraps ErrOlderCopy.
+// Compare blocks until this data directory may register: every voter was asked, a majority replied, and none of
+// those that replied remembers the directory holding more than it does. If the directory is stale, the quorum stops
+// and the error wraps ErrOlderCopy.
 func (q *Quorum) Compare(ctx context.Context, ask RecallSender) error {
 	for {
 		var questions []Message
@@ -60,8 +60,8 @@ func (q *Quorum) Compare(ctx context.Context, ask RecallSender) error {
 	}
 }
 
-// sendRecalls sends the requests concurrently and passes the replies to the Raft loop. It stops waiting as soon as
-// this member may vote.
+// sendRecalls sends the recall requests to the voters concurrently and passes the replies to the Raft loop. It
+// stops waiting after compareWait, or as soon as IsCompared is true.
 func (q *Quorum) sendRecalls(ctx context.Context, ask RecallSender, questions []Message) {
 	asking, cancel := clock.Within(ctx, q.o.Env.Clock, compareWait)
 	defer cancel()

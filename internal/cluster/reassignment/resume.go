@@ -60,8 +60,8 @@ func (l *layout) isValidFor(in Input) bool {
 }
 
 // hasRoom reports whether the running moves and the next moves fit into the currently free disk space. The estimate
-// is conservative: it counts twice the data that has already been copied, and the data that lagging replicas have
-// fetched since the plan was made.
+// is conservative, because some data is counted twice: what these moves have already copied, and what lagging
+// replicas have fetched since the plan was made.
 func (p *Plan) hasRoom(in Input) bool {
 	coming := map[kafka.BrokerID]int64{}
 	for _, m := range slices.Concat(p.Running, p.Next()) {

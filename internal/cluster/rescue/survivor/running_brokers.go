@@ -26,7 +26,8 @@ const (
 	// Refuses means that the broker belongs to a different founding (recovery generation) of the cluster, which
 	// cannot be shown to be a later one.
 	Refuses
-	// Follows means that the broker names another node as the active controller.
+	// Follows means that the broker names another node as the active controller, or that it seems to be the active
+	// controller itself but has not confirmed that with a majority.
 	Follows
 	// Recovered means that the broker belongs to a later founding: the cluster has already been recovered.
 	Recovered
