@@ -16,7 +16,8 @@ import (
 // persistent for every broker, even in a container.
 const auditName = "audit.log"
 
-// openAuditLog starts the audit log. Events are written whenever security.mode is not off.
+// openAuditLog starts the audit log, unless its size limit is configured as 0. Events are written whenever
+// security.mode is not off.
 func (n *Node) openAuditLog(background context.Context) {
 	c := n.o.Config
 	if c.AuditBytes == 0 {

@@ -53,8 +53,8 @@ func (n *Node) createFirstTopics(ctx context.Context) error {
 	}
 }
 
-// awaitKnownBrokers waits, if a topic still has to be created, until every registered broker is live. Otherwise the
-// first broker to be unfenced would lead every partition.
+// awaitKnownBrokers waits, if a topic still has to be created, until every registered broker is live, but for at
+// most knownBrokersTimeout. Otherwise the first broker to be unfenced would lead every partition.
 func (n *Node) awaitKnownBrokers(ctx context.Context) {
 	isAway := func(b *meta.Broker) bool { return !b.IsLive() }
 	for began := n.o.Env.Clock.Now(); len(n.missingTopics()) > 0 && slices.ContainsFunc(n.quorum.Image().Hosts(), isAway); {

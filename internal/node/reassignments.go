@@ -185,8 +185,8 @@ func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment)
 	return n.mover.CheckRemovals(ctx, list)
 }
 
-// giveUpRefusal returns why the partition's missing records may not be recorded as lost, or "" if nothing speaks
-// against it. It implements api.Options.GiveUpRefusal.
+// dataLossRefusal returns why the partition's missing records may not be recorded as lost, or "" if they may. It
+// implements api.Options.GiveUpRefusal.
 func (n *Node) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	return n.mover.DataLossRefusal(ctx, id)
 }

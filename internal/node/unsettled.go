@@ -58,7 +58,8 @@ func plannedArrivals(p meta.Partition) []kafka.BrokerID {
 // and index. If there are more, it lists the most severe and counts the rest.
 func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) admin.Unsettled {
 	u := admin.Unsettled{Topics: len(topics), Listed: []admin.UnsettledPartition{}}
-	// First counts the partitions with each shortfall, and then how many of them may still be listed.
+	// `room` first counts the partitions with each shortfall. It is then reduced to the number of such partitions
+	// that may be listed.
 	var room [lacksNothing + 1]int
 	for _, t := range topics {
 		u.Partitions += len(t.Partitions)

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// textMax is the maximum length in bytes of each string in an audit line. clientMax is the lower limit for client
-// ids, which unauthenticated clients can choose freely.
+// textMax is the length in bytes at which each string in an audit line is truncated. Client ids are truncated
+// earlier, at clientMax, because unauthenticated clients can choose them freely.
 const (
 	textMax   = 1000
 	clientMax = 200

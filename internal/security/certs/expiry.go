@@ -13,8 +13,8 @@ const (
 	// short-lived certificate, the margin is a quarter of the lifetime.
 	renewalMargin = 14 * 24 * time.Hour
 	// expiredCAGrace is how long an expired client CA is still reported if the truststore has a CA that expires
-	// later. After this time, the expired CA is assumed to be a leftover of a rotation, because no client can have
-	// used it.
+	// later. After this time, the expired CA is assumed to be a leftover of a rotation, because no client has been
+	// able to connect with it since it expired.
 	expiredCAGrace = 14 * 24 * time.Hour
 )
 

@@ -29,12 +29,12 @@ type Incident struct {
 	Loss bool `json:"loss"`
 	// Open is true if the entry still has to be accepted by an operator.
 	Open bool `json:"open"`
-	// Unproven is true if the records were acknowledged only in case a data directory was restored from a backup,
-	// which the cluster cannot determine.
+	// Unproven is true if it is unknown whether the records were ever acknowledged. They were acknowledged only if
+	// a data directory was restored from a backup.
 	Unproven bool `json:"unproven,omitempty"`
 	Statement
 	Partitions int `json:"partitions"`
-	// The affected offsets. With many partitions, only the first are listed.
+	// Ranges lists the affected offsets. If many partitions are affected, it covers only the first of them.
 	Ranges []IncidentRange `json:"ranges"`
 	// The number of losses merged into this entry when the ledger overflowed.
 	Folded   int64      `json:"folded,omitempty"`

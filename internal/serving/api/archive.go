@@ -23,8 +23,8 @@ type Archiver interface {
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
 }
 
-// callArchive handles a backup or restore call. It requires an administrator in every security.mode, because a
-// restore can read any topic and can create users and ACLs.
+// callArchive handles a backup or restore call. Every call except the preview of expiring restore points requires
+// an administrator in every security.mode, because a restore can read any topic and can create users and ACLs.
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	var call archivecall.Call

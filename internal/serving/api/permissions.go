@@ -25,10 +25,11 @@ const (
 	clusterwide permissionFlag = iota + 1
 	// anyTopicWriter means that WRITE permission on any topic is also sufficient.
 	anyTopicWriter
-	// security marks requests that concern users, ACLs, or the settings that enforce them.
+	// security marks requests that concern users, ACLs, or the settings that enforce them. If the operation is
+	// ALTER, the permission is enforced in every security.mode.
 	security
-	// guarded marks requests that change the cluster's protections, such as quotas. Only administrators may send
-	// them once security.mode is observe or enforce.
+	// guarded marks requests that change the cluster's protections, such as quotas. Their permission is enforced in
+	// observe mode too, and not only in enforce mode.
 	guarded
 )
 

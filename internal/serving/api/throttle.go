@@ -60,8 +60,9 @@ func (r *Request) throttle() int32 {
 // older versions succeed, and the client is only throttled.
 var strictSince = map[kafka.APIKey]int16{wire.KeyCreateTopics: 6, wire.KeyCreatePartitions: 3, wire.KeyDeleteTopics: 5}
 
-// mayMutate charges the partitions that a command creates or deletes to the client's controller mutation quota. It
-// returns an error if the quota is exhausted.
+// mayMutate charges the partitions that a command creates or deletes to the client's controller mutation quota. If
+// the quota is exhausted, it returns an error for the request versions in strictSince, and only throttles the
+// client for all other requests.
 func (a *API) mayMutate(r *Request, command controller.Command) error {
 	s := a.quotasOf(r)
 	if s == nil {

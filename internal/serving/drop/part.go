@@ -59,8 +59,8 @@ func selectFairly[T any](all []T, most int, ownerOf func(T) Owner, compare func(
 }
 
 // Totals sums the dropped records by topic, user, kind and authorization, for metrics. It returns up to `rows` such
-// rows, plus one catch-all row without topic and user for each kind and authorization. Topic names for which
-// isTopic returns false are omitted, because clients can send arbitrary names.
+// rows, plus one catch-all row without topic and user for each kind and authorization. If isTopic returns false for
+// a topic name, the records are counted under the empty name, because clients can send arbitrary names.
 func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
 	all := slices.Clone(p.Entries)
 	for _, d := range p.PendingRetries {

@@ -43,8 +43,8 @@ func (b *Tracker) Revision() uint64 { return b.revision }
 // IsEmpty reports whether the tracker has no evidence, no pending retry, and no note that evidence is missing.
 func (b *Tracker) IsEmpty() bool { return len(b.entries)+len(b.retries) == 0 && b.gap.IsZero() }
 
-// NoteGap records that evidence from before `now` may be missing. Accept and Expire clear this note as they clear
-// evidence.
+// NoteGap records that evidence from before `now` may be missing. The note is cleared by Accept with an empty
+// filter, or by Expire once the note is older than the retention.
 func (b *Tracker) NoteGap(now time.Time) {
 	b.gap = now
 	b.revision++

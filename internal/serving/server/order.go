@@ -20,9 +20,9 @@ import (
 // disconnectPoll is how often a reader that waits for earlier requests checks whether the client has disconnected.
 const disconnectPoll = 50 * time.Millisecond
 
-// errClientLeft closes a connection whose client disconnected while requests were queued behind, or as, an
-// administrative change. The client may have retried on another broker and made further changes, which executing
-// the old requests would undo.
+// errClientLeft closes a connection whose client disconnected while an api.Alone request, such as an administrative
+// change, was waiting or was holding up later requests. The client may have retried on another broker and made
+// further changes, which executing the old requests would undo.
 var errClientLeft = errors.New("the client left while requests waited for earlier ones; they are not carried out")
 
 // sequence is a connection's state for ordering its requests. Only the reader goroutine uses the fields, except for

@@ -7,8 +7,8 @@ import "time"
 
 const (
 	sampleEvery = time.Second
-	// samplePass is the number of samples in which all partitions of a session are covered. At one sample per
-	// second, that takes about a quarter of an hour.
+	// samplePass is the largest number of samples that it takes to cover all partitions of a session. At one sample
+	// per second, that is about a quarter of an hour.
 	samplePass = 1000
 )
 
