@@ -25,8 +25,9 @@ func MatchesLog(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.
 	return m == nil || m.State != meta.Excluded && lostAt <= m.Epoch && epochEnd(m.Epoch) >= m.End
 }
 
-// used and reaped return how far compaction has used newer records and removed tombstones. Both are capped at the
-// log end offset, which they can exceed after a forced recovery.
+// used returns the offset below which records may have caused compaction to remove older values, and reaped returns
+// the offset below which compaction may have removed tombstones. Both are capped at the log end offset, which they
+// can exceed after a forced recovery.
 func (l LogState) used() kafka.Offset   { return min(l.Compaction.SupersedeEnd, l.End) }
 func (l LogState) reaped() kafka.Offset { return min(l.Compaction.Reaped, l.End) }
 
@@ -135,9 +136,9 @@ func (t Task) MayMissTombstone(from kafka.Offset, state compaction.PeerState, lo
 	return min(state.Reaped, logEnd) > from && !isOneLog
 }
 
-// MinEnd returns the lowest end offset at which the task's manifest is valid. The manifest must reach the offset up
-// to which compaction has used records: K=v1 may have been removed in favour of a later K=v2, and a manifest that
-// ended between them would lack the key K.
+// MinEnd returns the lowest end offset at which the task's manifest is valid. The manifest must include every
+// record that has caused compaction to remove an older value: K=v1 may have been removed in favour of a later K=v2,
+// and a manifest that ended between them would lack the key K.
 func (t Task) MinEnd(state compaction.PeerState, logEnd kafka.Offset) kafka.Offset {
 	return max(t.Floor, min(state.SupersedeEnd, logEnd))
 }

@@ -28,8 +28,8 @@ type Summary struct {
 	Points int `json:"points"` // Points counts the restore points stored under the current ownership claim.
 	// Adopted is true if the store may also have restore points from before this cluster claimed the archive.
 	Adopted bool `json:"adopted,omitzero"`
-	// OldestAge, Age and CompleteAge are the times since the oldest, the newest and the newest complete restore
-	// point began. Each is Never if there is no such point.
+	// OldestAge, Age and CompleteAge are the times since the oldest restore point, the newest point, and the newest
+	// complete and undamaged point began. Each is Never if there is no such point.
 	OldestAge   time.Duration `json:"oldest_age_ns"`
 	Age         time.Duration `json:"age_ns"`
 	CompleteAge time.Duration `json:"complete_age_ns"`
@@ -51,8 +51,8 @@ func (o Summary) AgeMax() time.Duration {
 	return 3*EffectiveInterval(o.Points, o.Interval, o.History) + time.Minute
 }
 
-// Exposure returns how much recent data would be lost with the cluster: the age of the newest complete restore
-// point. Before the first such point, it returns how long the cluster has owned the archive.
+// Exposure returns how much recent data would be lost with the cluster: the age of the newest restore point that is
+// complete and undamaged. Without such a point, it returns how long the cluster has owned the archive.
 func (o Summary) Exposure() time.Duration {
 	if o.CompleteAge == Never {
 		return o.Owned

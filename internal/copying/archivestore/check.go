@@ -99,9 +99,9 @@ func (a Archive) clearProbes(ctx context.Context, now time.Time) (left int, _ er
 // objects in the store.
 var ErrNoSentinel = errors.New("whether all brokers have the same store was not tried, because earlier checks have left too many objects")
 
-// WithSentinel stores a temporary sentinel object, calls `look` with its name, and deletes the object. Brokers look
-// for the sentinel to prove that they use the same store: a copy of the store would have the archive's marker, but
-// not the sentinel.
+// WithSentinel stores a temporary sentinel object, calls `check` with its name, and deletes the object. Brokers
+// look for the sentinel to prove that they use the same store: a copy of the store would have the archive's marker,
+// but not the sentinel.
 func (a Archive) WithSentinel(ctx context.Context, e env.Env, look func(name string)) error {
 	left, err := a.clearProbes(ctx, e.Clock.Now())
 	if err != nil {

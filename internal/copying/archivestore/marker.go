@@ -58,8 +58,7 @@ func (a Archive) Marker(ctx context.Context) (archive.Marker, error) {
 	case cause != objects.Failed && cause != objects.Throttled || !a.canReadAPoint(ctx):
 		return m, err
 	}
-	// The same error twice, while other objects are readable, is how a server replies that has lost an object's
-	// data.
+	// If the same error occurs again while other objects are readable, the server has lost the marker's data.
 	if m, err = a.readMarker(ctx); objects.CauseOf(err) == cause {
 		return m, objects.LostMarker(a.ID, fmt.Sprintf("keeps failing while points can be read (%v)", err))
 	}

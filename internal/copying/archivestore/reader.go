@@ -76,8 +76,8 @@ func (c *ChosenPoint) isNamed(choice archivecall.Choice, own string) bool {
 }
 
 // continueVerify runs the next step of a verification. It lists the restore points only after finding damage, to
-// tell damage from expiry. Slow partitions need as many calls as they have restore points, so a listing in every
-// call would have quadratic cost.
+// tell damage from expiry. For slowly written partitions, the number of calls grows with the number of restore
+// points, so a listing in every call would have quadratic cost.
 func (r *Reader) continueVerify(ctx context.Context, c *ChosenPoint, call archivecall.Call, own string) archivecall.Reply {
 	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Position)
 	if len(verified.Damaged) > 0 {

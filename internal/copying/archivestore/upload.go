@@ -264,7 +264,9 @@ func (u *Upload) readBlock(ctx context.Context) error {
 		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
 	case u.limit > 0 && (end > u.limit || end == u.end && hasRead):
 		return errMisaligned
-	case end == u.end: // No progress: compaction has used records beyond what this leader knows to be committed.
+	// No progress: the upload must include the records that caused compaction to remove older values, but this
+	// leader does not know yet that those records are committed.
+	case end == u.end:
 		return ErrLogChanged
 	}
 	u.blocks = append(u.blocks, archive.BlockOf(u.copy.Batches, position, u.copy.Headers))

@@ -114,8 +114,8 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.R
 	}
 	owned := archivestore.Archive{Store: r.Store, ID: own}
 	if of := image.Archive(); of.Generation > 1 && call.Position == (archivecall.VerifyPosition{}) {
-		// Listing marks as held any unchecked restore points of an earlier owner, which the reply may have shown to
-		// the user.
+		// The reply may show the user restore points of an earlier owner that no ownership claim has checked.
+		// inventoryOf marks such points as held, so that their objects are kept.
 		_, _ = s.inventoryOf(ctx, owned, controller.ClaimOf(of))
 	}
 	addPointHealth(ctx, s.o.Quorum.Image(), owned, &a)

@@ -248,8 +248,8 @@ func (s *Service) takeOwnership(ctx context.Context, a archivestore.Archive, gen
 	return err
 }
 
-// check makes every broker and controller test the archive `id`, or only the store if `id` is empty. It returns all
-// results, and the error of the first member that failed.
+// check makes every unfenced broker and controller test the archive `id`, or only the store if `id` is empty. A
+// fenced member gets a warning instead. It returns all results, and the error of the first member that failed.
 func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []archivecall.CheckResult, _ error) {
 	call := archivecall.Call{Kind: archivecall.CheckLocal, Choice: archivecall.Choice{Archive: id}}
 	a, failed := s.o.Stores.Archive("", id)

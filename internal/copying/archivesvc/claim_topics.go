@@ -107,8 +107,8 @@ func (h localTopics) hasOriginal(id archive.TopicID) bool {
 	return h.image.Served().TopicByID(kafka.TopicID(id)) != nil
 }
 
-// hasAllOf reports whether this cluster has the topic `id`, or a complete copy of that topic. A mirror counts only
-// if it reaches the end offsets of `listed`.
+// hasAllOf reports whether this cluster has the topic `id`, or a complete copy of that topic. A mirror that is
+// still copying, or was promoted by force, counts only if it reaches the end offsets of `listed`.
 func (h localTopics) hasAllOf(id archive.TopicID, listed *archive.Topic) bool {
 	if id == (archive.TopicID{}) {
 		return false

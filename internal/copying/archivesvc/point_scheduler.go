@@ -196,8 +196,9 @@ func (s *Service) listAsOwner(ctx context.Context, claim controller.Claim) (arch
 	return roll, nil, cmp.Or(err, errNotOwner)
 }
 
-// inventoryOf lists the restore points and ownership claims in the store. It fails if the listing lacks this
-// cluster's own claim, because such a listing cannot prove that no other cluster has claimed the archive.
+// inventoryOf lists the restore points and ownership claims in the store, and marks unchecked points of earlier
+// owners as held. It fails if the listing has nothing from this cluster's ownership generation or a later one,
+// because such a listing cannot prove that no other cluster has claimed the archive.
 func (s *Service) inventoryOf(ctx context.Context, a archivestore.Archive, claim controller.Claim) (archive.Inventory, error) {
 	roll, err := a.Inventory(ctx)
 	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {

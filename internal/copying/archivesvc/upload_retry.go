@@ -126,9 +126,10 @@ func (u *uploader) noteFailure(ctx context.Context, d *pendingUpload, err error,
 	u.change(id, func(c *uploadState) { c.fail(why, u.s.now(), limit) })
 }
 
-// blamesStore reports whether a failed upload should count as a store failure, which pauses all uploads. It does
-// not if another partition has succeeded since this partition began to fail. It also does so at most once in
-// blameStoreEvery: otherwise one bad partition would pause the others again each time the store passed its check.
+// blamesStore reports whether a failed upload should count as a store failure, which pauses all uploads. The result
+// is false if another partition has succeeded since this partition began to fail. It is true at most once in
+// blameStoreEvery, because one bad partition would otherwise pause the others again each time the store passed its
+// check.
 func (u *uploader) blamesStore(id kafka.TopicIDPartition) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 // These are the causes for which a failback is refused, in addition to those of package mirrorsource.
 const (
 	Written mirrorsource.Cause = "written" // another producer has written to the source topic
-	// the source lacks records that it had at the promotion, or that cannot be ruled out
+	// Diverged means that the source has lost, or may have lost, records that it had at the promotion.
 	Diverged   mirrorsource.Cause = "parted"
 	Removed    mirrorsource.Cause = "removed"     // retention, DeleteRecords or compaction has removed local records
 	Expires    mirrorsource.Cause = "expires"     // the source's retention would delete the records at once

@@ -30,8 +30,8 @@ type FailbackState struct {
 	// Epochs holds the leader epoch of each partition. A leader in that epoch or a later one knows the failback
 	// phase.
 	Epochs []kafka.LeaderEpoch `json:"epochs"`
-	// Ends says where the failed-back records end in each partition. Even holds offset digests of the groups that
-	// were not ahead at the source when other topics were failed back (see meta.Mirror).
+	// Ends says where the failed-back records end in each partition. GroupDigests holds offset digests of the
+	// groups that were not ahead at the source when other topics were failed back (see meta.Mirror).
 	Ends []FailbackEnd `json:"ends,omitzero"`
 	Even []uint64      `json:"even,omitzero"`
 }
@@ -46,8 +46,7 @@ type FailbackEnd struct {
 	IsLost bool         `json:"lost,omitzero"`
 }
 
-// GroupDigestsMax is the maximum number of group digests in FailbackState.Even. It equals the limit in package
-// meta.
+// GroupDigestsMax is the maximum length of FailbackState.GroupDigests. It equals the limit in package meta.
 const GroupDigestsMax = 256
 
 // HasLoss reports whether the source was found to have lost records that it had after a failback.

@@ -181,8 +181,8 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 		return nil, false
 	case end == kafka.NoOffset:
 		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its end"), true
-	// Read the high watermarks again: the output for skipped records may lie beyond the high watermarks that were
-	// read.
+	// Read the high watermarks again. The source may have deleted the skipped records because an application had
+	// processed them, and that application's output may lie beyond the high watermarks that were read.
 	case p.Epoch != s.epoch || p.Skipped != s.skipped:
 		return mirrorsource.Errorf(mirrorsource.Failed, "it has a new leader, or has skipped offsets"), true
 	case p.HasReached(end, askedAt.Sub(r.readAt)):

@@ -25,9 +25,9 @@ func (s *Service) isCopying(image *meta.Image, link string) bool {
 	return known.names[link]
 }
 
-// claimOn returns the link's claim on a schema subject. A subject belongs to the link while the subject's topic is
-// one of the link's mirrors. A subject without a local topic is shared with the link until the link stops copying
-// altogether.
+// subjectRole returns how a schema subject relates to the link. A subject belongs to the link while the subject's
+// topic is one of the link's mirrors. A subject without a local topic is shared with the link until the link stops
+// copying altogether.
 func (s *Service) claimOn(link, subject string) schemacopy.SubjectRole {
 	image := s.o.Quorum.Image()
 	switch t := image.Served().TopicByName(schema.TopicOf(subject)); {

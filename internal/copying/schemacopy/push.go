@@ -33,7 +33,9 @@ type Push struct {
 	there    map[versionKey]schema.Version
 	versions map[versionKey]schema.Version // all versions of Subjects
 	sent     map[versionKey]error
-	deleting []versionKey // deleting lists the versions to soft-delete at the end, each after the versions that it references.
+	// deleting lists the versions to soft-delete at the end. A version follows the versions that it references, so
+	// Send deletes in reverse order.
+	deleting []versionKey
 }
 
 // PlanPush reads the target registry and returns what it lacks of the bundle. It changes nothing.

@@ -45,8 +45,9 @@ type walker struct {
 	raw, sealed *Snapshot // raw is the last snapshot as it was read, and sealed is the same after seal.
 }
 
-// quickRead returns the last snapshot if the id after the highest known one does not exist, and otherwise reads
-// everything. It assumes that the registry assigns ids in ascending order.
+// quickRead returns the last snapshot if the registry answers with an error status, normally 404, for the id after
+// the highest known one. Otherwise it reads everything. It assumes that the registry assigns ids in ascending
+// order.
 func (w *walker) quickRead(ctx context.Context) (*Snapshot, error) {
 	if w.sealed != nil {
 		if _, err := w.ask.byID(ctx, w.highest+1); statusOf(err) != 0 {
