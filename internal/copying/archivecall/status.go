@@ -157,7 +157,7 @@ type RestoreStatus struct {
 	Rate       int64    `json:"rate,omitzero"` // Rate is the recent speed in bytes per second.
 	// Throttle is the limit in bytes per second for each broker; 0 means no limit.
 	Throttle int64 `json:"throttle,omitzero"`
-	// Troubles lists up to ItemsMax partitions that are not copying because of an error. Stopped is the longest
+	// Problems lists up to ItemsMax partitions that are not copying because of an error. Stopped is the longest
 	// time for which one of them has been stopped.
 	Troubles []PartitionError `json:"troubles,omitzero"`
 	Stopped  time.Duration    `json:"stopped_ns,omitzero"`
