@@ -149,7 +149,8 @@ func (s *Shard[M, A]) enter() (effect.Room, kafka.ErrorCode) {
 	code := kafka.ErrCoordinatorLoadInProgress // all clients retry after a backoff on this error
 	switch admits := s.part.Admits(); {
 	case s.mu.state == loading:
-	// This includes a leader that is isolated from the cluster, because another broker may have taken over.
+	// A leader that is isolated from the cluster also returns NOT_COORDINATOR, because another broker may have
+	// taken over.
 	case s.mu.state == dead, admits == kafka.ErrNotLeaderOrFollower:
 		code = kafka.ErrNotCoordinator
 	case len(s.mu.calls)+len(s.mu.batches) < callsMax:

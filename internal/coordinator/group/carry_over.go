@@ -120,8 +120,9 @@ func PartitionsOf(topics []wire.OffsetCommitRequestTopic) iter.Seq[kafka.TopicID
 }
 
 // FetchFrom works like Fetch, and also records that the client connection `conn` has fetched the offsets. In a
-// recreated topic, a group that read the old topic gets offset 0 instead of "no offset". A request for all offsets
-// is passed to Fetch unchanged, because it comes from a tool: consumers name their partitions.
+// recreated topic, a group that read the old topic gets offset 0 instead of "no offset", provided that a member
+// subscribes to the topic. A request for all offsets gets the plain result of Fetch, because it comes from a tool:
+// consumers name their partitions.
 func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := m.Fetch(r, requireStable)
 	if r.Topics == nil || m.logs() == nil {

@@ -103,8 +103,9 @@ func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
 	h.countedTo[p] = end
 }
 
-// add appends x as the newest gap, and returns by how many offsets the total has grown. If the partition has an
-// open gap with the same cause, the two gaps are merged, because the group has committed nothing in between.
+// add appends x as the newest gap, and returns by how many offsets the total has grown. An open gap of the same
+// partition is closed. That gap is merged into x if both have the same cause, their records are gone from the log,
+// and the group's offset `committed` has not passed the end of the older gap.
 func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	more := int64(x.to - x.from)
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 && x.isOpen() {
@@ -197,8 +198,8 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	s.unsaved[k] = struct{}{}
 }
 
-// rewindCounted handles a truncation of partition p at the offset `cut`. New records reuse the offsets from there
-// on, so a later deletion of those offsets must not be ignored as a duplicate report.
+// rewindCounted handles a truncation of partition p to the offset `logEnd`. New records reuse the offsets from
+// there on, so a later deletion of those offsets must not be ignored as a duplicate report.
 func (s *missed) rewindCounted(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	if h := s.get(k); h.counted(p) > cut {
 		s.weight -= k.weight(h)
@@ -207,8 +208,8 @@ func (s *missed) rewindCounted(k missedKey, p kafka.PartitionIndex, cut kafka.Of
 	}
 }
 
-// capSkipped handles a truncation of partition p at the offset `cut`. It lowers skippedTo in the partition's gaps,
-// so that no gap points an operator to skipped records that do not exist any more.
+// capSkipped handles a truncation of partition p to the offset `logEnd`. It lowers skippedTo in the partition's
+// gaps, so that no gap points an operator to skipped records that do not exist any more.
 func (s *missed) capSkipped(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	h := s.get(k)
 	if h == nil {

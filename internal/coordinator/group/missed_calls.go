@@ -37,7 +37,7 @@ type laggingGroup struct {
 }
 
 // NoteRemovals records a gap for each group whose committed offset is below the end of a deleted range in r. The
-// first `heard` ranges were processed earlier and are skipped. A range that is reported twice is counted once. The
+// first `skip` ranges were processed earlier and are ignored. A range that is reported twice is counted once. The
 // reply is a kafka.ErrorCode.
 func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, heard int) Effects {
 	o := m.begin(now)
@@ -75,7 +75,7 @@ func (o *operation) advanceToLogStart(g *group, id kafka.TopicIDPartition, start
 }
 
 // laggingGroups returns the groups whose committed offsets are below the end of a deleted range in r, ignoring the
-// first `heard` ranges. It examines only the topics that r names, and returns at once if no group has offsets in
+// first `skip` ranges. It examines only the topics that r names, and returns at once if no group has offsets in
 // those topics.
 func (m *Machine) laggingGroups(r *Removals, heard int) (list []laggingGroup) {
 	names := map[string]bool{}

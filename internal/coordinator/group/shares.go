@@ -224,5 +224,6 @@ func (c *Shares) Unverified() (list []sharegroup.State) {
 	return list
 }
 
-// TakeGrown reports whether any share group has subscribed to a new topic since the last call.
+// TakeGrown reports whether, since the last call, any share group has gained a topic or any member has changed its
+// subscription.
 func (c *Shares) TakeGrown() bool { return c.table.TakeTopicAdded() }

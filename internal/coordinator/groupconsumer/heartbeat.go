@@ -82,8 +82,8 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	}
 	next := *m
 	next.leftForRestart, next.revoking, next.revokeBy = true, nil, 0
-	// This request is a retry after a lost reply. Write the record again, so that this reply also waits for a
-	// commit.
+	// If the member has already left for a restart, this request is a retry after a lost reply. Write the record
+	// again, so that this reply also waits for a commit.
 	if m.leftForRestart {
 		s.Write(g.name.assignmentRecord(m.id, &m.currentAssignment))
 	}

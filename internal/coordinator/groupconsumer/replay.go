@@ -12,8 +12,8 @@ import (
 )
 
 // Replay collects the last record of every key while the log is read. Nothing is derived from the records before
-// Load, because a compacted log may say "B owns p" before the last record that says "A owns p" is replaced. The
-// zero value is ready to use.
+// Load, because part of the way through a compacted log, two members may appear to own the same partition. The zero
+// value is ready to use.
 type Replay struct {
 	groups map[string]*replayedGroup
 }

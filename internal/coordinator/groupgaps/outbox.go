@@ -54,7 +54,7 @@ func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
 }
 
 // begin returns a request for each broker that coordinates a partition with unconfirmed removals and has no request
-// in flight. `homes` lists the partitions of __consumer_offsets. isEmpty is true if all partitions have confirmed
+// in flight. `shards` lists the partitions of __consumer_offsets. isEmpty is true if all partitions have confirmed
 // all removals.
 func (o *outbox) begin(homes []meta.Partition) (all []*removalsRequest, isEmpty bool) {
 	o.mu.Lock()

@@ -67,7 +67,8 @@ func (m *groups) At(moment effect.Moment) {
 		// have their own retention time.
 		m.confirmed = 0
 	}
-	// Using the minimum makes expiry respect a wall clock that was set back immediately.
+	// Expiry uses the earlier of the wall-clock time and the confirmed time, so that setting the wall clock back
+	// takes effect at once.
 	m.SetWall(moment.Wall, min(moment.Wall, m.confirmed))
 	m.limit()
 }

@@ -41,9 +41,9 @@ func (c *Stepped) Step(ctx context.Context) (jobs []func()) {
 	return jobs
 }
 
-// Unconfirmed returns nil unless the set of active shards has changed, so that a shard may be waiting to learn that
-// the metadata is current. The caller must call the returned function once the local metadata contains everything
-// that was committed at the time of this call.
+// Unconfirmed returns a function that tells the active shards that the local metadata is current, or nil if exactly
+// these shards have been told already. The caller must call the function once the local metadata contains
+// everything that was committed at the time of this call.
 func (c *Stepped) Unconfirmed() (confirm func()) {
 	active := slices.DeleteFunc(slices.Clone(c.host.Shards()), func(s *shard) bool { return !s.Active() })
 	if slices.Equal(active, c.current) {

@@ -169,8 +169,8 @@ func (c *Coordinator) GroupTruncationChecks(name string) (doubts []group.Truncat
 	return doubts
 }
 
-// AllTruncationChecks returns a limited batch of the truncation checks that the groups on this broker need. The
-// result is empty only if no check is needed. Only one goroutine may call this method.
+// AllTruncationChecks returns a limited batch of the truncation checks that the groups loaded on this broker need.
+// Partitions without a leader are omitted. Only one goroutine may call this method.
 func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 	l := c.currentLogs()
 	if l == nil {

@@ -145,7 +145,8 @@ func (t *Table) UninitializedOf(metadata groupconsumer.Metadata, isMirror func(k
 	return list
 }
 
-// TakeTopicAdded reports whether any group has gained a topic since the last call.
+// TakeTopicAdded reports whether, since the last call, any group has gained a topic or any member has changed its
+// subscription.
 func (t *Table) TakeTopicAdded() bool {
 	grown := t.topicAdded
 	t.topicAdded = false

@@ -13,11 +13,13 @@ import (
 
 // Table holds the share groups of one partition of __consumer_offsets. The zero value is an empty table.
 type Table struct {
-	groups     map[string]*group
-	weight     Weight
-	due        kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
-	topicAdded bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
-	orphaned   []stateKey      // orphaned are the states of purged topics, which Tick will remove.
+	groups map[string]*group
+	weight Weight
+	due    kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
+	// topicAdded is true if, since the last call of TakeTopicAdded, a group has gained a topic or a member has
+	// changed its subscription.
+	topicAdded bool
+	orphaned   []stateKey // orphaned are the states of purged topics, which Tick will remove.
 }
 
 // Weight is the memory used by members and by share-partition states, in bytes.
@@ -39,7 +41,9 @@ type group struct {
 	states  map[kafka.TopicIDPartition]*state
 }
 
-// topicSize is a topic id with the topic's partition count. It is zero for a topic that does not exist.
+// topicSize is a topic id with the topic's partition count. In group.topics, the zero value means that every
+// partition is read from its log start offset: the topic did not exist yet, or the group may have been copied from
+// another cluster.
 type topicSize struct {
 	id         kafka.TopicID
 	partitions int

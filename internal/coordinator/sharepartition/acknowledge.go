@@ -11,7 +11,7 @@ import (
 // protocol.
 type AckType = int8
 
-// The acknowledgement types of KIP-932.
+// The acknowledgement types of KIP-932, and Renew of KIP-1222.
 const (
 	Gap AckType = iota // Gap means that the consumer found no record at the offset.
 	Accept

@@ -183,8 +183,8 @@ func (x *acquirer) acquireRetries(batch Range) bool {
 	return false
 }
 
-// lastGroupMax limits how many records are delivered together in the last attempt before they are delivered one by
-// one. Each record that fails in that attempt costs a round trip of its own.
+// lastGroupMax limits how many records are delivered together in the attempt that precedes their delivery one by
+// one. Each record that fails in that attempt then costs a round trip of its own.
 const lastGroupMax = 16
 
 // allowedCount returns how many records of the run r the fetch may acquire. A record that crashes its consumer

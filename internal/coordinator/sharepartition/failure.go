@@ -50,9 +50,10 @@ func (r *run) fail(b FailureKind, l Limits, now kafka.Timestamp) {
 		r.undoDelivery()
 		return
 	}
-	// A suspected poison record that is released has not crashed its consumer, so it may have lost its attempts
-	// because of another record. It gets one attempt back, and thereby one more backoff. Otherwise, after three
-	// such crashes, its last attempt could fall into an outage that the other records outlast.
+	// A suspected poison record that is released has not crashed its consumer, so another record of the same
+	// delivery may have caused the earlier failures. The record gets one attempt back, and thereby one more
+	// backoff. Otherwise, after three crashes that it did not cause, a short outage of the application could use up
+	// its last attempt.
 	if b == Released && r.isSuspect && l.Backoff.First > 0 {
 		r.count--
 	}

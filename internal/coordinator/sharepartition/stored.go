@@ -4,7 +4,8 @@ import "holdfast/internal/protocol/kafka"
 
 // Stored is the persistent form of a share-partition's state. The group coordinator keeps it across leader changes.
 type Stored struct {
-	// Epoch is a leader epoch of the partition. All offsets below Next were in the log when that epoch ended.
+	// Epoch is the partition's leader epoch when the state was stored. If that epoch ends below Next in a later
+	// leader's log, the log has been truncated; see Restore.
 	Epoch kafka.LeaderEpoch
 	Next  kafka.Offset
 	Counters

@@ -180,8 +180,8 @@ func (t *leaderState) limits() sharepartition.Limits {
 }
 
 // isSuspended reports whether the partition refuses writes because this broker's leadership is suspended. Other
-// reasons to refuse writes do not stop deliveries: a mirror topic can be read, and so can a topic whose producers
-// wait for this very group.
+// reasons to refuse writes do not stop deliveries: a mirror topic can be read, and so can a topic that rejects
+// producers until this group has caught up.
 func (t *leaderState) isSuspended() bool { return t.part.Admits() == kafka.ErrNotLeaderOrFollower }
 
 // notifyChanged records an event that may have made records available, and then calls advance.

@@ -12,6 +12,7 @@ import (
 //   - INVALID_TXN_STATE if no transaction is open, the commit is already decided, or the transaction is in doubt.
 //   - INVALID_PRODUCER_EPOCH if the transaction belongs to another producer.
 //   - TRANSACTIONAL_ID_NOT_FOUND if the id is unknown.
+//   - COORDINATOR_NOT_AVAILABLE if the log accepts no records.
 func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID string, only *Producer) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		switch {

@@ -40,7 +40,8 @@ type Transaction struct {
 	// Weak is true if the transaction has written to a topic with durability=page-cache, so that a power failure
 	// may lose part of it.
 	Weak bool `json:"weak"`
-	// Partitions are the transaction's partitions that have no marker yet.
+	// Partitions are the transaction's partitions whose marker is not known to be written. If the transaction is in
+	// doubt, some of them may already have the marker; see FindMarkers.
 	Partitions []*Partition `json:"partitions"`
 
 	byPartition map[topicPartition]*Partition
