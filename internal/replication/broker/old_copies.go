@@ -73,7 +73,8 @@ type renewStorage struct {
 // Renew implements partition.Storage.
 func (r renewStorage) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	defer r.b.setAsideSince.Store(true)
-	// With at most one other in-sync replica, Renew keeps the old log or fails.
+	// The first attempt claims at most one other in-sync replica, so that Dir.Renew either keeps the old log or
+	// fails.
 	cut, err = r.Dir.Renew(l, epoch, min(inSync, 1))
 	if inSync <= 1 || !errors.Is(err, vfs.ErrNoSpace) {
 		return cut, err

@@ -16,8 +16,8 @@ import (
 // with it and still is. Otherwise its directory is set aside.
 type replacedReplicas struct {
 	self kafka.BrokerID
-	// complete is true if this broker's previous process shut down cleanly. Every broker that continued then has
-	// that shutdown in its metadata.
+	// complete is true if this broker's previous process shut down cleanly. The metadata of every broker that kept
+	// running then includes that shutdown.
 	complete bool
 	peers    datadir.Peers
 	// late lists, by partition, the replicas that joined the ISR after this broker had left it.

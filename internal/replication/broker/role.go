@@ -70,9 +70,9 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	return t
 }
 
-// isThrottled reports whether the reassignment throttle applies to this broker's replica, which is being added and
-// is not in sync yet. There is no throttle while the ISR is below min.insync.replicas, because writes then wait for
-// this replica.
+// isThrottled reports whether the reassignment throttle applies to this broker's replica. That is so if a
+// reassignment that the automatic planner started is adding the replica, and the replica is not in sync yet. There
+// is no throttle while the ISR is below min.insync.replicas, because writes then wait for this replica.
 func isThrottled(state meta.Partition, self kafka.BrokerID) bool {
 	return state.Move != meta.NotPlanned && slices.Contains(state.Adding, self) && !state.InSync(self) && len(state.ISR) >= state.MinISR
 }

@@ -60,7 +60,7 @@ type Cleaner struct {
 	lastNow    atomic.Int64  // lastNow is the last known cluster time; see now.
 
 	mu struct {
-		sync.Mutex // The mutex is never held during a call into a partition.
+		sync.Mutex // The mutex is never held during a call that takes a partition's lock.
 		all        map[*partition.Partition]*entry
 		stirred    []*entry            // stirred lists the replicas that have changed since they were last planned.
 		timed      map[*entry]struct{} // timed holds the replicas whose compaction plan must be recomputed at a set time.

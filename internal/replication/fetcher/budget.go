@@ -43,7 +43,7 @@ func (b *budget) baseShare() int {
 func (b *budget) baseShareLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.leaders)) }
 
 // renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
-// borrows again if its last response, of `answered` bytes, was large.
+// borrows again if its last response, of `received` bytes, was large.
 func (b *budget) renew(x *loan, answered, most int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

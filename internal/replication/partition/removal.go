@@ -16,8 +16,7 @@ type Removal struct {
 	IsLoss bool
 }
 
-// Listener is notified when a leader deletes records. The courier in package groupgaps implements it. Its methods
-// must not block.
+// Listener is notified when a leader deletes records. groupgaps.Notifier implements it. Its methods must not block.
 type Listener interface {
 	// Listens reports whether notifications are wanted. If not, the partition saves the disk read that prepares
 	// them.

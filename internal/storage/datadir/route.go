@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// These limits decide whether appends are copied into the journal or fsynced directly in their segment. A log is
-// fsynced directly if it has more than directPerLog bytes in one flush round, or if the round has more than
-// directPerRound bytes. Above these sizes, writing the bytes twice costs more than the extra fsync
-// (docs/internals/decisions/0001-journal.md).
+// These limits decide whether appends are copied into the journal or fsynced directly in their segment. As a rule,
+// a log is fsynced directly if it has more than directPerLog bytes in one flush round, or if the round has more
+// than directPerRound bytes; router.maxPerLog has the exceptions. Above these sizes, writing the bytes twice costs
+// more than the extra fsync (docs/internals/decisions/0001-journal.md).
 const (
 	directPerLog   = 64 << 10
 	directPerRound = 1 << 20

@@ -20,10 +20,10 @@ const (
 )
 
 // ageFromLocked returns the time from which a segment's age is measured for retention.ms. As in Kafka, this is the
-// largest record timestamp. If that timestamp is more than a day before the first append, or still in the future,
-// the time of the last append is used instead. (Kafka deletes back-filled old records at the next retention check,
-// and never deletes a record dated in the future.) A future timestamp counts once its time has come, because the
-// broker's clock may have been behind.
+// largest record timestamp. If that timestamp is more than a day before the first append, or still more than an
+// hour in the future, the time of the last append is used instead. (Kafka deletes back-filled old records at the
+// next retention check, and never deletes a record dated in the future.) A future timestamp counts once its time
+// has come, because the broker's clock may have been behind.
 func (s *segmentState) ageFromLocked(now kafka.Timestamp) kafka.Timestamp {
 	if s.firstAppend == kafka.NoTimestamp {
 		return s.maxTimestamp

@@ -64,7 +64,8 @@ func (l *Log) BeginCleaning() (Cleaning, error) {
 }
 
 // sealClosed runs a checkpoint if any closed segment is not yet sealed. The recovery point of this checkpoint is
-// not stored, so the checkpoint does not advance cutAge. The caller must hold the log's turn lock.
+// not stored, so the checkpoint is not counted in cutAge, the number of checkpoints since the last truncation. The
+// caller must hold the log's turn lock.
 func (l *Log) sealClosed() error {
 	if len(l.unsealed()) == 1 {
 		return l.usable()

@@ -264,8 +264,9 @@ func (r *Rewrite) Written() (io.Reader, error) {
 }
 
 // Replace swaps the new segments in for the old segments, and fills any remaining offsets with empty batches. A
-// crash leaves either all old or all new segments. Readers of an old segment continue in the new segment. After an
-// error, either the old segments are still in place or the log is offline. The Rewrite cannot be used again.
+// crash leaves either all old or all new segments. A reader that holds an old segment can finish its read, and
+// later reads use the new segments. After an error, either the old segments are still in place or the log is
+// offline. The Rewrite cannot be used again.
 func (r *Rewrite) Replace() error {
 	return r.replace(permit.Repaired, r.donor.Reaped > 0, func() error {
 		// If tombstones were removed since the rewrite began, the new segments may contain the values that those

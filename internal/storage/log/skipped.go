@@ -189,7 +189,7 @@ func (h *SkippedOffsets) CountDeleted(from, to kafka.Offset, committed bool) (n 
 	return n
 }
 
-// walk calls `tell` for each batch in [from, to) that has unused offsets and, if `aborted` is true, for each
+// walk calls `visit` for each batch in [from, to) that has unused offsets and, if `aborted` is true, for each
 // aborted batch. It returns the offset that it reached within the budget.
 func (h *SkippedOffsets) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
 	for from = h.l.nextSkippable(from, to); from < to && !b.isSpent(); from = h.l.nextSkippable(from, to) {

@@ -55,7 +55,7 @@ func (s tally) joined(next tally) tally {
 // tallies are merged, so the positions of older offsets become less precise.
 type tallyList struct {
 	first, end kafka.Offset
-	cuts       int // the log's count of truncations before the batches were read
+	cuts       int // the log's count of truncations and segment rewrites before the batches were read
 	list       []tally
 }
 

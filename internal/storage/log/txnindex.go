@@ -61,7 +61,7 @@ func (t *Transactions) covered(k *segmentState) logfile.Covered {
 	return logfile.Covered{Key: t.l.key, Base: k.origin, End: k.end, Size: k.size}
 }
 
-// consult calls `look` with the transaction index of the segment s while holding Log.mu, and loads the index first
+// consult calls `visit` with the transaction index of the segment s while holding Log.mu, and loads the index first
 // if necessary. It does nothing for a segment without transactions.
 func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex)) error {
 	t.l.mu.Lock()

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// CallsMax is the maximum number of concurrent calls that a Guard makes to its store.
+	// CallsMax is the maximum number of concurrent calls that a Guard makes to its store, not counting hung reads
+	// that the caller has abandoned.
 	CallsMax = 24
 	// stuckMax is the maximum number of hung reads that have given up their call slots. Each hung read still
 	// occupies an OS thread.

@@ -41,7 +41,8 @@ func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 		return d.failure("make the directory of", name, err)
 	}
 	if err := vfs.WritePrivateFile(progressFS{d.FS, ctx}, path.Join(d.Root, name), content); err != nil {
-		// free the space for a full store; if this fails, the file is deleted together with its version
+		// Remove the temporary file, because the store may be full and need the space. The file holds no valid
+		// object, so a failure to remove it is ignored.
 		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp")
 		return d.failure("write", name, err)
 	}

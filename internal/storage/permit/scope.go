@@ -13,8 +13,8 @@ import (
 var ErrClosed = errors.New("log is closed")
 
 // Scope is the view of the file system for one open log or data directory. After End, every operation on a path
-// returns ErrClosed, while open files stay usable. Without this, a compaction round that resumes after its topic
-// was deleted could create, overwrite or remove files of the next topic with that name. Scope is safe for
+// except Space returns ErrClosed, while open files stay usable. Without this, a compaction round that resumes after
+// its topic was deleted could create, overwrite or remove files of the next topic with that name. Scope is safe for
 // concurrent use.
 type Scope struct {
 	fsys vfs.FS

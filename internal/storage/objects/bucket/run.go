@@ -32,7 +32,8 @@ func (s *store) deleteConcurrently(ctx context.Context, names []string) (gone in
 			if refused = cmp.Or(refused, err); err == nil {
 				gone++
 			}
-			if objects.CauseOf(err) == objects.Failed { // each such failure may have used up all its retries
+			// Count these failures to stop early, because each may have spent a long time on retries.
+			if objects.CauseOf(err) == objects.Failed {
 				failures++
 			}
 			if objects.StopsDeletions(err) || failures > gone+deletionsAtOnce {

@@ -26,7 +26,7 @@ import (
 const (
 	dialLimit        = 3 * time.Second
 	silenceLimit     = 30 * time.Second
-	fileMax          = 1 << 20 // the size limit for a file of keys or CA certificates
+	fileMax          = 1 << 20 // the size limit for the file of CA certificates
 	errorResponseMax = 64 << 10
 	documentMax      = 8 << 20 // the size limit for a response; a page of 1,000 of the longest names is under 2 MiB
 )
