@@ -113,7 +113,8 @@ func (x *script) bootstrapLine(w rawSettings) string {
 var numberedHost = regexp.MustCompile(`^[^.]*[^.0-9]0*([0-9]{1,2})(\.|$)`)
 
 // multiBrokerHint returns a phrase that says why this broker seems to be one of several, or "" if nothing suggests
-// so. If brokers are numbered from 0 or from 1, by id or by host name, the result is "" for at most one broker.
+// so. The hints are a replication factor or min.insync.replicas above 1, a broker id above 1, and an advertised
+// host name that ends in a number other than 1, such as kafka-0 or kafka2.
 func multiBrokerHint(w rawSettings) string {
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "min.insync.replicas"} {

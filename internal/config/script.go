@@ -15,8 +15,9 @@ import (
 )
 
 // script emulates the startup scripts of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka, which
-// derive settings from environment variables and mounted files. It only fills in missing settings: an explicitly
-// configured setting keeps its value.
+// derive settings from environment variables and mounted files. It mostly fills in missing settings, and leaves
+// explicitly configured values alone. The exceptions are in deriveClusterID, deriveListeners and
+// configureClientAuth.
 type script struct {
 	settings  layers // settings.static is modified in place.
 	origins   map[string]string

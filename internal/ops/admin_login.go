@@ -65,8 +65,8 @@ func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 }
 
 // doAsOperator sends a request over `conn`, authenticating with the broker secret by challenge and response. The
-// exchange also authenticates the server, so its certificate is not verified, and is valid only for this
-// connection.
+// exchange is valid only for this connection. It also authenticates the server, so the server's TLS certificate is
+// not verified.
 func (l AdminLogin) doAsOperator(q *http.Request, conn net.Conn) (*http.Response, error) {
 	only := make(chan net.Conn, 1)
 	only <- conn

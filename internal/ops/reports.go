@@ -46,8 +46,8 @@ func readAnyReport(ctx context.Context, a *Conn, route string, into any) error {
 	return ReadReport(ctx, a, a.Client, route, into)
 }
 
-// ReadReport reads an admin route from whichever broker `broker` sends the request to, and decodes the JSON into
-// `into`.
+// ReadReport reads an admin route through the Kafka listener, and decodes the JSON report into `into`. The
+// parameter `broker` is either one specific broker, or a client that picks any broker.
 func ReadReport(ctx context.Context, a *Conn, broker kmsg.Requestor, route string, into any) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))

@@ -426,7 +426,8 @@ func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool
 
 // Registered returns all registered brokers, including fenced brokers. It returns nil if the request fails.
 func (a *Conn) Registered(ctx context.Context) []kmsg.DescribeClusterResponseBroker {
-	list, _ := a.askRegistered(ctx) // The error is ignored; a broker that cannot list fenced brokers lists only the others.
+	// The error is ignored. A broker that does not support IncludeFencedBrokers lists only unfenced brokers.
+	list, _ := a.askRegistered(ctx)
 	return list
 }
 

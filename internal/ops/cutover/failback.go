@@ -10,8 +10,8 @@ import (
 // Among returns the link's topics that the selector matches, sorted by name.
 func (c TopicSelector) Among(s mirrorcall.Status) []mirrorcall.Topic { return c.here(s) }
 
-// Await calls `look` until it has nothing left to wait for, or until Link.Wait has elapsed. It exports await for
-// the failback code.
+// Await calls `poll` until `poll` reports nothing left to wait for, or until Link.Wait has elapsed. It exports
+// await for package failbacksteps.
 func (l Link) Await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	return l.await(ctx, look)
 }

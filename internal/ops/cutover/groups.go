@@ -27,7 +27,8 @@ type GroupMigration struct {
 	Raised  int                   `json:"raised"`
 	// Higher holds the group's local offsets that are already higher than the source's, and are kept.
 	Higher []mirrorsource.Commit `json:"higher,omitzero"`
-	// Left names the topics in which the group has offsets at the source, but that are not mirrored.
+	// Left names the topics in which the group has offsets at the source that are not copied, because the topic or
+	// the partition has no mirror.
 	Left []string `json:"left,omitzero"`
 	// Changes lists every offset that is adjusted or dropped instead of being copied unchanged.
 	Changes []Change `json:"changes,omitzero"`

@@ -197,9 +197,9 @@ func (l Link) progressf(format string, args ...any) {
 	}
 }
 
-// await calls `look` at least once, and repeats it until it returns an empty `waits`. When Link.Wait has elapsed,
-// await returns the last `waits`. A failed call is also repeated, for example during a leader election, unless
-// waiting cannot fix the error.
+// await calls `poll` at least once, and repeats the call until `poll` returns an empty `waits`. When Link.Wait has
+// elapsed, await returns the last `waits`. A failed call is also repeated, for example during a leader election,
+// unless waiting cannot fix the error.
 func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	now := l.Conn.Clock
 	began := now.Now()

@@ -78,8 +78,8 @@ type PromotionPlan struct {
 	// lag (RPO), or mirrorcall.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
-	// PartialWindow is the replication lag of everything that Missing does not name, while Window is unknown. It is
-	// 0 if there is no such lag.
+	// PartialWindow is the standby's replication lag (RPO) without the items in Missing. It is set only while
+	// Window is unknown, and is otherwise 0.
 	PartialWindow time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing lists the data that a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`

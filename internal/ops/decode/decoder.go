@@ -13,7 +13,7 @@ import (
 // Options configures a Decoder. Only Clock is required.
 type Options struct {
 	Clock    clock.Clock
-	Registry *schemalookup.Client // Registry may be nil. Of the data with a schema id, only JSON is then decoded.
+	Registry *schemalookup.Client // Registry may be nil. Data with a schema id is then decoded only if its payload is JSON.
 	// Key and Value, if set, fix the type of all keys or values and take precedence over schema ids.
 	Key, Value FixedType
 }

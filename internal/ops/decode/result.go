@@ -17,8 +17,8 @@ const (
 type Cause uint8
 
 const (
-	// NoRegistry means that the data has a schema id and is not JSON, and its registry may be one that was not
-	// configured.
+	// NoRegistry means that the data has a schema id and is not JSON, and that either no registry is configured or
+	// the id may belong to a registry other than the cluster's own.
 	NoRegistry Cause = iota + 1
 	UnknownID        // UnknownID means that the registry has no schema with this id.
 	BadSchema        // BadSchema means that the schema cannot be parsed, is too large, or has a missing reference.

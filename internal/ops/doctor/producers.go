@@ -34,8 +34,8 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 	givesCounts := slices.ContainsFunc(r.Producers, func(p drop.Producer) bool { return len(p.Signs) > 0 })
 	for _, f := range r.Flaws {
-		// As with weak acks, brokers that are down or too old are normally not reported. They are reported if
-		// counts are shown, because those counts may be incomplete.
+		// A broker that is down, or too old to track dropped records, is reported only if some producer has dropped
+		// records, because the counts shown may then be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
 		if givesCounts || !isDown && f.Cause != drop.Older {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(f.String()))

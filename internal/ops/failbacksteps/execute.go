@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// roundsMax limits how often one run plans again. A run needs three rounds, for adding partitions, copying records
-// and committing offsets. A late transaction marker costs extra rounds.
+// roundsMax limits how often one run of a failback plans again. A run normally needs up to three rounds, for adding
+// partitions, copying records and committing offsets. A late transaction marker costs extra rounds.
 const roundsMax = 8
 
 // Execute carries out a failback plan, or the part that an earlier run left unfinished. Once the topics are closed
@@ -74,8 +74,9 @@ func (w Failback) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 	return err
 }
 
-// stayingTopics returns the topics that are not failed back and whose stored group offset digests change. If a
-// group's digest exceeds the limit and is dropped, a later failback rewinds that group and says so in its plan.
+// stayingTopics returns the topics that stay in this cluster and whose stored digests of group offsets must be
+// updated (see failback.GroupPlan.GroupDigests). At most mirrorcall.GroupDigestsMax digests are kept per topic. A
+// later failback rewinds a group whose digest was dropped, and says so in its plan.
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.groupDigests[t.Name]

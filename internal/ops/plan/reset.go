@@ -83,8 +83,8 @@ func Shifted(committed kadm.OffsetResponses, shift int64) Offsets {
 func (s GroupOffsetState) Topics() []string { return slices.Sorted(maps.Keys(Shifted(s.Committed, 0))) }
 
 // At resolves the point p to an offset in every partition of `topics`, or by default of the topics with committed
-// offsets. Partitions without a committed offset are included, because the group would otherwise read them from the
-// beginning.
+// offsets. Partitions without a committed offset are included, because the group's consumers would otherwise apply
+// auto.offset.reset there, and might read them from the beginning.
 func (s GroupOffsetState) At(ctx context.Context, adm *kadm.Client, p position.Point, topics []string) (Offsets, error) {
 	if len(topics) == 0 {
 		topics = s.Topics()

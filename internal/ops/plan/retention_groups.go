@@ -138,7 +138,8 @@ func (w RetentionWait) withinWaitFrom(ctx context.Context, adm *kadm.Client, top
 	return map[int32]int64{}, nil
 }
 
-// TrimImpact describes which records a DeleteRecords request would take from the groups in retention.groups.
+// TrimImpact describes the records that a DeleteRecords request would delete although a group in retention.groups
+// has not committed past them.
 type TrimImpact struct {
 	Unread  []Unread // Unread lists the groups that have not committed all of the deleted records.
 	Unasked []string // Unasked lists the groups whose offsets could not be fetched.

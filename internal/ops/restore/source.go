@@ -93,7 +93,8 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.R
 	}
 }
 
-// Try sends a call once, without retries. The error is a failure.Failure if retrying cannot help.
+// Try sends a call once, without retries. If the broker's reply reports a cause that retrying cannot fix, the error
+// is a failure.Failure.
 func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.CallTimeout+ops.TimeoutOverhead)
 	defer cancel()

@@ -70,7 +70,8 @@ type decodePass struct {
 	scanner                *Scanner
 	decodeCtx, registryCtx context.Context
 	end                    func()
-	// registryOK is true if the registry has failed neither during this pass nor within registryBackoff before it.
+	// registryOK is true if the registry has not failed during this pass, and had not timed out within
+	// registryBackoff before the pass began.
 	registryOK bool
 }
 
@@ -160,7 +161,9 @@ func (s *decodePass) decodeRest(entries []Entry, c Clip) {
 			e.Value.Decoded = decodedOf(s.value(e.undecoded), c.Value)
 		}
 	}
-	s.registryOK = false // A timeout caused by such keys must not count as a registry outage.
+	// Numeric keys can cause many schema lookups, so a timeout while decoding keys must not count as a registry
+	// outage.
+	s.registryOK = false
 	for i := range entries {
 		if e := &entries[i]; e.undecoded.Key != nil {
 			e.Key.Decoded = decodedOf(s.key(e.undecoded), c.Key)

@@ -14,7 +14,7 @@ type Severity string
 // These are the severities, worst first.
 const (
 	Problem Severity = "problem" // Problem fails the health check: records are not where the operator expects them to be.
-	Warning Severity = "warning" // Warning means that nothing is lost, and the issue may resolve itself.
+	Warning Severity = "warning" // Warning means that the health check reports the issue but does not fail.
 	Passing Severity = "passing" // Passing means that the issue is recent or routine. The health check omits it.
 )
 
