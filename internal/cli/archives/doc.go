@@ -3,8 +3,8 @@
 //
 // # Invariants
 //
-//  1. A command that changes something shows its plan first. With JSON or YAML output it prints one document, the
-//     plan or the result.
+//  1. The commands restore, finish and claim show their plan before they change anything. With JSON or YAML output
+//     they print one document, the plan or the result.
 //  2. Names and texts read from an object store are sanitised before they reach a terminal.
 //  3. A command exits with status 0 only if it has done everything that was requested.
 package archives

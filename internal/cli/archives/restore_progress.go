@@ -116,8 +116,8 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 	p.Line("or delete.retention.ms if it is compacted.")
 	suggestCheck(p, f.plan)
 	switch {
-	// No advice on backups is needed after a partial restore, on the archive's owner, or in a restore drill (no
-	// archive.url).
+	// No advice on backups is needed after a restore without --all, on the cluster that owns the archive, or in a
+	// restore drill (no archive.url).
 	case !asked.Options.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "":
 	case asked.Choice.Store != "":
 		p.Line("This cluster makes no backups yet. `holdfast archive init` begins them.")

@@ -24,8 +24,9 @@ const (
 	logEvery  = 10 * time.Second
 )
 
-// run creates the topic, runs the benchmark and deletes the topic again. The first Ctrl-C stops the load, and the
-// second stops waiting for outstanding acknowledgements.
+// run creates the topic, unless --existing-topic names one, and runs the benchmark. It then deletes a topic that it
+// created, unless --keep is set. The first Ctrl-C stops the load, and the second stops waiting for outstanding
+// acknowledgements.
 func (a *app) run(ctx context.Context) (err error) {
 	running, done := a.Interruptible(ctx)
 	defer done()

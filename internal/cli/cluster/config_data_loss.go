@@ -26,7 +26,7 @@ const (
 )
 
 // allowDefaults asks for confirmation if a change of broker configs would permanently delete records, for example
-// by lowering the default retention.
+// by lowering the default retention. With --yes or without a terminal, it only prints a warning.
 func (a *app) allowDefaults(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool {
 		// An invalid value deletes nothing, because the brokers reject it.

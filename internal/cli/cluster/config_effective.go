@@ -24,8 +24,9 @@ type effectiveValue struct {
 	SetAs  string `json:"set_as,omitempty"` // SetAs is set if a synonym gave the value, such as "log.retention.hours=24".
 }
 
-// sourceAgreed is the source shown when brokers disagree on a default. The effective value is then the safest of
-// the brokers' values and the default stored in the metadata.
+// sourceAgreed is the source shown when the effective cluster-wide value differs from what this broker's own
+// configuration gives. The effective value is the safest of the brokers' values and the default stored in the
+// metadata.
 const sourceAgreed = "agreed"
 
 func sourceName(s kmsg.ConfigSource) string {

@@ -17,7 +17,8 @@ import (
 )
 
 // allowHistory asks for confirmation if the config changes shorten the archive's history enough to delete restore
-// points. It also warns if the history and the interval do not fit together.
+// points; with --yes or without a terminal, it only prints a warning. It also warns if the history and the interval
+// between restore points do not fit together.
 func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
 	history, setsHistory := newDuration(changes, config.ArchiveHistoryKey)
 	interval, setsInterval := newDuration(changes, config.ArchiveIntervalKey)

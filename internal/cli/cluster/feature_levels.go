@@ -95,9 +95,9 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	return nil, nil
 }
 
-// levelWarning returns the warnings of `cluster health` about an upgrade that is not finalised, and about config
-// files that differ until it is. It returns nil if there is no such upgrade or the feature levels cannot be
-// fetched.
+// levelWarning returns the warnings of `cluster health` about an upgrade that is not finalised, and about defaults
+// that differ between the brokers' config files. It returns nil if neither applies, or if the feature levels cannot
+// be fetched.
 func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
 	l, err := a.featureLevels(ctx, adm)
 	if err != nil {

@@ -221,8 +221,8 @@ func (o *operation) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse
 	return nil
 }
 
-// follow polls with `look` and shows the progress until the operation is complete. With --no-wait it returns at
-// once.
+// follow calls `poll` repeatedly and shows the progress until the operation is complete. With --no-wait it returns
+// at once.
 func (o *operation) follow(ctx context.Context, look func(context.Context) (connect.Progress, error)) error {
 	if o.detach {
 		o.Talk("begun on %s; `holdfast cluster moves` shows the progress", o.Target)

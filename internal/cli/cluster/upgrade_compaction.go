@@ -63,8 +63,8 @@ func (a *app) findPendingCompaction(ctx context.Context, adm *kadm.Client, l fea
 	return s
 }
 
-// text returns a warning that names all the topics, or only the largest if `short` is set. It returns "" if there
-// are none.
+// text returns a warning that names all the topics, or only the few largest if `short` is set. It returns "" if
+// there are no such topics and the lookup did not fail.
 func (s pendingCompaction) text(short bool) string {
 	var names []string
 	for _, t := range s.Topics {

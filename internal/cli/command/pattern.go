@@ -16,8 +16,9 @@ import (
 func IsPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
 // Matching expands the glob patterns in `names` against `all`, and returns the result in order and without
-// duplicates. A plain name is kept even if it is not in `all`, so that the broker reports the error. A pattern also
-// matches itself, since group ids may contain glob characters. `what` is "topic" or "group".
+// duplicates. A pattern without a match is an error, but a plain name is kept even if it is not in `all`, so that
+// the broker reports the error. A pattern also matches itself, since group ids may contain glob characters. `what`
+// is "topic", "group" or "user".
 func Matching(names, all []string, what string) (chosen []string, err error) {
 	isChosen := map[string]bool{}
 	for _, name := range names {

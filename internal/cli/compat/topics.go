@@ -184,7 +184,7 @@ func (c *topicsCall) delete(ctx context.Context) error {
 				return err
 			}
 			for _, t := range answer.Topics {
-				// An unknown topic counts as success, because an earlier attempt has deleted it.
+				// An unknown topic counts as success, because an earlier attempt may have deleted it.
 				if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 					err = cmp.Or(err, errorForCode(t.ErrorCode, t.ErrorMessage))
 				}

@@ -65,9 +65,9 @@ func IfUnfinished(err error, fix string) error {
 	return err
 }
 
-// Follow polls with `look`, at least once, until the operation is done or `limit` has passed, and prints the
-// progress. A failed poll is retried, as during an election, unless its error is a failure.Failure or a cluster
-// authorization failure.
+// Follow calls `poll`, at least once, until the operation is done or `limit` has passed, and prints the progress. A
+// failed poll is retried, as during an election, unless its error is a failure.Failure or a cluster authorization
+// failure.
 func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.Context) (Progress, error)) error {
 	if a.NoAnswerTimer != nil { // Stop the "no answer yet" warning, because Follow prints its own progress.
 		a.NoAnswerTimer.Stop()

@@ -163,8 +163,8 @@ func (a *App) chooseBootstrap(c ops.ClientConfig) (ask, silent []string) {
 	return []string{found}, brokers
 }
 
-// firstMatch calls `right` on all items concurrently and returns the first for which it returns true, or "" if
-// there is none.
+// firstMatch calls `matches` on all items concurrently, and returns the item whose call is the quickest to return
+// true. It returns "" if no item matches.
 func firstMatch(list []string, right func(string) bool) string {
 	answers := make(chan string, len(list))
 	for _, b := range list {

@@ -29,9 +29,9 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// managesAccess reports whether a command manages users, ACLs, quotas, security settings, mirror links or backups.
-// Anyone who can read the broker secret may run these on the broker's machine, even if there is no administrator
-// yet or all logins fail.
+// managesAccess reports whether a command manages users, ACLs, quotas, security settings, mirror links or backups;
+// the commands of showsCluster are excluded. Anyone who can read the broker secret may run these on the broker's
+// machine, even if there is no administrator yet or all logins fail.
 func managesAccess(cmd *cobra.Command) bool {
 	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "
 	if strings.HasPrefix(path, "mirror ") || strings.HasPrefix(path, "archive ") {
@@ -76,8 +76,9 @@ func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []
 	return adm
 }
 
-// connectFor connects for cmd. It authenticates with the broker secret if the command may use it and no SASL login
-// is configured.
+// connectFor connects to the cluster for cmd. If no SASL login is configured, commands that manage access or remove
+// connection limits try the broker secret first, and commands that show the cluster's state use the secret only if
+// a normal connection is denied access.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
 	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
 	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); !refused {
@@ -118,15 +119,15 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 	return operator, nil
 }
 
-// showsCluster reports whether a command shows the cluster's state or accepts the losses shown. These commands
-// first connect without the broker secret, and fall back to it only if access is denied.
+// showsCluster reports whether a command first connects without the broker secret, and falls back to the secret
+// only if access is denied. Most of these commands show the cluster's state or accept the losses shown.
 func showsCluster(cmd *cobra.Command) bool {
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
 	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept", "mirror status",
 		"archive status", "producer list", "producer describe", "producer accept":
 		return true
-	// With --force the command does not contact the source, and reads group offsets, which the broker secret does
-	// not permit.
+	// With --force the command does not contact the source. It reads group offsets, which the broker secret does
+	// not permit, so a normal connection is tried first.
 	case "mirror promote":
 		force, _ := cmd.Flags().GetBool("force")
 		return force

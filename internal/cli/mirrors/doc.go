@@ -3,8 +3,8 @@
 //
 // # Invariants
 //
-//  1. A command that changes something shows its plan first. With JSON or YAML output it prints one document, the
-//     plan or the result.
+//  1. A command that changes something, other than `mirror throttle`, shows its plan first. With JSON or YAML
+//     output it prints one document, the plan or the result.
 //  2. Names and texts from the source cluster are sanitised before they reach a terminal.
 //
 // # File map

@@ -45,7 +45,8 @@ func (c *consuming) checkOutput(ctx context.Context) error {
 }
 
 // planShare checks that the share group can be joined, and sets its start offsets in topics that it has not
-// consumed before.
+// consumed before. It sets none if the group has members, or if the group has its own share.auto.offset.reset and
+// -o was not given.
 func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from position.Point) error {
 	s, err := plan.OffsetStateOf(ctx, adm, c.o.shareGroup)
 	if err == nil {

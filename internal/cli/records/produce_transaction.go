@@ -148,7 +148,8 @@ func whyFenced(text string) string {
 	return strings.NewReplacer(kerr.ProducerFenced.Description, why, kerr.InvalidProducerEpoch.Description, why).Replace(text)
 }
 
-// finishTransaction commits the transaction if every input record was acknowledged, and aborts it otherwise.
+// finishTransaction commits the transaction if the whole input was read, every record was acknowledged and no
+// signal arrived. Otherwise it aborts the transaction.
 func (p *producing) finishTransaction(ctx context.Context, end ending, began time.Time) error {
 	p.stop()
 	defer func() { go p.cl.Close() }() // Close in the background, because Close waits for requests in flight.

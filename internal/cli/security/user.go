@@ -40,8 +40,8 @@ type userResult struct {
 	Cluster  string `json:"cluster,omitempty"`
 }
 
-// DefaultIterations is the default number of SCRAM iterations. It makes a password as hard to guess as Kafka's
-// tools do.
+// DefaultIterations is the default number of SCRAM iterations, twice the minimum that Kafka accepts. More
+// iterations make a password harder to guess.
 const DefaultIterations = 8192
 
 // userPassword holds the flags that give a user's password source, SCRAM mechanisms and iterations.

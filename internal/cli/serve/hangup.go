@@ -9,9 +9,9 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// hangups turns each SIGHUP into a request to reload certificates, until `stop` is called. Renewal hooks send
-// SIGHUP, and systemd would not restart a broker that it had killed. With endsWithTerminal, for dev in a terminal,
-// SIGHUP still ends the process.
+// hangups turns each SIGHUP into a request to reload certificates, until `stop` is called. Certificate renewal
+// hooks send SIGHUP, and systemd would not restart a broker that this signal had ended. If endsWithTerminal is set,
+// as for `holdfast dev` in a terminal, SIGHUP still ends the process.
 func hangups(logger *slog.Logger, endsWithTerminal bool) (reloads <-chan struct{}, stop func()) {
 	if endsWithTerminal {
 		return nil, func() {}

@@ -49,8 +49,9 @@ func largestReplicas(ctx context.Context, adm *kadm.Client, t topicAssignment) m
 	return sizes
 }
 
-// unfinished returns the partitions whose replicas are not yet the target, with every new replica in the ISR. An
-// empty list of reassignments is not enough, because a broker may not have learnt of the reassignment yet.
+// unfinished returns the partitions whose reassignment is not complete. It is complete when it is not listed any
+// more, the replicas equal the target, and every new replica is in the ISR. The list of reassignments alone is not
+// enough, because a broker may not have learnt of the reassignment yet.
 func (o topicMove) unfinished(before, now topicAssignment) []int32 {
 	return slices.DeleteFunc(slices.Clone(o.partitions), func(index int32) bool {
 		p := now.Partitions[index]

@@ -53,7 +53,7 @@ const seeksText = "New records get the offsets of the lost ones. From feature le
 	"consumers of each group in retention.groups, and run:"
 
 // seeksAfter returns `group seek` commands for the groups in retention.groups, so that they skip no records after
-// the partition is truncated to offset `cut`.
+// the partition is truncated to the offset truncateAt.
 func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, partition int32, cut int64) (lines []string) {
 	settings, err := plan.SettingsOf(ctx, adm, topic)
 	if err = display.CmpOr(err, settings[topic].Err); err != nil {
@@ -66,8 +66,8 @@ func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, pa
 	return lines
 }
 
-// seekTarget returns the offset to reset a group to after a truncation to `cut`, never beyond its committed offset.
-// If either offset is unknown it returns "start", so that the group rereads the partition.
+// seekTarget returns the offset to reset a group to after a truncation to truncateAt, never beyond the group's
+// committed offset. If either offset is unknown it returns "start", so that the group rereads the partition.
 func seekTarget(s plan.Commits, partition int32, cut int64) string {
 	if offset, known := s.Offsets[partition]; known && cut >= 0 {
 		return fmt.Sprint(min(offset, cut))

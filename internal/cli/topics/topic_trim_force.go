@@ -33,8 +33,8 @@ func unreadText(x plan.TrimImpact) string {
 }
 
 // allowUnreadTrim fails, before any partition is trimmed, if the brokers would refuse part of the trim because
-// groups in retention.groups have not read the records. If that is uncertain, it only warns and leaves the decision
-// to the brokers.
+// groups in retention.groups have not read the records. It only warns with --force or --dry-run, or if it is
+// uncertain whether the brokers would refuse.
 func (a *App) allowUnreadTrim(topic string, w plan.RetentionWait, x plan.TrimImpact, o topicTrim) error {
 	text := unreadText(x)
 	if text == "" {
