@@ -13,7 +13,8 @@ import (
 const (
 	// cachedBytesMax limits the total size of the cached values of all users.
 	cachedBytesMax = 32 << 20
-	// responseBytesMax limits the size of one broker response to a page. A fetch requests at most half this size.
+	// responseBytesMax limits the size of one broker response on Request.Conn. A fetch on that client requests at
+	// most half this size.
 	responseBytesMax = 32 << 20
 	// concurrentLoads limits the concurrent cache loads per value type, and concurrentPages the concurrent requests
 	// per HTTP route. The limits are separate for each type and route, because a hung broker can block some of them

@@ -9,8 +9,9 @@
 // # Invariants
 //
 //   - A GET request changes nothing in the cluster.
-//   - Data that was read for one user and IP address is never shown to another. Each such pair has a userState with
-//     its own clients and cache.
+//   - Data that was read for one user and IP address is not shown to another. Each such pair has a userState with
+//     its own clients and cache. The exception is the traffic history of package overview, which all users who may
+//     describe the cluster share.
 //   - The console only queries the cluster on behalf of an HTTP request, and closes a userState that is idle.
 //   - Every URL that a browser receives is below admin.console.path, although the pages do not know that prefix.
 //

@@ -63,7 +63,7 @@ func (r *Request) Viewer() string { return addressOf(r.Request).Addr().String() 
 // isRefresh reports whether a request is a background refresh sent by the script of an open page.
 func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
-// page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `answer`.
+// page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `handler`.
 func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
 	slots := make(semaphore, concurrentPages)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

@@ -26,7 +26,7 @@ type mirrorsPage struct {
 	Here   string // Here is the -b flag that points a suggested command at this cluster.
 }
 
-// Aimed returns the suggested fix `cure` with this cluster's bootstrap addresses added to its commands.
+// Aimed returns the suggested `fix` with this cluster's bootstrap addresses added to its commands.
 func (p mirrorsPage) Aimed(cure string) string { return mirrorstatus.WithTargetFlags(cure, p.Here) }
 
 // addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.

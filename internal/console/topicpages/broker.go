@@ -100,7 +100,7 @@ func (a hostedTopic) compare(b hostedTopic) int {
 const sizesTTL = 30 * time.Second
 
 // sizesOn returns the size in bytes of each topic on a broker, including topics that the user may not see. It
-// returns nil if the broker does not respond.
+// returns nil if the node is not a live broker or does not respond, and if the user may not describe the cluster.
 func sizesOn(r *console.Request, m member) map[string]int64 {
 	if m.Status == nil || m.OnlyController || m.Fenced {
 		return nil

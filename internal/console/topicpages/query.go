@@ -134,7 +134,7 @@ func (a brokerResults[T]) missing() (list []string) {
 	return list
 }
 
-// queryBrokers calls `ask` for each broker concurrently, with a shared timeout of brokerTimeout.
+// queryBrokers calls `query` for each broker concurrently, with a shared timeout of brokerTimeout.
 func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) brokerResults[T] {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()

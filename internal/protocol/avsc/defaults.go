@@ -14,8 +14,8 @@ type fit uint8
 const (
 	unchecked fit = iota
 	wrong
-	// Apache Avro parses such a default but fails when a record needs it. This is a string that is not a symbol of
-	// its enum.
+	// tolerated is a default that Apache Avro parses but fails on when a record needs it: a string that is not a
+	// symbol of its enum.
 	tolerated
 	usable
 )

@@ -144,7 +144,7 @@ func (t *Cluster) repair() {
 const recoverAttempts = 20
 
 // recover requests a forced election of the broker with the longest log. It retries in the background until the
-// election succeeds or is not needed.
+// election succeeds or is not needed, for at most recoverAttempts attempts.
 func (t *Cluster) recover(now *Snapshot) error {
 	if !now.IsStranded() || !t.recovering.CompareAndSwap(false, true) {
 		return errors.New("a forced recovery is only for a partition that gets no leader although all brokers are back")

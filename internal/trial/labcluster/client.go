@@ -33,7 +33,7 @@ type client struct {
 	net       vnet.Net
 	time      clock.Clock
 	conns     map[kafka.BrokerID]net.Conn
-	lastAsked kafka.BrokerID // lastAsked is the broker that next returned most recently.
+	lastAsked kafka.BrokerID // lastBroker is the broker ID that the method `next` returned most recently.
 	// leader is the partition leader in the highest leader epoch that the client has seen.
 	leader kafka.BrokerID
 	epoch  int32

@@ -96,7 +96,7 @@ func New(ctx context.Context, o Options) *Cluster {
 		read = (&member{reader: r, group: o.Group}).run
 	}
 	if o.TrackDrops {
-		w.software = "holdfast-lab" // Brokers track dropped records only for clients that send a software name.
+		w.software = "holdfast-lab" // Brokers track the retries of refused records only for clients that send a software name.
 		t.running.Go(func() { t.watchDrops(t.ctx) })
 	}
 	t.running.Go(func() { w.run(t.ctx) })

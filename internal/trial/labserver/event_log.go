@@ -13,7 +13,8 @@ import (
 const (
 	// entriesKept is the maximum number of entries in the event log.
 	entriesKept = 40
-	// settleTime is the time after which a leader change is not attributed to the last user action.
+	// settleTime is how long after the last user action a return to the preferred leader is explained as an
+	// automatic preferred leader election, and not as an effect of that action.
 	settleTime = 15 * time.Second
 )
 

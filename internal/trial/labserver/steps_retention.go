@@ -42,7 +42,8 @@ func leaveAndWrite(s *labSession) (string, error) {
 		lastOf(s.now.Reader.Records), s.now.Count.Acknowledged), err
 }
 
-// outwaitRetention ends when no broker has a record, or after the absence.
+// outwaitRetention advances simulated time until no broker has a record, or until the duration `absence` has
+// passed. It returns the elapsed time and the numbers of the records that the leader still has.
 func outwaitRetention(s *labSession) (took time.Duration, left []int, err error) {
 	began := s.now.At
 	err = s.await(fastPace, "the retention is over", func(p *labcluster.Snapshot) bool {

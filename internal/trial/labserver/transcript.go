@@ -76,7 +76,8 @@ func (t *Transcript) step(number int, label, said string, p *labcluster.Snapshot
 	t.printf("\n")
 }
 
-// brokerStatus returns the broker's role if it is running, and otherwise its process state, such as "killed".
+// brokerStatus returns the role of a running broker, or "demoted" for a demoted follower. For a broker that is not
+// running or has no role, it returns the process state, such as "killed".
 func brokerStatus(b labcluster.Broker, p labcluster.Partition) string {
 	if b.State == labcluster.Running && b.Role == labcluster.Follower && b.ID == p.Demoted {
 		return "demoted"

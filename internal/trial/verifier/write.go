@@ -32,8 +32,8 @@ type Load struct {
 const (
 	// syncEvery is how often buffered acknowledgements are written to the file and fsynced.
 	syncEvery = 100 * time.Millisecond
-	// Each partition has at most windowMax unacknowledged records, and all partitions together at most windowBytes
-	// of them.
+	// Each partition has at most windowMax unacknowledged records. The values of all unacknowledged records
+	// together take at most windowBytes bytes, but every partition may have at least one record.
 	windowMax   = 4096
 	windowBytes = 32 << 20
 	// batchBytesMin is the lowest batch size limit that franz-go accepts, and batchBytesMax is its default limit.
@@ -160,7 +160,8 @@ func (w *Verifier) begin(ctx context.Context) {
 	}
 }
 
-// Halted returns a channel that is closed when the run cannot continue writing. Stop returns the reason.
+// Halted returns a channel that is closed when the run cannot continue writing, or when Stop is called. Stop
+// returns the reason for a halt.
 func (w *Verifier) Halted() <-chan struct{} { return w.writer.sendCtx.Done() }
 
 // pace sends records to the partitions round-robin at the configured rate.
