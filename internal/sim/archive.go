@@ -203,8 +203,8 @@ func (x *archiveFeature) sweeper(e *coroutine) *archivestore.Sweep {
 	return &archivestore.Sweep{Archive: x.archiveFor(e), Of: image.Archive(), Confirmed: confirmed}
 }
 
-// sweep deletes the backup objects that predate the oldest retained restore point, for each partition that this
-// broker leads.
+// sweep deletes the backup objects that only expired restore points needed, for each partition that this broker
+// leads.
 func (x *archiveFeature) sweep(e *coroutine) {
 	w, n := x.w, e.n
 	s := x.sweeper(e)

@@ -50,8 +50,8 @@ func (c *checker) followsInSource(r *replica, earlier []span, b *sourceBatch, st
 	}
 }
 
-// ownsOffset checks that a client's batch is written to a mirror topic only after promotion, and at an offset after
-// all mirrored records.
+// checkOwnOffset checks that a client's batch is written to a mirror topic only after promotion, and at an offset
+// after all mirrored records.
 func (c *checker) ownsOffset(r *replica, x span) {
 	t := c.newest.TopicByID(r.id.TopicID)
 	if t != nil && (t.Mirror.IsCopying() || x.base < t.Mirror.FirstOwn(r.id.Partition)) {

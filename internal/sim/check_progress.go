@@ -19,8 +19,8 @@ const (
 	// quietMax is how long the cluster may report itself healthy while a request is overdue. It gives the client
 	// time to retry.
 	quietMax = produceGive + time.Second
-	// moveMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must be
-	// listed as stuck within unlistedMax.
+	// reassignMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must
+	// be listed as stuck within unlistedMax.
 	moveMax     = 25 * time.Second
 	unlistedMax = reassignment.IdleTimeout + waitMax
 )
@@ -48,7 +48,7 @@ func (x *progressCheck) hasQuorum() bool {
 }
 
 // serves reports whether the partition should be able to accept writes: a majority of voters works, and at least
-// min ISR replicas, one of them eligible as leader, pass isSound.
+// min ISR replicas, one of them eligible as leader, are on brokers for which isUsable returns true.
 func (x *progressCheck) serves(p meta.Partition, isSound func(*node) bool) bool {
 	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
 		// A replica that is still being added does not count. Its reassignment has a separate time limit.

@@ -28,8 +28,8 @@ type retentionCheck struct {
 	partitions map[kafka.TopicIDPartition]*partitionRetention
 }
 
-// partitionRetention is what the retention checker knows about one partition. Its book has one entry per committed
-// batch.
+// partitionRetention is what the retention checker knows about one partition. The field `writes` has one entry per
+// committed batch.
 type partitionRetention struct {
 	book  operator.WriteLog
 	trims []isr.Trim // trims lists the acknowledged DeleteRecords requests.
@@ -176,10 +176,10 @@ func (x *retentionCheck) checkLogStart(r *replica, s *shadow, h *history) {
 	}
 }
 
-// agesEarlier reports whether the batches up to index `last` may expire although some are too young, because none
-// of the young batches determines the age of its segment. Records that compaction has removed do not. Neither do
-// back-filled records that share a segment with current transactional records: as in Kafka, such a segment is as
-// old as its newest timestamp.
+// agesEarlier reports whether retention may delete the batches up to the index `last` although some of them are too
+// young. That is allowed if no young batch counts towards the age of its segment. Records that compaction has
+// removed do not count. Neither do back-filled records that share a segment with current transactional records: as
+// in Kafka, such a segment is as old as its newest timestamp.
 func (x *retentionCheck) agesEarlier(r *replica, last int) bool {
 	c, k := x.w.check, x.of(r.id)
 	h := c.historyOf(r.id)
@@ -206,8 +206,9 @@ func (x *retentionCheck) agesEarlier(r *replica, last int) bool {
 	return true
 }
 
-// olderThan returns the end offset of the records that may be in segments older than `age` milliseconds. If records
-// need not determine the age of their segment (see agesEarlier), it returns permit.Everything.
+// olderThan returns the end offset of the records that may be in segments older than `age` milliseconds. It returns
+// permit.Everything with compaction, and with back-filled records beside transactions, because a young record may
+// then be in an old segment (see agesEarlier).
 func (x *retentionCheck) olderThan(id kafka.TopicIDPartition, age int64) kafka.Offset {
 	if age == operator.Never {
 		return 0

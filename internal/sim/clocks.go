@@ -63,8 +63,8 @@ func (w *World) correctClocks() bool {
 	return true
 }
 
-// recordTime returns the timestamp for a record that is produced now. With the back-fill feature it is two months
-// in the past.
+// recordTime returns the timestamp for a record that an idempotent producer or a mirror's source writes now. With
+// the back-fill feature the timestamp is two months in the past.
 func (w *World) recordTime() kafka.Timestamp {
 	if w.plan.has(backFill) {
 		return stampOf(w.moment().Add(-2 * clockOffBy))

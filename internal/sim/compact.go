@@ -278,7 +278,9 @@ func (c *checker) checkRetryHeaders(r *replica) {
 	})
 	for _, x := range slices.Backward(c.historyOf(r.id).spans) {
 		if r.isInternal() || x.transactional || x.isCopy() {
-			continue // Such batches are never retried. In particular, no batch of an ended transaction is accepted again.
+			// Only idempotent producers' batches can be retried here. A batch of an ended transaction is never
+			// accepted again.
+			continue
 		}
 		if left[x.producer]++; left[x.producer] <= windowMax && !held[x.base] && x.base >= r.l.Start() {
 			c.w.find("%s has nothing left of %s, which its producer may send again", r, x)

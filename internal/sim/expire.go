@@ -87,9 +87,11 @@ func (n *node) median(from kafka.BrokerID, reading walltime.Reading) *walltime.M
 	return nil
 }
 
-// syncTime runs at startup, before logs are opened. It adopts another broker's time, which is used until a median
-// is available. It returns false if the local clock is behind and no other broker is running. A real broker would
-// wait for one session timeout, warn, and use its own clock, and records that it timestamps then may expire early.
+// syncTime runs at startup, before logs are opened. With the operator feature it adopts a running broker's time,
+// which is used until a median cluster time is available. It returns false if no other broker is running and the
+// local clock is behind, unless the clock is a month behind and the previous run has saved a time. A real broker
+// would wait for one session timeout, warn, and use its own clock, so the records that it timestamps then may
+// expire early.
 func (n *node) syncTime() bool {
 	for _, m := range n.w.nodes {
 		if m != n && m.running && n.w.plan.isOperated() {

@@ -11,7 +11,7 @@ import (
 // hangingDisk names the fault in which one, two or all disks complete no write for a while.
 const hangingDisk = "hanging disk"
 
-// diskHang is the state of a broker whose disk hangs. The production diskstall.Watch decides when the broker
+// diskHang is the state of a broker whose disk hangs. The production diskstall.Detector decides when the broker
 // notices the hang.
 type diskHang struct {
 	n     *node

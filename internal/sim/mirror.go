@@ -45,8 +45,8 @@ type mirrorFeature struct {
 	// waiting for the mirror to catch up.
 	cutover, forceAt time.Duration
 	skip             int64
-	// unstated holds the changes that remove the settings that the mirror topic has only because the source does
-	// not set them.
+	// unstated holds the config changes to apply after promotion. They delete the topic settings that the mirror
+	// received only because the source topic sets no value.
 	unstated []controller.ConfigChange
 }
 

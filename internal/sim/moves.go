@@ -28,7 +28,7 @@ type reassigner struct {
 
 func (n *node) beginReassigning() {
 	rate := int64(reassignRate)
-	if n.w.plan.hasTrials() { // These simulations run longer and have to copy megabytes within moveMax.
+	if n.w.plan.hasTrials() { // These simulations run longer and have to copy megabytes within reassignMax.
 		rate *= 5
 	}
 	n.pace = partition.NewReassignThrottle(n.w.clock, func() int64 { return rate })

@@ -28,7 +28,7 @@ type plan struct {
 	overtime        bool // overtime is true if playOvertime extends the fault injection.
 	// actions lists what the simulated operator may do. It is empty if there is no operator.
 	actions []string
-	// unlimitedBroker is the only broker whose file sets unlimited retention (see raise.go), or 0.
+	// unlimitedBroker is the only broker whose file sets unlimited retention (see raise_retention.go), or 0.
 	unlimitedBroker kafka.BrokerID
 	// trials lists the long-lasting faults to run. If it is empty, progress is not checked.
 	trials                  []string

@@ -44,7 +44,8 @@ type recovery struct {
 	stage         recoveryStage
 	survivorState survivorState
 	from          *node
-	// waitUntil is the time after which the loss stops waiting for the worst moment.
+	// waitUntil is the time after which the other brokers are destroyed without waiting any longer for
+	// isWorstMoment's conditions.
 	waitUntil time.Duration
 	nextOrder time.Duration
 }

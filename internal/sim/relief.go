@@ -38,8 +38,8 @@ func promotion(d *meta.Demotion) controller.Command {
 // ignoreReply discards the controller's reply to a command whose effect is observed in the metadata instead.
 func ignoreReply(controller.Reply, error) {}
 
-// slowBrokerHandler moves leadership and ISR membership away from slow brokers and brokers with full disks.
-// Simulations without the demotion feature have none, so their leaders stay on full disks.
+// slowBrokerHandler moves leadership and ISR membership away from slow brokers and brokers with full disks. It runs
+// only with the demotion or progress feature. In other simulations, leaders stay on full disks.
 type slowBrokerHandler struct {
 	n       *node
 	judge   slowbroker.Detector

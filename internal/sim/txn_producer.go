@@ -321,8 +321,9 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 		}})
 }
 
-// recover reinitialises the producer after the coordinator has aborted its transaction. Any other error fails the
-// simulation, because nothing in it should cause one.
+// recover reinitialises the producer after an error code that means that the coordinator has aborted the
+// transaction or fenced the producer. Any other error code fails the simulation, because no injected fault should
+// cause one.
 func (p *txnProducer) recover(code kafka.ErrorCode) {
 	if code == kafka.ErrTransactionAbortable && p.w.recovery.founding() > 0 {
 		p.start()

@@ -5,8 +5,8 @@
 // rules from package config, and derives the rest from what the manual promises, so that a bug in the broker is not
 // repeated here.
 //
-// draw.go generates settings, settings.go resolves them into retention limits, and book.go tracks which records of
-// a partition may have been deleted.
+// draw.go generates settings, settings.go resolves them into retention limits, and write_log.go tracks which
+// records of a partition may have been deleted.
 //
 // # Invariants
 //

@@ -1,4 +1,4 @@
-// Package sharesettings compares Holdfast's share groups with those of Apache Kafka 4.4, request by request.
+// Package shares compares Holdfast's share groups with those of Apache Kafka 4.4, request by request.
 //
 // A scene is a sequence of raw requests. Kafka's response to each step (error codes, acquired offsets, delivery
 // counts) is recorded in testdata/kafka.txt. TestSameAnswersAsKafka replays the scenes on an in-memory broker and

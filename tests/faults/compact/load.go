@@ -112,8 +112,8 @@ func (l *Load) write(cl *kgo.Client, h WriterProfile, rng *rand.Rand) {
 
 const endless = 1 << 60
 
-// LimitAhead makes the producers wait once they have sent `records` more records than Go has requested. Without
-// this limit, a slow machine would build longer logs and become slower still.
+// LimitAhead makes the producers wait once they have sent `records` more records than the method Load.Go has
+// requested. Without this limit, a slow machine would build longer logs and become slower still.
 func (l *Load) LimitAhead(records int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -43,8 +43,8 @@ type Campaign struct {
 	Actions    []Action // Actions are each run once in random order, and then reshuffled and repeated.
 	Rounds     int
 	Deadline   time.Time // Deadline stops the campaign between two rounds. Zero means no deadline.
-	// Patience is the time within which a healthy cluster must serve requests. Zero means one minute, or longer in
-	// a small run.
+	// Timeout is the time within which a healthy cluster must serve requests. Zero means one minute, or longer in a
+	// small run.
 	Patience time.Duration
 }
 

@@ -24,7 +24,7 @@ const (
 )
 
 // load writes to every partition, one record at a time. Each record's value is its index in the writer's model of
-// the partition (writer.book).
+// the partition (writer.writes).
 type load struct {
 	writers []*writer
 	cancel  context.CancelFunc

@@ -36,9 +36,10 @@ type Counts struct{ Unfinished, Accepted, DeadLetters, GivenUp, Expired int64 }
 
 // History holds everything that was produced, delivered and acknowledged in one test run.
 type History struct {
-	Jobs      map[RecordID]string // Jobs holds the values of the produced records, by their acknowledged partition and offset.
+	// Records holds the values of the produced records, by their acknowledged partition and offset.
+	Jobs      map[RecordID]string
 	Exchanges []*Exchange
-	// Letters holds the values of the dead letters, by the original partition and offset in their headers.
+	// DeadLetters holds the values of the dead letters, by the original partition and offset in their headers.
 	Letters map[RecordID]string
 	Counts  Counts
 }
@@ -48,8 +49,9 @@ type History struct {
 type Verdict struct {
 	Unaccounted, Again, Other []string
 
-	// These count records. A record is Unconfirmed if the response to its acceptance was lost, and Lettered if it
-	// is a dead letter.
+	// These count records. A record is Confirmed if a broker has confirmed its acceptance. Otherwise it is
+	// DeadLettered if it has a dead letter, or else Unconfirmed if its acceptance was sent but neither confirmed
+	// nor refused.
 	Confirmed, Unconfirmed, Lettered int64
 	Deliveries, ByDeposed            int64
 }

@@ -1,4 +1,4 @@
-// Package schemaapi provides third-party software for schema registry tests: Confluent's Python serializers (see
+// Package schemas provides third-party software for schema registry tests: Confluent's Python serializers (see
 // Write), the registry clients for Node.js and Flink, the Apicurio registry, and Apache Avro. Each is downloaded
 // once into the user's cache directory. Brokers starts a Holdfast cluster for these tests.
 //

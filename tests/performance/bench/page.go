@@ -251,8 +251,8 @@ func (r *report) entry(row row) *entry {
 	return e
 }
 
-// plain formats a number with thousands separators. Numbers of 10,000 and above are rounded to three significant
-// digits.
+// plain formats a number with thousands separators. Numbers from 100 to 9,999 are rounded to integers, and all
+// others to three significant digits.
 func plain(v float64) string {
 	if v < 100 {
 		return strconv.FormatFloat(v, 'g', 3, 64)
