@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// A broker that listens beyond its machine makes no secret that others would have to share.
+// A broker with a listener generates its own secret only in the container image, and only if no other brokers would
+// have to share the secret.
 func TestFindSecret_IsDrawnInTheImageForABrokerAlone(t *testing.T) {
 	for _, c := range []struct {
 		file      string

@@ -32,7 +32,7 @@ func TestMissingListeners(t *testing.T) {
 	}
 }
 
-// TestOpenListeners: a listener that other machines reach asks who comes, or its operator hears of it.
+// A listener that other machines can reach and that does not authenticate clients must produce a warning.
 func TestOpenListeners(t *testing.T) {
 	certified := &config.TLS{ClientAuth: config.ClientAuthRequired}
 	for _, x := range []struct {

@@ -9,10 +9,10 @@ func TestTrimmer_OnceAfterWork(t *testing.T) {
 		allocated, resident uint64
 		due                 bool
 	}{
-		{100 * mib, 100 * mib, false}, // it works
+		{100 * mib, 100 * mib, false}, // the broker is busy
 		{200 * mib, 120 * mib, false},
 		{200 * mib, 120 * mib, true},
-		{200 * mib, 60 * mib, false}, // it was given back
+		{200 * mib, 60 * mib, false}, // memory was returned to the OS
 		{201 * mib, 61 * mib, false},
 		{300 * mib, 120 * mib, false},
 		{300 * mib, 120 * mib, true},

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// topicInSync has a partition on the brokers 1 to 3 for each ISR, which its first member leads.
+// topicInSync returns a topic with one partition per given ISR, replicated on brokers 1 to 3. The first member of
+// each ISR is the leader.
 func topicInSync(isrs ...[]kafka.BrokerID) []*meta.Topic {
 	t := &meta.Topic{Name: "t"}
 	for i, isr := range isrs {

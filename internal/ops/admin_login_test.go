@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestDoorLogin_PasswordsStayPrivate: the password goes over TLS or stays on this machine,
-// unless the client sends it in the clear anyway.
+// The password may be sent only over TLS or to the local machine, unless the client already sends it in plaintext.
 func TestDoorLogin_PasswordsStayPrivate(t *testing.T) {
 	var user string
 	answer := http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) { user, _, _ = q.BasicAuth() })
@@ -24,7 +23,7 @@ func TestDoorLogin_PasswordsStayPrivate(t *testing.T) {
 		{AdminLogin{}, plain.URL, ""},
 		{AdminLogin{User: "ann"}, plain.URL, "ann"},
 		{AdminLogin{User: "ann", tls: trusting}, encrypted.URL, "ann"},
-		{AdminLogin{User: "ann", tls: &tls.Config{}}, encrypted.URL, ""}, // somebody else answers there
+		{AdminLogin{User: "ann", tls: &tls.Config{}}, encrypted.URL, ""}, // untrusted certificate
 	} {
 		user = ""
 		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.url, nil)

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onePerPage describes a partition of each of these topics on a page of its own.
+// onePerPage answers DescribeTopicPartitions with one partition per page. Each element is the topic name of one
+// page.
 type onePerPage []string
 
 func (topics onePerPage) Request(_ context.Context, q kmsg.Request) (kmsg.Response, error) {

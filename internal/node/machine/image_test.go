@@ -36,7 +36,7 @@ func TestWarnUnheard_OnlyWhereNobodyListens(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer proxy.Close()
-	// The port of an open connection is not listened on, and nobody else gets it meanwhile.
+	// The local port of an open connection has no listener, and no other process can take the port during the test.
 	conn, err := net.Dial("tcp", proxy.Addr().String())
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func TestRelaxTimers_ReachesEveryThread(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const threads = 16 // more than there are: some are new
+	const threads = 16 // more than exist already, so some threads are new
 	var locked, all sync.WaitGroup
 	locked.Add(threads)
 	for range threads {

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestVolumeMissing: a container without a volume is told apart from one whose volume is on
-// the disk of a host that is a container itself.
+// A container without a volume must be distinguished from a container whose volume is on the disk of a host that is
+// itself a container.
 func TestVolumeMissing(t *testing.T) {
 	for _, c := range []struct {
 		kind uint32
@@ -27,7 +27,8 @@ func TestVolumeMissing(t *testing.T) {
 	}
 }
 
-// The test is not the first process of a container, and the path does not say what it leads to.
+// A tmpfs must be detected even though the test is not a container's first process and the path is a symlink with
+// an unrelated name.
 func TestWithoutVolume_FindsMemoryBehindAnyName(t *testing.T) {
 	var shm unix.Statfs_t
 	if err := unix.Statfs("/dev/shm", &shm); err != nil || shm.Type != unix.TMPFS_MAGIC {

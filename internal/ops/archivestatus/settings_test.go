@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/ops/archivestatus"
 )
 
-// TestPace_NoSettingsReachTheLimitOfTheController plays three histories. A point stays for the history after the next one.
+// Simulates backups for three times the history period: the number of restore points must stay below the
+// controller's limit. A point is kept for one history period after the next point is stored.
 func TestPace_NoSettingsReachTheLimitOfTheController(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	for _, c := range []struct {

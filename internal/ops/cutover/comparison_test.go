@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// log is one side. It answers with so many records at once.
+// log is a fake partition on one side of the comparison. It returns at most atOnce records per request.
 type log struct {
 	start   kafka.Offset
 	records []mirror.Digest
@@ -42,7 +42,8 @@ func (l log) without(offsets ...kafka.Offset) log {
 	return l
 }
 
-// logOf has a record for each letter, which is its key. A capital is a tombstone.
+// logOf returns a log with one record per character, which is the record's key. An upper-case character is a
+// tombstone.
 func logOf(letters string) log {
 	l := log{atOnce: 2}
 	for i, letter := range letters {
@@ -54,7 +55,7 @@ func logOf(letters string) log {
 
 type logs struct {
 	here, there log
-	failsFrom   kafka.Offset // 0: it never does
+	failsFrom   kafka.Offset // requests from this offset on fail; 0 means never
 	passes      int
 }
 
@@ -131,7 +132,8 @@ func TestCompare_SaysThatItHasNotFinished(t *testing.T) {
 	}
 }
 
-// With room for few keys it takes several passes, and finds exactly the keys that two maps of all values differ in.
+// With memory for only a few keys, the comparison takes several passes. It must find the same number of differing
+// keys as a comparison of two complete maps.
 func TestCompare_InPasses(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 54))
@@ -165,7 +167,7 @@ func TestCompare_InPasses(t *testing.T) {
 	}
 }
 
-// newLeader knows of fewer committed offsets than the copy has.
+// newLeader is a newly elected leader whose high watermark (`knows`) is below the mirror's log end.
 type newLeader struct {
 	logs
 	knows kafka.Offset
@@ -197,7 +199,7 @@ func TestCompare_ALeaderThatKnowsLessProvesNothing(t *testing.T) {
 	}
 }
 
-// busySource writes a key again, and compacts, just after it has told its end.
+// busySource is a source that overwrites a key and compacts its log right after it has reported its end offset.
 type busySource struct {
 	logs
 	then log

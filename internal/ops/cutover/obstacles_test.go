@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
+// atRest returns an idle source with one partition that ends at offset 100 and a group committed at 40, and a
+// mirror that has caught up.
 func atRest() (promotionScope, sourceSnapshot) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
 	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.MirrorSettings(settings, false),
@@ -97,7 +98,8 @@ func TestObstacles(t *testing.T) {
 	}
 }
 
-// The sight is 10 seconds old, and the standby had ended 7 rounds then.
+// The snapshot of the source is 10 seconds old, and the standby had finished 7 sync rounds when it was taken.
+// Promotion needs a finished round that began after the snapshot.
 func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
 	for _, c := range []struct {
 		status mirrorcall.Status

@@ -135,7 +135,7 @@ func TestDecoder_AnOutageIsRememberedOnlyByItsPage(t *testing.T) {
 	fake, s := decodetest.NewRegistry(t), decodetest.Samples()
 	d := decoderOf(t, fake)
 	d.Page(decode.Limits{}).Value(t.Context(), decode.Record{Value: s[2].Value})
-	fake.Fake.Intercept(func(w http.ResponseWriter, q *http.Request) bool { // only references fail
+	fake.Fake.Intercept(func(w http.ResponseWriter, q *http.Request) bool { // only lookups of references fail
 		if strings.HasPrefix(q.URL.Path, "/subjects") {
 			w.WriteHeader(http.StatusBadGateway)
 			return true
@@ -224,7 +224,7 @@ func FuzzReader(f *testing.F) {
 			record.AddHeader(decode.ValueHeader, header)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		cancel() // only the schemas that are known
+		cancel() // so that only cached schemas are used
 		got := d.Page(decode.Limits{}).Value(ctx, record)
 		if json.Valid(got.JSON) != (got.Outcome == decode.Decoded) || (got.Cause != 0) != (got.Outcome == decode.Undecoded) {
 			t.Errorf("%+v", got)

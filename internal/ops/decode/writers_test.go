@@ -19,7 +19,7 @@ func TestReader_WhatSerializersWrite(t *testing.T) {
 	proto := func(text string) sr.Schema { return sr.Schema{Type: sr.TypeProtobuf, Schema: text} }
 	for name, c := range map[string]struct {
 		schema        sr.Schema
-		payload, want string // nothing is wanted of what must stay bytes
+		payload, want string // want is empty if the payload must stay undecoded
 	}{
 		"bytes have no length": {avro(`"bytes"`), "\x04ab", `"BGFi"`},
 		"bytes in a union":     {avro(`["null","bytes"]`), "\x02\x04ab", `"YWI="`},
@@ -59,12 +59,12 @@ func TestAsMessage_WithAndWithoutFraming(t *testing.T) {
 	const id = "\x00\x00\x00\x00\x03"
 	for value, want := range map[string]string{
 		id + "\x0a\x08John Doe":          `{"name":"John Doe"}`,
-		id + "\x0a\x04John":              `{"name":"John"}`, // these are five indexes, too
+		id + "\x0a\x04John":              `{"name":"John"}`, // also parses as five message indexes
 		id + "\x02\x08\x0a\x01A\x10\x01": `{"name":"A","2":1}`,
 		id + "\x01\x01\x0a\x01A":         `{"name":"A"}`,
 		id + "hi":                        "",
 		"\x0a\x01A\x10\x01":              `{"name":"A","2":1}`,
-		"hi":                             "", // field 13, and nothing that is known
+		"hi":                             "", // parses as field 13, with no known field
 	} {
 		if got := page.Value(t.Context(), decode.Record{Value: []byte(value)}); string(got.JSON) != want {
 			t.Errorf("%q: %s, %v; want %s", value, got.JSON, got.Err, want)

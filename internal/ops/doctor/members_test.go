@@ -11,8 +11,9 @@ import (
 func TestMembers_KnowWhoseDirectoryDoesNotLast(t *testing.T) {
 	for check, want := range map[healthcheck.Check]bool{
 		{Name: "file system", OK: true, Reason: "any words", Cause: healthcheck.TemporaryDirectory}: true,
-		{Name: "unsafe setting", OK: true, Reason: "/tmp/a is a temporary directory"}:               true, // an older broker
-		{Name: "unsafe setting", OK: true, Reason: "durability=page-cache"}:                         false,
+		// An older broker reports a temporary directory like this.
+		{Name: "unsafe setting", OK: true, Reason: "/tmp/a is a temporary directory"}: true,
+		{Name: "unsafe setting", OK: true, Reason: "durability=page-cache"}:           false,
 	} {
 		seen := &healthcheck.Cluster{Brokers: []healthcheck.Broker{{Checks: []healthcheck.Check{check}}}}
 		if got := members(seen, kadm.Metadata{})[0].Temporary; got != want {

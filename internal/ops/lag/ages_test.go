@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Whatever a broker sends, a probe that claims to have moved has: otherwise it would be asked for again and again.
+// For any fetch response, take must report progress only if the probe has advanced. Otherwise the same offset would
+// be fetched forever.
 func FuzzProbe_Take(f *testing.F) {
 	batch := kmsg.RecordBatch{Length: 49, Magic: 2}
 	f.Add(batch.AppendTo(nil))
@@ -30,7 +31,7 @@ func FuzzProbe_Take(f *testing.F) {
 	})
 }
 
-// packed is a batch of gzip with one record, whose value has so many bytes.
+// gzipBatch returns a gzip-compressed batch with one record whose value has `size` bytes.
 func packed(t *testing.T, size int) []byte {
 	r := kmsg.Record{Value: make([]byte, size)}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
@@ -46,7 +47,7 @@ func packed(t *testing.T, size int) []byte {
 	return whole
 }
 
-// alone fails a test that could unpack another batch at the same time.
+// lockCheckingDecompressor fails the test if a batch is decompressed without holding decompressMu.
 type alone struct {
 	kgo.Decompressor
 	t *testing.T
@@ -61,7 +62,7 @@ func (a alone) Decompress(batch []byte, codec kgo.CompressionCodecType) ([]byte,
 }
 
 func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
-	app, err := ops.ConsoleConn(nil, "127.0.0.1:1", "test", clock.Real{}) // it never connects
+	app, err := ops.ConsoleConn(nil, "127.0.0.1:1", "test", clock.Real{}) // the client never connects
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stamped is a batch with one record of that timestamp.
+// stamped returns a batch with one record that has the given timestamp.
 func stamped(timestamp int64) []byte {
 	var r kmsg.Record
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
@@ -39,7 +39,8 @@ func TestProbe_ARecordWithoutATimeHasNoAge(t *testing.T) {
 	}
 }
 
-// The batch at offset 1 is corrupt, and that at offset 3 is not in the answer.
+// The batch at offset 1 is corrupt, and the batch at offset 3 is missing from the fetch response. Each probe must
+// get the outcome for its own offset.
 func TestQueue_EachProbeGetsItsOwnRecord(t *testing.T) {
 	batches := [][]byte{stamped(1000), stamped(1001), stamped(1002)}
 	for offset, batch := range batches {

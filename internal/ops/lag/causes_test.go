@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// at is a partition that holds the offsets 10 to 99, and of which member m has committed some.
+// at returns the lag of a partition that holds offsets 10 to 99 and is assigned to member m, with the given
+// committed offset.
 func at(partition int32, committed int64, change ...func(*PartitionLag)) PartitionLag {
 	p := PartitionLag{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100,
 		Lag: max(0, 100-committed), StableLag: Unknown, BehindMs: 60_000, Member: "m"}
@@ -38,7 +39,7 @@ func TestGroup_Causes(t *testing.T) {
 		name, state string
 		positions   []PartitionLag
 		lag         int64
-		want        string // reason:records
+		want        string // a list of reason:records pairs
 	}{
 		{"at the end", "Stable", []PartitionLag{at(0, 100)}, 0, ""},
 		{"at the end without members", "Empty", []PartitionLag{at(0, 100, unowned)}, 0, ""},

@@ -14,7 +14,8 @@ func assignmentBytes(topics ...kmsg.ConsumerMemberAssignmentTopic) []byte {
 	return (&kmsg.ConsumerMemberAssignment{Topics: topics}).AppendTo(nil)
 }
 
-// What the client library can decode is read alike, and nothing else makes the readers panic.
+// Subscriptions and assignments that the client library can decode must be decoded identically, and no other input
+// may cause a panic.
 func FuzzDescribed(f *testing.F) {
 	f.Add(assignmentBytes(kmsg.ConsumerMemberAssignmentTopic{Topic: "a"}, kmsg.ConsumerMemberAssignmentTopic{Partitions: []int32{3, -1}}))
 	f.Add((&kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{"a", "", "bc"}}).AppendTo(nil))
@@ -41,7 +42,8 @@ func FuzzDescribed(f *testing.F) {
 	})
 }
 
-// Partitions that exist are always listed. One that is left out makes the lag unknown, unless it is known to be gone.
+// Partitions that exist are always listed. An unlisted partition makes the group's lag unknown, unless the
+// partition is known not to exist.
 func TestGroupOf_WhatIsUnlisted(t *testing.T) {
 	m := &logOffsets{topics: map[string]error{"t": nil, "hidden": kerr.TopicAuthorizationFailed},
 		ends: kadm.ListedOffsets{"t": {0: {Offset: 10}}}}

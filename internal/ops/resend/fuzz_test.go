@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// FuzzEntry: no entry that parses makes the ledger panic. The seeds are stored forms, which have to stay readable.
+// No entry that parses may make the resend ledger panic. The seeds are stored formats, which must stay readable.
 func FuzzEntry(f *testing.F) {
 	claim := []byte(`{"version":1,"claim":{"seen":0,"producer_id":7,"producer_epoch":0,"topic_id":"AAAAAAAAAAAAAAAAAAAAAA==","ends":[1],` +
 		`"partition":0,"parcels":[{"topic":"jobs","partition":0,"offsets":[0],"fingerprints":"AAAAAAAAAAAAAAAAAAAAAA=="}]}}`)
@@ -32,7 +32,7 @@ func FuzzEntry(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, first, second []byte) { covering(first, second) })
 }
 
-// FuzzLetter: letters of one origin have the same fingerprint only if their jobs are the same.
+// Two dead letters with the same origin may have the same fingerprint only if their keys and values are equal.
 func FuzzLetter(f *testing.F) {
 	f.Add([]byte("ab"), []byte("c"), []byte("a"), []byte("bc"), []byte("0"))
 	f.Fuzz(func(t *testing.T, key, value, otherKey, otherValue, partition []byte) {

@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// No request puts a group beyond the end: only a log that was cut does.
+// A share group whose start offset is beyond the log end would skip resent records. Only log truncation can cause
+// that state; no request does.
 func TestOutset_AStartIsHeldAgainstTheEnd(t *testing.T) {
 	o := groupStart{isFromEarliest: true, starts: kadm.ShareOffsets{"jobs": {0: {StartOffset: 5}}}}
 	for end, want := range map[int64]Reason{4: WouldSkip, 5: "", 6: ""} {

@@ -28,7 +28,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// office has a topic of jobs with two partitions, and a dead letter topic whose letters the test writes.
+// dlqFixture has a source topic with two partitions, and a dead letter topic to which the test writes directly.
 type office struct {
 	*consoletest.Cluster
 	t         *testing.T
@@ -87,7 +87,8 @@ func (o office) remove(topic string) {
 	o.writer.PurgeTopicsFromClient(topic)
 }
 
-// letter is about a rejected job of partition 0, two days ago. told changes that, in pairs of a header and its value.
+// deadLetter returns a dead letter for a record of partition 0 that was rejected two days ago. `told` overrides
+// headers, as name and value pairs.
 func (o office) letter(offset int, value string, told ...string) *kgo.Record {
 	r := &kgo.Record{Topic: o.dlq, Timestamp: time.Now().Add(-48 * time.Hour)}
 	if value != "" {
@@ -111,7 +112,7 @@ func (o office) post(letters ...*kgo.Record) {
 	o.must(o.writer.ProduceSync(o.t.Context(), letters...).FirstErr())
 }
 
-// postMany writes letters for both partitions of the jobs, and returns their values.
+// postMany writes n dead letters, alternating between the two source partitions, and returns their values.
 func (o office) postMany(n int) (values []string) {
 	var letters []*kgo.Record
 	for i := range n {
@@ -151,7 +152,7 @@ func summary(r resend.Report) string {
 	return text
 }
 
-// send wants the same of the plan and of its result.
+// send plans and runs a resend, and requires that both the plan and the result have the summary `want`.
 func (o office) send(f resend.Filter, want string) {
 	o.t.Helper()
 	p := o.prepare(dialPlainly, f)
@@ -161,7 +162,8 @@ func (o office) send(f resend.Filter, want string) {
 	}
 }
 
-// read returns all records of a topic, whether committed or not, as a share group gets them.
+// read returns all records of a topic, including those of uncommitted transactions, as a share group would see
+// them.
 func (o office) read(topic string) (all []*kgo.Record) {
 	o.t.Helper()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Addresses...), kgo.ConsumeTopics(topic))
@@ -238,7 +240,7 @@ func twinsGoOnce(o office) {
 	o.post(o.letter(0, "a"), o.letter(0, "a", "delivery.count", "5", "message", exhausted), o.letter(0, "a"), elsewhere)
 	o.send(resend.Filter{Cause: resend.Rejected}, "1 sent, 0 before, 2 twice, 1 unpicked")
 	o.send(resend.Filter{Cause: resend.Exhausted}, "0 sent, 1 before, 0 twice, 3 unpicked")
-	o.post(o.letter(0, "a")) // the group was reset, and the job has failed again
+	o.post(o.letter(0, "a")) // the group was reset, and the record failed again
 	o.send(all, "1 sent, 4 before, 0 twice, 0 unpicked")
 	o.wantJobs(o.jobs, "a", "a")
 }
@@ -285,7 +287,8 @@ func obstaclesStopNoOther(o office) {
 	o.send(all, "1 sent, 3 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 6 refused")
 }
 
-// Only the leader knows that a compacted topic refuses a job without a key.
+// A compacted topic rejects a record without a key, which only the leader can detect. The other records must still
+// be resent.
 func refusalsStopNoOther(o office) {
 	o.create("keyed", 1, "cleanup.policy", "compact")
 	for i, value := range []string{"a", "b", "c", "d", "e"} {
@@ -304,14 +307,15 @@ func refusalsStopNoOther(o office) {
 	o.wantJobs("keyed", "a", "b", "d", "e")
 }
 
-// tap is the network of a run. It calls onProduce before each such request leaves, and loses the answer if that returns false.
+// tap is the fake network of a resend run. It calls onProduce before each Produce request, and drops the response
+// if onProduce returns false.
 type tap struct {
 	onProduce func() (isAnswered bool)
 	isDead    atomic.Bool
-	isDeaf    atomic.Bool // it dies of the next answer
+	isDeaf    atomic.Bool // the next response is lost and kills the run
 }
 
-// errDead is one that nobody tries again.
+// errDead wraps a non-retriable error, so that the client gives up at once.
 var errDead = fmt.Errorf("the process is dead: %w", kerr.InvalidRequest)
 
 func (t *tap) dial(ctx context.Context, address string) (net.Conn, error) {
@@ -346,7 +350,8 @@ func (c tapped) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// dyingAt dies at the nth write, before it or behind it.
+// dyingAt returns a network that kills the run at the nth Produce request: after the broker has stored it if
+// isStored is true, and otherwise before it is sent.
 func dyingAt(n int32, isStored bool) *tap {
 	var writes atomic.Int32
 	t := &tap{}
@@ -360,7 +365,8 @@ func dyingAt(n int32, isStored bool) *tap {
 	return t
 }
 
-// A lot takes four writes here: its claim, two parcels, and the outcome.
+// Kills a run before and after each write; later runs must resend every record exactly once. Each batch of dead
+// letters takes four writes here: the claim, one write per source partition, and the outcome.
 func killedAtEveryWrite(first office) {
 	for step := range int32(12) {
 		o := newOffice(first.t, first.Cluster, fmt.Sprint("killed", step))
@@ -397,7 +403,8 @@ func operatorsAtOnce(o office) {
 	o.wantJobs(o.jobs, values...)
 }
 
-// One run stands still before each of its writes in turn, while another does all the work.
+// One run is paused before each of its writes in turn while a second run does all the work. No record may be resent
+// twice.
 func frozenRunWakesUp(first office) {
 	for step := range int32(3) {
 		o := newOffice(first.t, first.Cluster, fmt.Sprint("frozen", step))
@@ -440,7 +447,7 @@ func parcelOfExpiredLetters(o office) {
 func memoryHasABound(o office) {
 	order := resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{DeadLetters: 5, Unpacked: 1 << 20}}
 	o.postMany(6)
-	for range 2 { // letters that are to go, then letters that have gone
+	for range 2 { // first with unsent dead letters, then with resent ones
 		if _, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order); !errors.Is(err, resend.ErrTooMany) {
 			o.t.Fatal(err)
 		}
@@ -465,7 +472,7 @@ func foreignLedger(o office) {
 	}
 }
 
-// A claim that names another topic than its letters do is not carried out.
+// A claim in the ledger that names a different topic than its dead letters must not be carried out.
 func forgedClaim(o office) {
 	o.create("elsewhere", 1)
 	o.post(o.letter(0, "a"))
@@ -480,7 +487,7 @@ func forgedClaim(o office) {
 	o.wantJobs(o.jobs, "a")
 }
 
-// dropping fails every write that has a text.
+// writeDroppingConn fails every write that contains `text`.
 type dropping struct {
 	net.Conn
 	text string
@@ -547,7 +554,7 @@ func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 	topics, err := o.Admin.ListTopics(t.Context(), o.jobs)
 	o.must(err)
 	leader := slices.IndexFunc([]int32{topics[o.jobs].Partitions[0].Leader, topics[o.jobs].Partitions[1].Leader},
-		func(id int32) bool { return id != 1 }) // the first broker is the run's seed
+		func(id int32) bool { return id != 1 }) // broker 1 is the run's bootstrap broker
 	var writes atomic.Int32
 	network := &tap{onProduce: func() bool {
 		if writes.Add(1) == 5 {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/ops/restore"
 )
 
-// pages has five points, and answers with two. After so many calls, an older broker answers, which knows no pages.
+// pages is a fake broker with five restore points that returns two per call. After `newer` calls it behaves like an
+// older broker, which does not support paging.
 type pages struct{ newer int }
 
 func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Reply, _ error) {

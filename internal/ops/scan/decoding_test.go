@@ -37,7 +37,7 @@ func decodersOf(schemas *schemalookup.Client) Decoders {
 	return Decoders{r, r}
 }
 
-// pairs is a topic with one batch, of keys and values in turn.
+// pairs returns a topic with one batch. `fields` holds alternating keys and values.
 func pairs(t *testing.T, fields ...[]byte) *model {
 	m, b := newModel(1), record.NewBuilder(record.Options{})
 	for ; len(fields) > 0; fields = fields[2:] {
@@ -47,7 +47,7 @@ func pairs(t *testing.T, fields ...[]byte) *model {
 	return m
 }
 
-// hasty is a clock on which the timers of one length are due at once, and the others never.
+// instantClock fires timers of the duration `due` immediately, and never fires other timers.
 type hasty struct {
 	clock.Real
 	due time.Duration
@@ -60,7 +60,7 @@ func (h hasty) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return h.Real.AfterFunc(time.Hour, f)
 }
 
-// patient runs a round in which no time runs out, however busy the machine is.
+// runWithoutTimeout runs one scan round in which no timeout fires, however busy the machine is.
 func patient(t *testing.T, m *model, q Query) Page {
 	t.Helper()
 	page, err := NewScanner(hasty{}).Run(t.Context(), m, q)
@@ -77,11 +77,11 @@ func TestRun_MatchesTheBytesOrTheDecodedText(t *testing.T) {
 	fake := withStrings(t)
 	for _, c := range []struct {
 		filter Filter
-		want   string // the offsets, and behind a ? the one that was not searched
+		want   string // matching offsets; ? marks an unsearched offset
 	}{
 		{Filter{}, "0 1 2 3 4 5"},
 		{Filter{Value: ParseValue(`"id":9007199254740993`)}, "0 ?3"},
-		{Filter{Value: ParseValue("9007199254740992")}, "?3"}, // what a float would make of it
+		{Filter{Value: ParseValue("9007199254740992")}, "?3"}, // the id as rounded by a float64
 		{Filter{Value: ParseValue("678.905")}, "1 ?3"},
 		{Filter{Value: ParseValue("customer")}, "0 1 2 ?3"},
 		{Filter{Value: ParseValue("0x000000")}, "0 1 2 3"},
@@ -89,7 +89,8 @@ func TestRun_MatchesTheBytesOrTheDecodedText(t *testing.T) {
 		{Filter{Key: ParseText("a")}, "0"},
 		{Filter{Key: ParseText(`"a"`)}, "0"},
 		{Filter{Key: ParseText(fmt.Sprintf("0x%x", avroString("a")))}, "0"},
-		{Filter{Key: ParseText("b"), Value: ParseValue("customer")}, "1"}, // the key rules the undecoded value out
+		// The key does not match, so the undecodable value does not matter.
+		{Filter{Key: ParseText("b"), Value: ParseValue("customer")}, "1"},
 		{Filter{Key: ParseText("d"), Value: ParseValue("customer")}, "?3"},
 		{Filter{Header: ParseText("none"), Value: ParseValue("customer")}, ""},
 	} {
@@ -160,7 +161,7 @@ func TestRun_ARegistryThatFailsIsAskedOnce(t *testing.T) {
 	}
 }
 
-// stepped is hasty, and stands still until the test moves it.
+// manualClock is an instantClock whose time advances only when the test sets it.
 type stepped struct {
 	hasty
 	now time.Time

@@ -18,7 +18,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// written is a record as the model knows it.
+// written is a record in the model log.
 type written struct {
 	offset, time int64
 	key          string
@@ -27,21 +27,21 @@ type written struct {
 
 type abortedSpan struct{ producer, first, last int64 }
 
-// modelLog is a partition that answers as a leader does.
+// modelLog is a fake partition that answers requests as a leader would.
 type modelLog struct {
 	batches    [][]byte
 	records    []*written
 	start, end int64
-	open       map[int64][]*written // by producer
+	open       map[int64][]*written // records of open transactions, by producer id
 	aborted    []abortedSpan
 	down       error
 }
 
-// model is a topic.
+// model is a fake topic.
 type model struct {
 	logs    []*modelLog
 	fetches int
-	// most stands in for Fetch.Bytes where it is smaller, so that small logs take many fetches.
+	// most caps Fetch.Bytes, so that even small logs take many fetches.
 	most int
 }
 
@@ -60,7 +60,7 @@ func (m *model) all() (s Start) {
 	return s
 }
 
-// add appends a batch with one record of each key; producer 0 has no transaction.
+// add appends a batch with one record per key. Producer 0 means a non-transactional batch.
 func (l *modelLog) add(t testing.TB, o record.Options, producer, at int64, keys ...string) {
 	if producer != 0 {
 		o.Transactional, o.Producer = true, &record.Producer{ID: kafka.ProducerID(producer)}
@@ -162,7 +162,7 @@ func (m *model) Fetch(_ context.Context, f Fetch) (*kmsg.FetchResponseTopicParti
 	return got, nil
 }
 
-// randomModel has transactions that overlap, and offsets that compaction has left without a batch.
+// randomModel returns a topic with overlapping transactions and with offset gaps such as compaction leaves.
 func randomModel(t *testing.T, r *rand.Rand) *model {
 	m := newModel(1 + r.IntN(3))
 	m.most = 100 + r.IntN(1500)
@@ -186,7 +186,8 @@ func randomModel(t *testing.T, r *rand.Rand) *model {
 
 var wholeClip = Clip{Key: 100, Value: 100, Header: 100, Headers: 10}
 
-// toTheEnd runs rounds, and takes the cursor through its text between them.
+// toTheEnd runs scan rounds until the cursor is exhausted. Between rounds, the cursor is formatted and parsed
+// again.
 func toTheEnd(t *testing.T, m *model, q Query) (entries []Entry) {
 	t.Helper()
 	s := NewScanner(clock.Real{})

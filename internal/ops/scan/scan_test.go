@@ -128,7 +128,7 @@ func TestRun_ARoundEndsAmongBatchesThatUnpackToMuch(t *testing.T) {
 	b := record.NewBuilder(zstd)
 	b.Append(0, nil, make([]byte, stepWork))
 	m.logs[0].put(t, b)
-	for range 500 { // they fit into one answer, and hold 2 GB
+	for range 500 { // these batches fit in one fetch response, but decompress to 2 GB
 		m.logs[0].raw(bytes.Clone(m.logs[0].batches[0]), 1)
 	}
 	q := query(t, m)
@@ -280,7 +280,7 @@ func FuzzParseCursor(f *testing.F) {
 	})
 }
 
-// FuzzBatch seals whatever it gets as the records of a batch: a broker of an earlier version may have stored anything.
+// Scans arbitrary bytes as the records of a batch, because a broker of an earlier version may have stored anything.
 func FuzzBatch(f *testing.F) {
 	b := record.NewBuilder(record.Options{})
 	b.Append(5, []byte("k"), nil, record.KeyValue{Key: "h", Value: []byte("v")}, record.KeyValue{})

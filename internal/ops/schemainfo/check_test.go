@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// failing is a registry whose routes with these beginnings fail.
+// failing wraps a schema registry so that requests whose path starts with one of `routes` return err.
 func failing(r schemainfo.Registry, err error, routes ...string) schemainfo.Registry {
 	return schemainfo.Registry{Registry: func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		if slices.ContainsFunc(routes, func(route string) bool { return strings.HasPrefix(call.Target, route) }) {

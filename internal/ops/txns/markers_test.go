@@ -10,7 +10,7 @@ func TestCheckMarkers(t *testing.T) {
 	none, unread := &MarkerSearch{Offset: -1}, &MarkerSearch{Offset: -1, Error: "it has no leader"}
 	for name, c := range map[string]struct {
 		found   []*MarkerSearch
-		refusal string // of a commit
+		refusal string // why a commit is refused
 	}{
 		"open everywhere":     {[]*MarkerSearch{nil, nil}, ""},
 		"searched in vain":    {[]*MarkerSearch{nil, none}, ""},

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// randomNames are made of what shells and terminals act on. A command in one makes a file.
+// randomNames returns names built from characters that are special to shells and terminals. Any command embedded in
+// a name creates a file if it is run.
 func randomNames(n int) []string {
 	parts := []string{"'", `"`, `\`, `\\`, "$", "$'", "`", "$(>ran)", "`>ran`", ";>ran #", " ", "\t", "\n", "\r", "\x1b[2J", "\x7f", "\x9b",
 		"\xff", "\u009b", "\u202e", "\u2028", "é", "名", "*", "?", "[a]", "{a,b}", "~", "!", "!!", "#", "&", "|", "=", "-", "a", "7", "%s"}
@@ -25,8 +26,8 @@ func randomNames(n int) []string {
 	return names
 }
 
-// TestWord_ARealShellReadsTheName: bash reads every name. A shell without $'...' reads those that
-// are visible, and runs nothing of the others.
+// bash must read every quoted name back unchanged. A shell without $'...' must read back the printable names, and
+// must not execute any part of the others.
 func TestWord_ARealShellReadsTheName(t *testing.T) {
 	names := randomNames(3000)
 	var script strings.Builder

@@ -11,7 +11,7 @@ import (
 
 func TestTurn_OneAtATime(t *testing.T) {
 	const callers, each = 8, 20
-	for range 200 { // the first wait of a turn is the one that makes its channel
+	for range 200 { // Use many new locks, because a Turn creates its channel on the first wait.
 		var turn Turn
 		var group sync.WaitGroup
 		count := 0

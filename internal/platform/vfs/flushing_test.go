@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestOpenFlushing: a synchronous write survives a power cut, although the file below is not synchronous.
+// A synchronous write must survive a power loss, even though the underlying file is not opened for synchronous
+// writes.
 func TestOpenFlushing(t *testing.T) {
 	for seed := range uint64(20) {
 		disk := NewMem(seed)

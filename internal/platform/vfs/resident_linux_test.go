@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Both ways of asking see one missing page among many, and bring nothing in.
+// Both residency checks must detect one missing page among many, and must not load pages into the page cache.
 func TestResident_SeesWhatHasLeftThePageCache(t *testing.T) {
-	const part = 4 << 20 // the page cache drops only whole units
+	const part = 4 << 20 // the page cache evicts only whole units
 	f, err := OS{}.OpenFile(filepath.Join(t.TempDir(), "f"), Write|Create)
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +29,7 @@ func TestResident_SeesWhatHasLeftThePageCache(t *testing.T) {
 			t.Error("a page that was dropped counts as resident")
 		}
 	}
-	if _, err := f.WriteAt(make([]byte, part), 0); err != nil { // dirty pages stay, whatever else the machine does
+	if _, err := f.WriteAt(make([]byte, part), 0); err != nil { // dirty pages cannot be evicted
 		t.Fatal(err)
 	}
 	if !f.Resident(1, part-1) || !isResidentByMapping(fd, 0, pages) {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// TestMem_LosesLargePackets: small writes pass, a large one stalls its connection alone, and all arrives once the MTU is lifted.
+// With a packet size limit, small writes pass and a large write stalls its connection. All data must arrive once
+// the limit is lifted.
 func TestMem_LosesLargePackets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(err error) {

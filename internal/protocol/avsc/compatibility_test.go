@@ -16,7 +16,7 @@ import (
 
 func init() { sizetest.FixRapidSeed() }
 
-// verdict lists the kinds and paths of the findings.
+// verdict checks whether `reader` can read `writer`, and returns the kind and path of each incompatibility.
 func verdict(t interface{ Fatal(...any) }, reader, writer schema.Parsed) string {
 	var c schema.Comparison
 	reader.Reads(writer, &c)

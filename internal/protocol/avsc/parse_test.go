@@ -21,7 +21,7 @@ func source(text string, imports ...string) schema.Source {
 	return s
 }
 
-// parse also demands that the stored text is the same schema.
+// parse parses a schema, and also checks that its stored text parses to the same schema.
 func parse(t interface{ Fatalf(string, ...any) }, s schema.Source) schema.Parsed {
 	p, err := avsc.Parse(s)
 	if err != nil {
@@ -38,7 +38,7 @@ func record(name string, fields ...string) string {
 	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(fields, ","))
 }
 
-// field takes a type, which further attributes may follow.
+// field returns the JSON of a record field. `rest` is the type, optionally followed by further attributes.
 func field(name, rest string) string { return fmt.Sprintf(`{"name":%q,"type":%s}`, name, rest) }
 func holder(rest string) string      { return record("R", field("a", rest)) }
 func enum(rest string) string        { return `{"type":"enum","name":"E","symbols":` + rest + `}` }
@@ -61,7 +61,7 @@ func read(tb testing.TB, name string) string {
 	return strings.TrimSpace(string(b))
 }
 
-// No flag renews these files: another form would give every schema another id.
+// No flag regenerates these golden files, because a change to the canonical form would change every schema's id.
 func TestForm_IsFrozen(t *testing.T) {
 	for _, name := range []string{"order", "connect"} {
 		p := parse(t, source(read(t, name+".avsc")))
@@ -74,7 +74,7 @@ func TestForm_IsFrozen(t *testing.T) {
 	}
 }
 
-// meanings has one schema in each row, in several spellings.
+// Each row of meanings holds equivalent spellings of one schema.
 var meanings = [][]string{
 	{`"string"`, ` { "type" : "string" } // text`, `/*"*/"str\u0069ng"`, `{"type":"string","doc":"x"}`},
 	{`["string"]`}, {`["null","int"]`}, {`["int","null"]`}, {`[]`},
@@ -193,7 +193,8 @@ func TestParse_LargeInputTakesLittleWork(t *testing.T) {
 	}
 }
 
-// FuzzParse demands that a schema keeps its form when it is stored or imported, and that a strict one reads itself.
+// A schema must keep its canonical form when it is stored or imported, and a schema that passes strict parsing must
+// be compatible with itself.
 func FuzzParse(f *testing.F) {
 	f.Add(read(f, "order.avsc"), `"int"`)
 	f.Add(holder(`"E"`), enum(`["A"]`))

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Schemas in the shapes that generators write.
+// Schemas as common schema generators write them.
 const (
 	pydantic = `{"$defs":{"Color":{"enum":["red","blue"],"title":"Color","type":"string"},
 		"Cat":{"properties":{"kind":{"const":"cat","type":"string"},"lives":{"type":"integer"}},"required":["kind"],"type":"object"},
@@ -30,7 +30,8 @@ const (
 		"additionalProperties":false,"type":"object","required":["id"]}}}`
 )
 
-// change has a part of the findings of each direction, or nothing if that is compatible.
+// change is a schema edit. `backward` and `forward` are substrings of the expected findings, or empty if that
+// direction is compatible.
 type change struct{ before, after, backward, forward string }
 
 func edit(text, from, to, backward, forward string) change {
@@ -78,7 +79,8 @@ var changes = []change{
 	{`{"patternProperties":{"(?=a)":{}},"additionalProperties":false}`, `{"properties":{"a":{"type":"null"}}}`, typeMismatch, objectClosed},
 }
 
-// The reader's first branch proves c from an assumption about b, which then fails. The second must not use that proof.
+// The reader's first branch proves c compatible by assuming that b is, and that assumption then fails. The second
+// branch must not reuse the proof.
 func TestProofFallsWithItsAssumption(t *testing.T) {
 	const defs = `"$defs":{"a":{"items":{"$ref":"#/$defs/b"}},"b":{"allOf":[{"$ref":"#/$defs/c"}],"maximum":%d},
 		"c":{"items":{"$ref":"#/$defs/a"}}}}`

@@ -36,7 +36,7 @@ func compare(reader, writer schema.Parsed, isLenient bool) *schema.Comparison {
 	return c
 }
 
-// Ids are made of forms, so no flag rewrites the file.
+// Schema ids are derived from canonical forms, so no flag regenerates the golden file.
 func TestFormsAreFrozen(t *testing.T) {
 	golden, err := os.ReadFile("testdata/forms.golden")
 	if err != nil {
@@ -112,7 +112,7 @@ func TestNoFileIsRead(t *testing.T) {
 	}
 }
 
-// repeat joins n copies, with the copy's number for @ and the next one for +.
+// repeat joins n copies of `text` with commas. In copy i, @ is replaced by i and + by i+1.
 func repeat(n int, text string) string {
 	all := make([]string, n)
 	for i := range all {
@@ -121,7 +121,7 @@ func repeat(n int, text string) string {
 	return strings.Join(all, ",")
 }
 
-// Each text is compared with itself, with a wider type for TYPE in the reader.
+// Each large schema is compared with itself, with TYPE replaced by a wider type in the reader than in the writer.
 func TestLargeSchemasAreBounded(t *testing.T) {
 	sizetest.SkipSweep(t)
 	chain := func(n int, link string) string {

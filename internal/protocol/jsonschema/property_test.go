@@ -19,7 +19,8 @@ func init() { sizetest.FixRapidSeed() }
 
 type object = map[string]any
 
-// generator draws from few names and numbers, so that schemas and values often meet. It draws evenly, which rapid does not.
+// generator draws from a small set of names and numbers, so that random values often match random schemas. Unlike
+// rapid, it draws uniformly.
 type generator struct {
 	*rand.Rand
 	is2020     bool
@@ -57,7 +58,8 @@ func (g *generator) value(depth int) any {
 	return pick[any](g, nil, true, false, -1, 0, 1, 2, 3, -0.5, 0.5, 1.5, "", "a", "b", "ab", "abc", []any{}, object{})
 }
 
-// schema has a $ref only below a property or an item, so there is no circle.
+// schema returns a random schema. A $ref appears only below a property or an item, so that resolving references
+// cannot loop.
 func (g *generator) schema(depth int, mayRefer bool) any {
 	switch n := g.IntN(8); {
 	case n == 0:
@@ -129,7 +131,7 @@ func (g *generator) mutate(o object) {
 		g.addKeyword(o, 1, false)
 	case n == 2:
 		delete(o, pick(g, keys...))
-	default: // another value for a keyword
+	default: // change the value of a keyword
 		key, other := pick(g, keys...), object{}
 		for other[key] == nil {
 			clear(other)
@@ -207,7 +209,7 @@ func TestCompatibleReaderAcceptsWhatWriterAllows(t *testing.T) {
 				for _, old := range versions {
 					a, b := old.Parsed.(*parsed).root, next.Parsed.(*parsed).root
 					if newChecker(&schema.Comparison{}).isAlike(&a.fingerprint, &b.fingerprint) && g.IntN(10) > 0 {
-						continue // such pairs are easy, and would be most of the compatible ones
+						continue // Skip most pairs of alike schemas, which are trivial and would dominate the compatible pairs.
 					}
 					check(t, g, next, old)
 					check(t, g, old, next)

@@ -18,10 +18,10 @@ import (
 
 func init() { sizetest.FixRapidSeed() }
 
-// sketch is a schema with a message M, which imports a message N and an enum E.
+// sketch describes a protobuf schema with a message M that imports a message N and an enum E.
 type sketch struct {
 	syntax, values string
-	fields         [6]struct{ shape, kind string } // three of M, and three of N
+	fields         [6]struct{ shape, kind string } // three fields of M, then three of N
 }
 
 var (
@@ -154,7 +154,7 @@ func integerOf(v protoreflect.Value) (n int64, ok bool) {
 	return 0, false
 }
 
-// valuesOf is what a program sees in a field. A map has at most one entry here.
+// valuesOf returns the values that an application would see in a field. In these tests a map has at most one entry.
 func valuesOf(m protoreflect.Message, field protoreflect.FieldDescriptor) (values []protoreflect.Value) {
 	switch {
 	case field.IsList():
@@ -192,9 +192,9 @@ func hasValue(to protoreflect.FieldDescriptor, read, written protoreflect.Value)
 	case to.Message() != nil:
 		return hasAllValues(read.Message(), written.Message())
 	case to.Enum() != nil && to.Enum().IsClosed() && to.Enum().Values().ByNumber(read.Enum()) == nil:
-		return false // Go keeps such a number, but Java, C++ and Python do not
+		return false // Go keeps an unknown number of a closed enum, but Java, C++ and Python do not.
 	case isInteger && to.Kind() == protoreflect.Sint32Kind:
-		low := uint32(n<<1 ^ n>>63) // it is the zigzag encoding that is cut
+		low := uint32(n<<1 ^ n>>63) // truncation applies to the zigzag encoding
 		return read.Int() == int64(int32(low>>1)^-int32(low&1))
 	case isInteger:
 		return read.Equal(cast(n, to.Kind()))
@@ -204,7 +204,8 @@ func hasValue(to protoreflect.FieldDescriptor, read, written protoreflect.Value)
 	return read.Equal(written)
 }
 
-// The reader parses the writer's record, required fields included, and has each value of every field whose number both have.
+// A reader that is judged compatible must parse the writer's record, including required fields, and must see every
+// value of each field number that both schemas have.
 func TestReads_ACompatibleReaderReadsWhatTheWriterAllows(t *testing.T) {
 	compatible, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

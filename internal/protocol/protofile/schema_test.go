@@ -21,8 +21,8 @@ import (
 
 const proto2, proto3 = `syntax = "proto2"; `, `syntax = "proto3"; `
 
-// Each sample has three files in testdata: the text, the descriptor in protoc's Python output, and the form. Nothing writes a
-// form anew, because ids are made of it.
+// Each sample has three files in testdata: the text, the descriptor from protoc's Python output, and the canonical
+// form. Forms are never regenerated, because schema ids are derived from them.
 var samples = []string{"order", "legacy", "edition"}
 
 type failer interface {
@@ -248,7 +248,7 @@ func TestParse_AChainOfImportsBeyondWhatIsIndexed(t *testing.T) {
 	}
 }
 
-// FuzzParse takes its input as a text and as a descriptor.
+// The input is parsed both as .proto text and as a serialized descriptor.
 func FuzzParse(f *testing.F) {
 	for _, name := range samples {
 		raw, err := base64.StdEncoding.DecodeString(testdata(f, name+".base64"))

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// FuzzCursor: it reads what Iterate reads and refuses what Iterate refuses, and a batch of some of
-// those records holds exactly them.
+// Cursor must accept and reject the same batches as Iterate. A batch built from a subset of the records must hold
+// exactly that subset.
 func FuzzCursor(f *testing.F) {
 	for codec := range record.Codec(5) {
 		b := record.NewBuilder(record.Options{BaseOffset: 7, Compression: record.Compression{Codec: codec}})

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/schemaformats"
 )
 
-// mixed has a reference to a later id, a circle, an invalid schema, one that needs it, and a version without a schema.
+// mixed is a bundle with a reference to a later id, a reference cycle, an invalid schema, a schema that references
+// the invalid one, and a version without a schema.
 const mixed = `{"schemas":[
  {"id":1,"schema":"\"M\"","references":[{"name":"M","subject":"s","version":2}]},
  {"id":2,"schema":"{\"type\":\"fixed\",\"name\":\"M\",\"size\":1}"},

@@ -1,5 +1,4 @@
 package wire
 
-// PrivateAPIs returns the table of the APIs that brokers speak among themselves,
-// by ascending key. They are never advertised.
+// PrivateAPIs returns the inter-broker APIs in ascending key order. These APIs are never advertised to clients.
 func PrivateAPIs() []API { return append([]API(nil), private[:]...) }

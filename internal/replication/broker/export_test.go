@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Pass is a pass of retention over partitions that name groups, without the pauses that leave the processors to others.
+// Pass runs one retention pass for partitions with `retention.groups`, without the usual pauses that yield the CPU.
 func (b *Broker) Pass(ctx context.Context, now kafka.Timestamp) error {
 	var due []expiring
 	all := b.Partitions()

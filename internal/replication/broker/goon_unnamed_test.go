@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Health sends an operator here for every corrupt segment, also where only the segment's checksum shows it, and no batch's.
+// The health report points the operator to GoOn for every corrupt segment. GoOn must therefore also report
+// corruption that only the segment's checksum reveals, while every batch CRC is valid.
 func TestGoOn_TellsOfCorruptionWithoutOffsets(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := settled(r)

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// coordinators are brokers 2 and 3, whose groups have all committed 0. Requests and responses go through their bytes.
+// coordinators fakes the group coordinators on brokers 2 and 3, where every group has committed offset 0. Requests
+// and responses are encoded and decoded as on the wire.
 type coordinators struct{ asked [4]atomic.Int64 }
 
 func (c *coordinators) send(_ context.Context, to kafka.BrokerID, _ peer.Purpose, request, response wire.Message) error {
@@ -35,7 +36,8 @@ func (c *coordinators) send(_ context.Context, to kafka.BrokerID, _ peer.Purpose
 	return response.Decode(answer.Append(nil, 0), 0)
 }
 
-// waitingRig leads so many partitions, each with a record that is kept only for two groups.
+// waitingRig returns a broker that leads `partitions` partitions. Each has an expired record that is retained only
+// because two groups have not consumed it.
 func waitingRig(t testing.TB, partitions int) (*rig, *coordinators) {
 	r, c := closedRig(t), &coordinators{}
 	r.readers = &groupquery.Querier{Self: self, Send: c.send, Clock: r.ground.Clock, Log: slog.New(slog.DiscardHandler)}
@@ -57,7 +59,7 @@ func waitingRig(t testing.TB, partitions int) (*rig, *coordinators) {
 	for i := range kafka.PartitionIndex(partitions) {
 		r.produce(kafka.TopicIDPartition{TopicID: made.ID, Partition: i}, 10)
 	}
-	// segments roll as checkpoints close files
+	// Wait until every segment has rolled, which happens when a checkpoint closes its file.
 	for len(r.GroupRetentionReport().Waits) == 0 || r.GroupRetentionReport().Waits[0].Partitions < partitions {
 		<-time.After(50 * time.Millisecond)
 		r.pass()

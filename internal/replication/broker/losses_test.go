@@ -27,7 +27,7 @@ func (r *rig) wantLosses(want ...string) {
 	}
 }
 
-// shortened leaves the only copy with 2 of 9 acknowledged records, and the broker stopped.
+// shortened stops the broker and leaves a partition's only replica with 2 of its 9 acknowledged records.
 func shortened(r *rig) kafka.TopicIDPartition {
 	id := r.create("t", "1", 1)
 	r.produce(id, 100)
@@ -38,7 +38,8 @@ func shortened(r *rig) kafka.TopicIDPartition {
 	return id
 }
 
-// TestLosses_TheOnlyCopyIsShort: it goes on, and the ledger says so once.
+// A partition whose only replica has lost records must come back online, and the loss ledger must record the loss
+// exactly once.
 func TestLosses_TheOnlyCopyIsShort(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := shortened(r)
@@ -108,7 +109,8 @@ func TestLosses_TheOnlyCopyWasInThePageCache(t *testing.T) {
 	})
 }
 
-// TestLosses_NothingIsGivenUpBeforeTheLedgerHasIt, of a log that is open and of one that does not open.
+// Records may be dropped only after the loss ledger has recorded the loss. This holds for an open log and for a log
+// that fails to open.
 func TestLosses_NothingIsGivenUpBeforeTheLedgerHasIt(t *testing.T) {
 	for want, lose := range map[string]func(r *rig) error{
 		"records-given-up t-0 offsets 1 to 1": func(r *rig) error { return r.ground.Disk.FlipBit(r.file(0), 500<<10) },

@@ -10,9 +10,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// TestMend_SoonAfterAnotherReplicaIsWhole: no replica has had a good copy for long, when an
-// operator gives the records up on the leader. The others have the gap within seconds, and
-// health says nothing of them any more.
+// No replica has had intact data for a long time, and then an operator records the loss on the leader. The other
+// replicas must copy the resulting gap within seconds and stop reporting corruption.
 func TestMend_SoonAfterAnotherReplicaIsWhole(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := settled(r)

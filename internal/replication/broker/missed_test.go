@@ -14,8 +14,9 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// missing is a topic that broker 2 leads, with a replica here that can be elected and has just learned
-// that it lacks committed records. The controller decides on its report, and answers, when the test says so.
+// missing creates a topic led by broker 2. The local replica is still electable and has just learned that it lacks
+// committed records. Calling `decides` lets the controller process the replica's report, and calling `answers`
+// delivers the reply.
 func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 	r.t.Helper()
 	id = r.create("t", "1", 1, 2)
@@ -28,7 +29,7 @@ func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 	await := func() {
 		select {
 		case <-step:
-		case <-time.After(time.Minute): // the test has failed, and the broker has to stop
+		case <-time.After(time.Minute): // the test has failed; let the broker stop
 		}
 	}
 	r.controller.set(func(_ controller.Command, decide func() (controller.Reply, error)) (controller.Reply, error) {
@@ -48,7 +49,8 @@ func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 	return id, next, next
 }
 
-// An election that came before the report does not count, in whatever order the broker hears of the two.
+// A replica that was elected before it reported its loss must not lead, whether the broker sees the election or the
+// reply to the report first.
 func TestMissed_ElectedBeforeTheReport(t *testing.T) {
 	for _, answerFirst := range []bool{false, true} {
 		inBubble(t, func(r *rig) {
@@ -77,7 +79,8 @@ func TestMissed_ElectedBeforeTheReport(t *testing.T) {
 	}
 }
 
-// An election that came after the report counts, also if the broker hears of it before it has the answer.
+// A replica that was elected after it reported its loss must lead, even if the broker sees the election before the
+// reply to the report.
 func TestMissed_ElectedAfterTheReport(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id, decides, answers := missing(r)
@@ -93,7 +96,8 @@ func TestMissed_ElectedAfterTheReport(t *testing.T) {
 	})
 }
 
-// The answer about a log that did not open says nothing of a loss that was found in it since.
+// The controller's reply to a report about a log that failed to open must not clear a loss that was found in that
+// log later.
 func TestTold_OnlyOfWhatWasReported(t *testing.T) {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}
 	damages := broker.DamagedReplicas{}

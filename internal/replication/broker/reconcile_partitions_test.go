@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestMoved_CostsWhatChanged: the broker allocates no more for a change of one partition where its
-// topic has many others. What it looks at, it makes a table of.
+// Applying a change to one partition must not allocate more if the topic has many other partitions. Allocation
+// measures the work, because the broker builds a table of all partitions that it examines.
 func TestMoved_CostsWhatChanged(t *testing.T) {
 	cost := func(partitions int) (bytes uint64) {
 		inBubble(t, func(r *rig) {
@@ -25,7 +25,7 @@ func TestMoved_CostsWhatChanged(t *testing.T) {
 			var tell func()
 			r.controller.subscribe(func(delta meta.Delta, image *meta.Image) { tell = func() { r.Changed(delta, image) } })
 			broker := r.Broker
-			r.Broker = nil // nobody waits until it is applied
+			r.Broker = nil // so that alterISR does not wait for the broker
 			r.alterISR(id, 2, 3)
 			r.Broker = broker
 			synctest.Wait()
@@ -43,7 +43,7 @@ func TestMoved_CostsWhatChanged(t *testing.T) {
 		return bytes
 	}
 	few, many := cost(10), cost(2000)
-	// The runtime and other goroutines only add to what is counted: the broker's share is the least of a few runs.
+	// The runtime and other goroutines can only add allocations, so take the minimum of a few runs.
 	for try := 0; many > few+8<<10 && try < 4; try++ {
 		many = min(many, cost(2000))
 	}

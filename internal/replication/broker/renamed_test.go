@@ -36,7 +36,7 @@ func (r *rig) wantDirs(want ...string) {
 	}
 }
 
-// wantNamed demands that clients find a partition under a name, or none for the zero id.
+// wantNamed checks that the topic name resolves to the partition `want`, or to no partition if `want` is zero.
 func (r *rig) wantNamed(name string, want kafka.TopicIDPartition) {
 	r.t.Helper()
 	var got kafka.TopicIDPartition
@@ -48,7 +48,8 @@ func (r *rig) wantNamed(name string, want kafka.TopicIDPartition) {
 	}
 }
 
-// A deleted topic goes on following, keeps its directory beside that of its successor, and only a purge takes it.
+// The replica of a deleted topic keeps following its leader, and keeps its directory beside that of a new topic
+// with the same name. Only a purge removes the directory.
 func TestRenamed_KeepsItsDirectory(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		old := r.create("t", "1", 2, 1)
@@ -85,7 +86,8 @@ func TestRenamed_KeepsItsDirectory(t *testing.T) {
 	})
 }
 
-// A replica that is moved away takes its own directory along, and not the one that has its topic's name.
+// A replica that is reassigned away must remove its own directory, not the directory of a deleted topic with the
+// same name.
 func TestRenamed_MovedAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := closedRig(t)
@@ -103,7 +105,8 @@ func TestRenamed_MovedAway(t *testing.T) {
 	})
 }
 
-// While the broker is busy, two topics change places under one name. Clients find neither until it has caught up.
+// While the broker is slow to apply metadata, a name passes from one topic to another. Clients must find neither
+// topic until the broker has caught up.
 func TestRenamed_WhileTheBrokerIsBehind(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		first := r.create("t", "1", 1)
@@ -135,7 +138,7 @@ func TestRenamed_WhileTheBrokerIsBehind(t *testing.T) {
 	})
 }
 
-// A request that has found the partition before the deletion appends nothing after it.
+// A produce request that looked up the partition before the topic was deleted must not append after the deletion.
 func TestRenamed_TakesNoRecords(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := r.create("t", "1", 1)
@@ -146,7 +149,8 @@ func TestRenamed_TakesNoRecords(t *testing.T) {
 	})
 }
 
-// A broker that has not heard of a deletion removes nothing by the topic's retention, which is paused by then.
+// Deleting a topic pauses its retention. A broker that has not yet seen the deletion must not get confirmation to
+// delete segments by retention.
 func TestRenamed_NothingIsConfirmedBeforeItIsHeard(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id, settings := r.create("t", "1", 1), r.controller.Image().Offset()

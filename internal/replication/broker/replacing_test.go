@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestReplacing_WaitsForTheOperator: no segment is replaced while the program before could take
-// over again, which could not open the log.
+// No segment may be replaced before the feature level is raised, because the previous broker version could not open
+// such a log after a downgrade.
 func TestReplacing_WaitsForTheOperator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := closedRigAt(t, meta.LevelSecurity)
@@ -26,14 +26,14 @@ func TestReplacing_WaitsForTheOperator(t *testing.T) {
 			t.Errorf("before: %v", err)
 		}
 		r.finalize()
-		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrChanged) { // there is no such segment
+		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrChanged) { // the segment does not exist
 			t.Errorf("afterwards: %v", err)
 		}
 	})
 }
 
-// TestMend_WhereReplicasWereCleanedApart: the other replica has no batch any more where the wrong
-// bytes are. The segment is made anew of what it has.
+// The other replica has already compacted away the batch that is corrupt locally. The repair must rebuild the
+// segment from that replica's batches.
 func TestMend_WhereReplicasWereCleanedApart(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := settled(r)

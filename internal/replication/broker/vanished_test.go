@@ -13,17 +13,17 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestVanished: somebody deletes all files of a partition's segments while the broker runs. What
-// is open is put back from there, the rest is named, and comes from another replica.
+// All segment files of a partition are deleted while the broker runs. Open files must be restored from their
+// descriptors. The other files must be reported as corrupt and repaired from another replica.
 func TestVanished(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := settled(r)
 		p := r.partition(id)
-		r.produce(id, 100<<10) // into the segment that is open
+		r.produce(id, 100<<10) // goes to the active segment
 		synctest.Wait()
 		r.catchUp(id, 2)
 		was, active := content(t, p), p.Log().Writes()
-		<-time.After(10 * time.Minute) // idle files are closed
+		<-time.After(10 * time.Minute) // long enough for idle files to be closed
 		r.catchUp(id, 2)
 		files, err := r.ground.Disk.ReadDir("/data/t-0")
 		if err != nil {
@@ -74,7 +74,7 @@ func TestVanished(t *testing.T) {
 	})
 }
 
-// endOf is the offset behind the last batch.
+// endOf returns the offset after the last batch.
 func endOf(batches [][]byte) kafka.Offset {
 	h, _ := record.ParseHeader(batches[len(batches)-1])
 	return h.End()

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// ackedAlone writes with acks=1, and reports whether that is acknowledged before any follower has it.
+// ackedAlone produces with acks=1, and reports whether the write is acknowledged before any follower has fetched
+// it.
 func (r *rig) ackedAlone(id kafka.TopicIDPartition) bool {
 	r.t.Helper()
 	b := record.NewBuilder(record.Options{})
@@ -54,7 +55,8 @@ func TestYield_IsAPromiseForOneEpoch(t *testing.T) {
 	})
 }
 
-// A leader that loses large packets can be asked about a leadership that it has not heard of.
+// A broker whose network drops large packets may be asked to yield a leadership that it has not yet seen in the
+// metadata. The promise must hold once the leadership arrives.
 func TestYield_CountsForWhatComesLater(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		first := r.create("a", "2", 1, 2, 3)
@@ -70,7 +72,8 @@ func TestYield_CountsForWhatComesLater(t *testing.T) {
 	})
 }
 
-// TestBrokenLinks_ALeaderLeavesOutWhomItDoesNotNeed, without waiting for it to lag.
+// When a peer link is broken, the leader removes the unreachable follower from the ISR without waiting for it to
+// lag, unless the follower is needed.
 func TestBrokenLinks_ALeaderLeavesOutWhomItDoesNotNeed(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		three, two, both := r.create("a", "2", 1, 2, 3), r.create("b", "1", 1, 2), r.create("c", "3", 1, 2, 3)

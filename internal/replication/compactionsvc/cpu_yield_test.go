@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/platform/env"
 )
 
-// TestTurns_PauseOnlyBesideWrites: a round takes twice its time while records are written, and no longer otherwise.
+// A compaction round pauses, and takes twice as long, only while records are being appended.
 func TestTurns_PauseOnlyBesideWrites(t *testing.T) {
 	for writes, want := range []time.Duration{20 * time.Millisecond, 40 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {

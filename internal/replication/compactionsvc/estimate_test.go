@@ -9,14 +9,14 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestEstimate: it is exact where there is time to read everything, and near where there is not.
+// The estimate must be exact if there is time to read the whole log, and close if there is not.
 func TestEstimate(t *testing.T) {
 	const records = 40_000
 	for _, keys := range []int{50, 8_000, 1 << 30} {
 		r, dice, seen := newReplica(t, 1), rand.New(rand.NewPCG(1, 2)), map[int]bool{}
 		r.log.SetConfig(log.DefaultConfig())
 		for range records / 50 {
-			batch := make([]record.Record, 50) // the first five have no key
+			batch := make([]record.Record, 50) // the first five records have no key
 			for i := 5; i < len(batch); i++ {
 				key := dice.IntN(keys)
 				batch[i].Key, seen[key] = fmt.Append(nil, key), true
@@ -36,7 +36,8 @@ func TestEstimate(t *testing.T) {
 	}
 }
 
-// TestEstimate_LoadedTwice: ranges of a log do not stand for the rest if they hold the same keys.
+// The same keys are written twice. The estimate must stay close even though sampled ranges that share keys are not
+// representative of the rest of the log.
 func TestEstimate_LoadedTwice(t *testing.T) {
 	const keys = 12_800
 	r := newReplica(t, 1)

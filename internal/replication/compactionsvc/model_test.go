@@ -18,14 +18,16 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// played is what the rounds of some plays have done.
+// played accumulates statistics of the compaction rounds in several calls of play.
 type played struct {
 	removed, reaped int64
-	refused         int // by their receipt
-	passes, ahead   int // rounds with several passes; those that have relied on records beyond their end
+	refused         int // rounds rejected by their receipt check
+	// `passes` counts rounds with several passes. `ahead` counts rounds that relied on records beyond the range
+	// they cleaned.
+	passes, ahead int
 }
 
-// play writes and cleans a log at random, and returns the first thing that is wrong with it.
+// play writes and compacts a log at random, and returns the first violation that it finds.
 func play(t *testing.T, seed uint64, faults compactionsvc.Faults, sum *played) error {
 	dice, r := rand.New(rand.NewPCG(seed, 3)), newReplica(t, seed)
 	r.job.Faults = faults
@@ -33,7 +35,8 @@ func play(t *testing.T, seed uint64, faults compactionsvc.Faults, sum *played) e
 		before := r.log.End()
 		r.scribble(dice, 25)
 		r.uncommitted, r.lacking = kafka.Offset(dice.Int64N(int64(r.log.End()-before))), kafka.Offset(dice.IntN(2)*dice.IntN(100))
-		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(1+dice.IntN(20))) // of 12 keys, mostly few fit
+		// Usually only a few of the 12 keys fit in memory.
+		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(1+dice.IntN(20)))
 		r.now += kafka.Timestamp(dice.IntN(1500))
 		round, err := r.clean()
 		if _, refused := errors.AsType[*compaction.MismatchError](err); refused && faults.Collide {
@@ -66,7 +69,8 @@ func (p *played) add(round *compactionsvc.Round, after compaction.Ledger) {
 	}
 }
 
-// ledgerIsTrue: below Cleaned no two records share a key, and a log that is cut at Used has lost no value.
+// ledgerIsTrue checks the compaction ledger: no two records below Cleaned share a key, and truncating the log at
+// SupersedeEnd would lose no key's value.
 func (r *replica) ledgerIsTrue() error {
 	_, records := r.read()
 	ledger, seen := r.log.Ledger(), map[string]bool{}
@@ -87,8 +91,8 @@ func (r *replica) ledgerIsTrue() error {
 	return nil
 }
 
-// TestModel: whatever is written and however often it is cleaned, readers of committed records end with
-// the same values, what stays is unchanged, and retries, epochs and times get the same answers.
+// For random writes and any number of compactions, read_committed consumers must end with the same values, and
+// retained records must be unchanged. Producer retries and lookups by epoch or timestamp must get the same answers.
 func TestModel(t *testing.T) {
 	sizetest.SkipSweep(t)
 	var sum played
@@ -102,7 +106,7 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// TestModel_Mutants: without one of the rules it is not so.
+// The model test must fail whenever one of the compaction rules is disabled.
 func TestModel_Mutants(t *testing.T) {
 	for name, m := range map[string]struct {
 		compactionsvc.Faults
@@ -131,7 +135,7 @@ func TestModel_Mutants(t *testing.T) {
 	}
 }
 
-// TestModel_ReceiptRefuses: a round that takes different keys for one loses nothing.
+// When key hashes collide, the receipt check must reject the round, so that no record is lost.
 func TestModel_ReceiptRefuses(t *testing.T) {
 	var sum played
 	for seed := range uint64(8) {
@@ -144,15 +148,15 @@ func TestModel_ReceiptRefuses(t *testing.T) {
 	}
 }
 
-// TestCrashAtEveryWrite: the power fails, or the process is killed, at each change of the disk during
-// two rounds, of which the second removes tombstones. The log is whole, knows what is gone, and is
-// cleaned in the end.
+// Injects a power loss or a process kill at each disk operation of two compaction rounds, of which the second
+// removes tombstones. Afterwards the log must be intact, its ledger must cover the removed tombstones, and
+// compaction must complete.
 func TestCrashAtEveryWrite(t *testing.T) {
 	for k, crashed := 0, true; crashed; k++ {
 		for _, after := range []func(*vfs.Mem) *vfs.Mem{(*vfs.Mem).Kill, func(m *vfs.Mem) *vfs.Mem { return m.Crash(uint64(k)) }} {
 			r := newReplica(t, 1)
-			r.topic.SegmentBytes = 300                         // several pieces
-			r.job.Settings.KeyMemory = 8 * compaction.KeyBytes // two passes
+			r.topic.SegmentBytes = 300                         // forces several output segments
+			r.job.Settings.KeyMemory = 8 * compaction.KeyBytes // forces two passes
 			r.put("a=1", "b=1", "c=1", "d=1", "e=1", "f=1", "g=1", "h=1", "a=2", "i=1", "j=1", "k=1", "l=1", "m=1", "n=1", "b", "c=2",
 				"d", "o=1")
 			must(t, errors.Join(r.log.Roll(), r.log.Sync()))
@@ -183,8 +187,8 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestTransactions_LeaveNothingBehind: a producer whose epoch rises with every marker commits one key again and again, as a
-// stream processor does with its offsets. Only the last transaction stays.
+// A producer whose epoch is bumped by every marker writes the same key in many transactions, as a stream processor
+// does with its offsets. Only the last transaction may remain after compaction.
 func TestTransactions_LeaveNothingBehind(t *testing.T) {
 	r := newReplica(t, 1)
 	for i := range 30 {

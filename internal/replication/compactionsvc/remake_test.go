@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// twins are two replicas with a value in one segment and its tombstone in the next.
+// replicaPair returns two identical replicas, with a value in one segment and its tombstone in the next.
 func twins(t *testing.T) (r, donor *replica) {
 	r, donor = newReplica(t, 1), newReplica(t, 2)
 	for _, x := range []*replica{r, donor} {
@@ -27,7 +27,7 @@ func twins(t *testing.T) (r, donor *replica) {
 	return r, donor
 }
 
-// remake damages the first segment, and copies the donor's records for it.
+// remake corrupts the first segment and starts to rebuild it from the records of the replica `donor`.
 func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 	entries, err := r.disk.ReadDir(dir)
 	must(r.t, err)
@@ -48,7 +48,8 @@ func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 	return rewrite, err
 }
 
-// TestRemake_AfterReaping: the tombstone that this replica has removed comes back with the value.
+// This replica has already removed a value and its tombstone. A rebuild that brings the value back must also bring
+// back the tombstone.
 func TestRemake_AfterReaping(t *testing.T) {
 	r, donor := twins(t)
 	r.settle()
@@ -61,7 +62,8 @@ func TestRemake_AfterReaping(t *testing.T) {
 	r.want(donor.text()...)
 }
 
-// TestRemake_WhileARoundReaps: the copy has the value, and is not used once the tombstone is gone.
+// A rebuilt segment that contains a value must be discarded if a concurrent compaction round has removed the
+// value's tombstone.
 func TestRemake_WhileARoundReaps(t *testing.T) {
 	r, donor := twins(t)
 	r.settle()
@@ -79,8 +81,8 @@ func TestRemake_WhileARoundReaps(t *testing.T) {
 	}
 }
 
-// TestRemake_InTheMiddleOfACopy: the leader's records that are still to come lack tombstones, so no
-// other replica's values may get in.
+// While the replica is still copying records from a leader that has removed tombstones, no rebuild may bring in
+// values from another replica.
 func TestRemake_InTheMiddleOfACopy(t *testing.T) {
 	r, donor := twins(t)
 	must(t, r.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(100, 100) }))

@@ -34,7 +34,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// replica is a log on a disk in memory, with marks that a test sets. It implements compactionsvc.Replica.
+// replica implements compactionsvc.Replica with a log on an in-memory disk. Tests set its high watermark and the
+// progress of the other replicas.
 type replica struct {
 	t     testing.TB
 	disk  *vfs.Mem
@@ -42,27 +43,28 @@ type replica struct {
 	topic config.Topic
 	job   compactionsvc.Job
 	now   kafka.Timestamp
-	// uncommitted and lacking are how far the high watermark is behind the end, and the slowest replica behind that.
+	// `uncommitted` is how far the high watermark is below the log end. `lacking` is how far the slowest replica is
+	// below the high watermark.
 	uncommitted, lacking kafka.Offset
 	unreadable           error
 	story
 }
 
-// story is everything that was ever written to a log.
+// writeHistory records everything that was ever written to a log.
 type story struct {
 	written  map[kafka.Offset]stored
 	headers  []record.Header
 	aborted  map[kafka.Offset]bool
-	open     map[kafka.ProducerID][]kafka.Offset // the records of open transactions
+	open     map[kafka.ProducerID][]kafka.Offset // offsets of records in open transactions
 	sequence map[kafka.ProducerID]kafka.Sequence
 	epochs   map[kafka.ProducerID]kafka.ProducerEpoch
 	epoch    kafka.LeaderEpoch
 }
 
-// rising is the producer whose epoch every marker raises, as in transaction version 2.
+// epochBumpingProducer is the producer whose epoch is bumped by every marker, as in transaction version 2.
 const rising kafka.ProducerID = 3
 
-// stored is a record, and the header of its batch.
+// stored is a record together with the header of its batch.
 type stored struct {
 	record.Record
 	batch record.Header
@@ -97,7 +99,7 @@ func (r *replica) options() log.Options {
 		MayReplace: func() bool { return true }}
 }
 
-// reopen opens the log on what a crash has left.
+// reopen opens the log again on `disk`, which is the disk's state after a crash.
 func (r *replica) reopen(disk *vfs.Mem) log.Report {
 	r.t.Helper()
 	r.disk = disk
@@ -115,7 +117,7 @@ func (r *replica) ReportUnreadable(err error)            { r.unreadable = err }
 
 func (r *replica) Cleanable(time.Duration) (partition.Cleanable, error) {
 	high := max(r.log.End()-r.uncommitted, 0)
-	for _, h := range r.headers { // a high watermark is at the end of a batch
+	for _, h := range r.headers { // The high watermark must be on a batch boundary.
 		if h.BaseOffset < high && high < h.End() {
 			high = h.BaseOffset
 		}
@@ -123,7 +125,7 @@ func (r *replica) Cleanable(time.Duration) (partition.Cleanable, error) {
 	return partition.Cleanable{HighWatermark: high, LastStable: high, Everywhere: max(high-r.lacking, 0), Behind: kafka.NoBroker}, nil
 }
 
-// append writes a batch.
+// append writes one batch to the log and adds it to the write history.
 func (r *replica) append(o record.Options, records ...record.Record) {
 	o.BaseOffset, o.LeaderEpoch = r.log.End(), r.epoch
 	b := record.NewBuilder(o)
@@ -145,7 +147,7 @@ func (r *replica) append(o record.Options, records ...record.Record) {
 	}))
 }
 
-// put writes one record for each KEY=VALUE or KEY, which deletes it, each in a batch of its own.
+// put writes one single-record batch per argument. "KEY=VALUE" is a record, and "KEY" is a tombstone.
 func (r *replica) put(pairs ...string) {
 	for _, pair := range pairs {
 		key, value, _ := bytes.Cut([]byte(pair), []byte("="))
@@ -153,7 +155,7 @@ func (r *replica) put(pairs ...string) {
 	}
 }
 
-// end writes the marker of a producer's transaction.
+// end writes the commit or abort marker of a producer's transaction.
 func (r *replica) end(id kafka.ProducerID, commit bool) {
 	for _, offset := range r.open[id] {
 		r.aborted[offset] = !commit
@@ -167,7 +169,7 @@ func (r *replica) end(id kafka.ProducerID, commit bool) {
 	r.append(record.Options{Control: true, Transactional: true, Producer: p}, record.Record{Key: m.Key(), Value: m.Value()})
 }
 
-// scribble writes batches of every kind at random: plain, idempotent and in transactions.
+// writeRandom writes a random mix of plain, idempotent and transactional batches.
 func (r *replica) scribble(dice *rand.Rand, batches int) {
 	for range batches {
 		r.now += kafka.Timestamp(dice.IntN(20))
@@ -187,7 +189,7 @@ func (r *replica) scribble(dice *rand.Rand, batches int) {
 				x.Key = fmt.Append(nil, dice.IntN(12))
 			}
 			if dice.IntN(4) > 0 {
-				x.Value = fmt.Append([]byte{}, dice.Uint32())[:dice.IntN(2)*2] // an empty one deletes nothing
+				x.Value = fmt.Append([]byte{}, dice.Uint32())[:dice.IntN(2)*2] // an empty value is not a tombstone
 				x.Headers = []record.KeyValue{{Key: "at", Value: fmt.Append(nil, r.log.End(), i)}}[:dice.IntN(2)]
 			}
 		}
@@ -201,7 +203,7 @@ func (r *replica) scribble(dice *rand.Rand, batches int) {
 	}
 }
 
-// clean plays one round, if one is due.
+// clean runs one compaction round, if one is due.
 func (r *replica) clean() (*compactionsvc.Round, error) {
 	round, err := compactionsvc.Begin(r, r.job)
 	for done := round == nil; !done && err == nil; {
@@ -210,7 +212,7 @@ func (r *replica) clean() (*compactionsvc.Round, error) {
 	return round, err
 }
 
-// settle closes the segment, and cleans until no round is due.
+// settle rolls the active segment and compacts until no round is due.
 func (r *replica) settle() {
 	r.t.Helper()
 	must(r.t, r.log.Roll())
@@ -225,7 +227,7 @@ func (r *replica) settle() {
 	}
 }
 
-// read returns what the log holds.
+// read returns all batch headers and records in the log.
 func (r *replica) read() (headers []record.Header, records []stored) {
 	for at := r.log.Start(); at < r.log.End(); {
 		rng, err := r.log.Read(at, r.log.End(), 0, true)
@@ -246,7 +248,7 @@ func (r *replica) read() (headers []record.Header, records []stored) {
 	return headers, records
 }
 
-// text is the records as put takes them.
+// text returns the log's records in the format that put accepts.
 func (r *replica) text() (pairs []string) {
 	_, records := r.read()
 	for _, x := range records {
@@ -266,8 +268,8 @@ func (r *replica) want(pairs ...string) {
 	}
 }
 
-// table is what a reader of committed records ends with. It learns from the records alone which are
-// aborted, as a broker does.
+// table returns the offset of each key's final value as a read_committed consumer would see it. Like a broker, it
+// determines aborted transactions from the markers alone.
 func table(records []stored) map[string]kafka.Offset {
 	out, pending, latest := map[string]kafka.Offset{}, map[kafka.ProducerID][]stored{}, map[string]stored{}
 	take := func(x stored) {
@@ -298,7 +300,7 @@ func table(records []stored) map[string]kafka.Offset {
 	return out
 }
 
-// verify compares the log with its story.
+// verify checks the compacted log against the history of all writes.
 func (r *replica) verify() error {
 	headers, records := r.read()
 	marks, _ := r.Cleanable(0)
@@ -333,7 +335,8 @@ func (r *replica) verify() error {
 	return errors.Join(r.retries(headers), r.check(), r.committed(headers))
 }
 
-// committed: the last stable offset is at the oldest open transaction, and the log calls just the aborted batches aborted.
+// committed checks that the LSO is at the oldest open transaction, and that the log reports exactly the aborted
+// batches as aborted.
 func (r *replica) committed(headers []record.Header) error {
 	want := r.log.End()
 	for _, offsets := range r.open {
@@ -359,7 +362,8 @@ func (r *replica) committed(headers []record.Header) error {
 	return nil
 }
 
-// retries: a table of producers that is made anew of the log answers every retry as the true one does.
+// retries checks that producer state rebuilt from the compacted log recognises every duplicate batch that the
+// original state recognises.
 func (r *replica) retries(headers []record.Header) error {
 	was, is := producer.New(), producer.New()
 	for _, h := range r.headers {
@@ -380,7 +384,7 @@ func (r *replica) retries(headers []record.Header) error {
 	return nil
 }
 
-// check is `holdfast log check`.
+// check runs the checks of `holdfast log check` and returns the faults found.
 func (r *replica) check() (faults error) {
 	if _, err := r.log.Checkpoint(); err != nil {
 		return err

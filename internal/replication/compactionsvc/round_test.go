@@ -19,12 +19,12 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestTombstones: one stays for delete.retention.ms after its values went, until every replica has it,
-// and while it is the last record.
+// A tombstone is kept for delete.retention.ms after its key's values were removed, until every replica has it, and
+// as long as it is the last record of the log.
 func TestTombstones(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "b=1", "a", "b")
-	r.now += 5000 // its own age does not count
+	r.now += 5000 // the tombstone's own age does not count
 	r.settle()
 	r.want("a", "b")
 	r.now += 999
@@ -44,8 +44,8 @@ func TestTombstones(t *testing.T) {
 	}
 }
 
-// TestLags: min.compaction.lag.ms protects young records, also from superseding others, and
-// max.compaction.lag.ms closes the segment and overrules the ratio.
+// min.compaction.lag.ms keeps young records from being removed and from superseding others. max.compaction.lag.ms
+// rolls the active segment and overrides the dirty ratio.
 func TestLags(t *testing.T) {
 	r := newReplica(t, 1, "min.compaction.lag.ms", "1000", "max.compaction.lag.ms", "5000", "min.cleanable.dirty.ratio", "1")
 	r.put("a=1", "a=2", "b=1")
@@ -66,7 +66,7 @@ func TestLags(t *testing.T) {
 	}
 }
 
-// TestMoreKeysThanMemory: they take more passes and rounds, and all are cleaned.
+// If the keys do not fit in memory, compaction takes more passes and rounds, but still compacts every key.
 func TestMoreKeysThanMemory(t *testing.T) {
 	r := newReplica(t, 1)
 	r.job.Settings.KeyMemory = 8 * compaction.KeyBytes
@@ -85,7 +85,7 @@ func TestMoreKeysThanMemory(t *testing.T) {
 	r.want(append(want, "last=1")...)
 }
 
-// TestPasses: a table that was loaded twice is rewritten once, also where a third of its keys fit.
+// A log that holds every key twice must be rewritten only once, even if only a third of the keys fit in memory.
 func TestPasses(t *testing.T) {
 	const keys = 3000
 	cost := func(fit int64) (bytes, passes int) {
@@ -113,7 +113,7 @@ func TestPasses(t *testing.T) {
 	}
 }
 
-// TestDeleteRecords: the log may start anywhere, and what is deleted does not come back.
+// The log start offset may be inside a batch, and compaction must not bring deleted records back.
 func TestDeleteRecords(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("x=1")
@@ -128,10 +128,10 @@ func TestDeleteRecords(t *testing.T) {
 	r.want("b=1", "c=2")
 }
 
-// TestCutUnderARound: records that a round has noted are cut. They supersede nothing.
+// Records that are truncated during a compaction round must not supersede older records.
 func TestCutUnderARound(t *testing.T) {
 	r := newReplica(t, 1)
-	r.topic.SegmentBytes = 2 // a piece for each segment
+	r.topic.SegmentBytes = 2 // one output segment per input segment
 	r.put("a=1", "b=1")
 	must(t, r.log.Roll())
 	r.put("a=2")
@@ -148,7 +148,7 @@ func TestCutUnderARound(t *testing.T) {
 	r.want("a=1", "b=1", "c=1")
 }
 
-// TestCutBelowCleaned: what is written after a cut is dirty, also after a crash.
+// Records written after a truncation into the compacted range must count as dirty, even after a crash.
 func TestCutBelowCleaned(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "b=1", "c=1", "d=1")
@@ -161,7 +161,7 @@ func TestCutBelowCleaned(t *testing.T) {
 	r.want("a=2", "b=2")
 }
 
-// TestPolicyChangesUnderARound: nothing is removed from a topic that is not compacted any more.
+// A running round must remove nothing once the topic's cleanup.policy stops being compact.
 func TestPolicyChangesUnderARound(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "a=2")
@@ -175,8 +175,8 @@ func TestPolicyChangesUnderARound(t *testing.T) {
 	r.want("a=1", "a=2")
 }
 
-// TestLittleRoom: a segment whose copy does not fit is passed by, with its tombstones. The others give
-// their room back, and then it is cleaned, too.
+// A segment whose rewritten copy does not fit on the disk is skipped, and the tombstones for its keys are kept. It
+// is compacted once the other segments have freed enough space.
 func TestLittleRoom(t *testing.T) {
 	r := newReplica(t, 1)
 	var want []string
@@ -203,7 +203,7 @@ func TestLittleRoom(t *testing.T) {
 	r.want(append(want, "gone", "hot=1")...)
 }
 
-// TestRot: damaged records are reported for repair, and nothing is cleaned by their word.
+// Corrupt records must be reported for repair, and must not supersede other records.
 func TestRot(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "b=1", "c=1")
@@ -215,7 +215,7 @@ func TestRot(t *testing.T) {
 	}
 }
 
-// TestWrongWrite: the receipt reads the files. A disk that stores something else ends the round.
+// The receipt check reads back the written files, so the round must fail if the disk stored different bytes.
 func TestWrongWrite(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "a=2", "b=1")
@@ -234,7 +234,8 @@ func TestWrongWrite(t *testing.T) {
 	r.want("a=1", "a=2", "b=1")
 }
 
-// TestLostLedger: the log opens, assumes that any tombstone may be gone, and is cleaned anew.
+// If the compaction ledger is missing or corrupt, the log must open, assume that any tombstone may have been
+// removed, and be compacted again.
 func TestLostLedger(t *testing.T) {
 	for _, harm := range []func(*vfs.Mem, string) error{(*vfs.Mem).Remove, func(m *vfs.Mem,
 		name string) error {
@@ -253,7 +254,7 @@ func TestLostLedger(t *testing.T) {
 	}
 }
 
-// TestCheckCountsTheReceiptAgain: `log check` notices a log that is whole, and not what was proven.
+// `log check` must detect a log that is well-formed but does not match the receipt of the last compaction.
 func TestCheckCountsTheReceiptAgain(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put("a=1", "a=2", "b=1")
@@ -269,7 +270,8 @@ func TestCheckCountsTheReceiptAgain(t *testing.T) {
 	}
 }
 
-// TestCompactAndDelete: old records are not merged with young ones, so retention takes them in time.
+// With cleanup.policy=compact,delete, old records must not be merged into a segment with young records, so that
+// retention deletes them on time.
 func TestCompactAndDelete(t *testing.T) {
 	r := newReplica(t, 1, "cleanup.policy", "compact,delete", "retention.ms", "8000")
 	for i := range 20 {
@@ -284,11 +286,11 @@ func TestCompactAndDelete(t *testing.T) {
 	}
 }
 
-// TestWhatConsumersGet: from every offset and with any room, a reply begins with the next record, ends
-// with a record, and has no two batches without records in a row.
+// For any fetch offset and size limit, the response must begin with the batch of the next record, end with a
+// non-empty batch, and contain no two consecutive empty batches.
 func TestWhatConsumersGet(t *testing.T) {
 	r, dice := newReplica(t, 1), rand.New(rand.NewPCG(1, 1))
-	for i := range 150 { // producers whose emptied batches stay, and batches with holes
+	for i := range 150 { // Write batches that compaction will thin out or leave empty for their producers.
 		o, records := record.Options{}, make([]record.Record, 3)
 		if i%3 > 0 {
 			o.Producer = &record.Producer{ID: kafka.ProducerID(i)}
@@ -322,7 +324,8 @@ func TestWhatConsumersGet(t *testing.T) {
 	}
 }
 
-// TestCutAtAnyMoment: the log is emptied and written anew between any two reads of a round.
+// The log is truncated to zero and refilled between any two reads of a compaction round. The round must fail
+// without changing the log or reporting corruption.
 func TestCutAtAnyMoment(t *testing.T) {
 	for k, cut := 0, true; cut; k++ {
 		r, reads := newReplica(t, 1), 0
@@ -349,7 +352,7 @@ func TestCutAtAnyMoment(t *testing.T) {
 	}
 }
 
-// TestFullDisk: it does not wait until a segment is full, or enough of the log is dirty.
+// On a full disk, compaction must not wait for the segment to fill or for min.cleanable.dirty.ratio.
 func TestFullDisk(t *testing.T) {
 	r := newReplica(t, 1, "min.cleanable.dirty.ratio", "0.9")
 	r.put("a=1", "b=1", "c=1", "d=1")
@@ -364,7 +367,7 @@ func TestFullDisk(t *testing.T) {
 	r.want("b=1", "c=1", "d=1", "a=2")
 }
 
-// TestStartMovesUnderARound: retention and DeleteRecords do not keep it from its end.
+// A round must finish even if retention or DeleteRecords advances the log start offset while it runs.
 func TestStartMovesUnderARound(t *testing.T) {
 	r := newReplica(t, 1)
 	r.put(slices.Repeat([]string{"a=1"}, 100)...)

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// stoppedClock implements compactionsvc.Confirmer.
+// stoppedClock implements compactionsvc.Confirmer with a fixed time.
 type stoppedClock struct {
 	now kafka.Timestamp
 	err error
@@ -35,8 +35,8 @@ func (c *stoppedClock) Confirm(_ context.Context, at kafka.Timestamp) (permit.Co
 	return permit.Confirm(at, 0, 0)
 }
 
-// watched makes a cleaner and its partitions, each with one record of the time 1. The process may open 1,024
-// files, and the directory makes no checkpoint by itself.
+// watched returns a cleaner and its partitions, each with one record of timestamp 1. The open-file limit is 1,024,
+// and the data directory takes no automatic checkpoints.
 func watched(t *testing.T, partitions, threads int, clock *stoppedClock) (c *compactionsvc.Cleaner, list []*partition.Partition) {
 	ground, quiet := env.NewTest(1).Env, slog.New(slog.DiscardHandler)
 	ground.FS = vfs.FewFiles{FS: ground.FS, Most: 1024}
@@ -72,7 +72,7 @@ const month = kafka.Timestamp(30 * 24 * 3600 * 1000)
 
 func TestRun_SegmentsThatAreDueTogetherRollAsFilesAreClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, list := watched(t, 40, 0, &stoppedClock{now: month}) // no round runs, which would close a file
+		c, list := watched(t, 40, 0, &stoppedClock{now: month}) // No cleaner threads, because a round would close a file.
 		go c.Run(t.Context())
 		<-time.After(time.Minute)
 		for _, want := range []int{16, 32, 40} {
@@ -88,7 +88,7 @@ func TestRun_SegmentsThatAreDueTogetherRollAsFilesAreClosed(t *testing.T) {
 				t.Fatalf("%d segments have rolled, want %d", len(rolled), want)
 			}
 			for _, l := range rolled {
-				_, err := l.BeginCleaning() // it seals them
+				_, err := l.BeginCleaning() // seals the rolled segments
 				must(t, err)
 			}
 		}

@@ -6,7 +6,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestBudget_BoundsAllLeadersTogether: whichever sessions are busy, and in whatever order they are answered.
+// The bytes requested from all leaders together must stay within the budget, whichever fetch sessions are busy and
+// in whatever order responses arrive.
 func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := budget{total: budgetDefault}
@@ -16,7 +17,7 @@ func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 		for range 500 {
 			i := rapid.IntRange(0, leaders-1).Draw(t, "leader")
 			asked[i] = b.renew(&loans[i], asked[i]*rapid.IntRange(0, 1).Draw(t, "full"), responseBytesDefault)
-			sum := leaders * b.baseShare() // beside the sessions
+			sum := leaders * b.baseShare() // bytes needed in addition to the fetch sessions
 			for _, n := range asked {
 				sum += n
 			}

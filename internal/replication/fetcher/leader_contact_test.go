@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// A partition that the leader refuses is out of touch, though the session is answered. One that has left the ISR is, too.
+// A follower must redirect consumers to the leader for a partition whose fetches fail, even though the rest of the
+// fetch session succeeds. The same holds once the follower has left the ISR.
 func TestTouch_EachPartitionByItself(t *testing.T) {
 	inBubble(t, 2, func(r *rig) {
 		follow := func(i int, inSync bool) {

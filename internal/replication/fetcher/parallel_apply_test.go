@@ -22,7 +22,8 @@ func TestHands_ALargeAnswerIsAppendedSideBySide(t *testing.T) {
 		r.follower.ground.Disk.SetLatency(r.follower.ground.Clock, func(op vfs.Op, _ string, n int) time.Duration {
 			if op == vfs.OpWrite && n >= size && n < 2*size {
 				writing.Add(1)
-				for turns := 0; turns < 1e6 && !met.Load(); turns++ { // time does not pass for one who holds a lock
+				// Spin, because fake time does not advance while a lock is held.
+				for turns := 0; turns < 1e6 && !met.Load(); turns++ {
 					met.CompareAndSwap(false, writing.Load() > 1)
 					runtime.Gosched()
 				}

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/replication/groupretention"
 )
 
-// recovered starts at 1. Epoch 0 was cut to 3 by a forced recovery, and epoch 1 has grown to 5.
+// recovered is a log that starts at offset 1. A forced recovery truncated epoch 0 at offset 3, and epoch 1 ends at
+// offset 5.
 type recovered struct{}
 
 func (recovered) Start() kafka.Offset { return 1 }
@@ -18,7 +19,8 @@ func (recovered) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 	return map[kafka.LeaderEpoch]kafka.Offset{-1: 5, 0: 3, 1: 5, 2: kafka.NoOffset}[epoch]
 }
 
-// Every pair of positions: nothing is released that one of the groups may not have read, and nothing is held without a reason.
+// For every pair of committed offsets, no record that either group may not have read is released, and all other
+// records are.
 func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
 	all := []groupretention.GroupOffset{{Status: groupretention.NoResponse, Offset: 5}, {Status: groupretention.NoGroup, Offset: 5},
 		{Status: groupretention.NoOffset, Offset: 5}}
@@ -27,7 +29,7 @@ func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
 			all = append(all, groupretention.GroupOffset{Status: groupretention.Committed, Offset: offset, Epoch: epoch})
 		}
 	}
-	read := func(p groupretention.GroupOffset) kafka.Offset { // of this log
+	read := func(p groupretention.GroupOffset) kafka.Offset { // how far the group has read in this log
 		givenUp := p.Epoch == 0 && p.Offset > 3 || p.Epoch == 2 || p.Offset > 5
 		if p.Status != groupretention.Committed || givenUp {
 			return 0
@@ -38,7 +40,7 @@ func TestLeast_ReleasesWhatEveryGroupHasRead(t *testing.T) {
 		for _, b := range all {
 			a.Group, b.Group = "a", "b"
 			least := groupretention.Slowest([]groupretention.GroupOffset{a, b}, recovered{})
-			if max(1, least.Offset) != max(1, min(read(a), read(b))) { // below the start nothing is left to release
+			if max(1, least.Offset) != max(1, min(read(a), read(b))) { // Nothing is left to release below the log start offset.
 				t.Errorf("%+v and %+v release %+v", a, b, least)
 			}
 		}

@@ -2,7 +2,8 @@ package isr
 
 import "testing"
 
-// A follower that has missed tombstones hears so in the answer to its first fetch, and empties its log.
+// A follower that has missed tombstones learns this from the response to its first fetch, and empties its log. That
+// first fetch must not get it into the ISR.
 func TestLeader_PageCacheForgetsTheFetchOfWhoBeginsAnew(t *testing.T) {
 	r := newRig(t, 1, 0)
 	r.l.pageCache = true

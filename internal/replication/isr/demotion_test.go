@@ -13,8 +13,8 @@ func (r *rig) demoted(d Demotion, epoch kafka.PartitionEpoch, isr ...kafka.Broke
 		MinISR: r.l.minISR, Demotion: &d}, r.s)
 }
 
-// wrongSpares counts the states of four replicas in which the last one, which is demoted, is left out though it is needed, or
-// kept though it is not.
+// wrongDemotions enumerates the states of four replicas, of which the last is demoted. It counts the states in
+// which that replica is removed from the ISR although it is needed, or kept although it is not.
 func wrongSpares(mutant Mutant) (wrong int) {
 	subsets := [][]kafka.BrokerID{{}, {1}, {2}, {1, 2}}
 	for state := range 4 * 4 * 4 * 4 * 2 {

@@ -11,22 +11,22 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Goal: prove that a leader decides the same whether or not it hears from followers that have
-// everything: their fetches come without the idle partition, and nobody looks at it.
+// Goal: prove that a leader makes the same decisions whether or not it sees the fetches of caught-up followers. An
+// incremental fetch omits an idle partition, so the leader does not see such fetches.
 //
-// Method: two leaders live through the same random events. One hears every fetch of each
-// follower. The other one hears only those that name a position, and those that come while the
-// partition is on the list of the follower's session.
+// Method: two leaders receive the same random events. The first sees every fetch of each follower. The second sees
+// only fetches with a new offset, and fetches that arrive while the partition is on the active list of the
+// follower's fetch session.
 
-// restWorld is what happens to both.
+// restWorld feeds the same random events to two leaders.
 type restWorld struct {
 	r       *rand.Rand
 	now     time.Time
 	end     kafka.Offset
-	from    [lagMembers]kafka.Offset // of the last fetch
+	from    [lagMembers]kafka.Offset // each follower's last fetch offset
 	fetched [lagMembers]bool
 	change  Change
-	leaders [2]Leader // the first one hears everything
+	leaders [2]Leader // leaders[0] sees every fetch
 	listed  [lagMembers]bool
 	way     []string
 }
@@ -51,7 +51,7 @@ func (w *restWorld) do(tells bool, event func(*Leader) Effects, format string, a
 	}
 }
 
-// step has something happen, and then each follower fetch.
+// step applies one random event, and then lets each follower fetch.
 func (w *restWorld) step() {
 	w.now = w.now.Add([]time.Duration{0, 100 * time.Millisecond, lagMax / 16, lagMax / 4, 2 * lagMax}[w.r.IntN(5)])
 	id, at := 1+w.r.IntN(2), w.end
@@ -78,7 +78,7 @@ func (w *restWorld) step() {
 	}
 }
 
-// control has the controller answer, or the metadata move on.
+// control either rejects the outstanding ISR proposal or delivers a metadata change.
 func (w *restWorld) control() {
 	p, asked := w.leaders[0].Outstanding()
 	if asked && w.r.IntN(2) == 0 {
@@ -115,7 +115,7 @@ func (w *restWorld) fetch(id int) {
 	w.listed[id] = l.IsBackingOff(w.now) || l.HighWatermark() < w.end || w.from[id] < w.end
 }
 
-// views is what others see of the leaders.
+// views returns the externally visible state of both leaders.
 func (w *restWorld) views() (out [2]string) {
 	for i := range w.leaders {
 		l := &w.leaders[i]

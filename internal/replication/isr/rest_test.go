@@ -14,8 +14,8 @@ import (
 
 func init() { sizetest.FixRapidSeed() }
 
-// TestRests_TicksChangeNothing draws events. Whenever the leader rests, a tick at any later time
-// must change nothing, because nobody will send one.
+// Applies random events. Whenever the leader reports that it is idle, a tick at any later time must change nothing,
+// because idle leaders get no ticks.
 func TestRests_TicksChangeNothing(t *testing.T) {
 	rested := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -71,7 +71,7 @@ func checkTickIsNothing(t *rapid.T, l Leader, at time.Time) {
 	}
 }
 
-// TestRests_IdlePartitions: what nobody writes to rests, what its followers lack does not.
+// A partition without writes is idle. A partition whose followers lack records is not.
 func TestRests_IdlePartitions(t *testing.T) {
 	r := newRig(t, 2, 0, 1, 2)
 	r.follow(1)

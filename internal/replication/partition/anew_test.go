@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// TestScenario_NoRoomForTwoCopies: the old copy of a replica that has missed tombstones stays while it may
-// hold the only good record, and goes when two others are in sync.
+// A replica that has missed tombstones must re-replicate, but its disk cannot hold two copies. The old copy must be
+// kept while it may hold the only intact record, and is deleted once two other replicas are in sync.
 func TestScenario_NoRoomForTwoCopies(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -27,7 +27,7 @@ func TestScenario_NoRoomForTwoCopies(t *testing.T) {
 	free, total, err := b.ground.Disk.Space("/data")
 	c.must(err)
 	b.kill()
-	b.ground.Disk.SetCapacity((total - free + b.Log().Size()*3/4) * 8 / 7) // an eighth is the reserve
+	b.ground.Disk.SetCapacity((total - free + b.Log().Size()*3/4) * 8 / 7) // an eighth of the disk is reserved
 	b.start()
 	c.setISR(a)
 	if err := b.ask().arrive(); !errors.Is(err, vfs.ErrNoSpace) || b.Log().End() != 40 {
@@ -43,8 +43,8 @@ func TestScenario_NoRoomForTwoCopies(t *testing.T) {
 	}
 }
 
-// TestScenario_IdleProducersOnANewCopy: compaction has removed all batches of producer 1, and the last ones of
-// producer 2. A replica that has copied what is left leads.
+// Compaction has removed all batches of producer 1 and the latest batches of producer 2. A replica that copied the
+// compacted log becomes leader, and must let both producers continue.
 func TestScenario_IdleProducersOnANewCopy(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// clean leaves of a leader's log only the records at these offsets.
+// clean simulates compaction: it rewrites the log so that only the records at the offsets `keep` remain.
 func (n *node) clean(keep ...kafka.Offset) {
 	c, l := n.c, n.Log()
 	c.t.Helper()
@@ -33,8 +33,8 @@ func (n *node) clean(keep ...kafka.Offset) {
 	c.must(r.Replace())
 }
 
-// TestScenario_FollowerInsideOfWhatWasCleaned: a replica that was away ends where the leader has
-// removed records. It goes on from there, as one does that begins with nothing.
+// A follower's log ends inside a range that the leader has since compacted. The follower must continue from there,
+// and an empty follower must catch up too.
 func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -51,7 +51,7 @@ func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
 	c.catchUp(b, d)
 	b.wantHolds("m0@1 m1@1 m2@1 m3@1 m7@1 m9@1")
 	d.wantHolds("m1@1 m7@1 m9@1")
-	for _, n := range []*node{b, d} { // what is in their logs opens, too
+	for _, n := range []*node{b, d} { // Both logs must also survive a restart.
 		n.powerCut()
 		n.start()
 	}
@@ -68,13 +68,13 @@ func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
 	}
 }
 
-// reap has the leader's ledger say that tombstones below an offset are gone.
+// reap records in the leader's compaction ledger that tombstones below the offset `below` have been removed.
 func (n *node) reap(below kafka.Offset) {
 	n.c.must(n.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(below, below) }))
 }
 
-// TestScenario_ElectableReplicasKeepTheirCopies: a leader that has lost its ledger assumes that anything is
-// gone, up to its uncommitted end. A replica that elections count on does not begin anew for that.
+// A leader that has lost its compaction ledger assumes that any tombstone up to its uncommitted log end may be
+// gone. A replica in the ELR must not discard its log because of that.
 func TestScenario_ElectableReplicasKeepTheirCopies(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -83,21 +83,21 @@ func TestScenario_ElectableReplicasKeepTheirCopies(t *testing.T) {
 	c.catchUp(b, d)
 	a.produce("m1")
 	a.reap(2)
-	for _, b.fenced = range []bool{true, false} { // until it is admitted again, it waits
+	for _, b.fenced = range []bool{true, false} { // The replica waits while it is fenced.
 		term := c.leadership()
 		term.ELR = []kafka.BrokerID{b.id}
 		a.Lead(term)
 		b.fetch()
 		b.wantHolds(map[bool]string{true: "m0@1", false: "m0@1 m1@1"}[b.fenced])
 	}
-	d.kill() // what it has reported so far would take it into the ISR
+	d.kill() // Restart d, whose earlier reports would let it join the ISR.
 	d.start()
 	d.fetch()
 	d.wantHolds("")
 }
 
-// TestScenario_WaitsAgainForWhoBeginsAnew: the leader has given up waiting for a replica. When that
-// copies again, from the start, no more tombstones go until it is through.
+// The leader has stopped waiting for a replica before removing tombstones. When that replica re-replicates from the
+// start, no more tombstones may be removed until it has caught up.
 func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]
@@ -117,7 +117,7 @@ func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
 	if code := b.report(); code != kafka.ErrNone {
 		t.Fatal(code)
 	}
-	b.ask() // and the answer is lost
+	b.ask() // the response is lost
 	everywhere(1)
 	c.clock.Advance(2 * time.Hour)
 	everywhere(2)
@@ -128,8 +128,8 @@ func TestScenario_WaitsAgainForWhoBeginsAnew(t *testing.T) {
 	everywhere(0)
 }
 
-// TestScenario_InterruptedCopyIsReplaced: the disk has room for one and a half copies, and a leader epoch
-// begins while a replica that has to begin anew sets its old one aside.
+// The disk has room for one and a half copies, and a new leader epoch begins while a replica is setting its old log
+// aside to re-replicate. The replica must still catch up.
 func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]
@@ -143,7 +143,7 @@ func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
 	a.reap(41)
 	free, total, err := b.ground.Disk.Space("/data")
 	c.must(err)
-	capacity := (total - free + b.Log().Size()*3/2) * 8 / 7 // an eighth is the reserve
+	capacity := (total - free + b.Log().Size()*3/2) * 8 / 7 // an eighth of the disk is reserved
 	b.kill()
 	b.ground.Disk.SetCapacity(capacity)
 	b.start()
@@ -157,8 +157,8 @@ func TestScenario_InterruptedCopyIsReplaced(t *testing.T) {
 	}
 }
 
-// TestScenario_EmptyElectableReplicaInherits: a replica in the ELR finds its log empty, and its leader is
-// never told. It catches up. When it leads later, a replica that has missed the tombstone still begins anew.
+// A replica in the ELR has an empty log, which its leader never learns, and catches up. When it later becomes
+// leader, a replica that missed a removed tombstone must still re-replicate.
 func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b, away := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -180,8 +180,8 @@ func TestScenario_EmptyElectableReplicaInherits(t *testing.T) {
 	away.wantHolds("other@1")
 }
 
-// TestRead_NoEmptyBatchWithoutItsRecord: a reply that other partitions have nearly filled has room for an
-// empty batch, and not for the record behind it. Old versions of kafka-python fail on that alone.
+// A nearly full fetch response has room for an empty batch, but not for the record after it. The empty batch must
+// not be sent alone, because old versions of kafka-python fail on that.
 func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
 	c := newCluster(t, "A", 1)
 	a := c.nodes[0]
@@ -202,8 +202,7 @@ func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
 	}
 }
 
-// TestScenario_ElectableReplicaIsNotEmptied: it has lost a tombstone without knowing. As long as it can be
-// elected, it keeps what it has.
+// A replica has missed a tombstone without knowing it. It must keep its log as long as it can be elected.
 func TestScenario_ElectableReplicaIsNotEmptied(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]
@@ -231,8 +230,8 @@ func TestScenario_ElectableReplicaIsNotEmptied(t *testing.T) {
 	b.wantHolds("other@1")
 }
 
-// TestScenario_HighWatermarkBelowWhatWasCleaned: a power cut has taken the leader's high watermark back. A replica
-// of the ELR that ends there has lost committed records, and hears which tombstones are gone.
+// A power loss has moved the leader's high watermark back. An ELR replica whose log ends there has lost committed
+// records, and must be told which tombstones were removed.
 func TestScenario_HighWatermarkBelowWhatWasCleaned(t *testing.T) {
 	c := newCluster(t, "ABC", 2)
 	a, b, d := c.nodes[0], c.nodes[1], c.nodes[2]

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// sent is a batch with sequence 0 of producer 7, of one record or two.
+// sent describes a batch of producer 7 with sequence 0 and one or two records.
 type sent struct {
 	two   bool
 	who   kafka.Principal
@@ -41,9 +41,9 @@ func (n *node) send(s sent) *write {
 	return w
 }
 
-// Somebody guesses the producer id that the next client gets, and writes with it. Then the
-// leader fails, and with it who knew the writer. The client's first record must not be taken
-// for a retry of the other one: it would be acknowledged and never stored.
+// An attacker guesses the next client's producer id and writes with it. The leader, which alone knew the writer's
+// principal, then fails. The client's first batch must not be mistaken for a retry of the attacker's, because it
+// would be acknowledged but never stored.
 func TestRepeated_AnotherRecordWithTheSameNumbers(t *testing.T) {
 	for _, enforced := range []bool{true, false} {
 		c := newCluster(t, "AB", 1)
@@ -58,17 +58,18 @@ func TestRepeated_AnotherRecordWithTheSameNumbers(t *testing.T) {
 		a.powerCut()
 		c.elect(b, b)
 		b.send(alice).want(kafka.ErrUnknownProducerID)
-		if alice.two = true; enforced { // librdkafka gives up for good after OUT_OF_ORDER_SEQUENCE_NUMBER
+		if alice.two = true; enforced { // librdkafka treats OUT_OF_ORDER_SEQUENCE_NUMBER as fatal.
 			b.send(alice).want(kafka.ErrUnknownProducerID)
 		}
 		b.wantHolds("guess@1")
-		// Whoever wrote it may still ask again.
+		// The original writer may still retry.
 		b.send(mallory).want(kafka.ErrNone)
 		b.wantHolds("guess@1")
 	}
 }
 
-// What clients and topics may change in a batch between two attempts.
+// A retry must be recognised despite the changes that clients and topic settings may make to a batch between
+// attempts.
 func TestRepeated_HonestRetriesAreRecognised(t *testing.T) {
 	first := sent{who: "User:app", value: "once"}
 	for name, again := range map[string]sent{
@@ -100,14 +101,14 @@ func TestRepeated_HonestRetriesAreRecognised(t *testing.T) {
 	}
 }
 
-// Retention took the first copy away: nobody can tell whether it was the same.
+// Retention has deleted the original batch, so the leader cannot compare it with the retry.
 func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
 	for _, step := range []struct {
 		first, again kafka.Principal
 		want         kafka.ErrorCode
 	}{
 		{"", "", kafka.ErrNone},
-		{"User:app", "User:app", kafka.ErrNone}, // the leader knows that it was this one
+		{"User:app", "User:app", kafka.ErrNone}, // the leader remembers the original writer
 		{"User:mallory", "User:app", kafka.ErrUnknownProducerID},
 	} {
 		c := newCluster(t, "A", 1)
@@ -123,7 +124,7 @@ func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
 	}
 }
 
-// Compaction took the first copy away. That is no damage, and nobody has to repair it.
+// Compaction has removed the original batch. That must not be reported as corruption.
 func TestRepeated_TheFirstCopyWasCompacted(t *testing.T) {
 	ground := env.NewTest(1)
 	if err := ground.FS.MkdirAll("/c"); err != nil {
@@ -163,8 +164,8 @@ func TestRepeated_TheFirstCopyWasCompacted(t *testing.T) {
 	}
 }
 
-// The first record of a partition has offset 0 in leader epoch 0, which is no reason to believe
-// that it was compared, or that it is committed.
+// The first record of a partition has offset 0 and leader epoch 0. These zero values must not be taken to mean that
+// a retry was already compared, or that the record is committed.
 func TestRepeated_TheFirstRecordOfAPartition(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	c.epoch = -1
@@ -177,15 +178,16 @@ func TestRepeated_TheFirstRecordOfAPartition(t *testing.T) {
 	}
 }
 
-// A turned bit in the stored batch does not make it another one: the client would store its record
-// twice. Nor is it acknowledged: no other replica may have it.
+// A flipped bit in the stored batch must not make a retry look like a different batch, because the client would
+// then store its record twice. The retry must not be acknowledged either, because no other replica may have the
+// record.
 func TestRepeated_TheFirstCopyIsDamaged(t *testing.T) {
 	c := newCluster(t, "A", 1)
 	a := c.nodes[0]
 	c.elect(a, a)
 	a.send(sent{who: "User:app", value: "once"})
 	a.flush()
-	c.must(a.dir.Checkpoint(t.Context())) // it is in the file
+	c.must(a.dir.Checkpoint(t.Context())) // flushes the batch to the segment file
 	c.must(a.ground.Disk.FlipBit("/data/t-0/00000000000000000000.log", record.HeaderSize+8))
 	for _, who := range []kafka.Principal{"User:app", "User:other", ""} {
 		a.send(sent{who: who, value: "once"}).want(kafka.ErrKafkaStorageError)

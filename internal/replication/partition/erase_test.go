@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestMaintain_ErasesALogThatStartsAtItsEnd: no later record has to come, and a clock that was ahead delays nothing.
+// A log whose start offset equals its end must have its files deleted without waiting for another record, even if
+// the clock was ahead earlier.
 func TestMaintain_ErasesALogThatStartsAtItsEnd(t *testing.T) {
 	const minute, month = 60_000, 30 * 24 * 3_600_000
 	c := newCluster(t, "AB", 2)

@@ -34,7 +34,7 @@ func TestExpire_TakesOnlyWhatWasDueBeforeTheConfirmation(t *testing.T) {
 	}
 	confirmed, err := permit.Confirm(now, 0, 0)
 	c.must(err)
-	segment() // retention.bytes may have been raised meanwhile
+	segment() // This segment must not make more expire, because retention.bytes may have been raised meanwhile.
 	for n, want := range map[*node]kafka.Offset{a: 1, b: 0} {
 		if _, err := n.Expire(confirmed, done.Due, permit.Released{}); err != nil || n.Log().Start() != want {
 			t.Errorf("%s: %v, and the log starts at %d, want %d", n.name, err, n.Log().Start(), want)

@@ -2,8 +2,8 @@ package partition
 
 import "holdfast/internal/replication/isr"
 
-// ISRProposal is the ISR change that the leader has asked for and whose outcome is
-// not known, for sending it, also again. It is false where there is none.
+// ISRProposal returns the ISR change that the leader has proposed and whose outcome is still unknown, so that it
+// can be sent or resent. It returns false if there is none.
 func (p *Partition) ISRProposal() (isr.Proposal, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// halfCopied is a partition whose leader is lost for good. It had removed "old" for the sake of "new". One
-// replica has stopped before that, and has "old". The other one has copied the compacted log as far.
+// halfCopied returns a partition whose leader is permanently lost after compacting away "old" in favour of "new".
+// The replica `older` stopped before the compaction and still has "old". The replica `partial` copied the compacted
+// log up to the same offset, and has neither value.
 func halfCopied(t *testing.T) (c *cluster, older, partial *node) {
 	c = newCluster(t, "ABC", 1)
 	a, older, partial := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -25,7 +26,7 @@ func halfCopied(t *testing.T) (c *cluster, older, partial *node) {
 	a.clean(1, 2)
 	c.must(a.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(3, 0) }))
 	f := partial.ask()
-	for records, end := f.answer.Records, 0; ; { // the answer has room for two batches
+	for records, end := f.answer.Records, 0; ; { // Trim the response to its first two batches.
 		h, err := record.ParseHeader(records[end:])
 		c.must(err)
 		if h.BaseOffset == 2 {
@@ -42,7 +43,7 @@ func halfCopied(t *testing.T) (c *cluster, older, partial *node) {
 	return c, older, partial
 }
 
-// force goes on with one replica.
+// force simulates a forced recovery that continues with the replica `chosen`.
 func (c *cluster) force(chosen *node) {
 	for _, n := range c.nodes {
 		n.surrender = isr.Surrender{Epoch: c.epoch + 1, Cut: chosen.Offsets().HighWatermark}
@@ -60,7 +61,7 @@ func TestForced_APartialCopyGetsTheKeysThatItLacks(t *testing.T) {
 		c.force(older)
 		c.catchUp(partial)
 		partial.wantHolds("old@1 other@1")
-		// Nothing was written since, so the log still looks as if it were from before.
+		// With no writes since, the log still looks as if it predates the recovery. It must not be emptied again.
 		partial.powerCut()
 		partial.start()
 		partial.fetch()
@@ -84,10 +85,10 @@ func TestForced_NobodyKeepsKeysThatTheChosenCopyLacks(t *testing.T) {
 	}
 }
 
-// A copy that begins anew is empty, so the leader must not have counted on it.
+// A replica that re-replicates from the start is empty, so the leader must not propose it for the ISR.
 func TestForced_WhoBeginsAnewIsNotProposed(t *testing.T) {
 	c, older, partial := halfCopied(t)
-	c.settings.Durability = config.DurabilityPageCache // a fetch counts there, without a report
+	c.settings.Durability = config.DurabilityPageCache // In this mode a fetch alone counts as progress.
 	c.force(older)
 	partial.fetch()
 	partial.wantHolds("")
@@ -104,13 +105,14 @@ func TestForced_WhoMayBeProposedDoesNotBeginAnew(t *testing.T) {
 	c.catchUp(older)
 	c.elect(partial, partial, older)
 	c.catchUp(older)
-	c.setISR(partial) // it is asked back at once
+	c.setISR(partial) // the leader proposes `older` again at once
 	partial.wantProposal(older, partial)
 	older.fetch()
 	older.wantHolds("other@1")
 }
 
-// The chosen copy tells that all is reaped up to the record after its end, and a complete follower inherits that.
+// The new leader reports tombstones as removed up to the record after its log end, and a complete follower inherits
+// that mark. The follower's log must still be set aside, not deleted, when it re-replicates.
 func TestForced_ACompleteCopyIsKeptWhenItBeginsAnew(t *testing.T) {
 	c, older, partial := halfCopied(t)
 	c.force(partial)
@@ -130,7 +132,7 @@ func TestForced_ACompleteCopyIsKeptWhenItBeginsAnew(t *testing.T) {
 	before := copies()
 	older.fetch()
 	older.wantHolds("")
-	if after := copies(); len(after) != len(before)+1 { // the one with "old" stays
+	if after := copies(); len(after) != len(before)+1 { // the copy with "old" is kept too
 		t.Errorf("the log was emptied, and its copy was not added to %v: %v", before, after)
 	}
 }

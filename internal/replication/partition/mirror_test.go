@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A leader that does not hear the controller may have missed a promotion, and clients do not repeat what a mirror refuses.
+// A mirror's leader that has lost contact with the controller may have missed a promotion. It must return
+// NOT_LEADER_OR_FOLLOWER, because clients do not retry the mirror's usual error.
 func TestMirror_ASuspendedLeaderSendsProducersOn(t *testing.T) {
 	c := newCluster(t, "a", 1)
 	c.elect(c.nodes[0], c.nodes[0])

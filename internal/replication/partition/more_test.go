@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Goal: where an answer will change though no subscriber is told, it says More, so that its
-// session looks again by itself; and an idle partition does not say so.
+// Goal: if a read result will change without any notification to subscribers, it sets More, so that the fetch
+// session reads again on its own. An idle partition does not set More.
 
-// read is a fetch of a follower, or of a consumer where by is nil, in a reply with so much room.
+// read fetches up to `room` bytes as the follower `by`, or as a consumer if `by` is nil.
 func (n *node) read(by *node, from kafka.Offset, room int) partition.ReadResult {
 	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch,
 		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
@@ -58,7 +58,8 @@ func TestMore_RecordsThatAThrottleHoldsBack(t *testing.T) {
 	}
 }
 
-// A follower that has everything may join when a refusal is long enough ago. Its fetch brings that about.
+// After a rejected ISR proposal, a caught-up follower may join once the backoff has passed. Only a fetch triggers
+// the new proposal, so the read must set More.
 func TestMore_AProposalThatHasToWait(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]

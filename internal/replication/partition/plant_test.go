@@ -2,5 +2,5 @@
 
 package partition
 
-// Plants hides that of plant.None: the tests of this package have its planted faults.
+// Plants overrides the method of plant.None, so that planted faults are enabled in this package's tests.
 func (Faults) Plants(asked bool) bool { return asked }

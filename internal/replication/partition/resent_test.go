@@ -8,9 +8,10 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// Whichever byte has changed under a running leader, it finds out when the follower asks again.
+// Whichever byte of a batch is corrupted under a running leader, the leader must detect it when the follower
+// rejects the batch and fetches it again.
 func TestResent_TheLeaderFindsWhatAFollowerRefuses(t *testing.T) {
-	// The base offset, the length, the epoch, the magic byte, the checksum, the last offset, a record.
+	// Byte positions in the base offset, length, leader epoch, magic byte, CRC, last offset delta, and a record.
 	for _, at := range []int64{0, 7, 8, 11, 15, 16, 18, 26, 65} {
 		for _, behind := range []int{0, 1} {
 			t.Run(fmt.Sprintf("byte %d, %d batches behind it", at, behind), func(t *testing.T) { corruptAndResend(t, at, behind) })

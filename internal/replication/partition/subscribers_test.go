@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// witness remembers what a partition would answer, and whether it has told of a change since.
+// testSubscriber remembers a partition's read results, and which changes the partition has reported since.
 type witness struct {
 	of     *partition.Partition
 	told   partition.Change
@@ -22,7 +22,7 @@ func (s *witness) Changed(c partition.Change) { s.told |= c }
 // Waits implements partition.Subscriber.
 func (s *witness) Waits() bool { return false }
 
-// ask has the partition answer consumers: at the beginning, at the high watermark and at the end.
+// readAll reads as a consumer at offset 0, at the high watermark and at the log end.
 func (s *witness) ask() (out [3]partition.ReadResult) {
 	o := s.of.Offsets()
 	for i, from := range []kafka.Offset{0, o.HighWatermark, o.LogEnd} {
@@ -38,7 +38,7 @@ func (s *witness) ask() (out [3]partition.ReadResult) {
 	return out
 }
 
-// witness looks whether an answer has changed without a word.
+// checkNotified fails the test if a partition's read results have changed without a notification to subscribers.
 func (w *chaos) witness() {
 	for _, n := range w.nodes {
 		if n.down {
@@ -56,7 +56,7 @@ func (w *chaos) witness() {
 	}
 }
 
-// Subscribers hear what has changed, as long as they want to, and as often as it does.
+// Subscribers must be notified of every change, with the right kind, until they unsubscribe.
 func TestSubscribe(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b := c.nodes[0], c.nodes[1]

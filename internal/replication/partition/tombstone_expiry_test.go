@@ -13,7 +13,8 @@ const (
 	patience = time.Hour
 )
 
-// withTombstone is a compacted partition whose replicas all have a value, its tombstone at 1, and one more record.
+// withTombstone returns a compacted partition whose replicas all have a value, its tombstone at offset 1, and one
+// more record.
 func withTombstone(t *testing.T, names string, minISR int) *cluster {
 	c := newCluster(t, names, minISR)
 	c.elect(c.nodes[0], c.nodes...)
@@ -25,14 +26,15 @@ func withTombstone(t *testing.T, names string, minISR int) *cluster {
 	return c
 }
 
-// compactAt has the ledger say that a round has met the tombstone.
+// compactAt records in the compaction ledger that a round at time `at` has processed the tombstone.
 func (n *node) compactAt(at kafka.Timestamp) {
 	n.c.must(n.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger {
 		return x.Inherit(3, 0).AfterRound(compaction.Summary{At: at}, 3, 0, compaction.TombstoneRange{From: 1, End: 2})
 	}))
 }
 
-// mayGo has the cleaners of these followers and of the leader look, and tells whether the tombstone may go.
+// mayGo updates tombstone expiry on the given followers and on the leader, and reports whether the tombstone may be
+// removed.
 func (c *cluster) mayGo(now kafka.Timestamp, followers ...*node) bool {
 	c.t.Helper()
 	for _, n := range followers {
@@ -62,7 +64,7 @@ func TestRipe_TheTimeBeginsWithTheLastReplica(t *testing.T) {
 		t.Errorf("C is not asked to compact: %+v, %v", marks, err)
 	}
 	late.compactAt(5000)
-	// The time goes on through restarts and elections.
+	// The tombstone's retention period keeps running across restarts and elections.
 	late.powerCut()
 	late.start()
 	c.elect(b)
@@ -86,7 +88,7 @@ func TestRipe_TheLeaderCountsToo(t *testing.T) {
 }
 
 func TestRipe_AnOlderReleaseHoldsNothingUp(t *testing.T) {
-	c := withTombstone(t, "AB", 2) // B has reported, but only what is durable
+	c := withTombstone(t, "AB", 2) // B has reported only its durable end offset
 	c.leader.compactAt(100)
 	if !c.mayGo(5000) {
 		t.Error("the tombstone waits for a word that never comes")
@@ -128,6 +130,7 @@ func TestRipe_WhoWasNotWaitedForDoesNotServeTheValue(t *testing.T) {
 		a.reap(2)
 		away.start()
 		c.catchUp(away)
-		away.wantHolds(map[bool]string{false: "other@1", true: "value@1 tombstone@1 other@1"}[compacted]) // compactAt removes nothing
+		// compactAt removes no records
+		away.wantHolds(map[bool]string{false: "other@1", true: "value@1 tombstone@1 other@1"}[compacted])
 	}
 }

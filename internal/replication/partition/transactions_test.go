@@ -13,12 +13,12 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// txnOf is transaction number n of producer 7, in version 1.
+// txnOf returns transaction number n of producer 7, with transaction version 1.
 func txnOf(n int64) producer.Txn { return producer.Txn{Producer: 7, Number: n, Version: 1} }
 
 func (n *node) txns() partition.Transactions { return n.Partition.Transactions() }
 
-// claim is that of a batch of x, verified where the partition asks for it.
+// claim returns the verification for a batch of transaction x, completed if the partition requires one.
 func (n *node) claim(x producer.Txn) *producer.Verification {
 	n.c.t.Helper()
 	claim, verify, code := n.txns().Begin("id", x.Producer, x.Epoch)
@@ -31,7 +31,8 @@ func (n *node) claim(x producer.Txn) *producer.Verification {
 	return &claim
 }
 
-// request has one transactional record. It asks for no acknowledgement, and waits for the ISR all the same.
+// request returns an append request with one transactional record. It has acks=0, but waits for the ISR like every
+// transactional write.
 func (n *node) request(claim *producer.Verification, sequence kafka.Sequence, value string) partition.AppendRequest {
 	n.c.t.Helper()
 	b := record.NewBuilder(record.Options{Transactional: true,
@@ -51,7 +52,7 @@ func (n *node) produceIn(x producer.Txn, sequence kafka.Sequence, value string) 
 	return n.offer(n.request(n.claim(x), sequence, value))
 }
 
-// end sends the marker of x for the present leader epoch.
+// end writes the marker of transaction x in the current leader epoch.
 func (n *node) end(x producer.Txn, commit bool) *write {
 	w := &write{n: n, waiter: purgatory.New(1, func() {})}
 	e := n.txns().End(producer.Marker{Txn: x, MarkerEpoch: x.Epoch, Commit: commit, LeaderEpoch: n.c.epoch}, w.waiter)
@@ -66,7 +67,7 @@ func (n *node) wantStable(want kafka.Offset) {
 	}
 }
 
-// wantCommitted reads with read_committed from the start.
+// wantCommitted reads from offset 0 with read_committed, and checks the end offset and the aborted transactions.
 func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 	n.c.t.Helper()
 	r := n.Read(partition.ReadRequest{MaxBytes: 1 << 20, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch,
@@ -79,13 +80,13 @@ func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 	}
 }
 
-// remake gives a node without a role another partition on its log.
+// remake replaces the Partition of a node that has no role yet, keeping its log.
 func (n *node) remake(storage partition.Storage, faults partition.Faults) {
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: storage,
 		Clock: n.c.clock, Config: &n.c.settings, Faults: faults, FullFollowers: &n.c.fullFollowers})
 }
 
-// findingOf runs a world up to its first finding.
+// findingOf runs `world` until its first failure, and returns the failure message, or "" if there is none.
 func findingOf(t *testing.T, world func(tester)) (found string) {
 	v := &verdict{T: t}
 	defer func() {
@@ -101,7 +102,7 @@ func findingOf(t *testing.T, world func(tester)) (found string) {
 	return ""
 }
 
-// refuting runs a scenario, which has to pass, and to fail with each of the faults.
+// refuting checks that a scenario passes without planted faults, and fails with each of `faults`.
 func refuting(t *testing.T, scenario func(tester, partition.Faults), faults ...partition.Faults) {
 	scenario(t, partition.Faults{})
 	for _, f := range faults {
@@ -111,7 +112,8 @@ func refuting(t *testing.T, scenario func(tester, partition.Faults), faults ...p
 	}
 }
 
-// openTxn returns A and B with an open transaction at offset 1, between two plain records. All of it is committed.
+// openTxn returns replicas A and B with an open transaction at offset 1, between two plain records. All three
+// records are below the high watermark.
 func openTxn(t tester, faults partition.Faults) (c *cluster, a, b *node) {
 	c = newCluster(t, "AB", 1)
 	a, b = c.nodes[0], c.nodes[1]
@@ -188,7 +190,7 @@ func TestTransaction_AClaimEndsWithAMarkerAndWithTheLeaderEpoch(t *testing.T) {
 	late := a.request(a.claim(txnOf(1)), 1, "late")
 	a.end(txnOf(1), false)
 	a.offer(late).want(kafka.ErrInvalidTxnState)
-	a.produceIn(txnOf(2), 0, "in").want(kafka.ErrOutOfOrderSequenceNumber) // it is stored, as aborted
+	a.produceIn(txnOf(2), 0, "in").want(kafka.ErrOutOfOrderSequenceNumber) // this sequence is already stored, as aborted
 	a.produceIn(txnOf(2), 1, "next").want(waits)
 	retry := a.request(a.claim(txnOf(2)), 1, "next")
 	c.elect(a)
@@ -234,7 +236,7 @@ func trimIntoTransaction(t tester, faults partition.Faults) {
 	}
 }
 
-// short is a data directory that has so many sixteenths of its reserve free.
+// lowDisk is a data directory whose free space is given in sixteenths of its reserve.
 type short struct {
 	*gate
 	sixteenths int64
@@ -306,7 +308,8 @@ func TestTransaction_ThatACutLogShowsAsOpenIsInDoubt(t *testing.T) {
 	b.wantCommitted(3, log.Aborted{Producer: 7, First: 1})
 }
 
-// A new copy begins at the log start, which Kafka Streams moves up to the last marker of its repartition topics.
+// A new replica starts at the log start offset, which Kafka Streams advances to the last marker in its repartition
+// topics. The producer's sequence must continue on such a replica.
 func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]
@@ -320,7 +323,7 @@ func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
 	c.catchUp(b)
 	c.elect(b, b)
 	next := b.request(b.claim(txnOf(2)), 1, "two")
-	b.offer(next).want(kafka.ErrOutOfOrderSequenceNumber) // one before it may be under way
+	b.offer(next).want(kafka.ErrOutOfOrderSequenceNumber) // an earlier batch may be in flight
 	next.First = true
 	b.offer(next).want(waits)
 	gap := b.request(b.claim(txnOf(2)), 3, "four")

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// trimmable is a cluster in which all have four records, and A leads.
+// trimmable returns a cluster in which A leads and every replica has four records.
 func trimmable(t *testing.T, names string, minISR int) *cluster {
 	c := newCluster(t, names, minISR)
 	c.elect(c.nodes[0], c.nodes...)
@@ -64,7 +64,8 @@ func TestTrim_WaitsForWhoIsProposed(t *testing.T) {
 	a.wantTrim(trim, kafka.ErrNone, "all have it")
 }
 
-// The fetch that shows a replica to have every record comes before the answer that tells it the start.
+// The fetch that shows a replica to be caught up precedes the response that gives it the new log start offset. The
+// replica must not join the ISR before it has that offset.
 func TestTrim_NobodyJoinsWithoutIt(t *testing.T) {
 	for _, failOver := range []bool{false, true} {
 		c := trimmable(t, "ABC", 2)
@@ -80,7 +81,7 @@ func TestTrim_NobodyJoinsWithoutIt(t *testing.T) {
 		away.fenced = false
 		c.tell()
 		lost := away.ask()
-		_ = c.leader.ReplicaDurable(away.id, away.epoch, c.epoch, lost.asked.From) // what it leads to is checked
+		_ = c.leader.ReplicaDurable(away.id, away.epoch, c.epoch, lost.asked.From) // only the effect is checked, below
 		if p := c.leader.proposals; len(p) > 0 {
 			t.Errorf("fail-over %v: C starts at 0 and is proposed: %v", failOver, p)
 		}
@@ -89,7 +90,8 @@ func TestTrim_NobodyJoinsWithoutIt(t *testing.T) {
 	}
 }
 
-// A recovery election takes the longest log, and only of equal ones the later start.
+// A recovery election picks the longest log, and uses the log start offset only to break ties. A trim must
+// therefore not be acknowledged while a replica without the trim has a longer log.
 func TestTrim_NoLogWithoutItIsLonger(t *testing.T) {
 	c := trimmable(t, "ABC", 2)
 	a, b, outsider := c.nodes[0], c.nodes[1], c.nodes[2]

@@ -1,10 +1,11 @@
 package partition_test
 
-// Goal: whatever happens in whatever order, who reads committed records neither spins nor oversleeps, no trim passes an open
-// transaction, and a full disk keeps none open.
+// Goal: for any order of events, a read_committed consumer neither busy-loops nor misses a wake-up, no trim passes
+// an open transaction, and a full disk does not keep a transaction open.
 //
-// Method: two replicas in one goroutine. A seed draws batches of a client and of the broker itself, markers, flushes, fetches,
-// trims, elections, kills, and how full each disk is. At the end both disks are full, and everything must be ended and deleted.
+// Method: two replicas run in one goroutine. A seed chooses client batches, the broker's own batches, markers,
+// flushes, fetches, trims, elections, kills, and how full each disk is. At the end both disks are full, and it must
+// be possible to end all transactions and delete all records.
 
 import (
 	"errors"
@@ -23,35 +24,36 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// How many sixteenths of its reserve a disk has free. What ends a transaction needs eight.
+// Free disk space, in sixteenths of the reserve. Writing a transaction marker requires at least eight.
 const (
 	roomy, full, overfull int64 = 16, 13, 7
 )
 
-// The producers. The broker writes the batches of the second one itself, as it does with offsets.
+// The producer ids. The broker itself writes the batches of ownProducer, as it does for transactional offset
+// commits.
 const (
 	clientProducer, ownProducer kafka.ProducerID = 7, 8
 )
 
-// txnMutant is what the replicas, or those who use them, do wrong.
+// txnMutant selects the faults to plant in the replicas or in their callers.
 type txnMutant struct {
 	partition.Faults
-	ownLikeClients bool // the sequences of the broker's own batches count
+	ownLikeClients bool // check sequences of the broker's own batches, too
 }
 
-// line is the record at one offset. A plain one has no producer.
+// modelRecord is the record at one offset. `producer` is 0 for a non-transactional record.
 type line struct {
 	producer kafka.ProducerID
 	marker   bool
 }
 
-// party is a producer with its coordinator.
+// txnProducer models a transactional producer together with its coordinator.
 type party struct {
 	txn    producer.Txn
-	marker *write // the last one sent; nil until the transaction is decided
+	marker *write // the last marker sent; nil until the transaction is decided
 }
 
-// committedReader reads committed records at one replica.
+// committedReader is a read_committed consumer of one replica.
 type committedReader struct {
 	from   kafka.Offset
 	parked *purgatory.Waiter
@@ -65,9 +67,9 @@ type txnChaos struct {
 	readers map[*node]*committedReader
 	parties []*party
 
-	story     []line       // the leader's log from offset 0 on
+	story     []line       // the leader's log, from offset 0
 	committed kafka.Offset // the highest high watermark so far
-	electable bool         // the follower's log is a beginning of the story
+	electable bool         // the follower's log is a prefix of `history`
 	seen      map[string]int
 }
 
@@ -84,7 +86,7 @@ func newTxnChaos(t tester, seed uint64, m txnMutant, seen map[string]int) *txnCh
 	return w
 }
 
-// equip gives a node that has no role yet the world's disk and faults.
+// equip gives a node that has no role yet a new Partition with the test's disk and planted faults.
 func (w *txnChaos) equip(n *node) {
 	w.disks[n], w.readers[n] = &short{n.gate, roomy}, &committedReader{}
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: w.disks[n], Clock: w.clock,
@@ -93,7 +95,7 @@ func (w *txnChaos) equip(n *node) {
 
 func (w *txnChaos) follower() *node { return w.nodes[1-slices.Index(w.nodes, w.leader)] }
 
-// stable is the true last stable offset at a high watermark.
+// stable returns the expected LSO for the high watermark `high`.
 func (w *txnChaos) stable(high kafka.Offset) kafka.Offset {
 	for i, l := range w.story[:high] {
 		if l.producer != 0 && !l.marker && !slices.Contains(w.story[i:high], line{l.producer, true}) {
@@ -103,7 +105,8 @@ func (w *txnChaos) stable(high kafka.Offset) kafka.Offset {
 	return high
 }
 
-// stored holds an append to what the leader's disk allows, and notes it.
+// stored checks that the result of an append matches the leader's free disk space, and adds a successful append to
+// the history.
 func (w *txnChaos) stored(x *write, l line) {
 	free := w.disks[w.leader].sixteenths
 	if x.Code != kafka.ErrNone && free == roomy || x.Code == kafka.ErrNone && x.Receipt.Base != kafka.Offset(len(w.story)) {
@@ -129,7 +132,8 @@ func (w *txnChaos) write(p *party) {
 	w.stored(w.leader.offer(r), l)
 }
 
-// end sends a marker, unless the last one is committed. Then the next transaction begins.
+// end sends the producer's marker. If the previous marker is already committed, it starts the next transaction
+// instead.
 func (w *txnChaos) end(p *party) {
 	if m := p.marker; m != nil && m.Code == kafka.ErrNone && m.n.Outcome(m.Receipt, partition.WaitISR) == kafka.ErrNone {
 		p.txn.Number, p.marker = p.txn.Number+1, nil
@@ -166,7 +170,7 @@ func (w *txnChaos) copy() {
 func (w *txnChaos) acknowledge() {
 	w.leader.flush()
 	w.follower().flush()
-	_ = w.follower().report() // the world goes on after a refusal
+	_ = w.follower().report() // a rejected report is not a failure here
 }
 
 func (w *txnChaos) trim() {
@@ -181,7 +185,7 @@ func (w *txnChaos) trim() {
 	}
 }
 
-// read is a fetch without a session: it waits if it has got nothing.
+// read performs a sessionless read_committed fetch, which waits if it returns no records.
 func (w *txnChaos) read(n *node) {
 	reader := w.readers[n]
 	if reader.parked != nil && !reader.parked.Done() {
@@ -266,7 +270,7 @@ func (w *txnChaos) look() {
 	}
 }
 
-// drain ends every transaction on full disks, and deletes all records.
+// drain fills both disks, ends every transaction, and checks that all records can be deleted.
 func (w *txnChaos) drain() {
 	for _, disk := range w.disks {
 		disk.sixteenths = full
@@ -288,7 +292,7 @@ func (w *txnChaos) drain() {
 	}
 }
 
-// liveTxnWorlds runs worlds until one breaks a rule.
+// liveTxnWorlds runs seeded simulations and returns the first violation, or "" if there is none.
 func liveTxnWorlds(t *testing.T, m txnMutant, seen map[string]int) string {
 	for seed := range sizetest.Pick[uint64](12, 2000) {
 		found := findingOf(t, func(v tester) {

@@ -11,9 +11,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestPageCache_AFailedWriteIsNotAcknowledged: what counts without a sync counts only once the
-// system has it, also where a topic enters the mode, or is about to leave it: then small
-// appends wait in memory for the journal.
+// In page-cache mode, a record may be acknowledged only after the write to the OS has succeeded. That also holds
+// while a topic enters or leaves the mode, when small appends are buffered in memory for the journal.
 func TestPageCache_AFailedWriteIsNotAcknowledged(t *testing.T) {
 	for what, c := range map[string]struct{ before, leaves bool }{
 		"in the mode": {}, "leaving it": {leaves: true}, "entering it": {before: true},

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// FuzzFrames: what is read is written as the same bytes, and a part of a piece is waited for.
+// A decoded frame must encode to the same bytes, and an incomplete frame must be waited for rather than rejected.
 func FuzzFrames(f *testing.F) {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{7}, Partition: 3}
 	one := piece{id, partition.Piece{Epoch: 2, From: 10, HighWatermark: 8, Records: []byte("first")}}.append(nil)

@@ -15,13 +15,14 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Broker 1 leads, and broker 2 follows in its incarnation 20.
+// Broker 1 is the leader. Broker 2 is the follower, with broker epoch 20.
 const (
 	leads, follows kafka.BrokerID    = 1, 2
 	incarnation    kafka.BrokerEpoch = 20
 )
 
-// pair is a partition on both, and the two ends of a stream. Nothing moves unless the test moves it.
+// pair is a partition's leader and follower, with both ends of a push stream. No data moves unless the test moves
+// it.
 type pair struct {
 	t                *testing.T
 	settings         config.Topic
@@ -30,8 +31,8 @@ type pair struct {
 	epoch            kafka.LeaderEpoch
 	sender           *Sender
 	receiver         *Receiver
-	asked            partition.FetchPosition // by the fetch that is parked
-	heard            partition.Change        // by its session
+	asked            partition.FetchPosition // position of the parked fetch
+	heard            partition.Change        // changes reported to the fetch session
 }
 
 type replica struct {
@@ -39,14 +40,14 @@ type replica struct {
 	dir *datadir.Dir
 }
 
-// The pair is the driver of its sender, and the follower's session.
+// Open and the methods below let the pair act as its sender's driver and as the follower's fetch session.
 func (x *pair) Open()                      {}
 func (x *pair) Send()                      {}
 func (x *pair) SendSoon()                  {}
 func (x *pair) Changed(c partition.Change) { x.heard |= c }
 func (x *pair) Waits() bool                { return false }
 
-// newPair has both at the same end, and the leader pushing.
+// newPair returns a pair in which the follower has caught up and the leader is pushing.
 func newPair(t *testing.T) *pair {
 	t.Helper()
 	x := &pair{t: t, clock: clock.NewSim(env.NewTest(1).Clock.Now())}
@@ -96,7 +97,7 @@ func (x *pair) open(self kafka.BrokerID) replica {
 	return replica{partition.New(o), d}
 }
 
-// elect begins an epoch on both brokers.
+// elect starts a new leader epoch on both brokers.
 func (x *pair) elect(inSync ...kafka.BrokerID) {
 	x.epoch++
 	x.lead(inSync...)
@@ -117,7 +118,7 @@ func (x *pair) beginPushing() {
 	x.heard = 0
 }
 
-// writeAndFetch has a few small writes copied, and reports whether the leader pushes from there on.
+// writeAndFetch replicates a few small writes by fetching, and reports whether the leader then switches to pushing.
 func (x *pair) writeAndFetch() bool {
 	for range 3 {
 		x.write(10)
@@ -125,7 +126,7 @@ func (x *pair) writeAndFetch() bool {
 	return x.fetchAll()
 }
 
-// write appends a record, which is durable at the leader.
+// write appends a record and makes it durable on the leader.
 func (x *pair) write(size int) {
 	x.t.Helper()
 	b := record.NewBuilder(record.Options{})
@@ -138,7 +139,8 @@ func (x *pair) write(size int) {
 	x.must(x.leader.dir.Barrier(x.t.Context()))
 }
 
-// look is the session's look at the fetch that is parked. The follower takes the answer over.
+// readParked evaluates the parked fetch on the leader, as the fetch session would, and applies the response to the
+// follower.
 func (x *pair) look() partition.ReadResult {
 	x.t.Helper()
 	got := x.leader.Read(partition.ReadRequest{From: x.asked.From, CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch,
@@ -157,7 +159,8 @@ func (x *pair) look() partition.ReadResult {
 	return got
 }
 
-// fetchAll fetches, flushes and reports until there is nothing more, and reports whether the leader pushes from there on.
+// fetchAll fetches, flushes and reports progress until the follower has caught up. It reports whether the leader
+// then switches to pushing.
 func (x *pair) fetchAll() bool {
 	x.t.Helper()
 	for range 4 {
@@ -174,7 +177,8 @@ func (x *pair) fetchAll() bool {
 	return false
 }
 
-// deliver carries what is queued to the follower, and returns how many bytes of records it has taken.
+// deliver passes the sender's queued frames to the follower, and returns how many bytes of records the follower
+// accepted.
 func (x *pair) deliver() int {
 	x.t.Helper()
 	b := x.sender.Next(nil)
@@ -185,14 +189,15 @@ func (x *pair) deliver() int {
 	return taken
 }
 
-// report carries the follower's reports back.
+// report passes the follower's progress reports to the leader.
 func (x *pair) report() { x.sender.HandleReports(x.receiver.Next(nil)) }
 
 func (x *pair) flush() { x.must(x.follower.dir.Barrier(x.t.Context())) }
 
 func (x *pair) committed() kafka.Offset { return x.leader.Offsets().HighWatermark }
 
-// wantFetching checks that the session has heard of the end of the pushing, and that fetching brings the follower everything.
+// wantFetching checks that the fetch session was notified that pushing has stopped, and that the follower catches
+// up by fetching.
 func (x *pair) wantFetching() {
 	x.t.Helper()
 	if x.heard.IsPushed() {

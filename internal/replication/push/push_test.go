@@ -96,7 +96,8 @@ func TestPush_EndsInAFetch(t *testing.T) {
 	}
 }
 
-// The follower drops an answer to a position that pushes have overtaken, and with it what that has told.
+// The follower discards a fetch response for an offset that pushes have already passed. The leader must therefore
+// repeat that response's news, here the log start offset, at the new fetch offset.
 func TestPush_NewsAreToldAgainAtTheNewPosition(t *testing.T) {
 	x := newPair(t)
 	x.write(10)

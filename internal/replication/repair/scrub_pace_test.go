@@ -9,11 +9,11 @@ import (
 const (
 	day       = 24 * time.Hour
 	sixTB     = 6e12
-	limitHere = 8 << 20 // the default
+	limitHere = 8 << 20 // the default scrub rate limit
 )
 
-// simulatedPass is how long a pass takes beside 5 MB/s of writes, and the most that it reads in a second. syncTime says how long a
-// sync takes in a second of the pass, given what the scrub reads then.
+// simulatedPass returns the duration and the peak read rate of a scrub pass that runs alongside 5 MB/s of writes.
+// syncTime returns the fsync latency for a given second of the pass and scrub rate.
 func simulatedPass(pace scrubPace, syncTime func(second int, rate float64) time.Duration) (took time.Duration, fastest float64) {
 	var watch loadTracker
 	rate, second := 0.0, 0
@@ -26,7 +26,7 @@ func simulatedPass(pace scrubPace, syncTime func(second int, rate float64) time.
 	return time.Duration(second) * time.Second, fastest
 }
 
-// noisyDisk syncs in 1 to 4 ms, and in 80 ms for five minutes of every hour.
+// noisyDisk models a disk whose fsync takes 1 to 4 ms, and 80 ms for five minutes of every hour.
 func noisyDisk() func(int, float64) time.Duration {
 	random := rand.New(rand.NewPCG(1, 1))
 	return func(second int, _ float64) time.Duration {
@@ -70,7 +70,7 @@ func TestScrubPace_StandsBackWhileItSlowsSyncs(t *testing.T) {
 	}
 }
 
-// TestScrubPace_ADiskThatIsAlwaysSlowIsScrubbed: what syncs take without the scrub is no reason to stand back.
+// The scrub must not back off because of fsyncs that are just as slow without it.
 func TestScrubPace_ADiskThatIsAlwaysSlowIsScrubbed(t *testing.T) {
 	took, _ := simulatedPass(scrubPace{limitHere, day, sixTB}, func(int, float64) time.Duration { return 30 * time.Millisecond })
 	if took > 7*day {
@@ -86,7 +86,7 @@ func TestScrubPace_IsOffWithALimitOfZero(t *testing.T) {
 	}
 }
 
-// BenchmarkScrubPass prints the days of a pass over 6 TB under load, with the default settings.
+// Reports how many days a scrub pass over 6 TB takes under load, with the default settings.
 func BenchmarkScrubPass(b *testing.B) {
 	for b.Loop() {
 		took, fastest := simulatedPass(scrubPace{limitHere, day, sixTB}, noisyDisk())

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// BenchmarkDecide is what a produce or a fetch pays for each topic that it names. Nothing is
-// remembered between two requests: rules that have changed count at once.
+// Measures the authorization cost per topic of a Produce or Fetch request. Decisions are not cached between
+// requests, so that ACL changes take effect at once.
 func BenchmarkDecide(b *testing.B) {
 	for _, size := range []int{10, 1_000, 100_000} {
 		e := None().Edit()

@@ -12,7 +12,7 @@ func rule(p access.Permission, who kafka.Principal, op access.Operation, pattern
 		Host: access.Wildcard, Operation: op, Permission: p}
 }
 
-// TestDecide_AsApacheKafka: one case for each rule of its StandardAuthorizer.
+// One case for each rule of Kafka's StandardAuthorizer.
 func TestDecide_AsApacheKafka(t *testing.T) {
 	const alice, bob kafka.Principal = "User:alice", "User:bob"
 	orders := func(p access.Permission, who kafka.Principal, op access.Operation) access.Rule {

@@ -1,6 +1,6 @@
 package access
 
-// Without returns the set without the rule.
+// Without returns a copy of the ACL set with `rule` removed.
 func (r *Rules) Without(rule Rule) *Rules {
 	e := r.Edit()
 	e.Remove(rule)

@@ -9,7 +9,7 @@ func writing(host string, p Permission) Rule {
 	return Rule{Resource: Topic, Pattern: Literal, Name: "t", Principal: "User:a", Host: host, Operation: Write, Permission: p}
 }
 
-// TestNetworks_MatchByTheirBits: among few rules and among many, which are looked up another way.
+// CIDR hosts must match by prefix bits, both among few ACLs and among many, which use a different lookup.
 func TestNetworks_MatchByTheirBits(t *testing.T) {
 	for _, c := range []struct {
 		network, from string

@@ -14,15 +14,15 @@ import (
 
 func init() { sizetest.FixRapidSeed() }
 
-// law is how a list of rules is judged, written for reading and not for speed.
+// modelAuthorizer is a reference implementation of ACL evaluation, written for clarity rather than speed.
 type law struct {
-	about     func(r Rule, q Request) bool // the rule is about the resource of the question
+	about     func(r Rule, q Request) bool // whether the ACL covers the requested resource
 	who       func(r Rule, q Request) bool
 	operation func(r Rule, q Request) bool
 	denyWins  bool
 }
 
-// kafkas is the law as Apache Kafka has it.
+// kafkaAuthorizer returns the model with Apache Kafka's semantics.
 func kafkas() law {
 	return law{
 		about: func(r Rule, q Request) bool {
@@ -73,7 +73,7 @@ func (l law) decide(rules map[Rule]bool, q Request) Decision {
 	return answer
 }
 
-// mutants are laws with one mistake, which the comparison must notice.
+// Each mutant introduces one mistake into the model, which the comparison must detect.
 var mutants = map[string]func(*law){
 	"allowing wins": func(l *law) { l.denyWins = false },
 	"a prefix is a name": func(l *law) {
@@ -117,7 +117,7 @@ var mutants = map[string]func(*law){
 	},
 }
 
-// odd are names that share beginnings, and some that nobody should choose.
+// odd holds resource names with shared prefixes, and some pathological names.
 var odd = []string{"a", "ab", "abc", "abd", "ac", "b", "*", "*a", "ä", "\x00", "a\x00b", "a\xff", "User:*", " "}
 
 func drawRule(t *rapid.T) Rule {
@@ -138,8 +138,8 @@ func drawQuestion(t *rapid.T) Request {
 	return Request{Principal: r.Principal, Host: host, Operation: max(r.Operation, Read), Resource: r.Resource, Name: name}
 }
 
-// TestRules_DecideAsAList: whatever was added and removed, and in whatever steps, the
-// answer is that of a plain list; and what was there before stays what it was.
+// After any sequence of edits, decisions must match those of a plain list of ACLs, and earlier versions of the set
+// must be unchanged.
 func TestRules_DecideAsAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		if err := compare(t, kafkas()); err != nil {
@@ -148,7 +148,7 @@ func TestRules_DecideAsAList(t *testing.T) {
 	})
 }
 
-// TestRules_MutantsAreRefuted: a comparison that notices nothing proves nothing.
+// The comparison with the model must fail for every mutant, which shows that it can detect mistakes.
 func TestRules_MutantsAreRefuted(t *testing.T) {
 	for name, mutate := range mutants {
 		l := kafkas()
@@ -200,7 +200,7 @@ func compare(t *rapid.T, l law) error {
 	return nil
 }
 
-// sorted is the order of listings.
+// sorted returns the ACLs in the order in which they are listed.
 func sorted(list map[Rule]bool) []Rule {
 	return slices.SortedFunc(func(yield func(Rule) bool) {
 		for r := range list {
@@ -211,7 +211,7 @@ func sorted(list map[Rule]bool) []Rule {
 	}, Rule.Compare)
 }
 
-// TestMatching_IsWhatMatches: the short ways to what a filter chooses lead to all of it.
+// The lookup shortcuts of Matching must return exactly the ACLs that the filter matches.
 func TestMatching_IsWhatMatches(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		list := map[Rule]bool{}

@@ -30,7 +30,7 @@ func TestObserved_IsBounded(t *testing.T) {
 	for i := range refusalsMax + 5 {
 		l.Add(ask(fmt.Sprint(i)), "", time.Time{})
 	}
-	l.Add(ask("0"), "", time.Time{}) // is there already
+	l.Add(ask("0"), "", time.Time{}) // already recorded
 	if n := len(l.Refusals()); n != refusalsMax || l.Lost() != 5 {
 		t.Errorf("%d kept, %d lost", n, l.Lost())
 	}

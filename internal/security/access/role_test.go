@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestRole_IsEnough: each program may do what it asks for, and nothing next to it.
+// Each role must grant the operations that its kind of application needs, and no similar ones.
 func TestRole_IsEnough(t *testing.T) {
 	orders, team, app := ParseName("orders"), ParseName("team-*"), ParseName("app")
 	for _, c := range []struct {
@@ -65,7 +65,7 @@ func TestRole_ProducerGetsItsTransactionalIDs(t *testing.T) {
 	}
 }
 
-// FuzzParseName: what is printed is read back as the same name.
+// A printed name must parse back to the same name.
 func FuzzParseName(f *testing.F) {
 	for _, seed := range []string{"", "*", "**", `\*`, `a\*`, `a\\*`, "a*", "a", "a*b", "ä*"} {
 		f.Add(seed)

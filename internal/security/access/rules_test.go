@@ -33,7 +33,7 @@ func writes(who kafka.Principal) Request {
 	return Request{Principal: who, Host: "1.1.1.1", Operation: Write, Resource: Topic}
 }
 
-// TestDecideAnywhere: an idempotent producer has to be able to write somewhere.
+// An idempotent producer needs permission to write to at least one topic, which DecideAnywhere determines.
 func TestDecideAnywhere(t *testing.T) {
 	for name, x := range map[string]struct {
 		rules []Rule
@@ -63,7 +63,7 @@ func TestDecideAnywhere(t *testing.T) {
 	}
 }
 
-// TestHosts_HaveTwoSpellings: rules that come from Kafka have Java's spelling.
+// ACLs imported from Kafka spell IP addresses as Java does. Both spellings must match.
 func TestHosts_HaveTwoSpellings(t *testing.T) {
 	for _, x := range []struct {
 		rule, from string
@@ -90,7 +90,7 @@ func TestHosts_HaveTwoSpellings(t *testing.T) {
 	}
 }
 
-// TestDecide_HoweverManyOthers: rules for others about the same topic change nothing.
+// ACLs for other principals on the same topic must not change a decision, however many there are.
 func TestDecide_HoweverManyOthers(t *testing.T) {
 	q := writes("User:a")
 	q.Name = "t"
@@ -111,8 +111,7 @@ func TestDecide_HoweverManyOthers(t *testing.T) {
 	}
 }
 
-// TestRules_ManyStayQuick: 100,000 rules can be made one by one, and a decision among
-// them looks at few.
+// Adding 100,000 ACLs one at a time must be fast, and a decision must examine only a few of them.
 func TestRules_ManyStayQuick(t *testing.T) {
 	if took := sizetest.CPUTime(t, func() { decideAmongMany(t) }); took > 30*time.Second {
 		t.Errorf("took %v", took)
@@ -171,7 +170,7 @@ func decideAmongMany(t *testing.T) {
 	t.Logf("%d rules, %v for a decision", many, time.Since(start)/decisions)
 }
 
-// FuzzParseOperation: names are read back from what is printed.
+// A printed operation name must parse back to the same operation.
 func FuzzParseOperation(f *testing.F) {
 	for _, seed := range append(slices.Clone(operationNames), "DescribeConfigs", "describe-configs", "-", "\u0130") {
 		f.Add(seed)

@@ -20,14 +20,14 @@ func refusal(host, topic string) audit.Refusal {
 	return audit.Refusal{Caller: by, Operation: "WRITE", Resource: "TOPIC", Name: topic}
 }
 
-// TestDigest_RepeatedRefusalsAreCounted: the first of a kind is a line at once. The others are
-// one line for each window in which there were any.
+// The first denial of a kind is logged immediately. Repeats are summarised in one line per window in which any
+// occurred.
 func TestDigest_RepeatedRefusalsAreCounted(t *testing.T) {
 	var d audit.Digest
 	var log []byte
 	for i := range 41 {
 		r := refusal("10.0.0.1", "orders")
-		r.ClientID = fmt.Sprint("shop-", i) // of one program
+		r.ClientID = fmt.Sprint("shop-", i) // different client ids of one application
 		log = d.Refused(log, noon, r)
 	}
 	log = d.Refused(log, noon, refusal("10.0.0.1", "payments"))
@@ -50,8 +50,8 @@ func TestDigest_RepeatedRefusalsAreCounted(t *testing.T) {
 	}
 }
 
-// TestDigest_NoRefusalIsMissing: whatever is refused to whom, the counts add up, and nobody
-// makes many lines.
+// With many hosts and topics, the logged counts must add up to all denials, and the number of lines must stay
+// bounded.
 func TestDigest_NoRefusalIsMissing(t *testing.T) {
 	var d audit.Digest
 	var log []byte
@@ -81,7 +81,7 @@ func TestDigest_NoRefusalIsMissing(t *testing.T) {
 	}
 }
 
-// TestDigest_Changes: each change is a line, with what became of it.
+// Every change is logged as one line that includes its result.
 func TestDigest_Changes(t *testing.T) {
 	var d audit.Digest
 	var log []byte
@@ -97,8 +97,8 @@ func TestDigest_Changes(t *testing.T) {
 	}
 }
 
-// FuzzDigest_TextStaysText: a client's text is one text of one line, cannot command a
-// terminal, and comes back as it was if it is short.
+// Client-supplied text must stay within one JSON string on one line, must contain no terminal control characters,
+// and must round-trip if it is short.
 func FuzzDigest_TextStaysText(f *testing.F) {
 	for _, s := range []string{"", "a", "\"}\n{\"event\":\"login\"}", "\x1b[2J", "\u009b2J", "\u202egro.elpmaxe", "\xff\xfe", "\x00",
 		"</script>", "\U000E0041", strings.Repeat("é", 700)} {

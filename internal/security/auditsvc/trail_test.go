@@ -24,7 +24,7 @@ import (
 
 const name = "/var/log/audit.log"
 
-// rig is an audit log with the goroutine that writes it.
+// rig is an audit log together with its writer goroutine.
 type rig struct {
 	t      *testing.T
 	ground *env.Test
@@ -63,7 +63,8 @@ func (r *rig) change(name string) {
 	r.Changed(audit.Change{Kind: audit.Topics, Action: "create", Name: name})
 }
 
-// names are those of the changes in the log, its older parts first. Each line is whole.
+// names returns the names of the changes in the audit log, oldest file first. It fails the test on an incomplete
+// line.
 func names(t *testing.T, disk vfs.FS) (all []string) {
 	t.Helper()
 	entries, _ := disk.ReadDir("/var/log")
@@ -87,7 +88,7 @@ func names(t *testing.T, disk vfs.FS) (all []string) {
 			}
 			part = append(part, l.Name)
 		}
-		all = append(part, all...) // audit.log, audit.log.1, ...
+		all = append(part, all...) // files are listed newest first
 	}
 	return all
 }
@@ -97,8 +98,7 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	synctest.Test(t, f)
 }
 
-// TestTrail_IsThereAtOnce: an event is on the disk as soon as it has happened, and those of the
-// next second together after it. The file is nobody else's to read.
+// The first event must be on disk immediately, and events of the following second are written together after it.
 func TestTrail_IsThereAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := start(t, env.NewTest(1), 1<<20)
@@ -118,8 +118,7 @@ func TestTrail_IsThereAtOnce(t *testing.T) {
 	})
 }
 
-// TestTrail_OffTellsWhoTurnedItOff: a log that is off hears nothing, but it is not off before
-// it has told who did that.
+// A disabled audit log records nothing, but it must still record the change that disabled it.
 func TestTrail_OffTellsWhoTurnedItOff(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := start(t, env.NewTest(1), 1<<20)
@@ -134,7 +133,7 @@ func TestTrail_OffTellsWhoTurnedItOff(t *testing.T) {
 	})
 }
 
-// TestTrail_CountsAtTheEndOfAWindow: nobody has to ask for the count of repeated refusals.
+// The count of repeated denials must be written automatically at the end of the window.
 func TestTrail_CountsAtTheEndOfAWindow(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := start(t, env.NewTest(1), 1<<20)
@@ -156,8 +155,7 @@ func TestTrail_CountsAtTheEndOfAWindow(t *testing.T) {
 	})
 }
 
-// TestTrail_IsBounded: the log and its older parts stay within their limit, and the newest
-// lines are there.
+// The audit log and its rotated files must stay within the size limit, and must keep the newest lines.
 func TestTrail_IsBounded(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const limit, last = 100_000, 3000
@@ -187,8 +185,8 @@ func TestTrail_IsBounded(t *testing.T) {
 	})
 }
 
-// failLogins is what one stranger can write into the log: other names each time, and client ids
-// that are as long as they can be.
+// failLogins writes the most that unauthenticated clients can put in the log: failed logins with distinct user
+// names and very long client ids.
 func (r *rig) failLogins(hosts, each int) {
 	id := strings.Repeat("\x01", 2000)
 	for h := range hosts {
@@ -199,7 +197,7 @@ func (r *rig) failLogins(hosts, each int) {
 	}
 }
 
-// TestTrail_StrangersHideNoChange: whatever else is written, the log says who changed what.
+// A flood of failed logins must not push any change event out of the audit log.
 func TestTrail_StrangersHideNoChange(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := start(t, env.NewTest(1), 1<<20)
@@ -207,7 +205,7 @@ func TestTrail_StrangersHideNoChange(t *testing.T) {
 		for i := range 40 {
 			r.failLogins(1, 60)
 			if i == 20 {
-				r.failLogins(30, 60) // more than may wait for the disk
+				r.failLogins(30, 60) // more than the write queue holds
 			}
 			r.change(fmt.Sprint("change ", i))
 			want = append(want, fmt.Sprint("change ", i))
@@ -221,8 +219,8 @@ func TestTrail_StrangersHideNoChange(t *testing.T) {
 	})
 }
 
-// TestTrail_FullDisk: nobody waits for a full disk. Events are kept for a while. What is lost
-// is counted, in the log as well.
+// A full disk must not block callers. Events are queued up to a limit, and lost events are counted both in the
+// statistics and in the log.
 func TestTrail_FullDisk(t *testing.T) {
 	for _, how := range []string{"no space", "nearly full", "sync fails"} {
 		t.Run(how, func(t *testing.T) {
@@ -239,12 +237,14 @@ func TestTrail_FullDisk(t *testing.T) {
 				default:
 					r.full.Store(true)
 				}
-				const events = 20_000 // more than can wait
+				const events = 20_000 // more than the write queue holds
 				began := time.Now()
 				for i := range events {
 					r.change(fmt.Sprint(i))
 					if i == 0 {
-						synctest.Wait() // a write that fails later makes room, and the gap is not at the end
+						// Let the first write fail now. A later failure would free queue space, and the lost events
+						// would not be the last ones.
+						synctest.Wait()
 					}
 				}
 				if d := time.Since(began); d != 0 {
@@ -269,12 +269,12 @@ func TestTrail_FullDisk(t *testing.T) {
 	}
 }
 
-// TestTrail_Crash: wherever the power goes, every line that was counted as written is there,
-// older ones too, and the log goes on with whole lines.
+// After a power loss at any disk operation, every line counted as written must be present, including those in
+// rotated files, and the log must continue with complete lines.
 func TestTrail_Crash(t *testing.T) {
 	for at := range 60 {
 		bubble(t, func(t *testing.T) {
-			r := start(t, env.NewTest(uint64(at)), 20_000) // one part has about 20 lines
+			r := start(t, env.NewTest(uint64(at)), 20_000) // about 20 lines per file
 			r.ground.Disk.CrashAfter(at)
 			written := int64(0)
 			for i := 0; !r.ground.Disk.Crashed() && i < 1000; i++ {
@@ -303,7 +303,7 @@ func TestTrail_Crash(t *testing.T) {
 	}
 }
 
-// TestTrail_LeavesOtherFilesAlone: a wrong file name destroys nothing.
+// If audit.log.file names a file that is not an audit log, that file must not be modified.
 func TestTrail_LeavesOtherFilesAlone(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		ground := env.NewTest(1)
@@ -323,8 +323,8 @@ func TestTrail_LeavesOtherFilesAlone(t *testing.T) {
 	})
 }
 
-// FuzzTrail_FindsItsEnd: whatever a crash has left of the log, what is told next is in it, on a line
-// of its own. A file of something else is left alone.
+// Whatever a crash has left in the file, the next event must be appended on a line of its own. A file that is not
+// an audit log must stay unchanged.
 func FuzzTrail_FindsItsEnd(f *testing.F) {
 	const line = `{"time":"2026-01-02T03:04:05Z","event":"change","name":"a"}` + "\n"
 	for _, old := range []string{"", line + line, line + line[:20], line + "\x00\x00\x00", "\x00\x00", `{"ti`, "# a list\n",

@@ -1,14 +1,13 @@
 package auth
 
-// Goal: a broker takes nobody for an operator who does not know the secret, on no connection
-// but the operator's own, and an operator takes nothing for a broker that is none.
+// Goal: a broker accepts an operator login only from a party that knows the secret, and only on that party's own
+// connection. An operator accepts only a real broker.
 //
-// Method and attacker as in model_test.go: every order of everything that somebody can send
-// who sees every message and knows no secret.
+// Method and attacker as in model_test.go: the test explores every order of all messages that an attacker can send
+// who sees every message but does not know the secret.
 //
-// Bounds: two honest logins on one side and one on the other, or one that goes through the
-// attacker; one nonce of the attacker's, two clusters, two listeners, and all proofs that were
-// seen.
+// Bounds: two honest logins on one side and one on the other, or one login relayed by the attacker; one attacker
+// nonce, two clusters, two listeners, and all proofs observed so far.
 
 import (
 	"bytes"
@@ -23,17 +22,17 @@ import (
 
 var (
 	direct = ConnectionOf("127.0.0.1:5000", "127.0.0.1:9092")
-	// Who connects to the attacker, and the attacker to the broker.
+	// The connections of a relay attack: from the operator to the attacker, and from the attacker to the broker.
 	toAttacker   = ConnectionOf("127.0.0.1:5000", "127.0.0.1:6666")
 	fromAttacker = ConnectionOf("127.0.0.1:5001", "127.0.0.1:9092")
 )
 
-// operatorWorld is every honest end, and what the attacker has seen.
+// operatorWorld is the state of all honest clients and servers, and everything the attacker has observed.
 type operatorWorld struct {
 	clients []OperatorClient
 	servers []OperatorServer
-	signed  []*operatorTranscript // by clients
-	proven  []*operatorTranscript // by servers, to whom they have believed
+	signed  []*operatorTranscript // what each client has signed
+	proven  []*operatorTranscript // what each server has accepted and signed
 	nonces  []Nonce
 	proofs  [][]byte
 	trace   []string
@@ -58,7 +57,7 @@ func (w *operatorWorld) learn(proof []byte) {
 	}
 }
 
-// challenges are what the attacker can say for a broker.
+// challenges returns all challenges that the attacker can forge in a broker's name.
 func (w *operatorWorld) challenges() (list [][]byte) {
 	for _, nonce := range w.nonces {
 		for _, at := range []Connection{direct, toAttacker, fromAttacker} {
@@ -155,10 +154,10 @@ func (w *operatorWorld) toServer(i int, m []byte) (again bool, err error) {
 	return true, nil
 }
 
-// exploreLogins tries every cast.
+// exploreLogins explores every configuration of clients and servers, and returns the first violation.
 func exploreLogins(prove func(operatorTranscript, Secret, role) Proof) (states int, err error) {
 	for _, cast := range []struct{ clients, servers []Connection }{
-		{[]Connection{direct, direct}, []Connection{direct}}, // the port is used again
+		{[]Connection{direct, direct}, []Connection{direct}}, // the client port is reused
 		{[]Connection{direct}, []Connection{direct, direct}},
 		{[]Connection{toAttacker}, []Connection{fromAttacker}},
 	} {
@@ -204,8 +203,8 @@ func TestOperator_NobodyIsMistaken(t *testing.T) {
 	}
 }
 
-// TestOperator_IsNotRelayed: an operator who signed for any connection would let whoever he
-// is connected to in.
+// An operator who signed challenges for any connection would let a relaying attacker log in. The check of the
+// connection must prevent that.
 func TestOperator_IsNotRelayed(t *testing.T) {
 	in := func(isOwn func(Connection) bool) bool {
 		c := NewOperatorClient(secret, nonceOf(1), isOwn)
@@ -226,8 +225,8 @@ func TestOperator_IsNotRelayed(t *testing.T) {
 	}
 }
 
-// TestOperator_ProofsOfOneKind: whatever is signed with the secret begins with what it is for,
-// and no such text begins another.
+// Every message signed with the secret starts with a context string, and no context string may be a prefix of
+// another.
 func TestOperator_ProofsOfOneKind(t *testing.T) {
 	all := []string{contextOperator, context, contextFounded, "holdfast founding, version 1"}
 	for i, x := range all {
@@ -247,7 +246,7 @@ func TestOperator_OnlyOnTheSameMachine(t *testing.T) {
 		{"127.0.0.1:5000", "127.0.0.1:9092", true},
 		{"[::ffff:127.0.0.1]:5000", "127.0.0.1:9092", true},
 		{"[::1]:5000", "[::1]:9092", true},
-		{"10.0.0.5:5000", "10.0.0.5:9092", true}, // a broker that does not listen on loopback
+		{"10.0.0.5:5000", "10.0.0.5:9092", true}, // the broker does not listen on loopback
 		{"[fe80::1%eth0]:5000", "[fe80::1%eth0]:9092", true},
 		{"10.0.0.6:5000", "10.0.0.5:9092", false},
 		{"127.0.0.1:5000", "10.0.0.5:9092", false},
@@ -294,8 +293,8 @@ func TestOperator_NeedsTheSecret(t *testing.T) {
 	}
 }
 
-// TestOperator_WhileTheSecretChanges: the file has two secrets then, and the broker and the
-// command may have read it in different steps.
+// During a rotation the secret file holds two secrets. Login must work even if the broker and the CLI read the file
+// at different steps of the rotation.
 func TestOperator_WhileTheSecretChanges(t *testing.T) {
 	old, next := secret.key, []byte("another secret of 32 bytes or so")
 	for _, theirs := range []Secret{{old, next}, {next, old}} {
@@ -319,7 +318,7 @@ func TestOperator_WhileTheSecretChanges(t *testing.T) {
 	}
 }
 
-// FuzzOperator: nothing that comes from the other side logs anybody in, or breaks a machine.
+// No input from the peer may complete a login or make either state machine panic.
 func FuzzOperator(f *testing.F) {
 	c := NewOperatorClient(secret, nonceOf(1), func(Connection) bool { return true })
 	s := NewOperatorServer(secret, cluster, "SASL_SSL", direct, nonceOf(2))

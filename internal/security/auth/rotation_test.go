@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// TestSecret_ChangesBrokerByBroker: while the second secret is added to every broker's file,
-// then put first, then left alone, any two brokers can speak with each other.
+// A rotation adds the new secret to every broker's file, then moves it first, then removes the old secret. Brokers
+// at adjacent steps must always be able to authenticate each other.
 func TestSecret_ChangesBrokerByBroker(t *testing.T) {
 	var c counter
 	read := func(lines ...string) auth.Secret {
@@ -25,7 +25,7 @@ func TestSecret_ChangesBrokerByBroker(t *testing.T) {
 	for i, a := range steps {
 		for j, b := range steps {
 			_, err := shake(one, two, a, b, 2)
-			if apart := i < 2 && j == 3 || i > 1 && j == 0; apart != (err != nil) { // never one step
+			if apart := i < 2 && j == 3 || i > 1 && j == 0; apart != (err != nil) { // never true for adjacent steps
 				t.Errorf("steps %d and %d: %v", i, j, err)
 			}
 		}
@@ -40,7 +40,7 @@ func TestSecret_ChangesBrokerByBroker(t *testing.T) {
 	}
 }
 
-// FuzzParseSecret: a text is no secret, or it is written as it was read.
+// A text must either be rejected, or parse to a secret that round-trips.
 func FuzzParseSecret(f *testing.F) {
 	var c counter
 	good := auth.NewSecret(&c).Text()

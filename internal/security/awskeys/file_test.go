@@ -12,7 +12,8 @@ func FuzzParseKeys(f *testing.F) {
 		if keys := parseKeys(text); !strings.Contains(text, keys.SecretAccessKey) || strings.Contains(keys.AccessKeyID, "\n") {
 			t.Errorf("got %+v", keys)
 		}
-		// Whatever stands before them, the last keys of the default profile count, and those of no other.
+		// Whatever precedes them, the last keys of the default profile must win, and other profiles must be
+		// ignored.
 		const last = "\n[ default ] # ours\r\nAWS_Access_Key_ID = id\naws_secret_access_key='se=cret' # new\n" +
 			"aws_session_token=\"token\"\n" +
 			"[other]\naws_access_key_id = other\n"

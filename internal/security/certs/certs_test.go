@@ -62,7 +62,7 @@ func TestReadKeystore(t *testing.T) {
 	der := must(x509.MarshalPKCS8PrivateKey(own.Key))
 	locked := must(pkcs8.MarshalPrivateKey(own.Key, []byte("secret"), nil))
 	lockedPEM := strings.NewReplacer("PRIVATE", "ENCRYPTED PRIVATE").Replace(certstest.Text("PRIVATE KEY", locked))
-	pbes2 := []byte("\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d") // the last byte says how it is encrypted
+	pbes2 := []byte("\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d") // the OID's last byte selects the encryption scheme
 	oldPEM := strings.NewReplacer("PRIVATE", "ENCRYPTED PRIVATE").Replace(certstest.Text("PRIVATE KEY",
 		bytes.Replace(locked, pbes2, append(pbes2[:8:8], 1), 1)))
 	java := jks(t, func(ks keystore.KeyStore) {
@@ -77,7 +77,7 @@ func TestReadKeystore(t *testing.T) {
 		name string
 		file []byte
 		k    config.Keystore
-		want string // of the error; empty: it works
+		want string // substring of the error; empty for success
 	}{
 		{"PEM", []byte(own.KeyPEM(t) + own.PEM() + authority.PEM()), config.Keystore{}, ""},
 		{"PEM in another order", []byte(authority.PEM() + own.PEM() + own.KeyPEM(t)), config.Keystore{}, ""},
@@ -180,7 +180,7 @@ func TestReadTruststore(t *testing.T) {
 	}
 }
 
-// TestSource_ReplacesOnlyByWhatWorks: what is in use stays until there is something better.
+// The certificate in use must stay until the keystore file holds a valid replacement.
 func TestSource_ReplacesOnlyByWhatWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority := certstest.New(t)
@@ -224,7 +224,8 @@ func TestSource_ReplacesOnlyByWhatWorks(t *testing.T) {
 	})
 }
 
-// listener reads what a listener of a broker encrypts with.
+// listener opens the TLS certificate source of a broker's SSL listener. `settings` are additional key and value
+// pairs.
 func listener(t *testing.T, fs vfs.FS, settings ...string) *certs.Source {
 	t.Helper()
 	all := []config.Setting{{Key: "listeners", Value: "SSL://127.0.0.1:9093"}, {Key: "ssl.keystore.location", Value: "/broker.pem"},
@@ -244,8 +245,8 @@ func listener(t *testing.T, fs vfs.FS, settings ...string) *certs.Source {
 	return s
 }
 
-// meet has a client connect, and returns the version that both speak. The client has to hear from
-// the other side: in TLS 1.3 a refusal of its certificate comes later.
+// handshake connects a client and returns the negotiated TLS version. The client also reads a byte, because in TLS
+// 1.3 a client certificate is rejected only after the client's handshake has finished.
 func meet(t *testing.T, s *certs.Source, c *tls.Config) (version uint16, err error) {
 	t.Helper()
 	inside := vnet.NewMem(&clock.Wall{}, 1)
@@ -263,7 +264,7 @@ func meet(t *testing.T, s *certs.Source, c *tls.Config) (version uint16, err err
 	return client.ConnectionState().Version, err
 }
 
-// TestSource_SpeaksAsConfigured: which versions, suites and certificates of clients get in.
+// Checks which TLS versions, cipher suites and client certificates each configuration accepts.
 func TestSource_SpeaksAsConfigured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authority, other := certstest.New(t), certstest.New(t)
@@ -276,7 +277,7 @@ func TestSource_SpeaksAsConfigured(t *testing.T) {
 		for _, c := range []struct {
 			name, setting, value string
 			client               *tls.Config
-			want                 uint16 // 0: refused
+			want                 uint16 // TLS version, or 0 if rejected
 		}{
 			{"the newest", "", "", &tls.Config{}, tls.VersionTLS13},
 			{"TLS 1.2", "", "", &tls.Config{MaxVersion: tls.VersionTLS12}, tls.VersionTLS12},
@@ -299,7 +300,7 @@ func TestSource_SpeaksAsConfigured(t *testing.T) {
 				settings = nil
 			}
 			c.client.RootCAs, c.client.ServerName = authority.Pool(), "broker"
-			if len(c.client.Certificates) > 0 { // also where the broker does not name its authority
+			if len(c.client.Certificates) > 0 { // Send the certificate even if the broker does not list its CA.
 				shown := c.client.Certificates[0]
 				c.client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &shown, nil }
 			}
@@ -311,8 +312,8 @@ func TestSource_SpeaksAsConfigured(t *testing.T) {
 	})
 }
 
-// TestSource_AuthoritiesAreReplaced: clients of another authority get in once its certificate is in
-// the file, and half a file changes nothing.
+// Clients of a new CA must be accepted once the CA is in the truststore file. A partly written file must change
+// nothing.
 func TestSource_AuthoritiesAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second := certstest.New(t), certstest.New(t)
@@ -340,7 +341,7 @@ func TestSource_AuthoritiesAreReplaced(t *testing.T) {
 	})
 }
 
-// A broker starts with an expired certificate: its partitions are more than its listener.
+// A broker must start even with an expired certificate, because its partitions matter more than one listener.
 func TestSource_StartsWithAnExpiredOne(t *testing.T) {
 	i := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, -time.Minute)
 	var said logtest.Buffer
@@ -386,7 +387,8 @@ func FuzzBinary(f *testing.F) {
 	})
 }
 
-// A renewal that clients of this listener would refuse leaves the old certificate in use, while that is valid.
+// If clients of the listener would reject a renewed certificate, the old certificate must stay in use as long as it
+// is valid.
 func TestSource_KeepsItsNameAndPurpose(t *testing.T) {
 	authority := certstest.New(t)
 	issue := func(valid time.Duration, change func(*x509.Certificate)) []byte {
@@ -397,7 +399,7 @@ func TestSource_KeepsItsNameAndPurpose(t *testing.T) {
 	elsewhere := func(c *x509.Certificate) { c.DNSNames = []string{"other"} }
 	ofClient := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
 	for name, tc := range map[string]struct {
-		valid     time.Duration // the old one
+		valid     time.Duration // remaining validity of the old certificate
 		old, next func(*x509.Certificate)
 		taken     bool
 	}{

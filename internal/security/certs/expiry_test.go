@@ -38,7 +38,7 @@ func TestExpiries_TheEarliestMemberCounts(t *testing.T) {
 			role                 certs.Role
 			subject              string
 			left                 time.Duration
-			refuses              bool // after its end
+			refuses              bool // whether connections fail after the expiry
 		}{
 			"the certificate":        {good, root.PEM(), certs.Own, "broker", 100 * day, true},
 			"its issuer":             {keysOf(issuer, root), root.PEM(), certs.Issuer, "issuer", day, true},
@@ -69,7 +69,7 @@ func TestExpiries_TheEarliestMemberCounts(t *testing.T) {
 func TestSource_KeepsAGoodChainAgainstAnExpiredIssuer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root, fs := certstest.New(t), vfs.NewMem(1)
-		// Of two keys, the one whose own certificate lasts longer is no good.
+		// The keystore has two keys. The one whose certificate lasts longer has an expired issuer.
 		old, good := root.Intermediate(t, "old", -day), root.Intermediate(t, "good", 10*day)
 		bad := old.Issue(t, pkix.Name{CommonName: "broker"}, 100*day)
 		write(t, fs, "/broker.pem", jks(t, func(k keystore.KeyStore) {

@@ -28,7 +28,7 @@ import (
 
 var serving = certs.Use{As: x509.ExtKeyUsageServerAuth}
 
-// names are the common names in a chain.
+// names returns the common names of the certificates in a chain.
 func names(chain [][]byte) string {
 	var all []string
 	for _, der := range chain {
@@ -37,7 +37,7 @@ func names(chain [][]byte) string {
 	return strings.Join(all, " ")
 }
 
-// TestReadKeystore_OfOtherPrograms reads what testdata/make.sh has made.
+// Reads the keystores that testdata/make.sh generated with other tools.
 func TestReadKeystore_OfOtherPrograms(t *testing.T) {
 	for _, c := range []struct{ file, password, keyPassword string }{
 		{"plain.p12", "changeit", "ignored by keytool"}, {"no-mac.p12", "changeit", ""}, {"java8.p12", "changeit", ""},
@@ -67,7 +67,8 @@ func TestReadKeystore_OfOtherPrograms(t *testing.T) {
 	}
 }
 
-// openLengths writes DER as BER: no value has a length that can do without, and strings are in two pieces.
+// openLengths re-encodes DER as BER, with indefinite lengths wherever they are allowed and with octet strings split
+// in two.
 func openLengths(der []byte) (ber []byte) {
 	for len(der) > 0 {
 		var v asn1.RawValue
@@ -109,7 +110,7 @@ func TestReadKeystore_EveryEncodingOfPKCS12(t *testing.T) {
 	}
 }
 
-// TestReadTruststore_OnlyWhatIsTrusted: neither the keys of a keystore nor their issuers become authorities.
+// If a keystore is used as a truststore, neither its key entries nor their issuers may become trusted CAs.
 func TestReadTruststore_OnlyWhatIsTrusted(t *testing.T) {
 	for file, want := range map[string]string{"all.p12": "clients", "all.jks": "clients", "self-signed.p12": "ca", "plain.p12": "",
 		"bundle.pem": "broker ca"} {
@@ -157,8 +158,8 @@ func TestSource_SaysWhatIsLeftOut(t *testing.T) {
 	}
 }
 
-// TestReadKeystore_TheWholeChain: an issuer under another spelling, an authority that has renewed its
-// key, and a root that another one has signed, too. What has signed nothing stays at home.
+// The chain must be built across an issuer name in different case, a CA with a renewed key, and a cross-signed
+// root. A certificate that signed nothing in the chain must be left out.
 func TestReadKeystore_TheWholeChain(t *testing.T) {
 	keys := make([]*ecdsa.PrivateKey, 6)
 	for i := range keys {

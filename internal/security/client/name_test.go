@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/security/certs"
 )
 
-// issue signs a certificate that is valid now; without an issuer it is an authority.
+// issue returns a currently valid certificate signed by `by`, or a self-signed CA if `by` is nil.
 func issue(t *testing.T, c *x509.Certificate, by *tls.Certificate) *tls.Certificate {
 	t.Helper()
 	public, key, err := ed25519.GenerateKey(nil)

@@ -45,7 +45,7 @@ func TestProperties_AreSortedAndFound(t *testing.T) {
 	}
 }
 
-// Of two properties that say the same, whatever their names, the later one counts.
+// If two properties set the same thing, even under different names, the later one wins.
 func TestSettings_TheLastPropertyWins(t *testing.T) {
 	const line = `a.ScramLoginModule required username="old" password="old";`
 	s := with(t, "security.protocol=sasl_plaintext", "sasl.mechanism=SCRAM-SHA-256", "sasl.jaas.config="+line, "sasl.username=new")
@@ -69,7 +69,7 @@ func TestSettings_TLSVersions(t *testing.T) {
 	}
 }
 
-// first returns what the client sends first to log in.
+// first returns the client's initial SASL message.
 func first(t *testing.T, s Settings) (string, error) {
 	t.Helper()
 	all, err := s.SASL(vfs.OS{})
@@ -94,8 +94,8 @@ func TestTokens_GivenOrFromAFile(t *testing.T) {
 	}
 }
 
-// The client credentials of a JAAS line get a token, which is kept while it is valid; an
-// endpoint that refuses is quoted, and one that sends us on gets no secret there.
+// The client credentials in a JAAS line obtain a token, which is cached while it is valid. An endpoint's error is
+// quoted, and redirects are not followed, so that the secret is not sent elsewhere.
 func TestTokens_FromAnEndpoint(t *testing.T) {
 	asked := 0
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -140,7 +140,7 @@ func TestTokens_FromAnEndpoint(t *testing.T) {
 	}
 }
 
-// Nothing that is read from a file or the environment makes it fail.
+// No property from a file or the environment may cause a panic.
 func FuzzSettings(f *testing.F) {
 	f.Add("sasl.jaas.config", `a.B required username="x" password="y";`)
 	f.Add("sasl.oauthbearer.token.endpoint.url", "file:///x")

@@ -120,7 +120,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestParseKeys_Padded: the key is the same however its numbers are written.
+// A JWK must parse to the same key with base64 padding, with the standard base64 alphabet, and with leading zeros.
 func TestParseKeys_Padded(t *testing.T) {
 	good := newIssuer(t, "a")
 	point, err := good.key.PublicKey.Bytes()
@@ -207,7 +207,7 @@ func FuzzParseKeys(f *testing.F) {
 		if (err == nil) != (set.Len() > 0) || set.Len() > 100 {
 			t.Errorf("%d keys, %v", set.Len(), err)
 		}
-		_, _ = rules.Validate(token, set, time.Unix(0, 0)) // no key may break what uses it
+		_, _ = rules.Validate(token, set, time.Unix(0, 0)) // no parsed key may cause a panic
 	})
 }
 

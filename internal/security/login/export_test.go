@@ -1,4 +1,4 @@
 package login
 
-// Remembered is how many addresses are remembered.
+// Remembered returns the number of addresses that the limiter tracks.
 func Remembered(t *AttemptLimiter) int { return len(t.addresses) }

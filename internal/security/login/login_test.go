@@ -22,7 +22,7 @@ import (
 
 const testNonce = "3rfcNHYJY1ZVvWVs7j"
 
-// stored is what a password is stored as.
+// stored returns the SCRAM credential that is stored for a password.
 func stored(user, password string, m credential.Mechanism, salt []byte) *credential.Credential {
 	h := map[credential.Mechanism]func() hash.Hash{credential.SCRAMSHA256: sha256.New, credential.SCRAMSHA512: sha512.New}[m]
 	c := &credential.Credential{User: user, Mechanism: m, Iterations: 4096, Salt: salt}
@@ -43,8 +43,8 @@ func stored(user, password string, m credential.Mechanism, salt []byte) *credent
 
 const strange = "=,\n\" ü"
 
-// users has alice with both mechanisms, bob with SCRAM-SHA-512 only, and one with a name that
-// needs care.
+// users returns alice with both SCRAM mechanisms, bob with SCRAM-SHA-512 only, and a user whose name needs
+// escaping.
 func users() login.Users {
 	salt := []byte("abcdefghijklmnopqrstuvwxyz")
 	all := []*credential.Credential{
@@ -73,7 +73,7 @@ func mustStep(t *testing.T, x login.Exchange, message string) (reply string, don
 	return string(b), done
 }
 
-// TestSCRAM_RFC7677 is the example of RFC 7677.
+// Replays the example exchange of RFC 7677.
 func TestSCRAM_RFC7677(t *testing.T) {
 	salt, _ := base64.StdEncoding.DecodeString("W22ZaJ0SNY7soEsUEjb6gQ==")
 	u := login.Users{Credential: func(string, credential.Mechanism) *credential.Credential {
@@ -91,8 +91,8 @@ func TestSCRAM_RFC7677(t *testing.T) {
 	}
 }
 
-// TestSCRAM_RFC5802 is the example of RFC 5802, whose mechanism is not offered here: the library
-// under the others keeps to it.
+// Replays the example exchange of RFC 5802. Holdfast does not offer SCRAM-SHA-1, so this checks only the underlying
+// library.
 func TestSCRAM_RFC5802(t *testing.T) {
 	salt, _ := base64.StdEncoding.DecodeString("QSXCR+Q6sek8bf92")
 	client, err := scram.SHA1.NewClient("user", "pencil", "")
@@ -118,7 +118,7 @@ func TestSCRAM_RFC5802(t *testing.T) {
 	}
 }
 
-// scramTry logs in as a real client does, with what change makes of each of its messages.
+// scramTry performs a SCRAM login with a real client. If `change` is not nil, it rewrites each client message.
 func scramTry(u login.Users, m credential.Mechanism, user, password string, change func(step int, message string) string) (first string,
 	who string, err error) {
 	hashes := map[credential.Mechanism]scram.HashGeneratorFcn{credential.SCRAMSHA256: scram.SHA256, credential.SCRAMSHA512: scram.SHA512}
@@ -168,8 +168,8 @@ func TestSCRAM_Users(t *testing.T) {
 	}
 }
 
-// TestSCRAM_NobodyLearnsWhoExists: a user that does not exist is answered like one with another
-// password, in the same form and the same at each try.
+// An unknown user must get the same kind of response as a known user with a wrong password, and the same salt on
+// every attempt.
 func TestSCRAM_NobodyLearnsWhoExists(t *testing.T) {
 	u := users()
 	answers := map[string]string{}
@@ -230,7 +230,7 @@ func TestPlain(t *testing.T) {
 		{"carol\x00carol\x00right", "User:carol", ""},
 		{"\x00bob\x00right", "User:bob", ""},
 		{"\x00" + strange + "\x00right", "User:" + strange, ""},
-		{"\x00alice\x00right", "", "Invalid username or password"}, // the configuration has another one
+		{"\x00alice\x00right", "", "Invalid username or password"}, // the configured password takes precedence
 		{"\x00bob\x00wrong", "", "Invalid username or password"},
 		{"\x00eve\x00right", "", "Invalid username or password"},
 		{"alice\x00bob\x00right", "", "different from username"},
@@ -258,14 +258,14 @@ func TestPlain(t *testing.T) {
 	}
 }
 
-// TestMemory: a password is known for the credential that it was right for, and for no other.
+// The password cache must accept a password only for the credential against which it was verified.
 func TestMemory(t *testing.T) {
 	u := users()
 	u.Cache = login.NewPasswordCache([32]byte{1})
 	old, looked := u.Credential, 0
 	u.Credential = func(user string, m credential.Mechanism) *credential.Credential {
 		c := *old(user, m)
-		if looked++; looked > 2 { // the hash can no longer be made anew
+		if looked++; looked > 2 { // From here on only the cache can verify the password.
 			c.Iterations = 0
 		}
 		return &c
@@ -302,7 +302,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestTries_ByAddressAndUser: who guesses is slowed down, and nobody else.
+// Password guessing must be throttled per address and user, without affecting other clients.
 func TestTries_ByAddressAndUser(t *testing.T) {
 	var tries login.AttemptLimiter
 	now := time.Unix(1000, 0)
@@ -318,7 +318,7 @@ func TestTries_ByAddressAndUser(t *testing.T) {
 	if now = now.Add(in); !begin("10.0.0.1", "alice") || begin("10.0.0.1", "alice") {
 		t.Errorf("after %v there is not one more try", in)
 	}
-	for range 1000 { // whoever knows the password may come as often as he likes
+	for range 1000 { // Successful logins are never throttled.
 		if !begin("10.0.0.3", "carol") {
 			t.Fatal("right passwords count")
 		}
@@ -343,7 +343,7 @@ func TestTries_ByAddressAndUser(t *testing.T) {
 
 func FuzzStep(f *testing.F) {
 	u := users()
-	u.Credential = func(user string, m credential.Mechanism) *credential.Credential { // no costly keys
+	u.Credential = func(user string, m credential.Mechanism) *credential.Credential { // cheap credentials keep fuzzing fast
 		return &credential.Credential{User: user, Mechanism: m, Iterations: 1, Salt: []byte("s"), StoredKey: make([]byte, 32),
 			ServerKey: make([]byte, 32)}
 	}

@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/security/login"
 )
 
-// TestSCRAM_OldLibrdkafka: its nonce once more in front of the full one passes, and no other
-// nonce does, although each proof is right for the message that it is in.
+// Old librdkafka versions repeat the client nonce in front of the combined nonce, which must be accepted. Any other
+// nonce must be rejected, even though each proof is valid for its message.
 func TestSCRAM_OldLibrdkafka(t *testing.T) {
 	const own = "fyko+d2lbb"
 	u := users()
@@ -24,7 +24,7 @@ func TestSCRAM_OldLibrdkafka(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name, user, password, last string
-		serverNonce                string // of the login that the message arrives in
+		serverNonce                string // of the exchange that receives the message
 		in                         bool
 	}{
 		{"as the RFC has it", "alice", "right", "c=biws,r=" + own + testNonce, testNonce, true},

@@ -12,8 +12,8 @@ import (
 
 func init() { sizetest.FixRapidSeed() }
 
-// TestBucket_RateHolds: whoever waits as told never gets more than the rate and what was saved,
-// and what they get is not much less.
+// A client that obeys the throttle time never gets more than the rate plus the burst allowance, and does not get
+// much less.
 func TestBucket_RateHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(0.5, 1e9).Draw(t, "rate")
@@ -40,7 +40,7 @@ func TestBucket_RateHolds(t *testing.T) {
 func TestBucket_TrySpend(t *testing.T) {
 	var b quota.Bucket
 	now := time.Unix(1000, 0)
-	if _, ok := b.TrySpend(30, 2, now); !ok { // 20 were saved
+	if _, ok := b.TrySpend(30, 2, now); !ok { // the bucket holds only 20
 		t.Fatal("the first change is refused")
 	}
 	for _, x := range []struct {
@@ -56,8 +56,8 @@ func TestBucket_TrySpend(t *testing.T) {
 	}
 }
 
-// TestShare_ComesToTheQuota lets brokers hear of each other once a second. After a few seconds,
-// all of them together give the quota, or all that is asked for.
+// Brokers exchange their usage once a second. After a few seconds, their shares must add up to the quota, or to the
+// total demand if that is lower.
 func TestShare_ComesToTheQuota(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const rate = 100.0

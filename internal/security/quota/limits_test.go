@@ -17,8 +17,7 @@ var (
 	none          quota.Name
 )
 
-// TestFor_Precedence sets Kafka's eight combinations, and removes the one that counts until
-// nothing is left.
+// Sets quotas at all eight of Kafka's precedence levels, and then repeatedly removes the one in effect.
 func TestFor_Precedence(t *testing.T) {
 	both, user, client := of(ann, app), of(ann, none), of(none, app)
 	order := []struct{ set, shared quota.Entity }{

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestGate: every route but the two for orchestrators asks the gate, whatever the path looks
-// like, and answers as HTTP has it.
+// Every route except /livez and /readyz must be authorized, however the path is spelled, and denials must map to
+// the right HTTP status.
 func TestGate(t *testing.T) {
 	var asked []HTTPCaller
 	answer := kafka.ErrNone

@@ -79,7 +79,7 @@ var values = []struct{ schema, data, want string }{
 	{`{"type":"bytes","logicalType":"decimal","precision":4,"scale":"2"}`, "\x02\x05", `"BQ=="`},
 	{`/* used before its definition */ [{"type":"array","items":"E"},{"type":"enum","name":"E","symbols":["A"]}]`,
 		"\x00\x02\x00\x00", `["A"]`},
-	// Old registries took dashes in names, and defaults of another type.
+	// Old schema registries accepted dashes in names, and defaults that do not match the field's type.
 	{`{"type":"record","name":"my-app.R","fields":[{"name":"a-b","type":"int","default":null}]}`, "\x02", `{"a-b":1}`},
 	{`{"type":"record","name":"R","namespace":"x","fields":[{"name":"a","type":{"type":"enum","name":"E","symbols":["X"]}},
 		{"name":"b","type":{"type":"record","name":"y.R","fields":[{"name":"c","type":{"type":"enum","name":"E","symbols":["Y"]}},
@@ -120,7 +120,7 @@ func TestParse_RefusesWhatIsNoSchema(t *testing.T) {
 	}
 }
 
-// doubling is a record of 2^levels nulls, in no bytes at all.
+// doubling returns the schema of a record that contains 2^levels nulls and is encoded in zero bytes.
 func doubling(levels int) string {
 	schema := `{"type":"record","name":"R0","fields":[{"name":"a","type":"null"}]}`
 	for i := 1; i <= levels; i++ {
@@ -163,7 +163,8 @@ func TestDecode_MalformedBytesAreNamed(t *testing.T) {
 	}
 }
 
-// FuzzDecode demands valid JSON within the limits, and only of bytes that the library reads to their end, too.
+// The decoder must produce valid JSON within the limits, and must not accept input of which the reference library
+// leaves bytes unread.
 func FuzzDecode(f *testing.F) {
 	for _, v := range values {
 		f.Add(v.schema, v.data)

@@ -87,7 +87,7 @@ func encoded(t testing.TB, m Message, document string) string {
 	return string(data)
 }
 
-// FuzzDecode has the library's own JSON judge whatever both decode.
+// For any input that both can decode, the decoder's JSON must equal that of the protobuf library.
 func FuzzDecode(f *testing.F) {
 	m := first(f, everything)
 	for _, document := range documents {
@@ -118,7 +118,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		judged, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: m.file.types}.Marshal(message)
 		if err != nil {
-			return // such as an Any of an unknown type
+			return // for example, an Any of an unknown type
 		}
 		if err := json.Unmarshal(judged, &want); err != nil {
 			t.Fatal(err)
@@ -178,7 +178,8 @@ func TestDecode_HostileAndMalformedBytes(t *testing.T) {
 	}{
 		{deep, "200 levels", true}, {deepAny, "8 levels of Any", true},
 		{strings.Repeat("\x12\x00", 1<<20), "10000 items", true}, {nested(4, strings.Repeat("\x00", 1<<20)), "10000 items", true},
-		{strings.Repeat("\x12\x00", 1000), "10000 items", true}, // few in the bytes, and many with their zeros
+		// The input has few items, but the output has many once default values are filled in.
+		{strings.Repeat("\x12\x00", 1000), "10000 items", true},
 		{"\x2a\xff\xff\xff\xff\xff\xff\xff\xff\x7f", "unexpected EOF", false}, {strings.Repeat("\x0b", 1<<20), "in t.All", false},
 		{"\xf8\x01\x01", "t.All has no field 31", false}, {"\x28\x01", "t.All.text is not written as a string", false},
 		{nested(5, "\xff"), "UTF-8", false}, {"\x00\x00", "invalid field number", false},
@@ -213,7 +214,7 @@ func TestAt_FindsMessagesByPosition(t *testing.T) {
 	file := first(t, `syntax = "proto3"; message A {} message B { map<string, string> m = 1; message C { message D {} } }`).file
 	for data, want := range map[string]string{
 		"\x00": "A", "\x02\x02": "B", "\x06\x02\x02\x00": "B.C.D",
-		"\x04\x02\x00": "B.C", // as one counts in the text
+		"\x04\x02\x00": "B.C", // Indexes count only messages declared in the text, not map entries.
 		"\x02\x04":     "", "\x04\x00\x00": "", "": "", "\x01": "", "\x02\x01": "", "\x04\x02": "", "\xfe\xff\xff\xff\x0f": "",
 	} {
 		got := ""

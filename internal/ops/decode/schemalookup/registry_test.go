@@ -138,7 +138,7 @@ func TestFetch_ReferencesAreBounded(t *testing.T) {
 	}
 }
 
-// FuzzShowURL puts anything behind the beginning of a password.
+// Whatever characters follow the start of a password in a URL, the password must never be displayed.
 func FuzzShowURL(f *testing.F) {
 	for _, rest := range []string{"", "/x", "#", "?", ",http://b", "%", "@", " "} {
 		f.Add(rest)

@@ -44,7 +44,7 @@ func keys(t *testing.T, n int) string {
 	return string(text)
 }
 
-// rig is a server on loopback and what reads from it.
+// rig is a JWKS server on loopback and a key cache that fetches from it.
 type rig struct {
 	t     *testing.T
 	clock *clock.Sim
@@ -83,13 +83,13 @@ func serve(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(text)) }
 }
 
-// newer asks for newer keys, and tells how many there are.
+// refetch requests fresh keys and returns how many keys there are.
 func (r *rig) newer() int { return r.keys.Refetch(nil).Len() }
 
-// TestKeys_UnknownOnesCauseFewLooks: however many tokens with unknown keys come.
+// Any number of tokens with unknown keys must cause only a few JWKS fetches.
 func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
 	r := start(t, serve(keys(t, 1)))
-	if n := r.newer(); n != 1 { // the first login waits for the first look
+	if n := r.newer(); n != 1 { // the first login waits for the first fetch
 		t.Fatalf("%d keys", n)
 	}
 	next := serve(keys(t, 2))
@@ -108,7 +108,7 @@ func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
 	}
 }
 
-// TestKeys_GoodOnesStay: what a server says that is no key set changes nothing.
+// A response that is not a valid key set must leave the cached keys unchanged.
 func TestKeys_GoodOnesStay(t *testing.T) {
 	r := start(t, serve(keys(t, 3)))
 	r.newer()
@@ -128,20 +128,20 @@ func TestKeys_GoodOnesStay(t *testing.T) {
 		},
 	} {
 		r.reply.Store(&reply)
-		r.clock.Advance(time.Hour) // also past the pause after failures
+		r.clock.Advance(time.Hour) // also passes the backoff after failures
 		if n := r.newer(); n != 3 || r.keys.Current().Len() != 3 {
 			t.Errorf("%s: %d keys, %d in force", what, n, r.keys.Current().Len())
 		}
 	}
 }
 
-// manners are what a server does with those who connect.
+// serverBehaviour describes how a fake server treats new connections.
 type manners struct {
-	answer string // empty: none
-	closed bool   // nobody takes the connection
+	answer string // raw response; empty for none
+	closed bool   // the dial times out
 }
 
-// slowNet connects to a server whose manners change.
+// slowNet dials a fake server whose behaviour the test can change.
 type slowNet struct {
 	vnet.Net
 	now atomic.Pointer[manners]
@@ -162,8 +162,8 @@ func (n *slowNet) Dial(_ string, timeout time.Duration) (net.Conn, error) {
 	return here, nil
 }
 
-// TestKeys_AServerThatHangs: it is given up after ten seconds, wherever it stops, and leaves nothing
-// behind. Known keys count all along, and who waits for others hears that there are none.
+// Wherever the JWKS server hangs, the fetch must time out after ten seconds and leak nothing. Cached keys stay
+// valid throughout, and a caller that waits for new keys gets the cached set.
 func TestKeys_AServerThatHangs(t *testing.T) {
 	good := keys(t, 2)
 	for _, c := range []struct {

@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/security/login/jwks"
 )
 
-// firstLook is how many keys one look finds.
+// fetchOnce fetches the key set once and returns the number of keys.
 func firstLook(t *testing.T, o jwks.Options) int {
 	t.Helper()
 	o.Refresh, o.Net, o.Clock, o.Log = time.Hour, vnet.TCP{}, clock.NewSim(time.Unix(1000, 0)), slog.New(slog.DiscardHandler)

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// TestReport_BrokersShare: what one broker gives is missing at the other, until nothing is heard
-// of it any more. Request time is nobody else's matter.
+// Usage reported by one broker reduces the other broker's share of the quota until the report expires. Request time
+// quotas are not shared.
 func TestReport_BrokersShare(t *testing.T) {
 	now := time.Unix(1000, 0)
 	here, there := NewTracker(), NewTracker()
@@ -24,7 +24,7 @@ func TestReport_BrokersShare(t *testing.T) {
 		t.Fatalf("%+v", list)
 	}
 	there.Receive(1, list, now)
-	there.Receive(1, list, now) // again
+	there.Receive(1, list, now) // a repeated report must not count twice
 	if got := b.Share(100, now); got != 70 {
 		t.Errorf("the other broker gives %g, want 70", got)
 	}
@@ -50,8 +50,8 @@ func TestReport_IsBounded(t *testing.T) {
 	}
 }
 
-// TestReport_BrokersSaveTogether: a client that comes back gets from three brokers at once what it
-// would get from one.
+// The burst allowance is shared: an idle client that resumes gets no more from three brokers together than it would
+// from one.
 func TestReport_BrokersSaveTogether(t *testing.T) {
 	now, free := time.Unix(1000, 0), 0.0
 	for range 3 {

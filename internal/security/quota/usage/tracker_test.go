@@ -29,8 +29,7 @@ func TestBook_ConnectionsShareAnAccount(t *testing.T) {
 	}
 }
 
-// TestBook_IsBounded: clients that always call themselves otherwise do not fill the memory, and
-// whoever has to wait is not among the first to be forgotten.
+// Clients that keep changing their names must not exhaust memory, and throttled accounts must not be evicted first.
 func TestBook_IsBounded(t *testing.T) {
 	b, now := NewTracker(), time.Unix(1000, 0)
 	busy := b.Account(quota.ProducedBytes, user("busy"), now)
