@@ -25,7 +25,7 @@ import (
 
 const newestJava = "4.4.0"
 
-// carelessClients are programs that ignore errors: see testdata/clients/README.md.
+// carelessClients are producer programs that ignore send errors. See testdata/clients/README.md.
 var carelessClients = []client{
 	carelessJava(newestJava),
 	carelessPython("librdkafka", "confluent"),
@@ -55,7 +55,7 @@ func carelessJava(version string) client {
 	}
 }
 
-// The modes of a careless producer.
+// These are the configurations in which a program of carelessClients can open a producer.
 const (
 	withDefaults    = "defaults"
 	withIdempotence = "idempotent"
@@ -64,11 +64,11 @@ const (
 	withNothingSet  = "untouched"
 )
 
-// Sizes of records.
+// These are the record sizes and the topic's size limit, in bytes.
 const (
 	smallRecord    = 100
 	topicLimit     = "5000"
-	overTopicLimit = 6000 // two fit into one batch of each client
+	overTopicLimit = 6000 // Two records of this size fit into one batch of each client.
 	overOwnLimit   = 1_200_000
 )
 
@@ -76,7 +76,7 @@ const (
 type careless struct {
 	*session
 	version string
-	handed  map[string]int // records by topic
+	handed  map[string]int // handed counts, per topic, the records that were passed to the producer.
 }
 
 func startCareless(t *testing.T, c client) *careless {
@@ -104,7 +104,7 @@ func (p *careless) open(addr, topic, mode string) error {
 	return p.do(request{Verb: "open", Addr: addr, Topic: topic, Mode: mode})
 }
 
-// hand gives the producer records that snappy cannot shrink.
+// hand passes records to the producer. The values are random, so that snappy cannot compress them.
 func (p *careless) hand(topic string, records, size int) error {
 	var noise strings.Builder
 	for noise.Len() < size {
@@ -118,7 +118,8 @@ func (p *careless) hand(topic string, records, size int) error {
 func (p *careless) flush(topic string) error { return p.do(request{Verb: "flush", Topic: topic}) }
 func (p *careless) close(topic string) error { return p.do(request{Verb: "close", Topic: topic}) }
 
-// missing is the true count: what was handed to the client, less what the topic has.
+// missing returns the true number of dropped records: the records passed to the client minus the distinct records
+// in the topic.
 func (p *careless) missing(t *testing.T, addr, topic string) int64 {
 	cl := rig.NewClient(t, addr, kgo.ConsumeTopics(topic))
 	defer cl.Close()
@@ -148,14 +149,15 @@ func sideBySide(t *testing.T, programs []*careless, do func(*careless) error) {
 	must(t, errors.Join(errs...))
 }
 
-// sighting is what a cluster has seen of one client id.
+// producerView is the drop evidence and the record counts that the cluster reports for one client id.
 type sighting struct {
 	signs            map[drop.Kind]int64
 	waiting, unknown int64
 	retried          int64
 }
 
-// awaitSightings waits for a complete report that is good enough, and returns it by client id.
+// awaitProducerViews polls the cluster's producer report until it is complete and satisfies `enough`, and returns
+// it by client id.
 func awaitSightings(t *testing.T, c *cluster.Cluster, enough func(map[string]sighting) bool) (seen map[string]sighting) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {

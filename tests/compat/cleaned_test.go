@@ -17,7 +17,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestCleanedTopics lets every client read topics of each shape up to their end offsets.
+// Every client must read each kind of compacted topic up to the end offset.
 func TestCleanedTopics(t *testing.T) {
 	b := start(t, cleanSoon)
 	topics := makeShapes(t, b)
@@ -40,7 +40,8 @@ func TestCleanedTopics(t *testing.T) {
 				bench.feature(t, "compacted "+topic.name, func(t *testing.T) error {
 					err := bench.readCleaned(s, topic)
 					if err != nil {
-						s = bench.program.open(outer) // this one may have crashed, or hang
+						// Start a new client process, because the old one may have crashed or hung.
+						s = bench.program.open(outer)
 					}
 					return err
 				})
@@ -54,7 +55,8 @@ func TestCleanedTopics(t *testing.T) {
 	t.Run("kcat", func(t *testing.T) { kcatReadsCleaned(t, b, "compacted ", topics) })
 }
 
-// readCleaned demands that the last record is the one before the end offset, so whoever counts up to that one gets there.
+// readCleaned reads a compacted topic and checks that the last record directly precedes the end offset, so that a
+// consumer that waits for that offset reaches it.
 func (b bench) readCleaned(s *session, c cleaned) error {
 	if err := b.readFromHoles(s, c); err != nil {
 		return err
@@ -63,20 +65,20 @@ func (b bench) readCleaned(s *session, c cleaned) error {
 	return b.step(s, request{Verb: "admin", Addr: b.broker.addr, Topic: c.topic, Op: "list-offsets"}, fmt.Sprint(end))
 }
 
-// readFromHoles reads from the start, from the first removed offset behind a record, as a consumer
-// does that has committed there, and from the time of the last removed record.
+// readFromHoles reads a topic from three positions: the start, the first removed offset after a record (like a
+// consumer that has committed there), and the timestamp of the last removed record.
 func (b bench) readFromHoles(s *session, c cleaned) error {
 	if why := b.client.lacks[c.codec]; why != "" {
 		return unsupported(why)
 	}
-	var holes []int // records that follow one
+	var holes []int // indexes of the records that follow an offset gap
 	for i := 1; i < len(c.left); i++ {
 		if c.left[i].Offset > c.left[i-1].Offset+1 {
 			holes = append(holes, i)
 		}
 	}
 	start := request{}
-	if len(holes) == 0 { // it is trimmed
+	if len(holes) == 0 { // A topic without offset gaps was trimmed by DeleteRecords.
 		holes, start = []int{1}, request{Offset: c.left[0].Offset}
 	}
 	first, last := holes[0], holes[len(holes)-1]
@@ -98,7 +100,7 @@ func (b bench) readFromHoles(s *session, c cleaned) error {
 	return nil
 }
 
-// kcatReadsCleaned has kcat find the end by itself.
+// kcatReadsCleaned checks that kcat reads each topic completely and detects the end of the partition by itself.
 func kcatReadsCleaned(t *testing.T, b broker, kind string, topics []cleaned) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		rig.Missing(t, "kcat", "kcat is not installed (apt-get install kcat)")
@@ -121,12 +123,12 @@ func kcatReadsCleaned(t *testing.T, b broker, kind string, topics []cleaned) {
 
 var (
 	dumpedRecord = regexp.MustCompile(`(?m)^\| offset: (\d+) CreateTime: (\d+) `)
-	// The tool lists the holes of every compacted log, Kafka's own included.
+	// DumpLogSegments lists the offset gaps of every compacted log, including logs that Kafka wrote.
 	dumpedHoles = regexp.MustCompile(`Non-consecutive offsets in .*\n(  -?\d+ is followed by \d+\n)+`)
 )
 
-// TestKafkaDumpToolReadsCleanedFiles gives Apache Kafka's tool the segments of each shape. It is
-// not given their indexes, for which it would look for a file <base>.log.
+// Apache Kafka's DumpLogSegments must read the segments of each kind of compacted topic. The test does not pass the
+// index files, because the tool would look for a matching file <base>.log.
 func TestKafkaDumpToolReadsCleanedFiles(t *testing.T) {
 	rig.Kafka(t)
 	b := start(t, cleanSoon)

@@ -21,15 +21,15 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The protocols of groups, as the op of a request names them.
+// These values of a request's Op field select the consumer group protocol.
 const (
 	classicProtocol = ""
 	newProtocol     = "new-protocol"
 )
 
-// TestNewGroupProtocol converts a live group to KIP-848 and back, member by member, while the brokers are
-// killed in turn. Its topic is written in transactions. The members get every committed value and no
-// other, and none again whose offset they were told is committed.
+// A live group is converted to KIP-848 and back, member by member, while the brokers are killed in turn. The topic
+// is written in transactions. The members must receive every committed value and no other, and must not receive a
+// value again after its offset commit has succeeded.
 func TestNewGroupProtocol(t *testing.T) {
 	for _, name := range []string{"franz-go", "confluent-kafka (Python)", "Apache Kafka Java client"} {
 		if c := clientCalled(name); c.chosen() {
@@ -48,22 +48,22 @@ func TestNewGroupProtocol(t *testing.T) {
 	}
 }
 
-// conversion is a group whose members are replaced.
+// conversion is a consumer group whose members are replaced one by one to change the group protocol.
 type conversion struct {
 	*trial
 	program  program
 	group    string
 	cl       *kgo.Client
-	members  []*converted // the oldest first
+	members  []*converted // oldest member first
 	read     []entry
-	failures int // of polls and commits
+	failures int // number of failed polls and commits
 }
 
-// converted is a member of it.
+// converted is a member of the group that is being converted.
 type converted struct {
 	*session
 	held    []int32
-	pending []int // what it has read since its last commit, as indexes of read
+	pending []int // pending has the indexes in conversion.read of the records that the member has read since its last commit.
 	leaving bool
 }
 
@@ -83,8 +83,10 @@ func converts(t *testing.T, p program) error {
 	defer c.kills.stop()
 	for range rig.Rounds(t, 1, 4) {
 		err := inTurn(
-			c.join(newProtocol), c.works("consumer"), c.nextKill, c.works("consumer"), // of both protocols
-			c.join(newProtocol), c.leave, c.works("consumer"), c.nextKill, c.works("consumer"), // of the new one alone
+			// The group has members of both protocols.
+			c.join(newProtocol), c.works("consumer"), c.nextKill, c.works("consumer"),
+			// The group has only KIP-848 members.
+			c.join(newProtocol), c.leave, c.works("consumer"), c.nextKill, c.works("consumer"),
 			c.join(classicProtocol), c.leave, c.works("consumer"), c.leave, c.works("classic"), c.nextKill, c.works("classic"))
 		if err != nil {
 			return err
@@ -102,7 +104,8 @@ func converts(t *testing.T, p program) error {
 		fmt.Sprintf("%d polls or commits failed, %d values came again after that", c.failures, len(c.read)-c.fed.count()*keys), c.read)
 }
 
-// abortingSender writes the records in a transaction, and aborts every third one and writes them again.
+// abortingSender returns a function that writes records in a transaction. Every third transaction is aborted, and
+// its records are written again.
 func abortingSender(t *testing.T, addr, topic string) func(context.Context, []*kgo.Record) error {
 	cl, n := rig.NewClient(t, addr, kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic), kgo.Dialer(dialToRetry)), 0
 	return func(ctx context.Context, records []*kgo.Record) error {
@@ -123,8 +126,9 @@ func abortingSender(t *testing.T, addr, topic string) func(context.Context, []*k
 	}
 }
 
-// dialToRetry makes a refused connection look like a closed one. franz-go always retries after that, but it gives up on
-// a commit, whose outcome is unknown then, when it asks the same dead broker for the coordinator twice.
+// dialToRetry reports a refused connection as a closed connection, after which franz-go always retries. Otherwise
+// franz-go gives up on a commit, leaving the outcome unknown, when it asks the same dead broker for the coordinator
+// twice.
 func dialToRetry(ctx context.Context, network, addr string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if errors.Is(err, syscall.ECONNREFUSED) {
@@ -133,7 +137,7 @@ func dialToRetry(ctx context.Context, network, addr string) (net.Conn, error) {
 	return conn, err
 }
 
-// join is the step that starts a member.
+// join returns a test step that starts a group member with the given protocol.
 func (c *conversion) join(protocol string) func() error {
 	return func() error {
 		m := &converted{session: c.program.open(c.t)}
@@ -142,7 +146,7 @@ func (c *conversion) join(protocol string) func() error {
 	}
 }
 
-// leave ends the oldest member politely.
+// leave shuts the oldest member down cleanly and waits until it has exited.
 func (c *conversion) leave() error {
 	m := c.members[0]
 	m.leaving = true
@@ -152,7 +156,8 @@ func (c *conversion) leave() error {
 	return c.await("a member has left", func() bool { return !slices.Contains(c.members, m) })
 }
 
-// works is the step that waits until the members share the partitions evenly, in a group of that type, and read new values.
+// works returns a test step that waits until the group has the type `kind` and its members share the partitions
+// evenly and read new values.
 func (c *conversion) works(kind string) func() error {
 	return func() error {
 		turn := c.fed.count() + 1
@@ -170,7 +175,7 @@ func (c *conversion) works(kind string) func() error {
 	}
 }
 
-// listen takes what the members have said.
+// listen processes the pending events of all member processes.
 func (c *conversion) listen() error {
 	for _, m := range slices.Clone(c.members) {
 		if err := c.listenTo(m); err != nil {
@@ -215,7 +220,7 @@ func (c *conversion) listenTo(m *converted) error {
 	}
 }
 
-// groupType is classic or consumer; empty where no broker lists the group now.
+// groupType returns "classic" or "consumer", or "" if no broker currently lists the group.
 func groupType(cl *kgo.Client, group string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

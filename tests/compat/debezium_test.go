@@ -20,9 +20,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestDebezium lets Kafka Connect copy the changes of a PostgreSQL table to a compacted topic.
-// While Connect is down, rows change, and that topic and Connect's own three are compacted. It must
-// find its connector and its place in the database again: no second snapshot, and no change missed.
+// Kafka Connect copies the changes of a PostgreSQL table to a compacted topic. While Connect is down, rows change,
+// and that topic and Connect's three internal topics are compacted. After a restart, Connect must find its
+// connector and its database position again, so that it takes no second snapshot and misses no change.
 func TestDebezium(t *testing.T) {
 	a := app{client: javaApp("Debezium for PostgreSQL", "Changes")}
 	a.dir = "programs/debezium"
@@ -52,7 +52,7 @@ func TestDebezium(t *testing.T) {
 	})
 }
 
-// following is Debezium at work.
+// debeziumRun is a Debezium connector together with its source database and its target topic.
 type following struct {
 	*copying
 	db    postgres
@@ -86,14 +86,15 @@ func (f following) life(number int) error {
 	return errors.Join(f.caughtUp(false), f.change())
 }
 
-// change updates every row, deletes some and adds some.
+// change updates every row of the table, inserts one row and deletes ten.
 func (f following) change() error {
 	_, err := f.db.ask(`update stock set amount = amount + id; insert into stock select max(id) + 1, 1 from stock;
 		delete from stock where id in (select id from stock order by md5(amount::text), id limit 10)`)
 	return err
 }
 
-// caughtUp waits until the topic adds up to the table. Only the first start may read a snapshot.
+// caughtUp waits until replaying the topic gives the table's contents. Snapshot records are an error unless
+// `snapshot` is true, as on the first start.
 func (f following) caughtUp(snapshot bool) error {
 	rows, err := f.db.ask("select id, amount from stock")
 	if err != nil {
@@ -130,13 +131,13 @@ func (f following) caughtUp(snapshot bool) error {
 	}
 }
 
-// postgres is a database server of one test.
+// postgres is a PostgreSQL server that belongs to one test.
 type postgres struct{ bin, port string }
 
-// startPostgres runs the server that is installed, with a directory and a port of its own.
+// startPostgres starts the installed PostgreSQL server with its own data directory and port.
 func startPostgres(t *testing.T) postgres {
 	t.Helper()
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // where Debian has it
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's install path
 	if path, err := exec.LookPath("initdb"); len(found) == 0 && err == nil {
 		found = []string{path}
 	}
@@ -145,7 +146,7 @@ func startPostgres(t *testing.T) postgres {
 	}
 	db, dir := postgres{bin: filepath.Dir(found[len(found)-1]), port: fmt.Sprint(rig.FreePort(t))}, rig.TempDir(t)
 	c := rig.Command{Path: filepath.Join(db.bin, "initdb"), Dir: dir, Log: filepath.Join(dir, "log")}
-	if os.Geteuid() == 0 { // which it refuses to run as
+	if os.Geteuid() == 0 { // PostgreSQL refuses to run as root.
 		const nobody = 65534
 		if c.User = nobody; os.Chown(dir, nobody, nobody) != nil {
 			t.Fatalf("%s cannot be given to the user nobody", dir)
@@ -167,7 +168,7 @@ func startPostgres(t *testing.T) postgres {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		server.Signal(syscall.SIGQUIT) // at once, and with its children
+		server.Signal(syscall.SIGQUIT) // SIGQUIT stops the server and its child processes immediately.
 		if _, err := server.WaitExit(30 * time.Second); err != nil {
 			server.KillGroup()
 		}
@@ -181,7 +182,7 @@ func startPostgres(t *testing.T) postgres {
 	}
 }
 
-// ask runs statements and returns their rows, one a line.
+// ask runs SQL statements and returns the result rows, one per line.
 func (db postgres) ask(sql string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

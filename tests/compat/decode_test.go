@@ -20,7 +20,7 @@ import (
 	"holdfast/tests/harness/schemas"
 )
 
-// TestDecodeWhatConfluentWrote has consume --decode read keys and values that Confluent's serializers wrote.
+// `consume --decode` must decode the keys and values that Confluent's serializers wrote.
 func TestDecodeWhatConfluentWrote(t *testing.T) {
 	began, b, registry := time.Now(), start(t), decodetest.NewRegistry(t).URL
 	records := decodesAsWritten(t, b.addr, registry, schemas.InFront) + decodesAsWritten(t, b.addr, registry, schemas.InHeader)
@@ -29,7 +29,8 @@ func TestDecodeWhatConfluentWrote(t *testing.T) {
 			"decode to the values that were written"})
 }
 
-// TestDecodeThroughApicurio does the same with a real registry, whose word for an unknown id must be understood, too.
+// `consume --decode` must decode Confluent's records through a real registry, Apicurio, and recognize its error for
+// an unknown schema id.
 func TestDecodeThroughApicurio(t *testing.T) {
 	began, b, registry := time.Now(), start(t), schemas.Apicurio(t)
 	records := decodesAsWritten(t, b.addr, registry, schemas.InFront)
@@ -103,7 +104,7 @@ func consumeDecoded(t *testing.T, addr, registry, topic string) (all []decodedRe
 	return all
 }
 
-// everyDigit parses a key and a value, and keeps their numbers as text.
+// everyDigit parses a JSON key and value and keeps their numbers as strings, so that no precision is lost.
 func everyDigit(t *testing.T, key, value string) (both any) {
 	t.Helper()
 	in := json.NewDecoder(strings.NewReader(fmt.Sprintf(`{"key":%s,"value":%s}`, key, value)))

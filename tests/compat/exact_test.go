@@ -21,11 +21,12 @@ import (
 // exactApp is a program that copies a topic exactly once (testdata/programs/README.md).
 type exactApp struct {
 	app
-	pin string // finds its version in the first file of its dependencies
-	// givesUp is what it prints before it ends because a broker has died. It is started again then; any other end is a failure.
+	pin string // pin is a regular expression that finds the program's version in its first dependency file.
+	// givesUp matches the output of a program that exits because a broker has died. The program is restarted after
+	// such an exit. Any other exit fails the test.
 	givesUp string
-	caveat  string // what its users have to know, for the table
-	resumes string // what it prints when it is started again
+	caveat  string // caveat is a warning for users of this client, shown in the compatibility table.
+	resumes string // resumes is the text that the program prints when it is restarted.
 }
 
 var exactApps = []exactApp{
@@ -47,7 +48,7 @@ var exactApps = []exactApp{
 	flink("Flink with pooled ids", "POOLING"),
 }
 
-// copierOf is another program in the directory of a client.
+// copierOf returns an app that runs the command `run` in the directory of the named client.
 func copierOf(name string, run ...string) app {
 	c := clientCalled(name)
 	c.run, c.ci = run, false
@@ -66,9 +67,9 @@ func flink(name, naming string) exactApp {
 	return exactApp{app: app{client: c}, pin: `<flink>([0-9.]+)`, resumes: "restoring a checkpoint"}
 }
 
-// TestExactlyOnce lets programs copy a topic in transactions while the brokers are killed in turn. Each
-// program is killed too, with a transaction open. A reader that follows the copy, and one that comes
-// afterwards, get every value once.
+// Each program copies a topic in transactions while the brokers are killed in turn. The program is also killed
+// while it has an open transaction. A consumer that reads during the copy, and another that starts afterwards, must
+// both receive every value exactly once.
 func TestExactlyOnce(t *testing.T) {
 	for _, a := range exactApps {
 		if a.chosen() {
@@ -86,19 +87,20 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
-// backlogMax is about how many values a program may be behind: on a busy machine it has to catch up between two kills.
+// backlogMax is roughly how many values a program may lag, so that it can catch up between two kills on a busy
+// machine.
 const backlogMax = 500
 
-// exactCopy is such a program at work.
+// exactCopy is one run of an exactApp.
 type exactCopy struct {
 	*trial
 	app      exactApp
 	copying  *copying
-	live     *reader // of committed records
+	live     *reader // live is a read_committed consumer of the output topic.
 	process  *rig.Process
-	logStart int64 // where the output of this process begins
-	crashes  int   // by the test
-	ends     int   // by itself
+	logStart int64 // logStart is the position in the log file at which the current process's output begins.
+	crashes  int   // times that the test killed the program
+	ends     int   // times that the program exited by itself
 }
 
 func (a exactApp) copies(t *testing.T, p program) error {
@@ -132,15 +134,15 @@ func (a exactApp) copies(t *testing.T, p program) error {
 	return errors.Join(x.verdict(a.name+" copies a topic exactly once", figures, x.live.read(), late.read()), inOrder(late.read()))
 }
 
-// work runs the program until it has copied the last value. It leaves the program and the brokers running.
+// work runs the program until it has copied the last value. The program and the brokers are left running.
 func (x *exactCopy) work() error {
 	if err := inTurn(x.start, x.progress); err != nil {
 		return err
 	}
 	x.kills = killInTurn(x.t, x.copying.stand)
 	defer x.kills.stop()
-	// A transaction that was open at a crash may yet be committed, by its last request or from a checkpoint.
-	// Then there has been no abort, and the program gets up to three crashes more.
+	// A transaction that was open at a crash may still be committed, by a request in flight or from a checkpoint.
+	// If no transaction has been aborted yet, the program is killed up to three more times.
 	crashes := rig.Rounds(x.t, 1, 4)
 	for x.crashes < crashes || x.crashes < crashes+3 && outcomesOf(x.log.read()).aborts == 0 {
 		if err := inTurn(x.nextKill, x.nextKill, x.progress, x.crash, x.progress, x.nextKill); err != nil {
@@ -151,7 +153,7 @@ func (x *exactCopy) work() error {
 	return x.await("the last values are copied", func() bool { return hasTurn(x.live.read(), x.fed.count()-1) })
 }
 
-// progress waits until values that are sent from now on have been copied.
+// progress waits until values produced after the call have been copied.
 func (x *exactCopy) progress() error {
 	turn := x.fed.count() + 1
 	return x.await("new values are copied", func() bool { return hasTurn(x.live.read(), turn) })
@@ -171,7 +173,7 @@ func (x *exactCopy) start() error {
 	return nil
 }
 
-// supervise starts a program again that has given up because a broker died.
+// supervise restarts the program if it has exited because a broker died.
 func (x *exactCopy) supervise() error {
 	if x.process == nil || x.process.Alive() {
 		return nil
@@ -196,7 +198,7 @@ func (x *exactCopy) crash() error {
 			return false
 		}
 		x.process.Signal(syscall.SIGSTOP)
-		time.Sleep(500 * time.Millisecond) // for markers that are on their way
+		time.Sleep(500 * time.Millisecond) // Wait for transaction markers that are in flight.
 		if open() {
 			return true
 		}

@@ -16,14 +16,16 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// guideWorker is a worker of docs/guide/queues.md. Its text is taken from there, so the guide shows what runs.
+// guideWorker is an example share consumer in docs/guide/queues.md. The test takes the source from the guide, so
+// the guide shows tested code.
 type guideWorker struct {
-	language string // of its block in the guide
+	language string // language tag of the guide's code block
 	file     string
-	database string // its file in testdata/database
-	// output is replaced by toDatabase to have it write there.
+	database string // file name in testdata/database
+	// The source text `output` is replaced by toDatabase to make the program write to the test database.
 	output, toDatabase string
-	// commands has how files in dir are built, if at all, and run.
+	// commands returns the command that builds the files in dir (nil if none is needed) and the command that runs
+	// the program.
 	commands func(t *testing.T, dir string, files []string) (build, run []string)
 }
 
@@ -68,14 +70,15 @@ func (g guideWorker) replace(t *testing.T, text, old, with string) string {
 	return strings.Replace(text, old, with, 1)
 }
 
-// text is the program as the guide has it, but for the address.
+// text returns the program's source from the guide, with the broker address replaced by addr.
 func (g guideWorker) text(t *testing.T, addr string) string {
 	_, rest, _ := strings.Cut(textOf(t, rig.Root(), "docs/guide/queues.md"), "```"+g.language+"\n")
 	text, _, _ := strings.Cut(rest, "```")
 	return g.replace(t, text, "127.0.0.1:9092", addr)
 }
 
-// build takes the program, and files of testdata/database.
+// build compiles the source `text` with the files `others` of testdata/database, and returns the command that runs
+// the program.
 func (g guideWorker) build(t *testing.T, text string, others ...string) rig.Command {
 	dir := rig.TempDir(t)
 	files := []string{filepath.Join(dir, g.file)}
@@ -87,7 +90,7 @@ func (g guideWorker) build(t *testing.T, text string, others ...string) rig.Comm
 	build, run := g.commands(t, dir, files)
 	if build != nil {
 		cmd := exec.Command(build[0], build[1:]...)
-		cmd.Dir = rig.Root() // Go takes franz-go from this module
+		cmd.Dir = rig.Root() // The Go build takes franz-go from this module.
 		if said, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("the guide's worker in %s does not build: %v\n%s", g.language, err, said)
 		}
@@ -95,7 +98,7 @@ func (g guideWorker) build(t *testing.T, text string, others ...string) rig.Comm
 	return rig.Command{Path: run[0], Args: run[1:], Log: filepath.Join(dir, "worker.log")}
 }
 
-// supervisor starts a worker again whenever it has ended.
+// supervisor restarts a share consumer process whenever it exits.
 type supervisor struct {
 	kills chan struct{}
 	stop  func()
@@ -122,13 +125,13 @@ func supervise(t *testing.T, c rig.Command) *supervisor {
 			case <-ctx.Done():
 			}
 			p.Kill()
-			time.Sleep(100 * time.Millisecond) // as systemd does
+			time.Sleep(100 * time.Millisecond) // systemd's default restart delay
 		}
 	})
 	return s
 }
 
-// TestGuideWorkersDoTheirJobs runs each of them as it is shown, with the guide's first jobs.
+// Each example share consumer of the guide runs unchanged and must process the guide's first records.
 func TestGuideWorkersDoTheirJobs(t *testing.T) {
 	for _, g := range guideWorkers {
 		t.Run(g.language, func(t *testing.T) {

@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// keys is how many keys the values 0, 1, 2, ... are spread over: that of v is v modulo keys.
+// keys is the number of record keys. The value v has the key v modulo keys.
 const keys = 16
 
-// position is where a record is.
+// position is the partition and offset of a record.
 type position struct {
 	partition int32
 	offset    int64
 }
 
-// marker says how a transaction ended; a record of a client is none.
+// marker is the type of a transaction marker. A client's record has noMarker.
 type marker int
 
 const (
@@ -27,24 +27,27 @@ const (
 	commitMarker
 )
 
-// entry is a record or a marker as a reader got it.
+// entry is a record or a transaction marker as a consumer received it.
 type entry struct {
 	position
 	producer int64
 	marker   marker
 	value    string
-	// tentative: the member of a group that read it was not told that its offset is committed, so it may come again.
+	// tentative is true if the group member that read the record has no confirmed offset commit for it, so the
+	// record may be delivered again.
 	tentative bool
 }
 
-// outcomes are the transactions of a topic as its markers tell them, whatever the broker tells readers.
+// outcomes are the results of a topic's transactions, derived from the markers and not from what the broker returns
+// to read_committed consumers.
 type outcomes struct {
 	committed       map[position]bool
-	commits, aborts int // markers that end at least one record
-	open            int // records without a marker
+	commits, aborts int // These count the markers that end at least one record.
+	open            int // number of records without a marker
 }
 
-// outcomesOf takes everything that a topic holds, each partition in its order.
+// outcomesOf derives the transaction outcomes from all entries of a topic. Each partition's entries must be in
+// offset order.
 func outcomesOf(log []entry) outcomes {
 	type writer struct {
 		partition int32
@@ -74,17 +77,17 @@ func outcomesOf(log []entry) outcomes {
 	return o
 }
 
-// findings are the values that a reader of committed records must not have got as it did.
+// findings are the values that a read_committed consumer missed or wrongly received.
 //
-// A torn transaction is among them: where the offsets of its input are committed, its aborted records
-// are lost, and where they are not, its committed records are doubled.
+// A partly committed transaction shows up here too. If its input offsets are committed, its aborted records are
+// lost. Otherwise its committed records are doubled.
 type findings struct {
 	lost, doubled []string
-	uncommitted   []string // read, although no commit marker follows
-	foreign       []string // never sent
+	uncommitted   []string // read, although no commit marker follows the record
+	foreign       []string // read, but never produced
 }
 
-// judge compares what was read with the values below sent.
+// judge compares the entries in `read` with the produced values, which are 0 to sent-1.
 func judge(o outcomes, read []entry, sent int) findings {
 	var f findings
 	seen, kept := map[int]bool{}, map[int]bool{}
@@ -113,7 +116,7 @@ func judge(o outcomes, read []entry, sent int) findings {
 	return f
 }
 
-// err is nil if nothing was found.
+// err returns an error that summarizes the findings, or nil if there are none.
 func (f findings) err() error {
 	if len(f.lost)+len(f.doubled)+len(f.uncommitted)+len(f.foreign) == 0 {
 		return nil
@@ -123,7 +126,8 @@ func (f findings) err() error {
 		some(f.lost), some(f.doubled), some(f.uncommitted), some(f.foreign))
 }
 
-// inOrder is nil if one reader got the values of each key in the order in which they were sent.
+// inOrder returns an error unless the consumer received the values of each key in the order in which they were
+// produced.
 func inOrder(read []entry) error {
 	last := map[int]int{}
 	for _, e := range read {
@@ -139,7 +143,8 @@ func inOrder(read []entry) error {
 	return nil
 }
 
-// TestExactJudge shows the judge a transaction that is aborted and then repeated, and each way to get it wrong.
+// The judge function gets a transaction that is aborted and then repeated, and must detect each way of reading it
+// wrongly.
 func TestExactJudge(t *testing.T) {
 	log := []entry{
 		0: {position: position{0, 0}, value: "0"}, 1: {position: position{0, 1}, marker: abortMarker},

@@ -16,7 +16,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// login is how a program reaches a listener with TLS and logins.
+// login has the credentials and the CA with which a client program connects to a SASL_SSL listener.
 type login struct {
 	Mechanism string `json:"mechanism"`
 	User      string `json:"user"`
@@ -26,13 +26,13 @@ type login struct {
 	Endpoint  string `json:"endpoint,omitempty"`
 }
 
-// logsIn are the clients whose programs know requests with a login.
+// logsIn lists the clients whose test programs support requests with SASL credentials.
 var logsIn = []string{
 	"franz-go", "sarama", "Apache Kafka Java client", "confluent-kafka (Python)", "kafka-python", "kafka-python of 2019", "kafkajs",
 	"librdkafka 0.11.6", "librdkafka 1.3.0", "librdkafka 1.6.0", "librdkafka 2.0.2", "librdkafka 2.3.0",
 }
 
-// door is a broker that takes clients with TLS and a login only.
+// securedBroker is a broker that accepts clients only over TLS and with SASL authentication.
 type door struct {
 	t      *testing.T
 	place  rig.Place
@@ -40,7 +40,7 @@ type door struct {
 	openID *openID
 }
 
-// openDoor starts the broker and creates a user.
+// startSecuredBroker starts a broker with a SASL_SSL listener and an OpenID provider, and creates a user.
 func openDoor(t *testing.T) *door {
 	t.Helper()
 	d := &door{t: t, openID: startOpenID(t), place: rig.NewPlace(t, rig.TempDir(t))}
@@ -53,7 +53,7 @@ func openDoor(t *testing.T) *door {
 	return d
 }
 
-// createUser makes the user of the rigs, who has every kind of password.
+// createUser creates the test user rig.User, with credentials for every password mechanism.
 func createUser(t *testing.T, p rig.Place) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
@@ -66,10 +66,11 @@ func createUser(t *testing.T, p rig.Place) {
 	}
 }
 
-// addr is the broker as its certificate names it.
+// addr returns the broker's address with the host name that is in its certificate.
 func (d *door) addr() string { return strings.Replace(d.place.Addr, "127.0.0.1", "localhost", 1) }
 
-// with is a login of the rigs' user, who has the same password at the broker and at the provider.
+// with returns the test user's credentials for a SASL mechanism. The user has the same password at the broker and
+// at the OpenID provider.
 func (d *door) with(mechanism string) *login {
 	l := &login{Mechanism: mechanism, User: rig.User, Password: rig.Password, CA: rig.Authority()}
 	if mechanism == "OAUTHBEARER" {
@@ -78,7 +79,7 @@ func (d *door) with(mechanism string) *login {
 	return l
 }
 
-// copies has the program write the sample and read it again.
+// copies makes the client program produce the sample records and consume them again.
 func (b bench) copies(t *testing.T, s *session, addr string, l *login) error {
 	topic, base := b.topic(t, 1), time.Now().Add(-time.Hour).UnixMilli()
 	q := request{Verb: "produce", Addr: addr, Topic: topic, Count: sample, Compression: "none", Mode: "default", Time: base, Login: l}
@@ -96,8 +97,8 @@ func (b bench) copies(t *testing.T, s *session, addr string, l *login) error {
 	return sameRecords(got, 0, base)
 }
 
-// TestLogins: clients reach a broker that asks for TLS and a login, in each way that they know.
-// Their tokens are those of a real OpenID provider, and libraries that can ask it do.
+// Clients must reach a SASL_SSL listener with every mechanism that they support. The tokens come from a real OpenID
+// provider, and libraries that can fetch tokens do so themselves.
 func TestLogins(t *testing.T) {
 	d := openDoor(t)
 	for _, c := range clients {
@@ -129,12 +130,13 @@ func TestLogins(t *testing.T) {
 	}
 }
 
-// asksOpenID reports whether the library gets tokens by itself.
+// asksOpenID reports whether the client library fetches tokens from the OpenID provider itself.
 func (c client) asksOpenID() bool {
 	return strings.Contains(c.dir, "java") || strings.Contains(c.dir, "confluent") || strings.Contains(c.dir, "librdkafka")
 }
 
-// TestTokens: which tokens of a real OpenID provider count, and what happens while it is away.
+// The test checks which tokens of a real OpenID provider the broker accepts, and how the broker behaves while the
+// provider is down.
 func TestTokens(t *testing.T) {
 	d := openDoor(t)
 	c := clientCalled("confluent-kafka (Python)")
@@ -146,7 +148,7 @@ func TestTokens(t *testing.T) {
 		return func() error { return b.copies(t, s, d.addr(), l) }
 	}
 	good, brief := d.openID.token(forHoldfast), d.openID.token(forASecond)
-	<-time.After(2 * time.Second) // the shorter one ends
+	<-time.After(2 * time.Second) // Wait until the short-lived token has expired.
 	refused := func(what string, try func() error, why string) {
 		t.Helper()
 		if err := try(); err == nil || !strings.Contains(err.Error(), why) {
@@ -170,7 +172,7 @@ func TestTokens(t *testing.T) {
 		t.Error(err)
 	}
 	d.proc = rig.StartBroker(t, rig.Holdfast{}, d.place)
-	serves := func() bool { // /readyz does not tell here
+	serves := func() bool { // /readyz fails without the provider's keys, so the test reads the broker's log.
 		_, sinceStop, _ := strings.Cut(d.proc.Tail(1<<20), "msg=stopped")
 		return strings.Contains(sinceStop, "msg=ready")
 	}

@@ -17,7 +17,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// mirrorSite is a broker with a link to another one.
+// mirrorSite is a broker with a mirror link to a source broker.
 type mirrorSite struct {
 	broker
 	admin       string
@@ -43,10 +43,12 @@ func (m mirrorSite) mirror(t *testing.T, topic string) {
 	m.await(t, topic)
 }
 
-// await waits until no transaction is open at the source, and the mirror starts and ends where that does.
+// await waits until the source has no open transaction and the mirror has the same start and end offsets as the
+// source.
 func (m mirrorSite) await(t *testing.T, topic string) {
 	t.Helper()
-	at := func(list kadm.ListedOffsets, _ error) int64 { return list[topic][0].Offset } // an error is a difference
+	// An error shows up as an offset that differs.
+	at := func(list kadm.ListedOffsets, _ error) int64 { return list[topic][0].Offset }
 	ctx, here, there := t.Context(), kadm.NewClient(m.here), kadm.NewClient(m.there)
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		end := at(there.ListEndOffsets(ctx, topic))
@@ -58,7 +60,8 @@ func (m mirrorSite) await(t *testing.T, topic string) {
 	t.Fatalf("the mirror of %s does not catch up", topic)
 }
 
-// growing is a topic with transactions that is mirrored while it is written, so that each of them leaves a filler of its own.
+// growing is a transactional topic that is mirrored while it is written, so that each transaction leaves its own
+// filler batch in the mirror.
 type growing struct {
 	cleaned
 	site     mirrorSite
@@ -76,7 +79,7 @@ func (m mirrorSite) grow(t *testing.T, s shape) *growing {
 	return g
 }
 
-// transact writes a transaction for each pattern, and aborts those whose records go.
+// transact writes one transaction per pattern. It aborts a transaction whose pattern begins with the letter `goes`.
 func (g *growing) transact(t *testing.T, patterns ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -94,12 +97,12 @@ func (g *growing) transact(t *testing.T, patterns ...string) {
 			g.producer.EndTransaction(ctx, kgo.TransactionEndTry(commit))); err != nil {
 			t.Fatal(err)
 		}
-		g.draft.next(goes) // the marker's offset
+		g.draft.next(goes) // The transaction marker takes an offset.
 		g.site.await(t, g.topic)
 	}
 }
 
-// trimmed is mirrored when its source starts inside a batch.
+// trimmed creates and mirrors a topic whose log start offset at the source is in the middle of a batch.
 func (m mirrorSite) trimmed(t *testing.T) cleaned {
 	const first = 13
 	d := draft{t: t, addr: m.source.addr, topic: topicName("mirrored"), base: time.Now().Add(-time.Hour).UnixMilli()}
@@ -115,8 +118,8 @@ func (m mirrorSite) trimmed(t *testing.T) cleaned {
 	return cleaned{shape: shape{name: "a trimmed source"}, topic: d.topic, base: d.base, left: d.all[first:]}
 }
 
-// TestMirroredTopics lets every client read the mirrors of compacted, transactional and trimmed topics, and wait at their ends.
-// The clients take turns, because the broker's count of reads shows whether one spins.
+// Every client must read the mirrors of compacted, transactional and trimmed topics, and wait at their ends. The
+// clients run one at a time, because the test uses the broker's fetch count to detect a busy loop.
 func TestMirroredTopics(t *testing.T) {
 	if _, ours := rig.DefaultTarget(t).(rig.Holdfast); !ours {
 		t.Skip("only Holdfast has mirrors")
@@ -151,7 +154,7 @@ func (m mirrorSite) isReadBy(t *testing.T, c client, topics []cleaned) {
 		bench.feature(t, "mirrored "+topic.name, func(t *testing.T) error {
 			err := bench.readFromHoles(s, topic)
 			if err != nil {
-				s = bench.program.open(outer) // this one may have crashed, or hang
+				s = bench.program.open(outer) // Start a new client process, because the old one may have crashed or hung.
 			}
 			return err
 		})
@@ -167,9 +170,11 @@ func (m mirrorSite) isReadBy(t *testing.T, c client, topics []cleaned) {
 	})
 }
 
-// isAwaitedBy has a client wait for a record behind the fillers, and returns how often a second the broker reads for it.
+// isAwaitedBy makes a client wait for a record after the filler batches, and returns the broker's reads per second
+// during the wait.
 func (g *growing) isAwaitedBy(t *testing.T, s *session) (int64, error) {
-	// A fetch that waits costs two reads, and the least patient client waits 100 ms. One that spins makes thousands.
+	// A long-polling fetch costs two reads, and no client waits less than 100 ms per fetch. A client in a busy loop
+	// causes thousands of reads per second.
 	const watched, readsMax = 2 * time.Second, 100
 	reads := func() int64 {
 		n, err := rig.Metric(g.site.admin, "kafka_server_brokertopicmetrics_totalfetchrequests_total")

@@ -15,7 +15,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// openID is an OpenID provider on this machine: testdata/openid has its clients.
+// openID is a local OpenID provider. Its OAuth clients are defined in testdata/openid.
 type openID struct {
 	t       *testing.T
 	program program
@@ -24,11 +24,11 @@ type openID struct {
 	proc    *rig.Process
 }
 
-// The clients of the provider. Each has the password of the rigs.
+// These are the provider's OAuth client ids. Each has the password rig.Password.
 const (
-	forHoldfast  = "rig"       // its tokens count for an hour
-	forElsewhere = "elsewhere" // its tokens are for somebody else
-	forASecond   = "brief"     // its tokens end after a second
+	forHoldfast  = "rig"       // tokens are valid for an hour
+	forElsewhere = "elsewhere" // tokens are for another audience
+	forASecond   = "brief"     // tokens expire after a second
 )
 
 func startOpenID(t *testing.T) *openID {
@@ -62,13 +62,13 @@ func (o *openID) start() {
 func (o *openID) issuer() string   { return fmt.Sprintf("http://127.0.0.1:%d", o.port) }
 func (o *openID) endpoint() string { return o.issuer() + "/token" }
 
-// settings are those of a broker that takes the provider's tokens.
+// settings returns the settings with which a broker accepts the provider's tokens.
 func (o *openID) settings() []string {
 	return []string{"sasl.oauthbearer.jwks.endpoint.url=" + o.issuer() + "/jwks", "sasl.oauthbearer.expected.issuer=" + o.issuer(),
 		"sasl.oauthbearer.expected.audience=holdfast", "sasl.oauthbearer.clock.skew.seconds=0"}
 }
 
-// token is one for a client of the provider.
+// token fetches an access token for the given OAuth client id.
 func (o *openID) token(client string) string {
 	o.t.Helper()
 	token, err := o.ask(client)

@@ -17,19 +17,19 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The tools that an operator of transactions and groups takes.
+// These are the command prefixes of Apache Kafka's tools for transactions and groups.
 const (
 	transactionsTool = "org.apache.kafka.tools.TransactionsCommand --bootstrap-server $B "
 	groupsTool       = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand --bootstrap-server $B "
 	groupConfigsTool = configs + "--entity-type groups --entity-name $G "
 )
 
-// operation is a command, and a pattern for what it prints with single spaces. $B is the brokers and $G a group
-// of KIP-848, whose one member has committed offset 1 in $T/0. The ids $T-1 and $T-2 have a transaction open
-// at offset 1 of $T/0 and at offset 0 of $T/1.
+// operation is a tool command and a pattern for its output, in which runs of spaces are collapsed. $B stands for
+// the brokers, $T for the topic, and $G for a KIP-848 group whose only member has committed offset 1 in $T/0. The
+// transactional ids $T-1 and $T-2 have open transactions at offset 1 of $T/0 and at offset 0 of $T/1.
 type operation struct {
 	name, args, want string
-	then             func(*operated) error // what has to follow
+	then             func(*operated) error // optional check or step after the command
 }
 
 var operations = []operation{
@@ -65,8 +65,8 @@ var operations = []operation{
 	{name: "consumer-groups delete", args: groupsTool + "--delete --group $G", want: `Deletion of .*$G.* was successful`},
 }
 
-// TestToolsOfTransactionsAndGroups lets Apache Kafka's tools look at open transactions and at a live group of
-// KIP-848, and end them. It belongs to the full runs.
+// Apache Kafka's tools must describe and end open transactions and a live KIP-848 group. The test is only part of
+// full runs.
 func TestToolsOfTransactionsAndGroups(t *testing.T) {
 	if !tools.chosen() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
@@ -98,7 +98,7 @@ func TestToolsOfTransactionsAndGroups(t *testing.T) {
 	})
 }
 
-// operated is what the operations work on.
+// operated is the topic and the group on which the tool commands act.
 type operated struct {
 	t                  *testing.T
 	addr, topic, group string
@@ -129,7 +129,7 @@ func (o *operated) prepare() error {
 	return errors.Join(fetches.Err(), o.member.CommitRecords(ctx, fetches.Records()...))
 }
 
-// aborted waits until the partition's transaction has its abort marker, and holds no reader back.
+// aborted waits until the partition has an abort marker and the LSO has advanced past the marker.
 func (o *operated) aborted(partition int32) error {
 	log, adm := follow(o.t, o.addr, o.topic, kgo.ReadUncommitted()), kadm.NewClient(rig.NewClient(o.t, o.addr))
 	ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(15*time.Second))

@@ -21,18 +21,21 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The course of TestQueueOutlastsOutage.
+// These constants set the record counts and the timing of TestQueueOutlastsOutage.
 const (
 	outageJobs, outageLot = 1000, 10
 	outageBacklog         = 600
-	poisonEvery           = 50 // see testdata/database
+	poisonEvery           = 50 // Every 50th record is a poison pill. See testdata/database.
 	lotsApart             = 3 * time.Second
-	// beforeOutage lets poison crash the workers of some good jobs three times, before the database fails these.
+	// beforeOutage is long enough for poison pills to crash the consumers of some good records three times, before
+	// the database outage fails those records too.
 	beforeOutage, outageLasts = 45 * time.Second, 2 * time.Minute
 	workerKills, brokerKills  = 11 * time.Second, 29 * time.Second
 )
 
-// TestQueueOutlastsOutage has the guide's workers in one group on three brokers, with the guide's settings and real times.
+// The guide's share consumers run in one share group on three brokers, with the guide's settings and in real time.
+// Every good record must be processed despite a database outage and kills, and only poison pills may become dead
+// letters.
 func TestQueueOutlastsOutage(t *testing.T) {
 	seed, began := rig.Seed(t), time.Now()
 	q, db := startGuideQueue(t, 3), newDatabase(t)
@@ -98,7 +101,7 @@ func without(list, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(job string) bool { return slices.Contains(others, job) })
 }
 
-// guideQueue is a cluster with the guide's queue, which the guide's commands have set up.
+// guideQueue is a cluster with the topics and the share group that the commands of the queue guide set up.
 type guideQueue struct {
 	*cluster.Cluster
 	t      *testing.T
@@ -147,7 +150,8 @@ func (q *guideQueue) send(jobs ...string) error {
 	return q.client.ProduceSync(ctx, records...).FirstErr()
 }
 
-// feed sends a backlog, in which most good jobs lie beside poison. The rest comes in lots, before the outage and during it.
+// feed produces a backlog in which most good records are near a poison pill. The remaining records follow in small
+// batches, before and during the outage.
 func (q *guideQueue) feed(seed uint64) {
 	jobs := slices.Concat(jobsByKind())
 	rand.New(rand.NewPCG(seed, 1)).Shuffle(len(jobs), func(i, j int) { jobs[i], jobs[j] = jobs[j], jobs[i] })
@@ -161,7 +165,8 @@ func (q *guideQueue) feed(seed uint64) {
 	})
 }
 
-// awaitFinished waits until the group counts just so many jobs as accepted or as dead letters, and has no other.
+// awaitFinished waits until the share group counts exactly `jobs` records as accepted or dead-lettered, and none in
+// any other state.
 func (q *guideQueue) awaitFinished(jobs int, limit time.Duration) {
 	q.t.Helper()
 	type counts struct {
@@ -188,12 +193,13 @@ func (q *guideQueue) awaitFinished(jobs int, limit time.Duration) {
 	}
 }
 
-// letters are the jobs that have one. After a crash a job may have two.
+// letters returns the distinct values in the dead letter topic. After a crash, a record may be there twice.
 func (q *guideQueue) letters() []string {
 	return slices.Compact(slices.Sorted(strings.FieldsSeq(q.run("consume", "dlq.jobs", "-o", ":end", "-f", `%v\n`))))
 }
 
-// database is a directory with one file of squares for each language.
+// database simulates a database. It is a directory with one file per language, to which the consumers write their
+// results (squares).
 type database struct {
 	t   *testing.T
 	dir string
@@ -208,7 +214,7 @@ func newDatabase(t *testing.T) database {
 	return db
 }
 
-// deploy starts two workers of each of guideWorkers.
+// deploy starts two supervised processes for each program of guideWorkers.
 func (db database) deploy(programs []rig.Command, version string) (workers []*supervisor) {
 	for range 2 {
 		for i, c := range programs {
@@ -242,7 +248,8 @@ func (db database) jobsDone() (jobs []string) {
 	return jobs
 }
 
-// wantAllMet demands that the workers of each language have done jobs, met the outage and died of poison. It says how often.
+// wantAllMet checks that the consumers of each language have processed records, hit the outage and crashed on a
+// poison pill. It returns the counts as text.
 func (db database) wantAllMet(programs []rig.Command) string {
 	var figures []string
 	for i, g := range guideWorkers {

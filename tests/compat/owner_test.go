@@ -19,9 +19,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestTakenProducers: after a start of the broker, somebody else is the first to write in the name of
-// an idempotent producer. The producer itself is refused then. It goes on with another id or epoch, and
-// what it writes is there once and in order.
+// After a broker restart, another user is the first to write with an idempotent producer's id, so the broker
+// rejects the real producer. That producer must continue with a new id or epoch, and its records must be stored
+// once and in order.
 func TestTakenProducers(t *testing.T) {
 	p := rig.NewPlace(t, rig.TempDir(t))
 	second := p
@@ -83,16 +83,16 @@ func TestTakenProducers(t *testing.T) {
 		What: "somebody else writes first in a producer's name after a restart: the producer goes on, and its records are there once"})
 }
 
-// takeAnother are clients whose programs notice nothing. Sarama reports the refused record to its
-// program, and goes on with the next one.
+// takeAnother lists the clients that switch to a new producer id or epoch without reporting an error. Sarama
+// instead reports the rejected record to the application and continues with the next one.
 var takeAnother = []string{"franz-go", "Apache Kafka Java client", "librdkafka 2.3.0"}
 
 const (
-	takenStep = 10 // records of one request
+	takenStep = 10 // records per request
 	strangers = "somebody else's"
 )
 
-// taken is a producer whose id somebody else uses.
+// taken is a producer whose producer id is used by another user.
 type taken struct {
 	bench
 	session *session
@@ -100,7 +100,7 @@ type taken struct {
 	base    int64
 }
 
-// write lets the producer write the next records.
+// write makes the producer write takenStep records, numbered from `first`.
 func (x *taken) write(first int) error {
 	acked, err := x.session.ask(request{Verb: "produce", Addr: x.broker.addr, Topic: x.topic, First: first, Count: takenStep,
 		Compression: "none", Mode: "kept", Time: x.base}, time.Minute)
@@ -110,7 +110,7 @@ func (x *taken) write(first int) error {
 	return err
 }
 
-// take writes the next batch in the producer's name.
+// take makes the client `stranger` write a batch with the producer's id, epoch and next sequence number.
 func (x *taken) take(ctx context.Context, stranger *kgo.Client) error {
 	adm := kadm.NewClient(stranger)
 	topics, err := adm.ListTopics(ctx, x.topic)

@@ -16,18 +16,20 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The quotas of TestQuota_OfLibrdkafka. What a client does not use for ten seconds is saved for it,
-// at the brokers that it might have used.
+// These are the quota and the expected durations of TestQuota_OfLibrdkafka. A client can save up ten seconds of
+// unused quota at the brokers that it might have used.
 const (
 	quotaRate  = 400_000
 	quotaBytes = 8_000_000
 	quotaLeast = (quotaBytes - 10*quotaRate) / quotaRate * time.Second
 	quotaMost  = quotaBytes / quotaRate * time.Second
-	quotaLast  = 1_000_000 * time.Second / quotaRate // for librdkafka's largest batch: nobody waits for the last one's
+	// quotaLast is the throttle time of librdkafka's largest batch. A client does not wait out the throttle time of
+	// its last batch.
+	quotaLast = 1_000_000 * time.Second / quotaRate
 )
 
-// TestQuota_OfLibrdkafka: a client that writes and reads as fast as it can gets what its quotas
-// allow, hears for how long it has to wait, and loses nothing.
+// A client that produces and consumes at full speed must get the throughput that its quotas allow, receive throttle
+// times, and lose no records.
 func TestQuota_OfLibrdkafka(t *testing.T) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		rig.Missing(t, "kcat", "kcat is not installed (apt-get install kcat)")
@@ -55,7 +57,7 @@ func TestQuota_OfLibrdkafka(t *testing.T) {
 		Seconds: time.Since(began).Seconds(), Figures: fmt.Sprintf("%v and %v, want %v to %v", wrote, took, quotaLeast, quotaMost)})
 }
 
-// throttled runs kcat, which has to hear that it is slowed down, for as long as the quota wants.
+// throttled runs kcat and checks that it reports throttling and takes as long as the quota requires.
 func throttled(t *testing.T, stdin string, args ...string) (out string, took time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

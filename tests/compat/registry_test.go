@@ -19,9 +19,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestRegistryStarts starts a program again and again that reads its topic from the first offset
-// to the end before it does anything else, as schema registries do. Between its starts, keys are
-// written and deleted, the topic is compacted, and a broker is killed. At last no key is left.
+// The test repeatedly starts a program that first reads its topic from start to end, as schema registries do.
+// Between starts, keys are written and deleted, the topic is compacted, and a broker is killed. In the last round,
+// all keys are deleted.
 func TestRegistryStarts(t *testing.T) {
 	a := app{client: inCI(javaApp("a reader like a schema registry", "Registry"))}
 	if !a.chosen() {
@@ -61,7 +61,8 @@ type registry struct {
 	rng    *rand.Rand
 }
 
-// change writes values, deletes a third of the keys or all, compacts and kills a broker.
+// change writes values, deletes a third of the keys (or every key if `all` is true), compacts the topic, and kills
+// and restarts a broker.
 func (r registry) change(all bool) error {
 	var records []*kgo.Record
 	for range 2000 {
@@ -79,7 +80,7 @@ func (r registry) change(all bool) error {
 	if err := r.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
 	}
-	const lastRecords = 4 // one of each partition
+	const lastRecords = 4 // The last record of each partition stays.
 	for left := len(records); left > len(r.table)+lastRecords; left = len(readThrough(r.t, r.stand.Addr(), r.in)) {
 		if err := errors.Join(compactNow(r.t, r.stand.Addr(), r.in), ctx.Err()); err != nil {
 			return fmt.Errorf("%d records for %d keys: %w", left, len(r.table), err)
@@ -92,7 +93,7 @@ func (r registry) change(all bool) error {
 	return r.stand.WaitISR(time.Minute, r.in)
 }
 
-// starts runs the program, which prints its table and ends.
+// starts runs the program once and checks the key-value table that it prints.
 func (r registry) starts() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()

@@ -19,7 +19,8 @@ import (
 	"holdfast/tests/harness/schemas"
 )
 
-// TestLinkFollowsApicurio mirrors what Confluent's serializers write, and decodes it with the schemas that the link has brought.
+// Records of Confluent's serializers are mirrored, and must decode with the schemas that the link has copied from
+// Apicurio.
 func TestLinkFollowsApicurio(t *testing.T) {
 	began, old, apicurio, topic := time.Now(), start(t), schemas.Apicurio(t), topicName("orders")
 	own := fmt.Sprint("127.0.0.1:", rig.FreePort(t))

@@ -20,31 +20,33 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// shape is a kind of log that compaction leaves, and that clients have stumbled over.
+// shape is a kind of log that compaction produces and that clients are known to have had trouble with.
 type shape struct {
 	name  string
-	codec string // that a client needs, if not every client has it
+	codec string // codec is set if the shape needs a compression codec that not every client supports.
 	write func(*draft)
-	// reaps: tombstones are removed. small: segments have 4 KiB, where the broker allows that.
+	// If reaps is true, tombstones are removed. If small is true, segments are 4 KiB, provided that the broker
+	// allows that size.
 	reaps, small bool
-	// transactions stand in the place of write, in a topic that is only mirrored. Those whose records go are aborted.
+	// transactions replaces write for a topic that is only mirrored. It has one pattern per transaction, and a
+	// pattern that begins with `goes` is aborted.
 	transactions []string
 }
 
-// In the pattern of a batch, each letter is a record.
+// A batch is described by a pattern in which each of these letters stands for one record.
 const (
 	stays   = 'o' // the only value of its key
-	goes    = '.' // a value that a later one supersedes
-	large   = 'O' // stays, and fills most of a small segment
-	deletes = 'x' // the tombstone of a key of its own
+	goes    = '.' // a value that a later record supersedes
+	large   = 'O' // a surviving record that fills most of a small segment
+	deletes = 'x' // a tombstone with a unique key
 )
 
 var shapes = []shape{
 	{name: "batches with holes", write: func(d *draft) { d.holes("none", "gzip", "snappy", "lz4") }},
 	{name: "zstd batches with holes", codec: "zstd", write: func(d *draft) { d.holes("zstd") }},
 	{name: "runs of empty batches", small: true, write: func(d *draft) {
-		// The last five batches of each producer keep their headers. Runs of them stand at the start,
-		// between records and before the end, and the longest fills several segments.
+		// Compaction keeps the headers of each producer's last five batches. Runs of such empty batches lie at the
+		// start, between records and before the end, and the longest run fills several segments.
 		for _, producers := range []int{2, 1, 30, 2} {
 			for i := range producers {
 				d.batches(codecs[i%4].name, slices.Repeat([]string{"..."}, 6)...)
@@ -59,29 +61,30 @@ var shapes = []shape{
 	}},
 }
 
-// transactionalShapes are those of a mirror, which has a batch without records for each marker and aborted transaction.
+// transactionalShapes are the log shapes of a mirror, which has an empty batch for each transaction marker and each
+// aborted transaction.
 var transactionalShapes = []shape{
 	{name: "committed transactions", transactions: []string{"oo", "o", "ooo"}},
 	{name: "runs of aborted transactions", transactions: []string{"..", ".", "oo", ".", "...", "o", "o", ".", "..", "."}},
 }
 
-// holes writes batches that lose their first records, their last ones, some, all and none.
+// holes writes batches from which compaction removes the first records, the last records, some, all or none.
 func (d *draft) holes(codecs ...string) {
 	for _, codec := range codecs {
 		d.batches(codec, "...ooo", "ooo...", "o..o..o", "......", "oooo", "o.x.o", "..o..", ".", "o.....")
 	}
 }
 
-// draft is a topic of one partition while it is written.
+// draft is a single-partition topic that is being written.
 type draft struct {
 	t     *testing.T
 	addr  string
 	topic string
-	base  int64   // the time of offset 0; each offset is a second later
-	all   []event // by offset; a tombstone has no value
+	base  int64   // base is the timestamp of offset 0. Each further offset is one second later.
+	all   []event // indexed by offset; a tombstone has no value
 }
 
-// batches writes with a new idempotent producer.
+// batches writes one batch per pattern, with a new idempotent producer.
 func (d *draft) batches(codec string, patterns ...string) {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -100,7 +103,8 @@ func (d *draft) batches(codec string, patterns ...string) {
 	}
 }
 
-// next is the record for a letter. Those that go share one key; the last of them stays.
+// next returns the record for a pattern letter. All `goes` records share one key, so only the last of them survives
+// compaction.
 func (d *draft) next(letter rune) *kgo.Record {
 	i := len(d.all)
 	e := event{Offset: int64(i), Time: d.base + int64(i)*1000, Key: fmt.Sprint("key-", i), Header: strconv.Itoa(i)}
@@ -122,7 +126,7 @@ func (d *draft) next(letter rune) *kgo.Record {
 	return r
 }
 
-// cleaned is a topic that has its shape.
+// cleaned is a topic together with the records that must be left after compaction.
 type cleaned struct {
 	shape
 	topic string
@@ -130,18 +134,18 @@ type cleaned struct {
 	left  []event
 }
 
-// cleanSoon has a broker look for work often.
+// cleanSoon is the setting that makes the log cleaner check for work every 50 ms.
 const cleanSoon = "log.cleaner.backoff.ms=50"
 
-// makeShapes writes a topic of each shape, and waits until the broker has cleaned them. It uses
-// nothing that Apache Kafka lacks, so that a client's failure can be looked for there too.
+// makeShapes writes a topic of each shape and waits until the broker has compacted them. It uses only Apache Kafka
+// features, so that a client's failure can be reproduced against Kafka.
 func makeShapes(t *testing.T, b broker) (all []cleaned) {
 	t.Helper()
 	cl := rig.NewClient(t, b.addr)
 	_, ours := rig.DefaultTarget(t).(rig.Holdfast)
 	for _, s := range shapes {
 		if s.reaps && !ours {
-			continue // Apache Kafka keeps tombstones until new records cause another round
+			continue // Apache Kafka keeps tombstones until new records trigger another cleaner run.
 		}
 		d := draft{t: t, addr: b.addr, topic: topicName("cleaned"), base: time.Now().Add(-time.Hour).UnixMilli()}
 		configs := map[string]string{"min.cleanable.dirty.ratio": "0.001"}
@@ -169,10 +173,10 @@ func makeShapes(t *testing.T, b broker) (all []cleaned) {
 	return all
 }
 
-// finish makes the topic a compacted one, and closes its segments with a last record.
+// finish rolls the topic's segment with a last record, enables compaction, and returns the expected result.
 func (d *draft) finish(s shape, cl *kgo.Client) cleaned {
 	alterTopic(d.t, cl, d.topic, "segment.ms", "1")
-	time.Sleep(200 * time.Millisecond) // for every broker to hear of it
+	time.Sleep(200 * time.Millisecond) // Let the config change reach every broker.
 	last := stays
 	if s.reaps {
 		last = deletes
@@ -202,7 +206,7 @@ func alterTopic(t *testing.T, cl *kgo.Client, topic, name, value string) {
 	}
 }
 
-// compactNow runs holdfast topic compact.
+// compactNow runs `holdfast topic compact`.
 func compactNow(t *testing.T, addr, topic string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
@@ -212,7 +216,7 @@ func compactNow(t *testing.T, addr, topic string) error {
 	return nil
 }
 
-// readThrough reads every partition of a topic up to where it ends now.
+// readThrough reads every partition of a topic up to its current end offset.
 func readThrough(t *testing.T, addr, topic string) (all []event) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
@@ -240,7 +244,7 @@ func readThrough(t *testing.T, addr, topic string) (all []event) {
 	return all
 }
 
-// sameEvents compares offsets, times, keys, values and headers.
+// sameEvents returns an error if the records differ in number, offset, timestamp, key, value or header.
 func sameEvents(got, want []event) error {
 	for i, w := range want {
 		if i == len(got) {

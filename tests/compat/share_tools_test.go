@@ -21,7 +21,8 @@ import (
 //go:embed testdata/share-tools.xml
 var shareTools []byte
 
-// TestShareTools runs Kafka's tools on a share group with a member, and then without. $G is the group, and $T its topic of ten records.
+// Kafka's tools run against a share group, first with a member and then without. In the commands, $G is the group
+// and $T is its topic of ten records.
 func TestShareTools(t *testing.T) {
 	if !tools.chosen() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
@@ -73,7 +74,7 @@ func TestShareTools(t *testing.T) {
 	run("members", command+"--describe --group $G --members --verbose", `$G \S+ /127.0.0.1 worker 1 \d+ $T:0`)
 	run("state", command+"--describe --group $G --state", `$G \S+ \(\d\) Stable 1`)
 	runTo(1, "reset with a member", command+"--reset-offsets --group $G --topic $T --to-earliest --execute", "not empty")
-	// The tool only prints that a deletion or a description was refused, and ends with 0.
+	// When a delete or describe request is rejected, the tool prints the error but exits with status 0.
 	run("delete with a member", command+"--delete --group $G", "not EMPTY|GroupNotEmpty")
 	member.Close()
 	run("console consumer", "org.apache.kafka.tools.consumer.ConsoleShareConsumer --group $G --topic $T --max-messages 6",

@@ -22,21 +22,24 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// shortPatience is a quarter of the default, so that a false sign comes sooner.
+// shortDropTimeout is a quarter of the default drop timeout, so that false drop evidence would appear sooner.
 const shortPatience = 30 * time.Second
 
-// ordeal is a cluster to which safe clients write, each to a topic of its name.
+// faultyCluster is a cluster that suffers faults while safely configured clients write, each to a topic named after
+// the client.
 type ordeal struct {
 	*cluster.Cluster
 	t      *testing.T
 	admin  *kadm.Client
 	disks  []string
 	topics []string
-	// refused is the highest count that was seen of each client. A broker's counts end with its process.
+	// refused is the highest count of rejections seen for each client. A broker's counts are lost when its process
+	// ends.
 	refused map[string]int64
 }
 
-// TestSignsRaiseNoFalseAlarm looks for signs after each accident, and at the end.
+// Safely configured producers write through full disks, quotas, reassignments, restarts and kills. The cluster must
+// report no drop evidence after any fault or at the end.
 func TestSignsRaiseNoFalseAlarm(t *testing.T) {
 	t.Parallel()
 	programs, began, seed := startAllCareless(t), time.Now(), rig.Seed(t)
@@ -111,7 +114,7 @@ func (o *ordeal) recover(from string) {
 	o.wantNoSign(from, anySightings)
 }
 
-// fillDisks leaves each broker less than its reserve, for longer than its patience.
+// fillDisks leaves each broker less free space than its reserve, for longer than the drop timeout.
 func (o *ordeal) fillDisks() {
 	for _, disk := range o.disks {
 		var space unix.Statfs_t
@@ -128,7 +131,7 @@ func (o *ordeal) fillDisks() {
 	}
 }
 
-// throttle allows each client less than it writes, while it catches up.
+// throttle temporarily sets a produce quota below each client's rate, while the clients work off their backlog.
 func (o *ordeal) throttle() {
 	alter := func(op kadm.AlterClientQuotaOp) {
 		got, err := o.admin.AlterClientQuotas(o.t.Context(),
@@ -142,7 +145,7 @@ func (o *ordeal) throttle() {
 	var throttled int64
 	for _, n := range o.Nodes {
 		count, err := rig.Metric(n.Place.Admin, "holdfast_quota_wait_seconds_total")
-		if !errors.Is(err, rig.ErrNoMetric) { // a broker that leads nothing has throttled nobody
+		if !errors.Is(err, rig.ErrNoMetric) { // A broker that leads no partition has not throttled any client.
 			must(o.t, err)
 		}
 		throttled += count
@@ -153,7 +156,8 @@ func (o *ordeal) throttle() {
 	o.recover("throttling")
 }
 
-// move takes the first partition of each topic off one broker. With two replicas, it then takes no writes while either is down.
+// move reassigns partition 0 of each topic to two of the three brokers. The partition then rejects writes while
+// either replica is down.
 func (o *ordeal) move(round int) {
 	var q kadm.AlterPartitionAssignmentsReq
 	var moved kadm.TopicsSet

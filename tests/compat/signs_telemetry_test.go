@@ -19,7 +19,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// TestSignsThatJavaReports has producers with their defaults: one that lives on, and many that close before their first push.
+// Java producers with default settings must report their failed records through client telemetry. One producer
+// keeps running, and many close before their first periodic push.
 func TestSignsThatJavaReports(t *testing.T) {
 	t.Parallel()
 	programs, began := []*careless{startCareless(t, carelessJava("3.9.1")), startCareless(t, carelessJava(newestJava))}, time.Now()
@@ -40,7 +41,7 @@ func TestSignsThatJavaReports(t *testing.T) {
 	for _, p := range programs {
 		topic := "lives." + p.version
 		awaitSightings(t, c, func(seen map[string]sighting) bool { return seen[topic].signs[drop.Reported] > 0 })
-		must(t, p.close(topic)) // its last push must not count them again
+		must(t, p.close(topic)) // The producer's final telemetry push must not count the failed records again.
 		reported, missing := awaitSightings(t, c, anySightings)[topic].signs[drop.Reported], p.missing(t, c.Addr(), topic)
 		if reported != missing {
 			t.Errorf("%s: %d records are reported, and %d are missing", topic, reported, missing)
@@ -50,7 +51,7 @@ func TestSignsThatJavaReports(t *testing.T) {
 		Figures: strings.Join(figures, "; "), Seconds: time.Since(began).Seconds()})
 }
 
-// failRecords opens a producer, in which two records fail before they are sent, and one at the broker.
+// failRecords opens a producer and makes two records fail in the client and one at the broker.
 func failRecords(t *testing.T, c *cluster.Cluster, p *careless, topic string) {
 	must(t, c.CreateTopics(rig.Topic{Name: topic, Partitions: 1, Replicas: 3, Configs: map[string]string{"max.message.bytes": topicLimit}}))
 	must(t, p.open(c.Addr(), topic, withNothingSet))
@@ -59,12 +60,13 @@ func failRecords(t *testing.T, c *cluster.Cluster, p *careless, topic string) {
 
 const shortLives = 10
 
-// reportsOnClose counts the producers whose last push arrives. A closing producer uses the network only while records are under way.
+// reportsOnClose counts the producers whose final telemetry push arrives. A closing producer uses the network only
+// while it has records in flight.
 func reportsOnClose(t *testing.T, c *cluster.Cluster, p *careless, underWay int) (arrived int) {
 	for i := range shortLives {
 		topic := fmt.Sprintf("closes-%s-%v-%d", p.version, underWay, i)
 		failRecords(t, c, p, topic)
-		time.Sleep(300 * time.Millisecond) // for its subscription
+		time.Sleep(300 * time.Millisecond) // Let the producer fetch its telemetry subscription.
 		must(t, p.do(request{Verb: "close", Topic: topic, First: p.handed[topic], Count: underWay}))
 		p.handed[topic] += underWay
 		missing := p.missing(t, c.Addr(), topic)
@@ -77,10 +79,11 @@ func reportsOnClose(t *testing.T, c *cluster.Cluster, p *careless, underWay int)
 	return arrived
 }
 
-// closeSlack is above the noise of a shared machine, and far below the 30 s for which a client may wait for a push.
+// closeSlack is the extra time that closing may take with telemetry. It is above the noise of a shared machine, and
+// far below the 30 s that a client may wait for a push.
 const closeSlack = time.Second
 
-// TestSignsTelemetryDisturbsNoClient runs the same programs with telemetry and without.
+// The same clients run with and without telemetry. Telemetry must neither slow down closing nor cause new warnings.
 func TestSignsTelemetryDisturbsNoClient(t *testing.T) {
 	t.Parallel()
 	const quickJoins = "group.initial.rebalance.delay.ms=0"
@@ -101,7 +104,8 @@ func TestSignsTelemetryDisturbsNoClient(t *testing.T) {
 				Figures: fmt.Sprintf("with: %v; without: %v", took, usual)})
 		})
 	}
-	t.Run("librdkafka 2.5.0", func(t *testing.T) { // it aborts at a push without metrics, also at the one when it closes
+	// This version aborts on a telemetry push without metrics, including the push when it closes.
+	t.Run("librdkafka 2.5.0", func(t *testing.T) {
 		c, topic := carelessPython("librdkafka", "confluent"), topicName("librdkafka")
 		c.age = "confluent-kafka==2.5.0"
 		c.fetch = []string{"sh", "-c", "python3 -m venv venv && venv/bin/pip install -q " + c.age}
@@ -116,7 +120,8 @@ func TestSignsTelemetryDisturbsNoClient(t *testing.T) {
 	})
 }
 
-// closeJava returns how long each kind of client took to close, after lives of several lengths.
+// closeJava returns how long the Java producer, consumer and admin client took to close after several different
+// lifetimes, and their log lines.
 func closeJava(t *testing.T, version string, b broker) (took map[string][]time.Duration, warnings []string) {
 	p, topic, took := startCareless(t, carelessJava(version)), topicName("closing"), map[string][]time.Duration{}
 	rig.CreateTopics(t, rig.NewClient(t, b.addr), rig.Topic{Name: topic, Partitions: 1})
@@ -130,7 +135,7 @@ func closeJava(t *testing.T, version string, b broker) (took map[string][]time.D
 	return took, p.exit(t)
 }
 
-// exit ends the program, and returns the lines of its log without their numbers.
+// exit stops the program and returns its log lines, with numbers replaced by N.
 func (p *careless) exit(t *testing.T) []string {
 	must(t, p.in.Close())
 	select {

@@ -23,7 +23,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// mishap is why records fail.
+// failureCause is a reason why produced records fail.
 type mishap struct {
 	name, heading string
 	size          int
@@ -41,10 +41,10 @@ var (
 	carelessModes = []string{withDefaults, withIdempotence, withoutAcks}
 )
 
-// Each producer writes soundRecords first, and then doomedRecords.
+// Each producer first writes goodRecords records that succeed, and then failingRecords records that fail.
 const soundRecords, doomedRecords = 3, 7
 
-// dropCase is one producer with one mishap.
+// dropCase is one producer configuration with one cause of failure.
 type dropCase struct {
 	*careless
 	mode   string
@@ -60,7 +60,8 @@ func (d dropCase) handDoomed() error { return d.hand(d.topic(), doomedRecords, d
 func (d dropCase) await() error      { return d.flush(d.topic()) }
 func (d dropCase) end() error        { return d.close(d.topic()) }
 
-// TestSignsOfCarelessClients compares the signs with what is really missing. A full run writes docs/reference/signs-clients.md.
+// The test compares the cluster's drop evidence with the records that are really missing. A full run writes
+// docs/reference/signs-clients.md.
 func TestSignsOfCarelessClients(t *testing.T) {
 	t.Parallel()
 	programs, began := startAllCareless(t), time.Now()
@@ -92,7 +93,7 @@ func TestSignsOfCarelessClients(t *testing.T) {
 		Seconds: time.Since(began).Seconds()})
 }
 
-// play takes each step with all producers before the next, so that they wait at the same time.
+// play runs each step for all producers before the next step, so that their timeouts run concurrently.
 func (p *careless) play(of []mishap, steps []func(dropCase) error) error {
 	for _, step := range steps {
 		for _, m := range of {
@@ -106,7 +107,8 @@ func (p *careless) play(of []mishap, steps []func(dropCase) error) error {
 	return nil
 }
 
-// createTopic makes one that broker 1 leads. That of an outage takes no writes without broker 3.
+// createTopic creates the case's topic with broker 1 as leader. The topic of an outage case rejects writes while
+// broker 3 is down.
 func (d dropCase) createTopic(t *testing.T, cl *kgo.Client) error {
 	replicas := []int32{1, 2}
 	if d.mishap.isOutage {
@@ -124,7 +126,7 @@ func (d dropCase) createTopic(t *testing.T, cl *kgo.Client) error {
 	return kerr.ErrorForCode(answer.Topics[0].ErrorCode)
 }
 
-// denyWrites takes the right to write to the topics with a prefix, and waits until broker 1 knows it.
+// denyWrites adds an ACL that denies writes to the topics with the prefix, and waits until broker 1 has the ACL.
 func denyWrites(t *testing.T, c *cluster.Cluster, cl *kgo.Client, prefix string) {
 	for _, rule := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Allow("User:*").Operations(kadm.OpAll), kadm.NewACLs().Deny("User:*").Operations(kadm.OpWrite),
@@ -144,7 +146,7 @@ func denyWrites(t *testing.T, c *cluster.Cluster, cl *kgo.Client, prefix string)
 	}))
 }
 
-// judgeDrops returns a table for each mode.
+// judgeDrops checks every case and returns a Markdown table for each producer mode.
 func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 	seen := awaitSightings(t, c, nothingWaits)
 	var page strings.Builder
@@ -166,12 +168,14 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 	return page.String()
 }
 
-// judge returns a cell of the table.
+// judge checks the case's drop evidence against the number of missing records, and returns the text of its table
+// cell.
 func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 	var words []string
 	for _, kind := range drop.Kinds() {
 		n := seen.signs[kind]
-		isTooHigh := n > missing && (kind != drop.Reported || !d.mishap.isOutage) // see signsPage
+		// Java's own count can be too high after timeouts. See evidencePage.
+		isTooHigh := n > missing && (kind != drop.Reported || !d.mishap.isOutage)
 		if isTooHigh || n == 0 && kind == d.dueSign() || n > 0 && kind == drop.Lost && d.mode != withoutAcks {
 			t.Errorf("%s: %d records are missing, and %d are %s", d.topic(), missing, n, kind.Words())
 		}
@@ -192,19 +196,21 @@ func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 	return fmt.Sprintf("**%d**: %s", missing, strings.Join(words, ", "))
 }
 
-// dueSign is what brokers must see by themselves; empty: they cannot know.
+// expectedEvidence returns the kind of drop evidence that the brokers must detect without client reports, or "" if
+// they cannot detect the drop.
 func (d dropCase) dueSign() drop.Kind {
 	isIdempotent := d.mode == withIdempotence || d.name == "Java" || d.name == "franz-go" || d.name == "kafka-python"
 	switch {
-	case d.mishap == tooLargeForClient && d.name != "KafkaJS": // which has no limit
+	case d.mishap == tooLargeForClient && d.name != "KafkaJS": // KafkaJS has no size limit of its own.
 		return ""
-	case d.mode == withoutAcks && d.mishap.isOutage: // the leader takes them
+	case d.mode == withoutAcks && d.mishap.isOutage: // The leader accepts acks=0 records despite the outage.
 		return ""
 	case d.mode == withoutAcks:
 		return drop.Lost
 	case !d.mishap.isOutage:
 		return drop.Refused
-	case isIdempotent && d.name != "KafkaJS" && d.mishap == outageThenEnd: // one that writes on begins a new epoch
+	// A producer that continues starts a new epoch instead.
+	case isIdempotent && d.name != "KafkaJS" && d.mishap == outageThenEnd:
 		return drop.NotRetried
 	default:
 		return ""

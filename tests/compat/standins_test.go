@@ -18,21 +18,22 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// standIn is a command line that Apache Kafka's tool and holdfast compat both get. $B names the broker, $A is its address,
-// $NOBODY one where nobody listens, and $D the directory of standInFiles.
+// standIn is a command line that is run with both Apache Kafka's tool and `holdfast compat`. $B is the option that
+// names the broker, $A is the broker's address, $NOBODY is an address without a listener, and $D is the directory
+// of standInFiles.
 type standIn struct {
 	line, stdin string
-	changes     bool   // it changes the broker, so each tool gets one of its own
-	prepares    bool   // only our tool runs it, on both brokers
-	stays       bool   // likewise, and it goes on reading until the test ends
-	unordered   bool   // the lines have no order
-	differs     string // why the two do not agree; the reference page says so, too
+	changes     bool   // changes is true if the command modifies the broker, so that each tool needs its own broker.
+	prepares    bool   // prepares is true for a setup command, which only Holdfast's tool runs, on both brokers.
+	stays       bool   // stays is like prepares, but the command keeps consuming until the test ends.
+	unordered   bool   // unordered is true if the order of the output lines does not matter.
+	differs     string // differs is the reason why the two tools disagree. The reference page gives it too.
 }
 
-// otherWords is a difference that leaves the status the same.
+// otherWords marks a command whose output differs between the tools while the exit status is the same.
 const otherWords = "other words"
 
-// accepts reports whether two answers are as alike as they are said to be, and no more.
+// accepts reports whether the two tools' results differ exactly as s.differs declares.
 func (s standIn) accepts(theirs, ours toolAnswer) bool {
 	sameStatus, sameText := theirs.status == ours.status, theirs.out == ours.out
 	switch s.differs {
@@ -74,7 +75,7 @@ const (
 		"--formatter-property print.partition=true --formatter-property print.offset=true"
 )
 
-// standInScripts each begin with empty brokers.
+// standInScripts are sequences of commands. Each sequence starts with empty brokers.
 var standInScripts = []struct {
 	name  string
 	lines []standIn
@@ -181,9 +182,9 @@ var topicStandIns = []standIn{
 	{line: topicsTool + "--list --exclude-internal"},
 }
 
-// TestStandIns gives Apache Kafka's tools and those of the compat image the same command lines, and compares standard output
-// and exit status. Kafka's tools change one broker and ours another. What only reads runs against Kafka's broker with both
-// tools, and against ours too: so the two brokers are seen to hold the same.
+// Apache Kafka's tools and the tools of the compat image get the same command lines, and must agree in standard
+// output and exit status. Kafka's tools modify one broker and Holdfast's tools another. Holdfast's tool runs
+// read-only commands against both brokers, which shows that the brokers have the same state.
 func TestStandIns(t *testing.T) {
 	if !tools.chosen() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
@@ -271,7 +272,7 @@ func (b standInBroker) prepare(t *testing.T, run standIn) {
 	}
 }
 
-// standInRelease names the jars of the tools, whose output changes with their release.
+// standInRelease pins the jars of Kafka's tools, because their output changes between releases.
 //
 //go:embed testdata/standins.xml
 var standInRelease []byte
@@ -297,7 +298,8 @@ func (a toolAnswer) String() string {
 var (
 	idsAndTimes = regexp.MustCompile(`(?m)(TopicId: |Cluster ID: |^)[\w-]{22}(\t|$)|(CreateTime:)\d{13}`)
 	memberIDs   = regexp.MustCompile(`[0-9a-f-]{36} |[\w+/=-]{22,24} +/`)
-	// deprecations are what Kafka's newest tools say of spellings for which scripts were written. Ours keep quiet.
+	// deprecations matches the warnings of Kafka's newest tools about old options that scripts still use.
+	// Holdfast's tools print no such warnings.
 	deprecations = regexp.MustCompile(`(?m)^(Warning:|Option) --\S+ is deprecated .*\n`)
 )
 

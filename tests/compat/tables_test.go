@@ -27,8 +27,9 @@ import (
 type counter struct {
 	app
 	words       int
-	small, full int // updates before the first restart
-	// restored finds how many records and bytes it has read to restore its table, if it tells.
+	small, full int // updates before the first restart, in a small and in a full run
+	// restored matches the output in which the program reports the records and bytes read to restore its table. It
+	// is nil if there is no such output.
 	restored *regexp.Regexp
 }
 
@@ -54,11 +55,11 @@ func running(c client, script string) client {
 	return c
 }
 
-// restoreMax is how many bytes the restoring of a table may read.
+// restoreMax is the limit on the bytes that a program may read to restore its table.
 const restoreMax = 1_000_000
 
-// TestTablesAreRestored lets programs count words, compacts their changelogs while they are down,
-// and asks them for every count when they are back. Small runs have the first restart only.
+// Programs count words, and their changelogs are compacted while they are down. After a restart, every count must
+// be correct. Small runs do only the first restart.
 func TestTablesAreRestored(t *testing.T) {
 	for _, a := range counters {
 		if !a.chosen() {
@@ -82,17 +83,18 @@ func TestTablesAreRestored(t *testing.T) {
 	}
 }
 
-// counting is a counter at work.
+// counting is the state of one test run of a word-counting program.
 type counting struct {
 	*copying
 	counter counter
 	counts  map[string]int
 	rng     *rand.Rand
-	asked   int // how often all counts were asked for
+	asked   int // how many times all counts were queried
 	figures string
 }
 
-// restarts say whether tombstones are removed before each, and whether the program keeps its files.
+// restarts lists the restarts. For each, `reaps` removes the tombstones first, and `keeps` preserves the program's
+// local state.
 var restarts = []struct {
 	what         string
 	reaps, keeps bool
@@ -124,7 +126,7 @@ func (c *counting) lives() error {
 	return nil
 }
 
-// life starts the program, has it count more and forget some words, compares, and stops it.
+// runOnce starts the program, sends it increments and some deletions, verifies all counts, and stops it.
 func (c *counting) life(updates int) error {
 	stop, err := c.start()
 	if err != nil {
@@ -135,7 +137,7 @@ func (c *counting) life(updates int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	cl := rig.NewClient(c.t, c.stand.Addr(), kgo.DefaultProduceTopic(c.in), kgo.ConsumeTopics(c.out),
-		kgo.ProducerBatchCompression(kgo.NoCompression())) // faust comes without codecs
+		kgo.ProducerBatchCompression(kgo.NoCompression())) // faust has no compression codecs installed.
 	defer cl.Close()
 	var answers kgo.FirstErrPromise
 	send := func(word int, order string) string {
@@ -146,7 +148,7 @@ func (c *counting) life(updates int) error {
 	for range updates {
 		c.counts[send(c.rng.IntN(c.counter.words), "+")]++
 	}
-	for range c.counter.words / 10 { // so each partition of the changelog ends in tombstones
+	for range c.counter.words / 10 { // These deletions make each changelog partition end in tombstones.
 		delete(c.counts, send(c.rng.IntN(c.counter.words), "-"))
 	}
 	c.asked++
@@ -162,7 +164,7 @@ func (c *counting) life(updates int) error {
 	return c.committed(cl)
 }
 
-// compare waits for the answer to each question.
+// compare waits for the program's reply to each word's query and checks the count.
 func (c *counting) compare(ctx context.Context, cl *kgo.Client) error {
 	for told := map[string]bool{}; len(told) < c.counter.words; {
 		fetches := cl.PollFetches(ctx)
@@ -182,7 +184,8 @@ func (c *counting) compare(ctx context.Context, cl *kgo.Client) error {
 	return nil
 }
 
-// committed waits until the program has committed all its input, and so will count nothing twice.
+// committed waits until the program has committed the offsets of all its input, so that it counts no record twice
+// after a restart.
 func (c *counting) committed(cl *kgo.Client) error {
 	return c.stand.Await(2*time.Minute, func(ctx context.Context) error {
 		ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, c.in)
@@ -197,7 +200,7 @@ func (c *counting) committed(cl *kgo.Client) error {
 	})
 }
 
-// compact cleans the changelog, and returns how many records it has then.
+// compact compacts the changelog and returns the number of records left.
 func (c *counting) compact(reaps bool) (int, error) {
 	cl := rig.NewClient(c.t, c.stand.Addr())
 	topics, err := kadm.NewClient(cl).ListTopics(c.t.Context())
@@ -206,7 +209,7 @@ func (c *counting) compact(reaps bool) (int, error) {
 		return 0, errors.Join(err, fmt.Errorf("the changelogs are %v, want one", names))
 	}
 	most, tries := c.counter.words, 1
-	if reaps { // one round meets a tombstone and a later one removes it, unless it is the last record
+	if reaps { // One cleaner run sees a tombstone and a later run removes it, unless it is the last record.
 		alterTopic(c.t, cl, names[0], "delete.retention.ms", "0")
 		most, tries = len(c.counts)+len(topics[names[0]].Partitions), 20
 	}
@@ -223,7 +226,7 @@ func (c *counting) compact(reaps bool) (int, error) {
 	return 0, fmt.Errorf("%s has %d records after topic compact, want at most %d", names[0], left, most)
 }
 
-// measure looks at what the second life has read of a changelog with so many records.
+// measure checks how much the program read on its first restart to restore a changelog of `left` records.
 func (c *counting) measure(updates, left int) error {
 	c.figures = fmt.Sprintf("%d records are left of %d updates", left, updates)
 	if c.counter.restored == nil {

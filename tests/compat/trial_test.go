@@ -20,25 +20,26 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// killEvery is the time between two kills of a broker.
+// killEvery is the interval between broker kills.
 const killEvery = 10 * time.Second
 
-// quickGroups let groups of KIP-848 move partitions, and miss a killed member, within a small run.
+// quickGroups are settings that let KIP-848 groups rebalance, and expire a killed member, within a short test.
 var quickGroups = []string{
 	"group.consumer.min.heartbeat.interval.ms=500", "group.consumer.heartbeat.interval.ms=500",
 	"group.consumer.min.session.timeout.ms=10000", "group.consumer.session.timeout.ms=10000",
 }
 
-// repeated is something that is done again and again beside a test.
+// repeated is an action that runs periodically in the background of a test.
 type repeated struct {
-	done atomic.Int64 // how often it has succeeded
-	stop func()       // waits for the end of the current turn; it may be called again
+	done atomic.Int64 // number of successful calls
+	stop func()       // stop ends the action and waits for the current call. It may be called more than once.
 }
 
-// errLater puts a turn off until the next interval.
+// errLater is returned by a periodic action to be retried at the next interval.
 var errLater = errors.New("later")
 
-// repeat calls do with 0, 1, 2, ... at each interval. Any other error than errLater fails the test.
+// repeat calls `do` at each interval with the number of successful calls so far. Any error other than errLater
+// fails the test.
 func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repeated {
 	over, ended := make(chan struct{}), make(chan struct{})
 	r := &repeated{stop: sync.OnceFunc(func() {
@@ -68,19 +69,19 @@ func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repe
 
 func (r *repeated) count() int { return int(r.done.Load()) }
 
-// killInTurn kills one broker after the other, and starts each again after a second.
+// killInTurn kills the brokers round-robin in the background, and restarts each after a second.
 func killInTurn(t *testing.T, stand *cluster.Cluster) *repeated {
 	return repeat(t, killEvery, func(turn int) error {
 		n := stand.Nodes[turn%len(stand.Nodes)]
 		t.Logf("%s: broker %d is killed", time.Now().Format("15:04:05.000"), n.ID)
 		n.Kill()
 		time.Sleep(time.Second)
-		defer time.Sleep(2 * time.Second) // where the start has taken until the next turn
+		defer time.Sleep(2 * time.Second) // Keep two seconds before the next kill, even if the restart took the whole interval.
 		return n.Start()
 	})
 }
 
-// feed sends the values 0, 1, 2, ...: one for each key in a turn.
+// feed produces the values 0, 1, 2, ... in the background. Each round sends one value per key.
 func feed(t *testing.T, send func(context.Context, []*kgo.Record) error) *repeated {
 	return repeat(t, 300*time.Millisecond, func(turn int) error {
 		ctx, cancel := context.WithTimeout(context.Background(), rig.Limit(time.Minute))
@@ -96,7 +97,7 @@ func feed(t *testing.T, send func(context.Context, []*kgo.Record) error) *repeat
 	})
 }
 
-// reader follows a topic from its start, with its markers, until the test ends.
+// reader consumes a topic from the start, including transaction markers, until the test ends.
 type reader struct {
 	mu      sync.Mutex
 	entries []entry
@@ -143,7 +144,7 @@ func (r *reader) read() []entry {
 	return slices.Clip(r.entries)
 }
 
-// values is how many records the reader has got, without markers.
+// values returns the number of records received, not counting transaction markers.
 func (r *reader) values() (n int) {
 	for _, e := range r.read() {
 		if e.marker == noMarker {
@@ -153,7 +154,7 @@ func (r *reader) values() (n int) {
 	return n
 }
 
-// reached reports whether the reader has got everything below these offsets.
+// reached reports whether the reader has consumed every partition up to the offsets in `ends`.
 func (r *reader) reached(ends kadm.ListedOffsets) bool {
 	next, all := map[int32]int64{}, true
 	for _, e := range r.read() {
@@ -163,7 +164,7 @@ func (r *reader) reached(ends kadm.ListedOffsets) bool {
 	return all
 }
 
-// hasTurn reports whether all values of a turn of feed are among the entries.
+// hasTurn reports whether `read` contains all values that feed produced in the round `turn`.
 func hasTurn(read []entry, turn int) bool {
 	found := map[int]bool{}
 	for _, e := range read {
@@ -174,21 +175,21 @@ func hasTurn(read []entry, turn int) bool {
 	return len(found) == keys
 }
 
-// trial is a program at work on a topic that is written in transactions, while brokers are killed.
+// trial is a run in which a program works on a transactional topic while brokers are killed.
 type trial struct {
 	t           *testing.T
 	addr, topic string
 	began       time.Time
 	fed, kills  *repeated
-	log         *reader      // of all records, committed or not
-	attend      func() error // looks after the program while the trial waits
+	log         *reader      // log is a read_uncommitted consumer of the topic.
+	attend      func() error // attend is called regularly during waits, to supervise the program.
 }
 
 func newTrial(t *testing.T, addr, topic string, attend func() error) *trial {
 	return &trial{t: t, addr: addr, topic: topic, began: time.Now(), log: follow(t, addr, topic, kgo.ReadUncommitted()), attend: attend}
 }
 
-// inTurn takes the steps until one fails.
+// inTurn runs the steps in order and returns the first error.
 func inTurn(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -198,9 +199,10 @@ func inTurn(steps ...func() error) error {
 	return nil
 }
 
-// await waits for a condition.
+// await polls until holds returns true. It fails on an error from tr.attend, when the test has failed, or after
+// five minutes.
 func (tr *trial) await(what string, holds func() bool) error {
-	const limit = 5 * time.Minute // a program's start, or the end of a session, can take several kills
+	const limit = 5 * time.Minute // A program's start or a session timeout can span several broker kills.
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		switch err := tr.attend(); {
 		case err != nil:
@@ -216,7 +218,7 @@ func (tr *trial) await(what string, holds func() bool) error {
 	}
 }
 
-// nextKill waits until one more broker has been killed and is back.
+// nextKill waits until one more broker has been killed and restarted.
 func (tr *trial) nextKill() error {
 	before := tr.kills.count()
 	return tr.await("a broker is killed and back", func() bool { return tr.kills.count() > before })
@@ -237,7 +239,8 @@ func (tr *trial) settle(readers ...*reader) error {
 	})
 }
 
-// verdict judges what each of the readers got, and records the result. A trial without a kill or an abort has shown nothing.
+// verdict checks what each consumer received and records the result. A run without a kill or an aborted transaction
+// fails, because it proves nothing.
 func (tr *trial) verdict(what, figures string, reads ...[]entry) error {
 	o, sent := outcomesOf(tr.log.read()), tr.fed.count()*keys
 	result := rig.Result{
@@ -258,7 +261,7 @@ func (tr *trial) verdict(what, figures string, reads ...[]entry) error {
 	}
 	err := errors.Join(errs...)
 	if err != nil {
-		tr.t.Fail() // so that the result says so
+		tr.t.Fail() // Fail now, so that the recorded result shows the failure.
 	}
 	rig.Record(tr.t, result)
 	return err

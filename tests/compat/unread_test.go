@@ -19,16 +19,18 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// absentee is a consumer with its client's defaults, and a topic of the same name that waits for it.
+// absentee is a consumer group with its client's default settings. The topic of the same name lists the group in
+// retention.groups.
 type absentee struct {
 	title, name string
 	program     program
 	op          string
-	got         map[string]bool // by value
+	got         map[string]bool // the record values received
 }
 
-// TestRetentionWaits: consumers that would begin at the end of a log are away for over ten times the retention, while every broker
-// is killed and a partition is added. Then they get every record, and the disks are freed.
+// Consumers that would reset to the latest offset stay away for more than ten times the retention time, while every
+// broker is killed and a partition is added. They must then receive every record, and the disk space must be freed
+// afterwards.
 func TestRetentionWaits(t *testing.T) {
 	const retention, batch = time.Second, 40
 	began := time.Now()
@@ -47,7 +49,8 @@ func TestRetentionWaits(t *testing.T) {
 		writeToAll(t, cl, all, partition, written, written+batch)
 		written += batch
 	}
-	write(0, kgo.TransactionalID("shop")) // it ends with a marker, which some consumers do not commit
+	// The log then ends with a transaction marker, past which some consumers do not commit.
+	write(0, kgo.TransactionalID("shop"))
 	catchUp(t, c, all, written)
 
 	left := time.Now()
@@ -69,7 +72,7 @@ func TestRetentionWaits(t *testing.T) {
 	}
 	write(1)
 	write(0)
-	<-time.After(3 * retention) // the last records are due, too
+	<-time.After(3 * retention) // Wait until the last records are past their retention too.
 	away := time.Since(left)
 	catchUp(t, c, all, written)
 
@@ -100,7 +103,7 @@ func absentees(t *testing.T) (all []*absentee) {
 	return all
 }
 
-// writeToAll writes the numbers [from, to) to every topic, in one transaction if the client has an id for that.
+// writeToAll writes the numbers [from, to) to every topic, in one transaction if the client has a transactional id.
 func writeToAll(t *testing.T, cl *kgo.Client, all []*absentee, partition int32, from, to int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -121,7 +124,8 @@ func writeToAll(t *testing.T, cl *kgo.Client, all []*absentee, partition int32, 
 	}
 }
 
-// catchUp runs the consumers until each has had so many records in all. They commit when they end.
+// catchUp runs the consumers until each has received `want` records in total. The consumers commit their offsets
+// when they stop.
 func catchUp(t *testing.T, c *cluster.Cluster, all []*absentee, want int) {
 	t.Helper()
 	sessions := make([]*session, len(all))
@@ -154,7 +158,7 @@ func catchUp(t *testing.T, c *cluster.Cluster, all []*absentee, want int) {
 	}
 }
 
-// areFreed names a segment of the topics that some broker still has bytes of.
+// areFreed returns an error if any broker still has a non-empty segment of the test's topics.
 func areFreed(c *cluster.Cluster) error {
 	for _, n := range c.Nodes {
 		err := filepath.WalkDir(n.Place.DataDir, func(path string, d fs.DirEntry, err error) error {

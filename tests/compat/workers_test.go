@@ -21,19 +21,20 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// workerClients have a share consumer.
+// workerClients lists the clients that have a share consumer.
 var workerClients = []string{"Apache Kafka Java client", "confluent-kafka (Python)", "franz-go"}
 
-// quickLocks let a lock expire within a small run.
+// quickLocks lets an acquisition lock expire within a short test.
 var quickLocks = []string{"group.share.min.record.lock.duration.ms=1000"}
 
-// deliveriesOf is how often a job of each value is delivered where nothing fails. See testdata/clients/README.md.
+// deliveriesOf maps a record value to its expected number of deliveries in a run without faults. See
+// testdata/clients/README.md.
 var deliveriesOf = map[string]int{"good": 1, "slow": 1, "bad": 1, "again": 2, "never": 5}
 
-// mixedJobs are the values of the jobs in turn.
+// mixedJobs is the repeating sequence of record values.
 var mixedJobs = slices.Concat(slices.Repeat([]string{"good"}, 17), []string{"again", "bad", "never"})
 
-// TestWorkers lets two share consumers of each client work on one topic.
+// For each client, two share consumers process one topic.
 func TestWorkers(t *testing.T) {
 	for _, name := range workerClients {
 		if c := clientCalled(name); c.chosen() {
@@ -51,7 +52,8 @@ func TestWorkers(t *testing.T) {
 					return b.newQueue(t, 3, mixedJobs...).workOff(request{Mode: "explicit"}, 5)
 				})
 				b.feature(t, "share renew", func(t *testing.T) error {
-					// One partition: Java's client 4.4.0 can forget a renewed job if its commit goes to several brokers, Kafka's too.
+					// Use one partition. The Java client 4.4.0 can forget a renewed record if its commit goes to
+					// several brokers, also with Apache Kafka.
 					q := b.newQueue(t, 1, append(slices.Repeat([]string{"good"}, jobsInTurn-1), "slow")...)
 					setGroup(t, q.client, q.group, "share.record.lock.duration.ms=5000")
 					return q.workOff(request{Mode: "explicit", Time: 12_000}, 1)
@@ -62,10 +64,10 @@ func TestWorkers(t *testing.T) {
 	}
 }
 
-// jobsInTurn are sent together.
+// jobsInTurn is the number of records produced at a time.
 const jobsInTurn = 60
 
-// queue is a topic of jobs, with a share group and its dead letter topic. The key of a job is its number.
+// queue is a topic with a share group and a dead letter topic. Each record's key is its sequence number.
 type queue struct {
 	bench
 	t            *testing.T
@@ -77,10 +79,10 @@ type queue struct {
 	listening    sync.WaitGroup
 
 	mu         sync.Mutex
-	deliveries map[int][]int // the delivery counts
-	accepted   map[int]int   // confirmed
+	deliveries map[int][]int // delivery counts seen, by record number
+	accepted   map[int]int   // confirmed accepts, by record number
 	dead       map[int]int
-	failures   []string // after which a worker has gone on
+	failures   []string // errors after which a consumer continued
 	ends       []error
 }
 
@@ -100,7 +102,7 @@ func (b bench) newQueue(t *testing.T, partitions int32, values ...string) *queue
 	return q
 }
 
-// setGroup takes settings as key=value.
+// setGroup changes group configs, given as key=value.
 func setGroup(t *testing.T, cl *kgo.Client, group string, set ...string) {
 	t.Helper()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
@@ -172,7 +174,7 @@ func (q *queue) take(e event) {
 	}
 }
 
-// await waits for a condition, unless a worker ends.
+// await polls until holds returns true. It fails if a consumer exits with an error, or after three minutes.
 func (q *queue) await(what string, holds func() bool) error {
 	for began := time.Now(); !holds(); time.Sleep(200 * time.Millisecond) {
 		q.mu.Lock()
@@ -188,7 +190,8 @@ func (q *queue) await(what string, holds func() bool) error {
 	return nil
 }
 
-// finish waits until the group has finished every job, ends the workers, and reads the dead letters.
+// finish waits until the share group has finished every record, stops the consumers and reads the dead letter
+// topic.
 func (q *queue) finish(jobs int) error {
 	adm := kadm.NewClient(q.client)
 	if err := q.await("every job is finished", func() bool {
@@ -218,7 +221,7 @@ func (q *queue) finish(jobs int) error {
 	return errors.Join(append(q.ends, ctx.Err())...)
 }
 
-// startsOf is the sum of a share group's start offsets, as far as they can be had.
+// startsOf returns the sum of a share group's start offsets. An unavailable offset counts as 0.
 func startsOf(ctx context.Context, cl *kgo.Client, group string) (sum int64) {
 	q := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	r, err := q.RequestWith(ctx, cl)
@@ -235,7 +238,8 @@ func startsOf(ctx context.Context, cl *kgo.Client, group string) (sum int64) {
 
 func fails(value string) bool { return value == "bad" || value == "never" }
 
-// workOff demands, where nothing fails, the exact deliveries and the one right end of each job.
+// workOff runs the consumers without faults, and checks each record's exact delivery counts and its single expected
+// outcome.
 func (q *queue) workOff(r request, turns int) error {
 	for turn := range turns {
 		if err := q.send(turn); err != nil {
@@ -262,7 +266,8 @@ func (q *queue) workOff(r request, turns int) error {
 	return nil
 }
 
-// workUnderKills demands that each job is done or in the dead letter topic, and that no acceptance is confirmed twice.
+// workUnderKills kills brokers while consumers run. Each record must be processed or dead-lettered, and no accept
+// may be confirmed twice.
 func (b bench) workUnderKills(t *testing.T) error {
 	began, rounds := time.Now(), rig.Rounds(t, 3, 9)
 	stand := cluster.Run(t, cluster.Options{Brokers: brokers(), Dir: rig.TempDir(t)})
@@ -300,7 +305,7 @@ func (b bench) workUnderKills(t *testing.T) error {
 		case q.dead[job] > 0 && !fails(value):
 			givenUp++
 		case q.accepted[job] == 1, q.dead[job] > 0:
-		case done: // the answer to its acceptance has died with a broker
+		case done: // The response to the accept was lost when a broker was killed.
 			unconfirmed++
 		default:
 			lost = append(lost, job)

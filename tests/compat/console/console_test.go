@@ -35,7 +35,7 @@ func must(t *testing.T, err error) {
 
 func freeAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", rig.FreePort(t)) }
 
-// run starts a program that ends with the test, and waits until it listens.
+// run starts a program and waits until it listens on address. The program is killed when the test ends.
 func run(t *testing.T, address, path string, args ...string) *rig.Process {
 	t.Helper()
 	home := rig.TempDir(t)
@@ -52,7 +52,7 @@ func run(t *testing.T, address, path string, args ...string) *rig.Process {
 	return nil
 }
 
-// dev is holdfast dev with one broker, and the topic orders.
+// dev is a running `holdfast dev` process with one broker and a topic named "orders".
 type dev struct {
 	*rig.Process
 	address, admin string
@@ -71,7 +71,7 @@ func startDev(t *testing.T, settings ...string) dev {
 	return d
 }
 
-// fromGuide is the block of the guide in that language that holds a text.
+// fromGuide returns the first code block of the console guide that is in the given language and contains text.
 func fromGuide(t *testing.T, language, text string) string {
 	guide, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", "console.md"))
 	must(t, err)
@@ -97,7 +97,8 @@ http {
 	}
 }`
 
-// startNginx returns its URL. A request outside of the location fails the test.
+// startNginx starts nginx with the given location block and returns its URL. A request outside that location fails
+// the test.
 func startNginx(t *testing.T, location string) string {
 	path, err := exec.LookPath("nginx")
 	if err != nil {
@@ -117,7 +118,8 @@ func startNginx(t *testing.T, location string) string {
 func TestConsoleBehindNginx(t *testing.T) {
 	began := time.Now()
 	d := startDev(t, append(strings.Fields(fromGuide(t, "properties", "admin.console.path")), "admin.console=auto")...)
-	for i, target := range []string{d.admin, d.admin + "/"} { // nginx strips the path if the target has one
+	// nginx strips the location prefix if the proxy_pass target has a path.
+	for i, target := range []string{d.admin, d.admin + "/"} {
 		base := startNginx(t, strings.Replace(fromGuide(t, "nginx", "proxy_pass"), "127.0.0.1:9644", target, 1)) + "/holdfast/"
 		p := browser.Open(t, base)
 		p.Await("body", "opens only by a link")
@@ -171,7 +173,8 @@ func TestConsoleShowsWhatConfluentWrote(t *testing.T) {
 	}
 	p.Go(records)
 	p.Type("[name=value]", "9223372036854775807"+browser.Enter)
-	p.Await("#progress", "6 records. That is all") // one order, in three formats and with the id in two places
+	// The same order is stored in three formats, with the schema id in either of two places.
+	p.Await("#progress", "6 records. That is all")
 	if strings.Contains(d.Tail(1<<20), "hunter2") {
 		t.Error("holdfast dev has printed the registry's password")
 	}
@@ -179,7 +182,7 @@ func TestConsoleShowsWhatConfluentWrote(t *testing.T) {
 		What: "Chromium shows records of Confluent's Python serializers in three formats as they were written, to the last digit"})
 }
 
-// everyDigit parses texts, and keeps their numbers as text.
+// everyDigit parses JSON texts and keeps their numbers as strings, so that no precision is lost.
 func everyDigit(t *testing.T, texts ...string) (all any) {
 	t.Helper()
 	in := json.NewDecoder(strings.NewReader("[" + strings.Join(texts, ",") + "]"))

@@ -13,7 +13,8 @@ import (
 	"holdfast/tests/manual/guides"
 )
 
-// TestGuideToSchemas saves the files of the page, types its commands, and looks at the result in the console.
+// The test saves the files shown in docs/guide/schemas.md, runs the page's commands, and checks the result in the
+// console.
 func TestGuideToSchemas(t *testing.T) {
 	began, registry, dir := time.Now(), freeAddress(t), t.TempDir()
 	d := startDev(t, "schema.registry.listen="+registry)

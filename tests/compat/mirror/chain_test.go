@@ -22,7 +22,8 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// application copies each record to the same partition of another topic. Without an offset it would begin at the end, and skip.
+// application copies each record to the same partition of another topic. Without a committed offset it would start
+// at the end and skip records.
 type application struct {
 	name, from, to  string
 	isTransactional bool
@@ -53,7 +54,7 @@ func (a *application) start(t *testing.T, addr string) {
 	})
 }
 
-// poll takes few records at a time, so that the application is behind when it stops.
+// poll fetches only a few records at a time, so that the application has lag when it stops.
 func (a *application) poll(poll func(context.Context, int) kgo.Fetches) (results []*kgo.Record) {
 	ctx, cancel := context.WithTimeout(a.crew.ctx, 300*time.Millisecond)
 	defer cancel()
@@ -90,7 +91,7 @@ func (a *application) transact(session *kgo.GroupTransactSession, commits bool) 
 	return errors.Join(failed, err)
 }
 
-// goesOn returns when it has copied some more.
+// goesOn waits until the application has copied 600 more records.
 func (a *application) goesOn(t *testing.T) {
 	t.Helper()
 	want := a.copied.Load() + 600
@@ -102,7 +103,7 @@ func (a *application) goesOn(t *testing.T) {
 	})
 }
 
-// guideCommands are those of a page that move something.
+// guideCommands returns the holdfast commands of a guide page, except those with --give-up.
 func guideCommands(t *testing.T, page, source string) (commands [][]string) {
 	text, err := os.ReadFile("../../../docs/guide/" + page)
 	must(t, err)
@@ -114,7 +115,8 @@ func guideCommands(t *testing.T, page, source string) (commands [][]string) {
 	return commands
 }
 
-// carts -> shop -> orders -> billing -> invoices -> mailer -> letters. Carts are filled all the time.
+// The data flows through four topics and three applications: carts -> shop -> orders -> billing -> invoices ->
+// mailer -> letters. The applications migrate one at a time and fail back while a producer keeps writing to carts.
 func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
@@ -137,7 +139,7 @@ func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 		sites.Await(t, a.name+" has offsets", func() error { return admin(there).CommitAllOffsets(within(t), a.name, starts) })
 		a.start(t, kafka.Addr())
 	}
-	var filled atomic.Int64 // rounds of a record for each partition
+	var filled atomic.Int64 // records produced to each partition
 	customers := fillCarts(t, kafka.Addr(), &filled)
 	mailer.goesOn(t)
 	here.Do("mirror", "create", old, "--topics", ".*", "--yes")
@@ -154,7 +156,7 @@ func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 	restartAfter(billing, forward[1], here.Addr())
 
 	mailer.crew.finish(t)
-	billing.goesOn(t) // so that the mailer is in the middle of what goes back
+	billing.goesOn(t) // Let the mailer's committed offset fall in the middle of the records that the failback copies.
 	billing.crew.finish(t)
 	cl := newClient(t, here.Addr())
 	invoices := read(t, cl, "invoices")
@@ -195,7 +197,7 @@ func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 			"the way back", filled.Load()*partitions, billing.aborted.Load(), returned)})
 }
 
-// fillCarts numbers the records of each partition.
+// fillCarts starts a producer that writes consecutive numbers to each partition of the topic "carts".
 func fillCarts(t *testing.T, addr string, filled *atomic.Int64) *crew {
 	c := newCrew(t)
 	c.repeat(t, addr, 100*time.Millisecond, func(cl *kgo.Client) error {
@@ -214,7 +216,7 @@ func fillCarts(t *testing.T, addr string, filled *atomic.Int64) *crew {
 	return c
 }
 
-// checkNumbers demands the numbers from 0 on in each partition, each once.
+// checkNumbers checks that each partition has the numbers 0 to count-1, in order and once each.
 func checkNumbers(all logs, count int64) error {
 	for at, records := range all {
 		for i, r := range records {
@@ -229,7 +231,8 @@ func checkNumbers(all logs, count int64) error {
 	return nil
 }
 
-// wantReturned demands that the source has these invoices, at whichever offsets, and the share group at the last of partition 0.
+// wantReturned checks that the source has the invoices in `want`, at any offsets, and that the share group starts
+// at the last record of partition 0. It returns the number of invoices.
 func wantReturned(t *testing.T, there *kgo.Client, want logs) int {
 	got := read(t, there, "invoices")
 	for at, records := range got {

@@ -18,12 +18,12 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// The topics of a load.
+// These are the topics to which the load writes.
 const (
 	plain         = "shop.plain"
-	stamped       = "shop.stamped" // by the broker, which also compresses it anew
+	stamped       = "shop.stamped" // The broker sets this topic's timestamps and recompresses its batches.
 	transactional = "shop.transactional"
-	compacted     = "shop.compacted" // with and without transactions
+	compacted     = "shop.compacted" // written with and without transactions
 	partitions    = 3
 )
 
@@ -37,11 +37,11 @@ func createTopics(t *testing.T, cl *kgo.Client) {
 	}
 }
 
-// codecs are in the order of their numbers in a batch.
+// codecs are ordered by their codec ids in the batch header.
 var codecs = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(),
 	kgo.ZstdCompression()}
 
-// crew is programs that run side by side. Each begins anew, with a new client, after an error.
+// crew is a set of concurrent client loops. After an error, a loop restarts with a new client.
 type crew struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -56,7 +56,7 @@ func newCrew(t *testing.T) *crew {
 	return c
 }
 
-// repeat calls step with a pause in between.
+// repeat starts a client loop that calls step repeatedly, with a pause between calls.
 func (c *crew) repeat(t *testing.T, addr string, pause time.Duration, step func(*kgo.Client) error, options ...kgo.Opt) {
 	options = rig.Options(addr, append(options, patient, kgo.WithContext(c.ctx), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.MetadataMinAge(200*time.Millisecond))...)
@@ -74,7 +74,7 @@ func (c *crew) repeat(t *testing.T, addr string, pause time.Duration, step func(
 	})
 }
 
-// restart runs a program until it ends without an error.
+// restart runs program in a goroutine, again and again until it returns nil or the crew is killed.
 func (c *crew) restart(t *testing.T, program func() error) {
 	c.group.Go(func() {
 		for err := program(); err != nil && c.rest(time.Second); err = program() {
@@ -83,14 +83,15 @@ func (c *crew) restart(t *testing.T, program func() error) {
 	})
 }
 
-// closes returns the client's Close, and calls it when the crew is killed: nothing else ends the wait for a write under way.
+// closes returns a function that closes the client. The client is also closed when the crew is killed, because
+// nothing else interrupts a produce in flight.
 func (c *crew) closes(cl *kgo.Client) func() {
 	once := sync.OnceFunc(cl.Close)
 	context.AfterFunc(c.ctx, once)
 	return once
 }
 
-// rest reports whether the crew is still alive afterwards.
+// rest sleeps for d, or until the client loops are killed, and reports whether they may continue.
 func (c *crew) rest(d time.Duration) bool {
 	select {
 	case <-c.ctx.Done():
@@ -99,7 +100,7 @@ func (c *crew) rest(d time.Duration) bool {
 	return c.ctx.Err() == nil
 }
 
-// finish lets each make a last step that succeeds, so that no transaction stays open.
+// finish stops each client loop after one last successful step, so that no transaction stays open.
 func (c *crew) finish(t *testing.T) {
 	c.ending.Store(true)
 	defer context.AfterFunc(within(t), c.cancel)()
@@ -112,7 +113,7 @@ func (c *crew) kill() {
 	c.group.Wait()
 }
 
-// load writes to all topics, with a producer for each codec and another one that uses transactions.
+// load writes to all topics, with one plain and one transactional producer for each codec.
 type load struct {
 	*crew
 	acknowledged, commits, aborts atomic.Int64
@@ -162,7 +163,8 @@ func (l *load) transact(cl *kgo.Client, rng *rand.Rand) error {
 	return nil
 }
 
-// draw makes a batch for one partition of each topic. Values repeat themselves, or the client would not compress them.
+// draw returns random records for one partition of each topic. The values are repetitive, because the client would
+// not compress them otherwise.
 func draw(rng *rand.Rand, value string, topics ...string) (records []*kgo.Record) {
 	for _, topic := range topics {
 		partition := rng.Int32N(partitions)
@@ -188,7 +190,7 @@ func draw(rng *rand.Rand, value string, topics ...string) (records []*kgo.Record
 	return records
 }
 
-// goesOn returns when some more records, commits and aborts were acknowledged.
+// goesOn waits until more records, commits and aborts have been acknowledged.
 func (l *load) goesOn(t *testing.T) {
 	t.Helper()
 	records, commits, aborts := l.acknowledged.Load()+3000, l.commits.Load()+10, l.aborts.Load()+5

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	old  = "old" // the link
+	old  = "old" // name of the mirror link
 	shop = `shop\..*`
 )
 
@@ -33,7 +33,7 @@ func admin(cl *kgo.Client) *kadm.Client {
 	return adm
 }
 
-// Two brokers, whose leaders change with each kill and change back.
+// The source has two brokers, so its partition leaders change with each kill and then change back.
 func TestMoveFromKafka44(t *testing.T) {
 	m := newMove(t, sites.Kafka{Release: sites.Kafka44, Brokers: 2, Set: []string{"leader.imbalance.check.interval.seconds=3"}})
 	m.here = sites.StartHoldfast(t, 3, sites.Link(old, m.kafka.Addr())...)
@@ -56,10 +56,11 @@ func TestMoveWithoutTopicIDs(t *testing.T) {
 	m.run(1)
 }
 
-// The link's user may read the topics and their settings, and describe the groups. It has no right on the cluster.
+// The link's user may read the topics and their configs and describe the groups, but has no permission on the
+// cluster resource.
 func TestMoveOverSASLWithACLs(t *testing.T) {
 	const user, password, wrong = "link", "the-right-secret", "the-wrong-secret"
-	secured := fmt.Sprint("localhost:", rig.FreePort(t)) // the name in the certificate
+	secured := fmt.Sprint("localhost:", rig.FreePort(t)) // the host name in the certificate
 	m := newMove(t, sites.Kafka{Release: sites.Kafka44, Secured: secured})
 	settings := func(password string) []string {
 		return sites.Link(old, secured, "security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "ssl.ca.location="+rig.Authority(),
@@ -86,7 +87,7 @@ func TestMoveOverSASLWithACLs(t *testing.T) {
 	m.here.AwaitOutput("its users: the link's user lacks the right", "mirror", "check", old)
 	m.run(1)
 
-	// With rights on the cluster, the check also learns who is missing here.
+	// With permissions on the cluster resource, `mirror check` also lists the source's users that the target lacks.
 	grant(kadm.NewACLs().Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs).ResourcePatternType(kadm.ACLPatternLiteral))
 	m.here.AwaitOutput("User:"+user, "mirror", "check", old)
 
@@ -101,7 +102,7 @@ func TestMoveOverSASLWithACLs(t *testing.T) {
 	}
 }
 
-// move is a cluster of Apache Kafka that moves to Holdfast.
+// migration is an Apache Kafka cluster that is migrated to Holdfast.
 type move struct {
 	t     *testing.T
 	began time.Time
@@ -137,7 +138,7 @@ func awaitBrokers(t *testing.T, cl *kgo.Client, count int) {
 	})
 }
 
-// run is the whole move. Each round kills a broker here, and then one on both sides at once.
+// run performs the whole migration. Each round kills a Holdfast broker, and then a broker of each cluster at once.
 func (m *move) run(rounds int) {
 	t, seed := m.t, rig.Seed(m.t)
 	load := startLoad(t, m.kafka.Addr(), seed)
@@ -171,7 +172,8 @@ func (m *move) run(rounds int) {
 	late.consume(t, m.kafka.Addr(), 1500)
 	load.finish(t)
 	m.awaitEnds()
-	// Kafka's cleaner may have removed the copy's last record during a kill. In any other topic, that would stop the promotion.
+	// Kafka's log cleaner may have removed the mirror's last record during a kill. In a topic without compaction, a
+	// missing record would block the promotion.
 	m.here.Do("mirror", "accept", old, "--topics", compacted, "--cause", "unchecked", "--yes")
 	m.here.Do("mirror", "verify", "--link", old)
 	m.here.Do("mirror", "promote", "--link", old, "--yes")
@@ -195,14 +197,14 @@ func (m *move) killBoth(there, here int) {
 	if m.kind.Release == sites.Kafka28 {
 		time.Sleep(sites.ZooKeeperSession + time.Second)
 	}
-	if there > 0 { // the controller lives
+	if there > 0 { // Kafka's controller was not killed, so it elects new leaders.
 		m.awaitOtherLeaders(int32(m.kafka.Places[there].ID))
 	}
 	m.kafka.Start()
 	awaitBrokers(m.t, m.there, len(m.kafka.Places))
 }
 
-// awaitOtherLeaders returns when the mirror copies from those who have taken over.
+// awaitOtherLeaders waits until the source has replaced the broker `dead` as leader and the mirror copies again.
 func (m *move) awaitOtherLeaders(dead int32) {
 	m.t.Helper()
 	cl := newClient(m.t, m.kafka.Places[0].Addr)
@@ -226,7 +228,8 @@ func (m *move) awaitCopying() {
 	})
 }
 
-// awaitEnds also waits for the last markers, which Kafka writes after it has answered.
+// awaitEnds waits until the mirror has reached the source's end offsets. It first waits for the last transaction
+// markers, which Kafka writes after replying to the producer.
 func (m *move) awaitEnds() {
 	m.t.Helper()
 	var ends kadm.ListedOffsets
@@ -249,7 +252,7 @@ func (m *move) awaitEnds() {
 	})
 }
 
-// compare returns the number of records that are equal.
+// compare checks that the mirror has the source's records, and returns the number of equal records.
 func (m *move) compare() int {
 	t, here := m.t, newClient(m.t, m.here.Addr())
 	want, got := read(t, m.there, plain, stamped, transactional), read(t, here, plain, stamped, transactional)
@@ -266,7 +269,7 @@ func (m *move) compare() int {
 		t.Errorf("the copy does not have every codec: %v", seen)
 	}
 
-	// Each side compacts when it likes.
+	// The two clusters compact at different times.
 	theirs, ours := read(t, m.there, compacted), read(t, here, compacted)
 	wantEqual(t, "the newest records of the keys", newest(ours), newest(theirs))
 	wantEqual(t, "the records that both sides still have", alsoIn(ours, theirs), alsoIn(theirs, ours))
@@ -276,7 +279,8 @@ func (m *move) compare() int {
 	return want.count() + alsoIn(theirs, ours).count()
 }
 
-// isCompacted reports whether most of the first offsets are gone. Aborts and markers take fewer than half.
+// isCompacted reports whether more than two thirds of the first offsets are gone. Aborted records and markers
+// account for fewer than half.
 func isCompacted(records []*kgo.Record) bool { return len(records) > 100 && records[100].Offset > 300 }
 
 func newest(all logs) logs {
@@ -292,7 +296,7 @@ func newest(all logs) logs {
 	return kept
 }
 
-// alsoIn are the records whose offsets the other side has, too.
+// alsoIn returns the records of `all` whose offsets also exist in `other`.
 func alsoIn(all, other logs) logs {
 	kept := logs{}
 	for at, records := range all {
@@ -305,7 +309,8 @@ func alsoIn(all, other logs) logs {
 	return kept
 }
 
-// writeOnBothSides is a producer that has moved, and one that was forgotten. Both get the same offset.
+// writeOnBothSides simulates one producer that has migrated and one that still writes to the source. Both records
+// get the same offset, and Holdfast must report the write to the source.
 func (m *move) writeOnBothSides() {
 	t := m.t
 	moved, forgotten := &kgo.Record{Topic: transactional, Partition: 1}, &kgo.Record{Topic: transactional, Partition: 1}

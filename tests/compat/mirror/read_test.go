@@ -25,21 +25,21 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// within ends when a step hangs.
+// within returns a context whose timeout ends a test step that hangs.
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// patient is for brokers that share a busy machine.
+// longTimeout extends the client's request timeout, because the brokers share a busy machine.
 var patient = kgo.RequestTimeoutOverhead(20 * time.Second)
 
 func newClient(t *testing.T, addr string) *kgo.Client {
 	return rig.NewClient(t, addr, patient, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
-// place is a partition.
+// place identifies a topic partition.
 type place struct {
 	topic     string
 	partition int32
@@ -47,7 +47,7 @@ type place struct {
 
 func placeOf(r *kgo.Record) place { return place{r.Topic, r.Partition} }
 
-// logs are records in their order.
+// logs holds the records of each partition in offset order.
 type logs map[place][]*kgo.Record
 
 func (l logs) count() (n int) {
@@ -57,7 +57,7 @@ func (l logs) count() (n int) {
 	return n
 }
 
-// text has all that a mirror must keep of a record. Nil and empty differ in it.
+// text formats every field of a record that a mirror must preserve. It distinguishes null from empty.
 func text(r *kgo.Record) string {
 	return fmt.Sprintf("offset %d, time %d of type %d, key %s, value %s, headers %#v",
 		r.Offset, r.Timestamp.UnixMilli(), r.Attrs.TimestampType(), quoted(r.Key), quoted(r.Value), r.Headers)
@@ -70,7 +70,7 @@ func quoted(b []byte) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// read has all that is committed now.
+// read returns all currently committed records of the topics.
 func read(t *testing.T, cl *kgo.Client, topics ...string) logs {
 	t.Helper()
 	all := logs{}
@@ -80,7 +80,7 @@ func read(t *testing.T, cl *kgo.Client, topics ...string) logs {
 	return all
 }
 
-// wantEqual names the first difference of each partition.
+// wantEqual compares two sets of logs and reports the first difference in each partition.
 func wantEqual(t *testing.T, what string, got, want logs) {
 	t.Helper()
 	for at, records := range want {
@@ -96,14 +96,15 @@ func wantEqual(t *testing.T, what string, got, want logs) {
 	}
 }
 
-// group is a program that consumes in a group, in several runs.
+// group is a consumer group whose consumer is started several times.
 type group struct {
 	name   string
 	topics []string
 	seen   logs
 }
 
-// consume reads so many records, commits them and leaves. Without an offset it would begin at the start, and repeat records.
+// consume reads count records, commits their offsets and leaves the group. Without a committed offset it would
+// begin at the start and repeat records.
 func (g *group) consume(t *testing.T, addr string, count int) {
 	t.Helper()
 	cl := rig.NewClient(t, addr, patient, kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.DisableAutoCommit(),
@@ -123,7 +124,7 @@ func (g *group) consume(t *testing.T, addr string, count int) {
 	must(t, cl.CommitUncommittedOffsets(ctx))
 }
 
-// committed are a group's offsets.
+// committed returns a group's committed offsets.
 func committed(t *testing.T, cl *kgo.Client, group string) (offsets kadm.OffsetResponses) {
 	t.Helper()
 	sites.Await(t, "group "+group+" tells its offsets", func() (err error) {

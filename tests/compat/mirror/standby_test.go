@@ -18,7 +18,8 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// sitesAtOnce share one standby, each with a link of its own: a kill waits for its moment in a round of ten seconds.
+// sitesAtOnce is the number of source clusters that share one standby, each with its own link. They run in parallel
+// because each kill waits for a chosen moment in the standby's ten-second round.
 const sitesAtOnce = 5
 
 func TestStandbyKeepsItsWindow(t *testing.T) {
@@ -68,7 +69,8 @@ func TestStandbyKeepsItsWindow(t *testing.T) {
 			windows[len(windows)/2].Seconds(), windows[len(windows)-1].Seconds(), lacking)})
 }
 
-// site is a source with its programs. The copier's group has the site's name, and each result is the value of its input.
+// site is a source cluster with its producer and its copier application. The copier's group has the site's name,
+// and each output record has the value of its input record.
 type site struct {
 	name, in, out    string
 	brokers, standby sites.Holdfast
@@ -76,12 +78,12 @@ type site struct {
 	inputs           atomic.Int64
 
 	mu           sync.Mutex
-	acknowledged map[string]map[string]time.Time // by topic and value
+	acknowledged map[string]map[string]time.Time // time of acknowledgement, by topic and value
 
-	windows []time.Duration // as stated after each kill
-	vouched int             // records that were older than the last window
-	lacking int             // kills after which the standby lacked acknowledged records
-	passed  int             // inputs below the group's offsets at the standby
+	windows []time.Duration // the replication lag that the standby reported after each kill
+	vouched int             // vouched counts the records acknowledged before the last reported replication lag began.
+	lacking int             // lacking counts the kills after which the standby lacked acknowledged records.
+	passed  int             // passed counts the input records below the group's committed offsets at the standby.
 }
 
 func (s *site) acknowledge(records []*kgo.Record) {
@@ -95,7 +97,8 @@ func (s *site) acknowledge(records []*kgo.Record) {
 	}
 }
 
-// runAndKill ends the site with its programs, at a moment of the round after the next.
+// runAndKill starts the source and its clients, waits until the standby has finished a round, and kills the source
+// and the clients at a random later moment.
 func (s *site) runAndKill(t *testing.T) {
 	s.brokers.Start()
 	started, programs := time.Now(), newCrew(t)
@@ -109,7 +112,7 @@ func (s *site) runAndKill(t *testing.T) {
 		return nil
 	})
 	moment := time.Duration(s.rng.Int64N(int64(10 * time.Second)))
-	if s.rng.IntN(3) > 0 || len(s.windows) == 0 { // while the next round is under way, or just after it
+	if s.rng.IntN(3) > 0 || len(s.windows) == 0 { // Kill during the standby's next round, or just after it.
 		moment = 10*time.Second + moment*2/5
 	}
 	time.Sleep(moment - status.Window)
@@ -131,7 +134,7 @@ func (s *site) feed(t *testing.T, c *crew, addr string) {
 	})
 }
 
-// copy consumes, transforms and produces in transactions, and aborts every tenth.
+// copy runs a consume-transform-produce loop in transactions, and aborts every tenth transaction.
 func (s *site) copy(t *testing.T, c *crew, addr string) {
 	c.restart(t, func() error {
 		session, err := kgo.NewGroupTransactSession(rig.Options(addr, patient, kgo.WithContext(c.ctx), kgo.TransactionalID(s.name),
@@ -141,7 +144,8 @@ func (s *site) copy(t *testing.T, c *crew, addr string) {
 			return err
 		}
 		defer c.closes(session.Client())()
-		// This aborts what the last run has left open. Its pending offsets would keep the group waiting.
+		// Initializing the producer id aborts the previous run's open transaction, whose pending offsets would
+		// block the group.
 		if _, _, err := session.Client().ProducerID(c.ctx); err != nil {
 			return err
 		}
@@ -172,8 +176,9 @@ func (s *site) copySome(c *crew, session *kgo.GroupTransactSession, commit kgo.T
 	return err
 }
 
-// delay keeps transactions open among the results, for seconds. The copy of the results then lags behind the group's offsets,
-// as over a slow line. Without it, offsets that were copied at once would hardly ever be ahead.
+// delay keeps transactions open in the output topic for seconds. The mirror of that topic then lags behind the
+// group's offsets, as on a slow network. Without the delay, offsets that were copied too early would rarely be
+// ahead of the output.
 func (s *site) delay(t *testing.T, c *crew, rng *rand.Rand) {
 	c.repeat(t, s.brokers.Addr(), 0, func(cl *kgo.Client) error {
 		if err := cl.BeginTransaction(); err != nil {
@@ -188,7 +193,7 @@ func (s *site) delay(t *testing.T, c *crew, rng *rand.Rand) {
 	}, kgo.TransactionalID(s.name+"-slow"))
 }
 
-// values counts how often each is there.
+// values counts how often each record value occurs.
 func values(all logs) map[string]int {
 	count := map[string]int{}
 	for _, records := range all {
@@ -199,7 +204,8 @@ func values(all logs) map[string]int {
 	return count
 }
 
-// judge asks for the claims first, and then for the records: the standby may still end a round.
+// judge checks that the standby has what its reported replication lag and committed offsets promise. It reads those
+// before the records, because the standby may still finish a round.
 func (s *site) judge(t *testing.T) {
 	cl, asked := newClient(t, s.standby.Addr()), time.Now()
 	defer cl.Close()
@@ -242,7 +248,8 @@ func (s *site) judge(t *testing.T) {
 	}
 }
 
-// failOver has the copier go on at the standby. It may repeat the work of the window, but none from before the group's offsets.
+// failOver promotes the standby and runs the copier there. The copier may repeat input from within the replication
+// lag, but none from before the group's committed offsets.
 func (s *site) failOver(t *testing.T) {
 	if s.passed == 0 {
 		t.Fatal("the standby has no offset of the group")

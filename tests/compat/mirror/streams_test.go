@@ -19,16 +19,17 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// The names in testdata/Count.java.
+// These names must match testdata/Count.java.
 const (
 	words, counts = "shop.words", "shop.counts"
 	counter       = "shop.count"
 )
 
-// wordsAtOnce are written in each step, each of them once.
+// wordsAtOnce is the number of distinct words that each step writes.
 const wordsAtOnce = 50
 
-// The program is killed once at the source, and moves with input left to read. Here it has no state but its changelog.
+// A Kafka Streams application is killed once at the source, and migrates with input left to read. On Holdfast it
+// must restore its state from the changelog alone.
 func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 	t.Parallel()
 	began, classpath := time.Now(), compileCounter(t)
@@ -60,7 +61,7 @@ func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 	program.Signal(syscall.SIGTERM)
 	_, err := program.WaitExit(2 * time.Minute)
 	must(t, err)
-	sites.Await(t, "its group is empty", func() error { // Streams does not leave it
+	sites.Await(t, "its group is empty", func() error { // Kafka Streams does not leave its group when it stops.
 		groups, err := admin(there).DescribeGroups(within(t), counter)
 		if err != nil || groups[counter].State != "Empty" {
 			return fmt.Errorf("it is %s: %v", groups[counter].State, err)
@@ -113,7 +114,8 @@ func writeWords(t *testing.T, addr string, steps *atomic.Int64) *crew {
 	return c
 }
 
-// awaitCounts returns the number of results when every word was counted so far. The counts of each must be 1, 2, 3 and so on.
+// awaitCounts waits until every word has been counted `least` times, and returns the number of output records. Each
+// word's counts must be 1, 2, 3 and so on.
 func awaitCounts(t *testing.T, cl *kgo.Client, program *rig.Process, least int64) (results int) {
 	t.Helper()
 	sites.Await(t, "the words are counted", func() error {
@@ -140,7 +142,8 @@ func awaitCounts(t *testing.T, cl *kgo.Client, program *rig.Process, least int64
 	return results
 }
 
-// hasReadAll is for a topic that ends in a record.
+// hasReadAll returns an error unless the group has committed past the last record of each partition. No partition
+// may be empty.
 func hasReadAll(t *testing.T, cl *kgo.Client, group, topic string) error {
 	offsets := committed(t, cl, group)
 	for at, records := range read(t, cl, topic) {

@@ -16,7 +16,7 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// write sends one batch with so many records.
+// write produces one batch of count records.
 func write(t *testing.T, cl *kgo.Client, at place, value string, count int) {
 	t.Helper()
 	var records []*kgo.Record
@@ -26,8 +26,8 @@ func write(t *testing.T, cl *kgo.Client, at place, value string, count int) {
 	must(t, cl.ProduceSync(within(t), records...).FirstErr())
 }
 
-// Kafka loses 50 acknowledged records of two partitions. Others take all their offsets in one, and only some in the other.
-// The third has lost nothing.
+// Kafka loses 50 acknowledged records in each of two partitions. New records then reuse all the lost offsets in one
+// partition, and only some in the other. A third partition loses nothing. The mirror must keep the lost records.
 func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 	t.Parallel()
 	began, disk := time.Now(), rig.NewDisk(t, 1024)
@@ -83,7 +83,7 @@ func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 		Acknowledged: int64(want.count()), Seconds: time.Since(began).Seconds()})
 }
 
-// A topic with the messages of Kafka 0.10 pauses, and its neighbour is copied.
+// The mirror of a topic in Kafka 0.10's message format must pause, while another topic is still copied.
 func TestOldMessageFormatPauses(t *testing.T) {
 	t.Parallel()
 	const ancient = "shop.ancient"
@@ -93,7 +93,7 @@ func TestOldMessageFormatPauses(t *testing.T) {
 	awaitBrokers(t, there, 1)
 	for name, configs := range map[string]map[string]string{ancient: {"message.format.version": "0.10.0"}, plain: nil} {
 		must(t, rig.CreateTopic(within(t), admin(there), rig.Topic{Name: name, Partitions: 2, Configs: configs}))
-		write(t, there, place{name, 0}, "", 1) // shorter than the header of a batch
+		write(t, there, place{name, 0}, "", 1) // This message is shorter than a record batch header.
 		write(t, there, place{name, 1}, "a compressed set of messages", 100)
 	}
 	here := sites.StartHoldfast(t, 1, sites.Link(old, kafka.Addr())...)

@@ -16,13 +16,13 @@ import (
 
 const python, golang, javascript, kafkajs, flink = "Python", "Go", "JavaScript", "KafkaJS", "Flink"
 
-// job is to read Payload, or without one to write Value.
+// job tells a client program to deserialize Payload or, if there is no payload, to serialize Value.
 type job struct {
 	Registry, Topic     string
 	Schema              schemas.Text
-	Whole               string // Avro without references, as a table of Flink has it
-	Message             string // of Protobuf
-	Descriptors         []byte // in place of generated code
+	Whole               string // Whole is the Avro schema with references inlined, as a Flink table has it.
+	Message             string // name of the Protobuf message
+	Descriptors         []byte // Protobuf descriptors, used instead of generated code
 	Value               string
 	Registers, InHeader bool
 	Payload, Header     []byte
@@ -48,7 +48,7 @@ func buildClients(t *testing.T) []client {
 	tsc.Dir = dir
 	output(t, tsc)
 	build := exec.CommandContext(t.Context(), "go", "build", "-C", "testdata/go", "-buildvcs=false", "-o", filepath.Join(dir, "go"))
-	build.Env = append(os.Environ(), "CGO_ENABLED=1") // the serializers import package kafka for its type Header
+	build.Env = append(os.Environ(), "CGO_ENABLED=1") // The serializers import the cgo package kafka for its Header type.
 	output(t, build)
 	return []client{
 		{python, schemas.Python(t.Context(), t, "testdata/client.py").Args},
@@ -85,12 +85,13 @@ func (c client) writes(v variant) bool {
 	return c.reads(v) && (c.name != flink || v.shape == plain)
 }
 
-// faultOfClient says why the reader must fail, whatever the registry does; empty: it must read.
+// faultOfClient returns the client bug that keeps `reader` from reading the record with any registry, or "" if the
+// read must succeed.
 func faultOfClient(r record, reader string) string {
 	switch {
 	case r.writer == kafkajs && r.format == protobuf && reader != kafkajs:
 		return "KafkaJS writes no message indexes"
-	case reader == python: // it parses as the class that it was given
+	case reader == python: // The Python client parses the payload as the class that it was given.
 	case r.writer == golang && r.shape == nested && !r.isBuilt && reader == golang:
 		return "Go registers its maps in front of nested messages, and writes the original's indexes"
 	case r.shape == shifted && (r.writer == javascript) != (reader == javascript):

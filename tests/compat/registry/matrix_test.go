@@ -28,8 +28,8 @@ type record struct {
 	variant
 	job     job
 	writer  string
-	broker  int    // the one that its writer has asked
-	builtID uint32 // what the build was told
+	broker  int    // index of the broker whose registry the writer used
+	builtID uint32 // builtID is the schema id that was returned when the schema was registered in advance.
 }
 
 func TestClientsReadEachOther(t *testing.T) {

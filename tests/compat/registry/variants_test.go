@@ -17,15 +17,17 @@ import (
 const (
 	avro, protobuf, jsonSchema = "AVRO", "PROTOBUF", "JSON"
 	plain, referring           = "plain", "referring"
-	// The record is a nested message, declared in front of a map or behind it. Both have a reference.
+	// In these two shapes the record is a nested Protobuf message, declared before a map field (nested) or after it
+	// (shifted). Both schemas have a reference.
 	nested, shifted = "nested", "shifted"
 )
 
-// variant is one way to write a record.
+// variant is a combination of options with which a record is serialized.
 type variant struct {
 	format, shape string
-	isBuilt       bool // a build has registered the text, and the client looks it up
-	inHeader      bool
+	// isBuilt is true if the schema is registered in advance, as by a build, and the client only looks it up.
+	isBuilt  bool
+	inHeader bool
 }
 
 func isNested(shape string) bool { return shape == nested || shape == shifted }
@@ -44,7 +46,8 @@ func variants() (all []variant) {
 	return all
 }
 
-// newJob puts the name into the schemas, so that readers get the text of this writer and not that of an earlier one.
+// newJob returns the variant's serialization task and the schema that it references. Both schemas contain `name`,
+// so that readers get this writer's schema and not an earlier writer's.
 func (v variant) newJob(t *testing.T, name string) (_ job, customer schemas.Text) {
 	j := job{Topic: name, Registers: !v.isBuilt, InHeader: v.inHeader, Value: fmt.Sprintf(`{"id":-7,"customer":{"name":"Zoë %s"}}`, name)}
 	var order, inner, reference, use string
@@ -67,7 +70,7 @@ func (v variant) newJob(t *testing.T, name string) (_ job, customer schemas.Text
 		}
 		message := "message Order { int32 id = 1; Customer customer = 2; " + first + second + "} // with a comment\n"
 		order = head + "%s" + message
-		if v.shape == plain { // KafkaJS takes the first message
+		if v.shape == plain { // KafkaJS uses the first message of a schema.
 			order = head + message + "%s"
 		}
 		inner, reference = "message Customer { string name = 1; }", name+"/customer.proto"

@@ -34,7 +34,8 @@ func (s *stage) describe(group string) string {
 	return fmt.Sprintf("%s by %q: %s", g.GroupState, g.Assignor, list(members))
 }
 
-// offsets asks for the start and the lag of partitions; without a topic, of all that the group has.
+// offsets returns the share group's start offset and lag for the partitions, or for all its partitions if topic is
+// empty.
 func (s *stage) offsets(group, topic string, partitions ...int32) string {
 	q := &kmsg.DescribeShareGroupOffsetsRequest{Version: 1, Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	if topic != "" {
@@ -58,13 +59,14 @@ func (s *stage) offsets(group, topic string, partitions ...int32) string {
 	return list(parts)
 }
 
-// lag is that of partition 0. The start is left out: Kafka tells the one before the last write.
+// lag returns the lag of partition 0 without the start offset, because Kafka reports the start offset from before
+// its last state write.
 func (s *stage) lag() string {
 	stands := s.stands()
 	return stands[max(strings.Index(stands, "lag"), 0):]
 }
 
-// stands is where the group stands in partition 0.
+// startAndLag returns the share group's start offset and lag in partition 0.
 func (s *stage) stands() string {
 	settle()
 	return s.offsets(s.name, s.name, 0)
@@ -107,7 +109,7 @@ func (s *stage) deleteGroup() string {
 	return code(r.Groups[0].ErrorCode)
 }
 
-// listed is the scene's group in a list of groups.
+// listed returns the ListGroups entry of the scenario's group, or "nothing".
 func (s *stage) listed(q kmsg.ListGroupsRequest) string {
 	for _, g := range ask[*kmsg.ListGroupsResponse](s.conn, &q).Groups {
 		if g.Group == s.name {
@@ -123,7 +125,8 @@ func (s *stage) commit() string {
 	}).Topics[0].Partitions[0].ErrorCode)
 }
 
-// asOtherKinds sends the requests of classic and consumer groups with the group's name.
+// asOtherKinds sends the requests of classic and consumer groups with the share group's name, and records the
+// responses.
 func (s *stage) asOtherKinds(when string) {
 	s.note(when+", OffsetCommit", s.commit())
 	fetched := ask[*kmsg.OffsetFetchResponse](s.conn, &kmsg.OffsetFetchRequest{Version: 8,
@@ -155,7 +158,7 @@ func (s *stage) consumerHeartbeat(epoch int32) string {
 		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}).ErrorCode)
 }
 
-// asShareGroup sends the requests of share groups with the group's name.
+// asShareGroup sends the share group requests with the scenario's group name, and records the responses.
 func (s *stage) asShareGroup(when string) {
 	s.note(when+", ShareGroupDescribe", s.describe(s.name))
 	s.note(when+", offsets", s.offsets(s.name, s.name, 0))
@@ -167,7 +170,7 @@ func (s *stage) asShareGroup(when string) {
 	s.note(when+", fetch", m.fetch())
 }
 
-// letters are the first n records of a dead letter topic, with their headers in the order of the keys.
+// letters returns the first n records of a dead letter topic as text, with their headers sorted by key.
 func (s *stage) letters(topic string, n int) (texts []string) {
 	cl := s.newClient(kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500*time.Millisecond))
 	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
@@ -176,7 +179,7 @@ func (s *stage) letters(topic string, n int) (texts []string) {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			var headers []string
 			for _, h := range r.Headers {
-				if h.Key == "__dlq.errors.topic.id" { // it is ours, and differs from run to run
+				if h.Key == "__dlq.errors.topic.id" { // Only Holdfast writes this header, and its value differs between runs.
 					continue
 				}
 				headers = append(headers, fmt.Sprintf("%s=%s", strings.TrimPrefix(h.Key, "__dlq.errors"), h.Value))

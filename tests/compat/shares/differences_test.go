@@ -4,12 +4,13 @@ import "fmt"
 
 type at = map[string]string
 
-// differences are the steps at which Holdfast is meant to answer otherwise than Kafka, with its answers.
+// differences lists the steps at which Holdfast deliberately responds differently from Kafka, with Holdfast's
+// responses.
 var differences = []struct {
 	why  string
 	ours at
 }{
-	// Where a record is at stake.
+	// These differences protect a record from being lost or skipped.
 	{"an acceptance is confirmed only to the holder of the lock: below the start, the record may have been given up", at{
 		"bad-acks: again, below the start":          "INVALID_RECORD_STATE",
 		"bad-acks: release below the start":         "INVALID_RECORD_STATE",
@@ -55,7 +56,7 @@ var differences = []struct {
 	}},
 	{"a lock may last an hour: not every client can renew one", at{"settings: share.record.lock.duration.ms=60001": ok}},
 
-	// Where work goes on sooner.
+	// These differences let consumers continue sooner.
 	{"a session that is replaced releases its locks at once: clients have dropped its acknowledgements", at{
 		"epochs: open again while it holds records": "0-2 #2",
 	}},
@@ -93,7 +94,7 @@ var differences = []struct {
 		"acks: after both":              "start 8 lag 2",
 	}},
 
-	// Where only the words differ.
+	// These differences are only in the error code or the wording.
 	{"Kafka fails with UNKNOWN_SERVER_ERROR", at{
 		"classic: with offsets, fetch":                 "UNKNOWN_TOPIC_OR_PARTITION",
 		"consumer: with a member, fetch":               "UNKNOWN_TOPIC_OR_PARTITION",

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write "+recordFile+" with the answers of Apache Kafka")
 
-// TestKafkaAnswersAsRecorded shows that the record is what Kafka answers.
+// A real Apache Kafka must give the responses that are recorded in testdata/kafka.txt.
 func TestKafkaAnswersAsRecorded(t *testing.T) {
 	began := time.Now()
 	kafka := sites.NewKafka(t, sites.Kafka{Release: sites.Kafka44, Set: append([]string{

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The types of acknowledgements.
+// These are the acknowledge types of the share group protocol.
 const (
 	gap int8 = iota
 	accept
@@ -23,19 +23,19 @@ func acks(first, last int64, types ...int8) ack {
 	return ack{FirstOffset: first, LastOffset: last, AcknowledgeTypes: types}
 }
 
-// member is a consumer of the scene's topic with a connection of its own.
+// member is a share consumer of the scenario's topic, with its own connection.
 type member struct {
 	*conn
 	id      string
-	epoch   int32 // in the group
-	session int32 // the epoch of its next request
+	epoch   int32 // member epoch
+	session int32 // share session epoch of the next request
 }
 
 func (s *stage) member(name string) *member {
 	return &member{conn: s.connect(), id: s.name + "-" + name}
 }
 
-// join returns a member that has been assigned the topic.
+// join adds a member to the share group and waits until the member has an assignment.
 func (s *stage) join(name string) *member {
 	m := s.member(name)
 	if got := m.heartbeat(0, s.name); !strings.HasPrefix(got, ok) {
@@ -46,7 +46,8 @@ func (s *stage) join(name string) *member {
 	return m
 }
 
-// worker is a member with a session of partition 0, which has acquired nothing if the partition is empty.
+// worker returns a new member that has opened a share session for partition 0. The partition must be empty, so that
+// no record is acquired.
 func (s *stage) worker(name string) *member {
 	m := s.join(name)
 	if got := m.fetch(); got != "nothing" {
@@ -88,7 +89,7 @@ func (m *member) beat(q *kmsg.ShareGroupHeartbeatRequest) string {
 	return fmt.Sprintf("ok, every %d ms", r.HeartbeatIntervalMillis)
 }
 
-// A change makes a ShareFetch differ from the usual one.
+// A change modifies the default ShareFetch request.
 type change func(*kmsg.ShareFetchRequest)
 
 func atEpoch(e int32) change { return func(q *kmsg.ShareFetchRequest) { q.ShareSessionEpoch = e } }
@@ -126,7 +127,7 @@ func unnamed(q *kmsg.ShareFetchRequest)   { q.Topics = nil }
 func version1(q *kmsg.ShareFetchRequest)  { q.Version = 1 }
 func renewFlag(q *kmsg.ShareFetchRequest) { q.IsRenewAck = true }
 
-// renewing is a fetch as Java sends it with renewals.
+// renewing sets up a ShareFetch the way the Java client sends it with lock renewals.
 func renewing(q *kmsg.ShareFetchRequest) {
 	q.IsRenewAck, q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.MaxRecords = true, 0, 0, 0, 0
 }
@@ -140,7 +141,8 @@ func (m *member) request(changes []change) *kmsg.ShareFetchRequest {
 	return q
 }
 
-// fetch tells what was acquired, such as "0-4 #2" for five records at their second delivery.
+// fetch sends a ShareFetch and describes the acquired records. For example, "0-4 #2" is five records at their
+// second delivery.
 func (m *member) fetch(changes ...change) string {
 	q := m.request(changes)
 	return m.fetched(q, ask[*kmsg.ShareFetchResponse](m.conn, q))
@@ -180,7 +182,8 @@ func ofPartition(p int32, text string) string {
 	return fmt.Sprintf("p%d %s", p, text)
 }
 
-// ranges joins neighbours of one count: clients do not see where a broker has cut them.
+// ranges formats acquired ranges. It merges adjacent ranges with the same delivery count, because applications do
+// not see where a broker splits them.
 func ranges(acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) (texts []string) {
 	for i := 0; i < len(acquired); i++ {
 		a := acquired[i]
@@ -196,7 +199,7 @@ func ranges(acquired []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) (tex
 // ack sends a ShareAcknowledge for partition 0.
 func (m *member) ack(batches ...ack) string { return m.acknowledge(with(batches...)) }
 
-// acknowledge sends a ShareAcknowledge with what a fetch would have.
+// acknowledge sends a ShareAcknowledge with the fields that a ShareFetch with these changes would have.
 func (m *member) acknowledge(changes ...change) string {
 	f := m.request(changes)
 	q := &kmsg.ShareAcknowledgeRequest{Version: f.Version, GroupID: f.GroupID, MemberID: f.MemberID,
@@ -228,7 +231,7 @@ func (m *member) acknowledge(changes ...change) string {
 	return list(parts)
 }
 
-// leave ends the session, the membership and the connection.
+// leave closes the share session, leaves the group and closes the connection.
 func (m *member) leave() {
 	m.acknowledge(unnamed, atEpoch(-1))
 	m.heartbeat(-1)

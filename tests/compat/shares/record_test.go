@@ -11,7 +11,7 @@ const (
 	arrow      = " => "
 )
 
-// recorded is what Kafka has answered, by step.
+// recorded returns Kafka's recorded responses by step name.
 func recorded(t *testing.T) map[string]string {
 	text, err := os.ReadFile(recordFile)
 	if err != nil {

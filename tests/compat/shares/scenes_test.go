@@ -11,7 +11,7 @@ import (
 )
 
 var scenes = []scene{
-	{"sessions", sessions}, // first, because Kafka keeps a session of the scene "endings" for ever
+	{"sessions", sessions}, // This scenario runs first, because Kafka never drops a session of the scenario "endings".
 	{"heartbeats", heartbeats}, {"subscriptions", subscriptions}, {"names", names}, {"classic", classic}, {"consumer", consumer},
 	{"epochs", epochs}, {"endings", endings}, {"partitions", partitions}, {"strangers", strangers},
 	{"acks", goodAcks}, {"bad-acks", badAcks}, {"renew", renewals}, {"expiry", expiry},
@@ -365,7 +365,7 @@ func recordLimit(s *stage) {
 func counts(s *stage) {
 	a := s.worker("a")
 	s.produce(8)
-	// Each round releases all that it gets, until nothing comes.
+	// Each round releases every record that it acquires, until a fetch returns no records.
 	var rounds []string
 	for range 40 {
 		got := a.fetch()

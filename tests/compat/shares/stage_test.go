@@ -17,22 +17,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// settings are those of both brokers. They make the limits small enough to be reached.
+// settings apply to both Kafka and Holdfast. They make the limits small enough for a test to reach.
 var settings = []string{
 	"group.share.max.size=3", "group.share.max.share.sessions=6", "group.share.min.record.lock.duration.ms=1000",
 	"auto.create.topics.enable=false",
 }
 
-// broker is the one that the scenes are played on.
+// broker is the Kafka or Holdfast broker against which the scenarios run.
 type broker struct {
 	addr string
 	dial func() (net.Conn, error)
 }
 
-// answer is what a step of a scene got.
+// answer is the broker's response to one step of a scenario, as text.
 type answer struct{ step, text string }
 
-// stage is one scene under way. Its group and its topic have the scene's name.
+// stage is the state of a running scenario. Its group and its topic have the scenario's name.
 type stage struct {
 	t       *testing.T
 	broker  broker
@@ -44,7 +44,7 @@ type stage struct {
 	answers []answer
 }
 
-// scene begins with a topic of two empty partitions, and without a group.
+// scene is a test scenario. It starts with a topic of two empty partitions and no group.
 type scene struct {
 	name string
 	play func(*stage)
@@ -55,7 +55,7 @@ func (sc scene) on(t *testing.T, b broker) []answer {
 	s.client, s.conn = s.newClient(), s.connect()
 	s.admin = kadm.NewClient(s.client)
 	s.topic = s.createTopic(s.name, 2)
-	// Kafka creates the topic of its coordinator at the first question.
+	// Kafka creates the coordinator's internal topic on the first request.
 	s.await("the coordinator is loaded", func() bool {
 		return s.admin.FindGroupCoordinators(t.Context(), s.name).Ok() && !strings.Contains(s.describe(s.name), "COORDINATOR")
 	})
@@ -70,12 +70,12 @@ func (s *stage) must(err error) {
 	}
 }
 
-// note records the answer to a step.
+// note records the broker's response to a step.
 func (s *stage) note(step, text string) {
 	s.answers = append(s.answers, answer{s.name + ": " + step, text})
 }
 
-// settle gives Kafka the time for what it does after an answer.
+// settle sleeps so that Kafka can finish the work that it does asynchronously after a response.
 func settle() { time.Sleep(700 * time.Millisecond) }
 
 func (s *stage) await(what string, holds func() bool) {
@@ -97,7 +97,7 @@ func (s *stage) newClient(more ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// createTopic takes settings as key=value.
+// createTopic creates a topic with configs given as key=value, waits for its leaders and returns its id.
 func (s *stage) createTopic(name string, partitions int32, set ...string) [16]byte {
 	configs := map[string]*string{}
 	for _, kv := range set {
@@ -129,7 +129,7 @@ func (s *stage) batch(cl *kgo.Client, partition int32, n int) {
 	s.must(errors.Join(cl.Flush(s.t.Context()), first.Err()))
 }
 
-// trySet changes one setting of the group, given as key=value.
+// trySet changes one group config, given as key=value, and returns the error code as text.
 func (s *stage) trySet(kv string) string {
 	key, value, _ := strings.Cut(kv, "=")
 	r := ask[*kmsg.IncrementalAlterConfigsResponse](s.conn, &kmsg.IncrementalAlterConfigsRequest{Version: 1,
@@ -147,7 +147,8 @@ func (s *stage) set(all ...string) {
 	settle()
 }
 
-// conn is one connection. A session ends with it, so no client's pool will do.
+// conn is a raw connection to the broker. A share session ends with its connection, so a client's connection pool
+// cannot be used.
 type conn struct {
 	s *stage
 	net.Conn
@@ -160,7 +161,7 @@ func (s *stage) connect() *conn {
 	return &conn{s, c}
 }
 
-// ask sends a request in the version that it has.
+// ask sends a request in the version that is set in q, and returns the response.
 func ask[R kmsg.Response](c *conn, q kmsg.Request) R {
 	c.s.t.Helper()
 	c.send(q)
@@ -184,7 +185,7 @@ func receive[R kmsg.Response](c *conn, q kmsg.Request) R {
 	c.s.must(err)
 	header := 4
 	if r.IsFlexible() {
-		header++ // no tags
+		header++ // the byte for an empty list of tagged fields
 	}
 	c.s.must(r.ReadFrom(frame[header:]))
 	return r.(R)
@@ -199,7 +200,7 @@ func code(c int16) string {
 	return kerr.TypedErrorForCode(c).Message
 }
 
-// list joins the parts of an answer.
+// list joins the parts of a response with commas, or returns "nothing".
 func list(parts []string) string {
 	if len(parts) == 0 {
 		return "nothing"

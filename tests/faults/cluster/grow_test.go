@@ -21,8 +21,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestGrowAndShrink: under load, three brokers become six by one command, and three again by another. Each time the controller,
-// a broker that is copied from and one that is copied to are killed on the way.
+// Under load, one command grows three brokers to six, and another shrinks them to three again. During each command,
+// the controller, a reassignment's source broker and its target broker are killed.
 func TestGrowAndShrink(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
@@ -37,7 +37,7 @@ func TestGrowAndShrink(t *testing.T) {
 	rig.Record(t, sum.Result("three brokers grow to six and shrink to three, with kills of the controller, a source and a target", seed))
 }
 
-// growth is the life of one cluster.
+// growth is the state of one cluster that grows and shrinks.
 type growth struct {
 	t      *testing.T
 	c      *cluster.Cluster
@@ -46,14 +46,15 @@ type growth struct {
 	topics []rig.Topic
 	ledger *rig.Ledger
 	load   *rig.Load
-	// chronicle ends the watch on the metadata logs.
+	// stopWatch stops watching the metadata logs and returns their history.
 	chronicle func() *cluster.MetadataHistory
 }
 
 const growthWait = 3 * time.Minute
 
-// Bytes a second. A broker holds 22 MB, which three others take in half a minute at the slow rate. One that leaves must not
-// be empty when it is killed: the cluster would remove it, and refuse its restart.
+// These are the reassignment throttles, in bytes per second. A broker holds 22 MB, which three others copy in half
+// a minute at the slow rate. A leaving broker must not be empty when it is killed, or the cluster would remove it
+// and refuse its restart.
 const slowMoves, fastMoves = 250_000, 8_000_000
 
 func newGrowth(t *testing.T, seed uint64) *growth {
@@ -111,7 +112,8 @@ func (g *growth) grow() {
 	g.wantEven()
 }
 
-// shrink retires two of the founders, so that votes move as well.
+// shrink decommissions three brokers, including two of the original three, so that the controller voters change
+// too.
 func (g *growth) shrink() {
 	gone := []kafka.BrokerID{1, 2, kafka.BrokerID(4 + g.rng.IntN(3))}
 	g.command("cluster", "decommission", "1", "2", fmt.Sprint(gone[2]))
@@ -124,7 +126,7 @@ func (g *growth) shrink() {
 	g.wantEven()
 }
 
-// command runs one to its end, and kills meanwhile.
+// command runs a holdfast command to completion, and kills brokers while its reassignments run.
 func (g *growth) command(args ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -185,7 +187,7 @@ func (g *growth) source(m reassignment.MoveStatus) kafka.BrokerID {
 	return p.Leader
 }
 
-// await asks broker 3, which stays.
+// await polls the reassignment status until ok accepts it. It queries broker 3, which is never decommissioned.
 func (g *growth) await(what string, ok func(reassignment.Status) bool) (s reassignment.Status) {
 	g.t.Helper()
 	g.must(g.c.Await(growthWait, func(ctx context.Context) error {
@@ -201,7 +203,8 @@ func (g *growth) await(what string, ok func(reassignment.Status) bool) (s reassi
 	return s
 }
 
-// wantEven goes by what each broker says of its own files, and not by the planner.
+// wantEven checks that every broker's log size is within 10 % of the mean. It uses the brokers' own metrics, and
+// not the reassignment planner's figures.
 func (g *growth) wantEven() {
 	g.t.Helper()
 	var bytes []int64

@@ -17,11 +17,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestClosingAnOpenCluster goes the way of docs/guide/security.md under load: brokers of the released
-// version are replaced, get a second listener, and users; the clients move there; access rules
-// are observed, what the report prints is done, they are enforced, and the open listener is
-// closed. Nobody is refused anything on the way, nobody waits for longer than two seconds, and
-// nothing is lost.
+// The test follows docs/guide/security.md under load. Brokers of the released version are upgraded and get a second
+// listener and users, and the clients switch to that listener. ACLs run in observe mode, the commands of the ACL
+// report are applied, ACLs are enforced, and the open listener is closed. No request may be denied, no client may
+// wait more than two seconds, and no record may be lost.
 func TestClosingAnOpenCluster(t *testing.T) {
 	t.Parallel()
 	w := &way{T: t, binary: rig.Binary(t), ledger: rig.NewLedger()}
@@ -33,14 +32,14 @@ func TestClosingAnOpenCluster(t *testing.T) {
 	defer before.Stop()
 	w.must(w.c.ReplaceInTurn(w.binary))
 	w.holdfast("cluster", "upgrade", "--yes")
-	before.Longest() // what follows is the way
+	before.Longest() // Reset the latency maxima, so that only the guide's steps are measured.
 
 	w.openSecondListener()
 	file := filepath.Join(rig.TempDir(t), "password")
 	w.must(os.WriteFile(file, []byte(rig.Password), 0o600))
 	w.holdfast("user", "create", rig.User, "--password-file", file)
 	w.holdfast("cluster", "config", "set", "security.mode=observe")
-	for i, n := range w.c.Nodes { // from here on everybody comes to the second one
+	for i, n := range w.c.Nodes { // From here on, clients connect to the second listener.
 		n.Place.Addr = w.second[i]
 	}
 	after := rig.StartLoad(t, w.c.Addr(), w.ledger, seed+1, cluster.Writers())
@@ -48,7 +47,7 @@ func TestClosingAnOpenCluster(t *testing.T) {
 	before.Stop()
 	first := w.waited(before, "up to the second listener")
 	w.awaitMore(200)
-	w.must(w.c.WaitISR(time.Minute, names(cluster.Topics())...)) // what the rig asks for is observed, too
+	w.must(w.c.WaitISR(time.Minute, names(cluster.Topics())...)) // Observe mode must also see the test harness's own requests.
 
 	w.doAsReported()
 	w.holdfast("cluster", "config", "set", "security.mode=enforce")
@@ -71,8 +70,8 @@ func TestClosingAnOpenCluster(t *testing.T) {
 		Rounds: 1, Acknowledged: w.ledger.Acks(), Seed: seed, Figures: first + "; " + second})
 }
 
-// waited is for how long writes and reads have waited at most, which people must not notice. Small
-// runs may share their machine, and only find what hangs.
+// waited checks the longest write and read latencies and returns them as text. Small runs may share their machine,
+// so their limit only detects hangs.
 func (w *way) waited(l *rig.Load, when string) string {
 	w.Helper()
 	most := 15 * time.Second
@@ -88,14 +87,14 @@ func (w *way) waited(l *rig.Load, when string) string {
 	return text
 }
 
-// way is a cluster on its way.
+// securing is a cluster that is being changed from open access to TLS, SASL and ACLs.
 type way struct {
 	*testing.T
 	c      *cluster.Cluster
 	ledger *rig.Ledger
 	binary string
-	open   string   // the addresses of the first listeners
-	second []string // of the second one, by broker
+	open   string   // addresses of the PLAINTEXT listeners
+	second []string // addresses of the SASL_SSL listeners, by broker
 }
 
 func (w *way) must(err error) {
@@ -105,7 +104,7 @@ func (w *way) must(err error) {
 	}
 }
 
-// holdfast runs a command on the machine of the brokers, as a user who can read their secret.
+// holdfast runs a command on the brokers' machine, as an OS user who can read the broker secret.
 func (w *way) holdfast(args ...string) []byte {
 	w.Helper()
 	if w.open == "" {
@@ -134,7 +133,7 @@ func (w *way) openSecondListener() {
 	}))
 }
 
-// doAsReported runs the commands that let the user of the rigs in.
+// doAsReported runs the commands that `acl report` suggests for granting the test user access.
 func (w *way) doAsReported() {
 	w.Helper()
 	var report struct {
@@ -147,7 +146,7 @@ func (w *way) doAsReported() {
 	done := 0
 	for _, r := range report.Refused {
 		if r.Principal != "User:"+rig.User {
-			continue // the commands above, which had no login
+			continue // Skip the entries for the test's own holdfast commands, which did not authenticate.
 		}
 		for _, step := range r.Steps {
 			cmd := exec.Command("sh", "-c", step+" -b "+w.open)
@@ -164,7 +163,7 @@ func (w *way) doAsReported() {
 	}
 }
 
-// awaitMore waits for so many more acknowledged writes.
+// awaitMore waits until n more writes have been acknowledged.
 func (w *way) awaitMore(n int64) {
 	w.Helper()
 	want, until := w.ledger.Acks()+n, time.Now().Add(time.Minute)

@@ -20,8 +20,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestUndeleteNothingIsLost: a topic is deleted under load, a disk is replaced, and all brokers are killed. After the
-// undelete every acknowledged record is there, also on the new disk, and the topic's group goes on where it was.
+// A topic is deleted under load, a disk is replaced, and all brokers are killed. After the undelete, every
+// acknowledged record must be there, also on the new disk, and the topic's group must resume at its committed
+// offsets.
 func TestUndeleteNothingIsLost(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
@@ -37,7 +38,7 @@ func TestUndeleteNothingIsLost(t *testing.T) {
 	rig.Record(t, sum.Result("a topic is deleted under load, a disk is replaced, all brokers are killed, and the topic is undeleted", seed))
 }
 
-// slip is the life of a cluster in which a topic is deleted by mistake.
+// undeleteRun is the state of a cluster in which a topic is deleted by mistake.
 type slip struct {
 	t      *testing.T
 	c      *cluster.Cluster
@@ -68,7 +69,7 @@ func (s *slip) run(seed uint64) {
 	replaced.Kill()
 	s.must(replaced.Wipe())
 	s.must(replaced.Start())
-	s.must(s.c.WaitVoters(slipWait)) // the new disk may still be filling
+	s.must(s.c.WaitVoters(slipWait)) // The replaced broker may still be catching up on its partitions.
 	s.must(cluster.KillAll(s.c, rng))
 	s.must(s.c.Start())
 
@@ -108,7 +109,8 @@ func (s *slip) command(args ...string) {
 	s.must(s.try(ctx, args...))
 }
 
-// consume reads from each partition as a member of the group, and commits. It returns where it began and what it committed.
+// consume reads from each partition as a group member and commits. It returns the first offset read and the
+// committed offset of each partition.
 func (s *slip) consume() (first, committed map[int32]int64) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), slipWait)
@@ -136,7 +138,7 @@ func (s *slip) judge() {
 	}
 }
 
-// leadAll has one broker lead every partition, so that its copy is the one that is read.
+// leadAll makes broker n the leader of every partition, so that consumers read its replicas.
 func (s *slip) leadAll(n *cluster.Node) {
 	s.t.Helper()
 	adm, order := kadm.NewClient(rig.NewClient(s.t, s.c.Addr())), []int32{int32(n.ID)}

@@ -17,33 +17,35 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestUpgradeNothingIsLost is what an operator does with a new version: the brokers of the
-// released one are replaced one by one under load, replaced by the old ones again because
-// nobody has finalised the upgrade, and replaced for good. Then it is finalised.
+// Under load, the brokers of the released version are upgraded one by one, rolled back before the upgrade is
+// finalised, and upgraded again. Then the upgrade is finalised. No record may be lost.
 func TestUpgradeNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforeReleases), switchedOff)
 }
 
-// TestUpgradeToPushesNothingIsLost is the same from a version that has everything else.
+// The rolling upgrade, rollback and final upgrade start from a version that lacks only pushes.
 func TestUpgradeToPushesNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforePushes), switchedOff)
 }
 
-// TestUpgradeToMovesNothingIsLost is the same from a version whose deletions are final. They stay so.
+// The rolling upgrade, rollback and final upgrade start from a version without undelete. Topic deletions must
+// remain final afterwards.
 func TestUpgradeToMovesNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforeMoves), switchedOff)
 }
 
-// TestUpgradeToScaleNothingIsLost is the same from a version that keeps indexes in memory, and sends snapshots whole.
+// The rolling upgrade, rollback and final upgrade start from a version that keeps indexes in memory and sends
+// snapshots in one piece.
 func TestUpgradeToScaleNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforeLinks), func(*cluster.Cluster) error { return nil })
 }
 
-// TestUpgradeToDemotionNothingIsLost is the same from a version that cannot demote a broker. Afterwards the cluster can.
+// The rolling upgrade, rollback and final upgrade start from a version that cannot demote a broker. Demotion must
+// work afterwards.
 func TestUpgradeToDemotionNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforeDemotion), func(c *cluster.Cluster) error {
@@ -60,7 +62,8 @@ func TestUpgradeToDemotionNothingIsLost(t *testing.T) {
 	})
 }
 
-// TestUpgradeToDatesNothingIsLost is the same from a version whose fetches carry neither dates nor blind spots. Nothing is set aside.
+// The rolling upgrade, rollback and final upgrade start from a version whose replica fetches carry neither dates
+// nor blind spots. The loss ledger must record no loss.
 func TestUpgradeToDatesNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforeDates), func(c *cluster.Cluster) error {
@@ -72,7 +75,7 @@ func TestUpgradeToDatesNothingIsLost(t *testing.T) {
 	})
 }
 
-// switchedOff checks that an upgraded cluster keeps no deleted topic and replaces no broker.
+// switchedOff checks that an upgraded cluster has undelete and automatic broker replacement disabled.
 func switchedOff(c *cluster.Cluster) error {
 	return c.Await(time.Minute, func(ctx context.Context) error {
 		for route, want := range map[string]string{"/v1/deleted": `"kept_for_ms":0,`, "/v1/moves": `"replace_after_ms":-1`} {

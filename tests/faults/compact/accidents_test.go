@@ -21,12 +21,12 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// accident happens to a stage under load. Brokers may be down when it returns.
+// accident injects a fault into a cluster under load. Brokers may be down when it returns.
 type accident func(*stage) error
 
 func (s *stage) upTo(d time.Duration) time.Duration { return time.Duration(s.rng.Int64N(int64(d))) }
 
-// some are so many brokers, drawn at random.
+// some returns count brokers, chosen at random.
 func (s *stage) some(count int) (nodes []*cluster.Node) {
 	for _, i := range s.rng.Perm(len(s.Nodes))[:count] {
 		nodes = append(nodes, s.Nodes[i])
@@ -34,12 +34,12 @@ func (s *stage) some(count int) (nodes []*cluster.Node) {
 	return nodes
 }
 
-// aim returns a moment after the broker's cleaner has begun a file, or after a second without one.
-// The moment is 50 µs to 25 ms long, so that every step of a round is hit on fast disks and slow ones.
+// aim returns shortly after the broker's log cleaner has created an output file, or after a second without such a
+// file. The delay is 50 µs to 25 ms, so that faults hit every step of a cleaner run on both fast and slow disks.
 func (s *stage) aim(n *cluster.Node) error {
 	moment := 50 * time.Microsecond << s.rng.IntN(9)
 	moment += s.upTo(moment)
-	if err := s.load.Go(0, patience); err != nil { // writers that wait give it nothing to clean
+	if err := s.load.Go(0, patience); err != nil { // Resume the writers, or the cleaner has nothing to compact.
 		return err
 	}
 	watch, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
@@ -47,9 +47,9 @@ func (s *stage) aim(n *cluster.Node) error {
 		return err
 	}
 	events := os.NewFile(uintptr(watch), "events")
-	defer func() { go events.Close() }() // closing takes longer than a round
+	defer func() { go events.Close() }() // Closing the inotify descriptor takes longer than a cleaner run.
 	for tp := range s.load.Ledgers {
-		// A replica that begins anew may have no directory just now.
+		// A replica that is being recreated may have no directory at the moment.
 		if _, err := unix.InotifyAddWatch(watch, dirOf(n, tp), unix.IN_CREATE); err != nil && !errors.Is(err, unix.ENOENT) {
 			return err
 		}
@@ -65,7 +65,7 @@ func (s *stage) aim(n *cluster.Node) error {
 		if err != nil {
 			return err
 		}
-		// Zeroes stand on both sides of each name.
+		// In inotify events, each file name has zero bytes on both sides.
 		if slices.ContainsFunc(bytes.Split(buffer[:size], []byte{0}), func(name []byte) bool { return compact.IsCleaned(string(name)) }) {
 			time.Sleep(moment)
 			return nil
@@ -73,8 +73,8 @@ func (s *stage) aim(n *cluster.Node) error {
 	}
 }
 
-// examine counts a broker that has ended without warning in the middle of a round. Full runs also
-// check what it has left; small ones do that only after orderly stops.
+// examine counts a crashed broker if it was in the middle of a cleaner run. Full runs also check its data
+// directory, which small runs do only after clean shutdowns.
 func (s *stage) examine(n *cluster.Node) error {
 	for tp := range s.load.Ledgers {
 		if _, _, err := compact.ReadCleaned(dirOf(n, tp)); errors.Is(err, compact.ErrOverlap) {
@@ -88,7 +88,8 @@ func (s *stage) examine(n *cluster.Node) error {
 	return s.check(n)
 }
 
-// kill kills so many brokers, each while it cleans. One time in four, the first dies again as it starts.
+// kill returns a fault that kills count brokers, each during compaction. One time in four, the first broker is
+// killed again during startup.
 func kill(count int) accident {
 	return func(s *stage) error {
 		victims := s.some(count)
@@ -96,7 +97,7 @@ func kill(count int) accident {
 			s.count(n)
 		}
 		for i, n := range victims {
-			if i < 2 { // the last of three has nothing new to clean
+			if i < 2 { // The last of three brokers gets no new records to compact.
 				if err := s.aim(n); err != nil {
 					return err
 				}
@@ -119,7 +120,7 @@ func kill(count int) accident {
 	}
 }
 
-// cutPower takes the power from so many brokers while the first of them cleans.
+// cutPower returns a fault that cuts the power of count brokers while the first of them compacts.
 func cutPower(count int) accident {
 	return func(s *stage) error {
 		victims := s.some(count)
@@ -130,7 +131,7 @@ func cutPower(count int) accident {
 		for _, n := range victims {
 			err = errors.Join(err, s.disks[n.ID-1].Cut())
 		}
-		time.Sleep(s.upTo(100 * time.Millisecond)) // they run on without a disk
+		time.Sleep(s.upTo(100 * time.Millisecond)) // The brokers keep running without a disk for a moment.
 		for _, n := range victims {
 			n.Kill()
 		}
@@ -141,11 +142,11 @@ func cutPower(count int) accident {
 	}
 }
 
-// replicaWait is log.cleaner.replica.wait.ms of the clusters that do not wait for a day.
+// replicaWait is the log.cleaner.replica.wait.ms of the clusters that do not use the default of one day.
 const replicaWait = 500 * time.Millisecond
 
-// staysAway leaves a broker down while keys that it holds are deleted, and for long enough that the
-// others remove the tombstones, if they do not wait for it.
+// staysAway extends the fault `first` by keeping the broker down while its keys are deleted. The downtime is long
+// enough for the other replicas to remove the tombstones, unless they wait for the broker.
 func staysAway(first accident) accident {
 	return func(s *stage) error {
 		if err := first(s); err != nil {
@@ -161,7 +162,7 @@ func staysAway(first accident) accident {
 	}
 }
 
-// moveLeaders gives every partition another leader, as an operator does.
+// moveLeaders gives every partition a new leader through the admin API.
 func moveLeaders(s *stage) error {
 	client := rig.NewClient(s.t, s.Addr())
 	defer client.Close()
@@ -195,14 +196,14 @@ func (s *stage) moveLeader(admin *kadm.Client, tp kafka.TopicPartition) error {
 	})
 }
 
-// stopOne stops a broker in order while it cleans.
+// stopOne shuts a broker down cleanly during compaction.
 func stopOne(s *stage) error {
 	n := s.some(1)[0]
 	s.count(n)
 	return errors.Join(s.aim(n), n.Stop(patience), s.check(n))
 }
 
-// wipeOne has a broker copy everything from logs that are being cleaned.
+// wipeOne wipes a broker's data, so that it must replicate everything from logs that are being compacted.
 func wipeOne(s *stage) error {
 	n := s.some(1)[0]
 	s.count(n)
@@ -210,8 +211,8 @@ func wipeOne(s *stage) error {
 	return n.Wipe()
 }
 
-// fillDisk lets a stranger take every byte of a broker's disk in the middle of a round, and every
-// byte that is freed, until the broker has said that it is full.
+// fillDisk fills a broker's disk with a foreign file during a cleaner run. It also takes any space that is freed,
+// until the broker logs that the disk is nearly full.
 func fillDisk(s *stage) error {
 	n := s.some(1)[0]
 	ballast, err := os.Create(filepath.Join(s.disks[n.ID-1].Path(), "ballast"))

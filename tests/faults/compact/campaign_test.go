@@ -15,7 +15,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestKillWhileCleaning kills one broker, two or all, in the middle of their rounds.
+// One, two or all brokers are killed in the middle of a log cleaner run.
 func TestKillWhileCleaning(t *testing.T) {
 	t.Parallel()
 	campaign{
@@ -24,7 +24,7 @@ func TestKillWhileCleaning(t *testing.T) {
 	}.mustHold(t)
 }
 
-// TestPowerCutWhileCleaning takes their power away.
+// One, two or all brokers lose power in the middle of a log cleaner run.
 func TestPowerCutWhileCleaning(t *testing.T) {
 	t.Parallel()
 	campaign{
@@ -33,7 +33,7 @@ func TestPowerCutWhileCleaning(t *testing.T) {
 	}.mustHold(t)
 }
 
-// TestLeadersChangeWhileCleaning moves leaders, restarts brokers in order and replaces their disks.
+// During compaction, leaders change, brokers restart cleanly and disks are wiped.
 func TestLeadersChangeWhileCleaning(t *testing.T) {
 	t.Parallel()
 	campaign{
@@ -42,7 +42,7 @@ func TestLeadersChangeWhileCleaning(t *testing.T) {
 	}.mustHold(t)
 }
 
-// TestFullDiskWhileCleaning leaves a cleaner no byte to write to.
+// A broker's disk fills up completely while its log cleaner is writing.
 func TestFullDiskWhileCleaning(t *testing.T) {
 	t.Parallel()
 	campaign{
@@ -51,7 +51,7 @@ func TestFullDiskWhileCleaning(t *testing.T) {
 	}.mustHold(t)
 }
 
-// TestCleaningCatchesPlantedFaults proves the rig on brokers that clean wrongly.
+// The test's checks must detect brokers that have a deliberately planted compaction bug.
 func TestCleaningCatchesPlantedFaults(t *testing.T) {
 	t.Parallel()
 	for fault, kind := range map[string]history.Kind{"forget-reaped": compact.KeyResurrected, "clean-drops-latest": history.LostWrite} {
@@ -76,12 +76,12 @@ func TestCleaningCatchesPlantedFaults(t *testing.T) {
 	}
 }
 
-// campaign is rounds of load, accident and healing, with an audit after every few.
+// campaign is a series of rounds of load, fault and recovery, with an audit after every few rounds.
 type campaign struct {
 	what      string
 	rounds    int
-	accidents []accident // in turn
-	disks     bool       // each broker has one of its own
+	accidents []accident // used round-robin
+	disks     bool       // disks gives each broker its own simulated disk.
 	fault     string
 }
 
@@ -90,13 +90,13 @@ const (
 	roundsPerAudit   = 9
 )
 
-// mustHold makes the rounds, with two clusters or more. Every second cluster waits a
-// day for a replica that is away, as brokers do by default.
+// mustHold spreads the rounds over two or more clusters and fails the test on any anomaly. In every second cluster,
+// the log cleaner waits the default of one day for an offline replica.
 func (c campaign) mustHold(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	var mu sync.Mutex
 	var sum tally
-	t.Cleanup(func() { // when the clusters have ended
+	t.Cleanup(func() { // This runs after all parallel subtests have ended.
 		sum.mustHold(t)
 		if !t.Failed() && (sum.Reaped == 0 || sum.tombstones == 0) {
 			t.Errorf("no tombstone went: the brokers count %d, and their files lack %d", sum.tombstones, sum.Reaped)
@@ -118,7 +118,7 @@ func (c campaign) mustHold(t *testing.T) {
 	}
 }
 
-// live is the life of one cluster. It ends at the first audit that finds something.
+// live runs the rounds on one cluster. It stops at the first audit that finds an anomaly.
 func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (tally, error) {
 	o := cluster.Options{Fault: c.fault, Set: []string{withoutPause}}
 	if impatient {
@@ -129,7 +129,7 @@ func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (t
 		disks = append(disks, rig.NewDisk(t, 512))
 	}
 	topics := eager()
-	if !c.disks && c.fault == "" { // a power cut may take acknowledged records from such a topic
+	if !c.disks && c.fault == "" { // A page-cache topic may lose acknowledged records in a power cut.
 		cached := rig.Topic{Name: "cached", Partitions: 1, Replicas: 3, Configs: maps.Clone(topics[0].Configs)}
 		cached.Configs["durability"] = "page-cache"
 		topics = append(topics, cached)
@@ -164,7 +164,8 @@ func (s *stage) round(happen accident, audit bool) error {
 	if err := s.heal(); err != nil {
 		return err
 	}
-	// Every replica begins new segments, and its active one lies above all that was ever cleaned.
+	// Write enough for every replica to roll new segments, so that its active segment is above all compacted
+	// offsets.
 	if err := s.load.Go(2000, patience); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 	}

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// written is a log with a record each second: key 1 has two values, key 2 a value and a tombstone,
-// and key 3 two values.
+// written returns a ledger and a log with one record per second. Key 1 has two values, key 2 a value and a
+// tombstone, and key 3 two values.
 func written() (*Ledger, []record.Record) {
 	l := &Ledger{}
 	var log []record.Record

@@ -21,9 +21,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestDiskFullOfCompactedTopics fills a disk with old values while the cleaner is switched off.
-// With the cleaner, the broker must make room by itself and accept writes again, also if it has
-// not closed a single segment.
+// A disk fills with superseded values while the log cleaner is disabled. Once the cleaner is enabled, the broker
+// must free space by itself and accept writes again, even if it has not rolled a single segment.
 func TestDiskFullOfCompactedTopics(t *testing.T) {
 	t.Parallel()
 	for name, configs := range map[string]map[string]string{
@@ -37,7 +36,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			topics := []rig.Topic{{Name: "a", Partitions: 2, Configs: configs}, {Name: "b", Partitions: 1, Configs: configs}}
 			disks := []*rig.Disk{rig.NewDisk(t, 192)}
 			s := newStage(t, cluster.Options{Brokers: 1, Set: []string{"log.cleaner.enable=false"}}, disks, topics)
-			// It writes more than the reserve of this disk in a second.
+			// In one second, this writer produces more than the disk's reserve.
 			s.write(seed, compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
 			n := s.Nodes[0]
 			must(t, s.Await(patience, func(context.Context) error {
@@ -50,7 +49,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			filled := s.load.Acks()
 			n.Place.Set = []string{withoutPause}
 			must(t, n.Start())
-			if err := s.load.Go(filled, patience); err != nil { // as much again as the disk holds
+			if err := s.load.Go(filled, patience); err != nil { // Write as many records again as filled the disk.
 				t.Fatalf("%v\n%s", err, s.Tails(3000))
 			}
 			must(t, s.audit())
@@ -60,17 +59,17 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 	}
 }
 
-// What a log may take: so many times its live batches, and its dirty part. That one is as large as
-// the clean part when a round is due, and segments close while the round runs.
+// These constants bound a log's size: liveTimes times its live batches, plus its dirty part. The dirty part is as
+// large as the clean part when a cleaner run is due, and segmentsBeside more segments may roll during the run.
 const (
 	liveTimes      = 1.2
 	segmentBytes   = 256 << 10
 	segmentsBeside = 3
 )
 
-// TestBytesOnDiskStayBounded updates and deletes keys at a constant rate, and looks at the files of
-// every replica again and again. While a round runs, its input and its output are both there; so
-// each look waits for a moment between two rounds, and the writers do not.
+// Keys are updated and deleted at a constant rate while the test repeatedly measures every replica's files. A
+// cleaner run has both its input and its output on disk, so each measurement waits for a moment between two runs.
+// The writers do not pause.
 func TestBytesOnDiskStayBounded(t *testing.T) {
 	t.Parallel()
 	began, seed, lasts := time.Now(), rig.Seed(t), duration(t)
@@ -81,7 +80,7 @@ func TestBytesOnDiskStayBounded(t *testing.T) {
 	s.write(seed,
 		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 300, Size: 1200, Burst: 1, Pace: 10 * time.Millisecond},
 		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 700, Size: 1200, Burst: 10, Pace: 25 * time.Millisecond})
-	must(t, s.load.Go(5000, patience)) // until nearly every key has a value
+	must(t, s.load.Go(5000, patience)) // Write until nearly every key has a value.
 	var worst, last usage
 	looks := 0
 	for ; looks < len(s.Nodes) || time.Since(began) < lasts; looks++ {
@@ -106,7 +105,7 @@ func TestBytesOnDiskStayBounded(t *testing.T) {
 	rig.Record(t, r)
 }
 
-// duration is HOLDFAST_RIG_DURATION, or an hour in a full run, or a minute.
+// duration returns HOLDFAST_RIG_DURATION if it is set, otherwise an hour in a full run and a minute in a small run.
 func duration(t *testing.T) time.Duration {
 	if text := os.Getenv("HOLDFAST_RIG_DURATION"); text != "" {
 		d, err := time.ParseDuration(text)
@@ -119,13 +118,13 @@ func duration(t *testing.T) time.Duration {
 	return time.Minute
 }
 
-// usage is the bytes of a partition's directory.
+// usage is the disk usage of a partition's directory, in bytes.
 type usage struct {
-	All   int64 // of every file, indexes included
-	Clean int64 // of the segments up to the last cleaned one
-	Dirty int64 // of the files of the segments behind it
-	// Live is the last value of each key in the clean part, and for each batch that has one, two
-	// headers: its own and that of an empty batch.
+	All   int64 // all files, including indexes
+	Clean int64 // the segments up to the last cleaned one
+	Dirty int64 // the files of the later segments
+	// Live is the size of each key's last value in the clean part, plus two batch headers for each batch with such
+	// a value: its own header and that of an empty batch.
 	Live int64
 }
 
@@ -133,7 +132,8 @@ func (u usage) times() float64 { return float64(u.All-u.Dirty) / float64(u.Live)
 
 func (u usage) isBetweenRounds() bool { return u.Dirty <= u.Clean+segmentsBeside*segmentBytes }
 
-// usageOf fails if files come or go while it looks, or if a round is at work.
+// usageOf measures a partition's directory. It returns an error if files appear or vanish meanwhile, or if a
+// cleaner run is in progress.
 func usageOf(dir string) (u usage, err error) {
 	sizes, err := sizesIn(dir)
 	if err != nil {
@@ -179,7 +179,7 @@ func sizesIn(dir string) (map[string]int64, error) {
 	return sizes, err
 }
 
-// liveBytes counts keys, values and headers, and not the few bytes that frame them.
+// liveBytes returns the size of the live keys, values and headers, without the few bytes of record framing.
 func liveBytes(batches []compact.Batch) (sum int64) {
 	last := map[string]kafka.Offset{}
 	for _, b := range batches {

@@ -27,14 +27,14 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-// patience is how long anything may take that takes a second on a machine at rest.
+// waitTimeout is the limit for any step that takes a second on an idle machine.
 const patience = 90 * time.Second
 
-// withoutPause has a broker look for work all the time.
+// withoutPause is the setting that makes the log cleaner check for work almost continuously.
 const withoutPause = "log.cleaner.backoff.ms=50"
 
-// eager are topics that close a segment several times a second and are cleaned as soon as they
-// have one. In "table" tombstones go at once. In "lagged" they stay, and so do young records.
+// eager returns topics that roll segments several times a second and are compacted as soon as a segment is closed.
+// In "table", tombstones are removed almost at once. In "lagged", tombstones and recent records are kept.
 func eager() []rig.Topic {
 	return []rig.Topic{
 		{Name: "table", Partitions: 2, Replicas: 3, Configs: map[string]string{
@@ -48,7 +48,8 @@ func eager() []rig.Topic {
 	}
 }
 
-// habits write some 1,200 records a second, alone and in batches, with every codec.
+// writerProfiles returns writers that together produce about 1,200 records a second, singly and in batches, with
+// every codec.
 func habits() []compact.WriterProfile {
 	return []compact.WriterProfile{
 		{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 1, Pace: 10 * time.Millisecond, Keep: 50},
@@ -67,11 +68,11 @@ type stage struct {
 	rng    *rand.Rand
 	topics []rig.Topic
 	load   *compact.Load
-	disks  []*rig.Disk // by broker; none: directories of the machine
+	disks  []*rig.Disk // disks has one simulated disk per broker. It is empty if the brokers use ordinary directories.
 	found  tally
 }
 
-// newStage starts the brokers, each on its disk if there are any, and makes the topics.
+// newStage starts the brokers, on the simulated disks if any are given, and creates the topics.
 func newStage(t *testing.T, o cluster.Options, disks []*rig.Disk, topics []rig.Topic) *stage {
 	t.Helper()
 	o.Dir = filepath.Join(rig.TempDir(t), "cluster")
@@ -90,7 +91,7 @@ func (s *stage) write(seed uint64, habits ...compact.WriterProfile) {
 	s.load = compact.StartLoad(s.t, s.Addr(), seed, s.topics, habits...)
 }
 
-// heal starts who is down, and waits until every replica is in sync.
+// heal restarts the brokers that are down and waits until every replica is in sync.
 func (s *stage) heal() error {
 	if err := s.Start(); err != nil {
 		return err
@@ -103,8 +104,8 @@ func (s *stage) heal() error {
 	return s.WaitVoters(patience)
 }
 
-// audit lets the load rest, reads as a client, stops the brokers and judges the files of every
-// replica. What it finds takes the place of what it found before: the ledger is the same.
+// audit pauses the load, reads the topics as a client, stops the brokers and checks every replica's files. Its
+// findings replace those of earlier audits, because all audits use the same ledger.
 func (s *stage) audit() error {
 	if err := s.load.Pause(patience); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
@@ -137,8 +138,8 @@ func (s *stage) audit() error {
 	return s.each(s.check)
 }
 
-// judge reads the replicas of a partition. The limit is the highest start of an active segment,
-// because a replica may have copied what another one had cleaned.
+// judge checks the log of each replica of a partition. The compaction limit is the highest base offset of any
+// replica's active segment, because a replica may have fetched data that another had already compacted.
 func (s *stage) judge(tp kafka.TopicPartition, limits compact.Limits) error {
 	var logs []compact.Log
 	for _, n := range s.Nodes {
@@ -159,7 +160,7 @@ func dirOf(n *cluster.Node, tp kafka.TopicPartition) string {
 	return filepath.Join(n.Place.DataDir, fmt.Sprintf("%s-%d", tp.Topic, tp.Partition))
 }
 
-// millis is a setting of the topic that is a time.
+// millis returns a topic config in milliseconds as a duration, or `unset` if the topic does not set it.
 func millis(t rig.Topic, name string, unset time.Duration) time.Duration {
 	n, err := strconv.Atoi(t.Configs[name])
 	if err != nil {
@@ -168,7 +169,7 @@ func millis(t rig.Topic, name string, unset time.Duration) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
-// check runs holdfast log check on the directory of a broker that is down.
+// check runs `holdfast log check` on the data directory of a stopped broker.
 func (s *stage) check(n *cluster.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -178,7 +179,7 @@ func (s *stage) check(n *cluster.Node) error {
 	return nil
 }
 
-// each does something to all brokers at once.
+// each calls `do` for all brokers concurrently.
 func (s *stage) each(do func(*cluster.Node) error) error {
 	errs := make([]error, len(s.Nodes))
 	var group sync.WaitGroup
@@ -196,7 +197,7 @@ func (s *stage) stopAll() error {
 	return s.each(func(n *cluster.Node) error { return n.Stop(patience) })
 }
 
-// count adds the counters of a process that is about to end.
+// count adds a broker's cleaner metrics to the totals. It is called before the broker's process ends.
 func (s *stage) count(n *cluster.Node) {
 	for name, sum := range map[string]*int64{
 		"rounds": &s.found.rounds, "failed_receipts": &s.found.receipts, "removed_tombstones": &s.found.tombstones,
@@ -209,14 +210,14 @@ func (s *stage) count(n *cluster.Node) {
 	}
 }
 
-// tally is what one stage, or several, came to.
+// tally is the accumulated result of one or more clusters.
 type tally struct {
 	compact.Verdict
 	acknowledged int64
-	reads        int // of a partition by a client, from start to end
+	reads        int // complete reads of a partition by a client
 	accidents    int
-	midRound     int // brokers that ended with the files of an unfinished round on their disk
-	// What the brokers counted: rounds, receipts that failed, and tombstones that they removed.
+	midRound     int // midRound counts the brokers that died with the files of an unfinished cleaner run on disk.
+	// These are sums of broker metrics: cleaner runs, failed receipts and removed tombstones.
 	rounds, receipts, tombstones int64
 }
 
@@ -227,7 +228,7 @@ func (a *tally) add(b tally) {
 	a.rounds, a.receipts, a.tombstones = a.rounds+b.rounds, a.receipts+b.receipts, a.tombstones+b.tombstones
 }
 
-// mustHold fails the test if something was found, or if nothing was cleaned.
+// mustHold fails the test if an anomaly was found, a receipt failed, or nothing was compacted.
 func (a tally) mustHold(t *testing.T) {
 	t.Helper()
 	if a.Anomalies() > 0 {

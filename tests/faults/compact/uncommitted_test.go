@@ -17,15 +17,15 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestUncommittedRecordsSupersedeNothing gives a leader without followers new values of all keys,
-// in closed segments. It loses them when it comes back as a follower, and must still have the old
-// ones. The campaigns cannot show this: their writers would send the new values again.
+// A leader whose followers are down gets new values for all keys, in closed segments. It truncates them when it
+// returns as a follower, and must still have the old values. The fault campaigns cannot show this, because their
+// writers would resend the new values.
 func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	t.Parallel()
 	began, seed := time.Now(), rig.Seed(t)
 	topic, tp := eager()[0], kafka.TopicPartition{Topic: "table"}
 	topic.Partitions = 1
-	// The leader must go on leading for as long as it hears from nobody.
+	// The long session timeout keeps the leader in place while the other brokers are down.
 	s := newStage(t, cluster.Options{Set: []string{withoutPause, "broker.session.timeout.ms=6000"}}, nil, []rig.Topic{topic})
 	s.write(seed, habits()...)
 	must(t, s.load.Go(2000, patience), s.load.Pause(patience))
@@ -51,7 +51,7 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	})
 	must(t, err)
 	hasty.Close()
-	time.Sleep(time.Second) // twenty looks of the cleaner
+	time.Sleep(time.Second) // twenty cleaner backoff intervals
 	s.count(leader)
 	leader.Kill()
 
@@ -61,7 +61,7 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	rig.Record(t, s.found.result("a leader closes segments of records that are never committed: the values before them stay", seed, began))
 }
 
-// endWithoutAWrite is where the partition ends. The client knows its leader afterwards.
+// endWithoutAWrite returns the partition's end offset. As a side effect, the client learns the partition's leader.
 func endWithoutAWrite(cl *kgo.Client, tp kafka.TopicPartition) (int64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -70,7 +70,7 @@ func endWithoutAWrite(cl *kgo.Client, tp kafka.TopicPartition) (int64, error) {
 	return end.Offset, errors.Join(err, ends.Error())
 }
 
-// must ends the test at an error.
+// must fails the test immediately if any of the errors is not nil.
 func must(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {

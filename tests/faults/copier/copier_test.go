@@ -25,11 +25,11 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 const (
 	copiers = 10
-	// patience is how long anything may take that takes a few seconds on a machine at rest.
+	// waitTimeout is the limit for any step that takes a few seconds on an idle machine.
 	patience = 3 * time.Minute
 )
 
-// stage is three brokers, each on a disk that can lose power, and their copiers.
+// stage is three brokers, each on a disk that can lose power, and the transactional copier clients.
 type stage struct {
 	*cluster.Cluster
 	t       *testing.T
@@ -37,10 +37,11 @@ type stage struct {
 	feeder  *kgo.Client
 	ledger  copier.Ledger
 	copiers []*copier.Copier
-	fed     int64 // records of each partition of the input
+	fed     int64 // records produced to each input partition
 }
 
-// TestCopierCopiesOnce has 1,000 transactions around each accident in a full run, 100,000 in all.
+// Transactional copiers must copy every record exactly once despite faults. A full run has 1,000 transactions
+// around each fault, and 100,000 in total.
 func TestCopierCopiesOnce(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	s := newStage(t)
@@ -122,7 +123,8 @@ func (s *stage) startCopiers(seed uint64, network *copier.Network) (stop func())
 	return stop
 }
 
-// round gives each copier so many transactions, and has the accident when a quarter of them are committed.
+// round produces input for the given number of transactions per copier, and injects the fault when a quarter of
+// them are committed.
 func (s *stage) round(transactions int64, accident cluster.Accident, rng *rand.Rand) error {
 	before := s.fed
 	s.fed += transactions * copier.PerTransaction
@@ -146,7 +148,7 @@ func (s *stage) round(transactions int64, accident cluster.Accident, rng *rand.R
 	return errors.Join(s.WaitISR(patience, all...), s.WaitVoters(patience))
 }
 
-// awaitCopied waits until the copiers have committed so many records on average.
+// awaitCopied waits until the copiers have committed, on average, the given number of records.
 func (s *stage) awaitCopied(records int64) error {
 	return s.Await(patience, func(context.Context) error {
 		var positions []int64
@@ -162,7 +164,7 @@ func (s *stage) awaitCopied(records int64) error {
 	})
 }
 
-// cutPower takes the power from so many brokers, which run on for a moment without a disk.
+// cutPower returns a fault that cuts the power of count brokers, which keep running for a moment without a disk.
 func (s *stage) cutPower(count int) cluster.Accident {
 	return func(c *cluster.Cluster, rng *rand.Rand) (err error) {
 		victims := rng.Perm(len(s.disks))[:count]
@@ -177,7 +179,7 @@ func (s *stage) cutPower(count int) cluster.Accident {
 	}
 }
 
-// reader reads the outputs from their start, until the test ends.
+// reader consumes the output topics from the start until the test ends.
 type reader struct {
 	mu   sync.Mutex
 	seen []copier.Copy
@@ -218,7 +220,8 @@ func (r *reader) take(record *kgo.Record) error {
 	return err
 }
 
-// judge waits until the reader has reached the ends of the logs, so that no transaction holds it back.
+// judge waits until the reader has reached the end offsets, which shows that no open transaction blocks it, and
+// then checks what it read.
 func (s *stage) judge(r *reader) copier.Verdict {
 	err := s.Await(patience, func(ctx context.Context) error {
 		ends, err := kadm.NewClient(s.feeder).ListEndOffsets(ctx, copier.Outputs...)

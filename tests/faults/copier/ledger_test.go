@@ -8,7 +8,8 @@ import (
 	"holdfast/tests/faults/copier"
 )
 
-// TestJudge: two records were copied by the second of three transactions, whose neighbours were aborted and unanswered.
+// Three transactions try to copy the same two records. The first is aborted, the second is committed, and the
+// outcome of the third is unknown.
 func TestJudge(t *testing.T) {
 	var ledger copier.Ledger
 	for _, fate := range []copier.Outcome{copier.Aborted, copier.Committed, copier.Unknown} {

@@ -14,7 +14,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// notice is how long a disk may hang before health says so.
+// notice is how long a disk may hang before `cluster health` must report it.
 const notice = 10 * time.Second
 
 func TestLeadersDiskHangs(t *testing.T) {
@@ -26,7 +26,7 @@ func TestLeadersDiskHangs(t *testing.T) {
 			s.setSpeed(hanging, s.sick)
 			noticed := time.After(notice)
 			s.newClientsWrite()
-			s.must(s.load.Pause(patience)) // old clients get their answers, too
+			s.must(s.load.Pause(patience)) // Existing clients must get their responses too.
 			s.load.Resume()
 			<-noticed
 			s.healthNames("hangs", s.sick)
@@ -39,7 +39,8 @@ func TestLeadersDiskHangs(t *testing.T) {
 	}
 }
 
-// Nobody can be fenced then. The cluster has to say why it stands still, and to go on by itself.
+// While the disks of most voters hang, no broker can be fenced. The cluster must report why it is stalled, and must
+// recover by itself.
 func TestMostVotersDisksHang(t *testing.T) {
 	t.Parallel()
 	for name, whose := range map[string]func(*stage) []*cluster.Node{

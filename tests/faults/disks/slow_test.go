@@ -70,7 +70,7 @@ func TestLastReleaseReplaysRoundsOfSlowDisks(t *testing.T) {
 	s.healthy()
 }
 
-// It compares times of milliseconds, so nothing runs beside it.
+// This test compares latencies of milliseconds, so it does not run in parallel with others.
 func TestSlowBrokerIsDemoted(t *testing.T) {
 	for _, part := range []string{"disk", "link"} {
 		for _, r := range []role{controller, leader, follower} {
@@ -89,7 +89,8 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 	}
 }
 
-// fallSick slows the broker's links down where there is a proxy, and else its disk. It returns when no write waits for it.
+// slowDown delays the chosen broker's network if there is a proxy, and otherwise slows its disk. It returns when
+// the broker is demoted and out of the steady topic's ISRs.
 func (s *stage) fallSick() {
 	s.t.Helper()
 	began := time.Now()
@@ -144,7 +145,8 @@ func TestAllRestartBesideADemotedOne(t *testing.T) {
 	var answers tally
 	var writers sync.WaitGroup
 	for _, n := range s.Nodes {
-		cl := rig.NewClient(t, n.Place.Addr, kgo.MaxVersions(kversion.V3_0_0())) // topics by name
+		// This protocol version addresses topics by name.
+		cl := rig.NewClient(t, n.Place.Addr, kgo.MaxVersions(kversion.V3_0_0()))
 		writers.Go(func() { answers.write(ctx, cl.SeedBrokers()[0]) })
 	}
 	sound := s.Others(s.sick.ID)
@@ -160,17 +162,17 @@ func TestAllRestartBesideADemotedOne(t *testing.T) {
 	}
 }
 
-// tally counts answers that a producer would hide behind its retries.
+// tally counts the produce responses that a producer would hide by retrying.
 type tally struct{ taken, refused atomic.Int64 }
 
-// write offers a broker a record for every partition of trials, again and again.
+// write repeatedly sends the broker a produce request with one record for every partition of the topic `trials`.
 func (a *tally) write(ctx context.Context, broker *kgo.Broker) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		b := record.NewBuilder(record.Options{})
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte("trial"))
 		batch, err := b.Build(nil)
 		if err != nil {
-			return // nothing is taken, which fails the test
+			return // No write is then accepted, which fails the test.
 		}
 		topic := kmsg.ProduceRequestTopic{Topic: trials.Name}
 		for p := range trials.Partitions {
@@ -179,7 +181,7 @@ func (a *tally) write(ctx context.Context, broker *kgo.Broker) {
 		request := kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{topic}}
 		answer, err := request.RequestWith(ctx, broker)
 		if err != nil {
-			continue // it is down
+			continue // The broker is down.
 		}
 		for _, p := range answer.Topics[0].Partitions {
 			switch err := kerr.ErrorForCode(p.ErrorCode); {

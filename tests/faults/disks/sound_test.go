@@ -16,10 +16,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// evidence is longer than a controller needs to demote a broker.
+// evidence is longer than the time that the controller needs to demote a slow broker.
 const evidence = 15 * time.Second
 
-// backlog keeps a cloud volume at its limit for 12 s.
+// backlog is the number of bytes that saturates a cloud volume for 12 s.
 const backlog = 1500e6
 
 func TestSoundBrokersAreLeftAlone(t *testing.T) {
@@ -46,7 +46,7 @@ func TestSoundBrokersAreLeftAlone(t *testing.T) {
 	})
 }
 
-// These take the whole machine, so nothing runs beside them.
+// These cases load the whole machine, so they do not run in parallel with other tests.
 func TestBusyBrokersAreLeftAlone(t *testing.T) {
 	leftAlone(t, "full load", func(s *stage) {
 		wide := rig.Topic{Name: "wide", Partitions: 100, Replicas: 3}
@@ -85,7 +85,7 @@ func leftAlone(t *testing.T, name string, happen func(*stage)) {
 	})
 }
 
-// flood starts a writer beside the steady one. The caller pauses it.
+// flood starts a second writer in addition to the steady load. The caller must pause it.
 func (s *stage) flood(w rig.WriterSpec) *rig.Load {
 	w.Name, w.Compress = "flood", kgo.NoCompression()
 	s.topics = append(s.topics, w.Topics...)
@@ -95,7 +95,8 @@ func (s *stage) flood(w rig.WriterSpec) *rig.Load {
 	return load
 }
 
-// fill writes the backlog to a partition that only this broker has: its disk alone is busy.
+// fill writes the backlog to a partition whose only replica is on broker n, so that only that broker's disk is
+// busy.
 func (s *stage) fill(n *cluster.Node, configs map[string]string) kafka.TopicPartition {
 	const size = 500_000
 	topic := rig.Topic{Name: "backlog", Partitions: 1, Configs: configs}
@@ -113,7 +114,7 @@ func (s *stage) fill(n *cluster.Node, configs map[string]string) kafka.TopicPart
 	return kafka.TopicPartition{Topic: topic.Name}
 }
 
-// awaitBacklog returns when the disk of the chosen broker has written as much.
+// awaitBacklog waits until the chosen broker's disk has transferred `backlog` bytes.
 func (s *stage) awaitBacklog() {
 	s.must(s.Await(patience, func(context.Context) error {
 		traffic, err := s.volumes[s.sick.ID-1].Traffic()

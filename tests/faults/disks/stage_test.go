@@ -28,33 +28,34 @@ var (
 	hanging = rig.Speed{Hangs: true}
 
 	steady = rig.Topic{Name: "steady", Partitions: 6, Replicas: 3}
-	// trials takes the records of new clients, which are not in the ledger.
+	// trials is the topic for the records of new clients, which are not tracked in the ledger.
 	trials = rig.Topic{Name: "trials", Partitions: 3, Replicas: 3}
 )
 
-// What brokers log. Some tests demand these lines, so that the others cannot miss them.
+// These are parts of broker log lines. Some tests require them, so that tests that forbid them cannot pass merely
+// because the wording has changed.
 const saysFenced, saysDemoted = " fenced", "broker demoted"
 
-// patience ends waits whose time is not judged.
+// waitTimeout limits the waits whose duration the test does not check.
 const patience = 2 * time.Minute
 
-// role is what the sick broker does before it falls sick.
+// role is the role that the faulty broker has before the fault.
 type role string
 
 const (
-	controller role = "controller" // and leads partitions
+	controller role = "controller" // also leads partitions
 	leader     role = "leader"
-	follower   role = "follower" // only
+	follower   role = "follower" // leads no partition of the steady topic
 )
 
 type setting struct {
-	role    role // empty: leader
+	role    role // empty means leader
 	proxied bool
 	binary  string
 	set     []string
 }
 
-// stage is a cluster under load. Its test defers end.
+// stage is a cluster under load. A test must defer a call of its end method.
 type stage struct {
 	*cluster.Cluster
 	t       *testing.T
@@ -95,7 +96,7 @@ func newStage(t *testing.T, what string, o setting) *stage {
 	return s
 }
 
-// cast chooses the sick broker, and makes topics in which it has its role.
+// cast chooses the broker that will suffer the fault, and creates topics in which it has the role r.
 func (s *stage) cast(r role) {
 	s.healthy()
 	boss, err := s.Controller(s.t.Context())
@@ -114,7 +115,7 @@ func (s *stage) cast(r role) {
 	})
 }
 
-// place creates a topic on chosen brokers.
+// place creates a topic with an explicit replica assignment.
 func (s *stage) place(topic rig.Topic, replicas func(partition int32) []int32) {
 	t := kmsg.CreateTopicsRequestTopic{Topic: topic.Name, NumPartitions: -1, ReplicationFactor: -1}
 	for p := range topic.Partitions {
@@ -132,7 +133,8 @@ func (s *stage) place(topic rig.Topic, replicas func(partition int32) []int32) {
 	s.must(s.WaitISR(patience, topic.Name))
 }
 
-// end heals everything, and reads every record back. It comes before the brokers are killed, which needs their disks.
+// end removes all faults and reads every record back. It must run before the cleanup kills the brokers, which needs
+// working disks.
 func (s *stage) end() {
 	s.setSpeed(rig.Speed{}, s.Nodes...)
 	if s.proxy != nil {
@@ -165,7 +167,7 @@ func (s *stage) setSpeed(speed rig.Speed, nodes ...*cluster.Node) {
 	}
 }
 
-// judge notes a time, and compares it with its target.
+// judge records a measured duration and fails the test if it exceeds the target.
 func (s *stage) judge(what string, took, target time.Duration) {
 	s.t.Helper()
 	s.figures = append(s.figures, fmt.Sprintf("%s %.2g s", what, took.Seconds()))
@@ -174,7 +176,7 @@ func (s *stage) judge(what string, took, target time.Duration) {
 	}
 }
 
-// median is that of the steady load's writes during the next while.
+// median returns the median produce latency of the steady load over the period `during`.
 func (s *stage) median(during time.Duration) time.Duration {
 	s.t.Helper()
 	s.load.Median()
@@ -186,7 +188,8 @@ func (s *stage) median(during time.Duration) time.Duration {
 	return took
 }
 
-// newClientsWrite starts a client four times a second, until one has written to a partition of each former leader.
+// newClientsWrite starts a new client four times a second, until one client has written to a partition of each
+// former leader.
 func (s *stage) newClientsWrite() {
 	s.t.Helper()
 	began, wrote := time.Now(), make(chan struct{})
@@ -219,7 +222,7 @@ func writeOnce(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, cl.Close) // a record that was sent does not heed its context
+	context.AfterFunc(ctx, cl.Close) // Only closing the client aborts a record in flight, which ignores its context.
 	var records []*kgo.Record
 	for p := range trials.Partitions {
 		records = append(records, &kgo.Record{Topic: trials.Name, Partition: p, Value: []byte("trial")})
@@ -243,7 +246,7 @@ func (s *stage) healthy() {
 	s.must(err)
 }
 
-// healthNames demands that the cluster is not healthy, with a line for each of the brokers that has the words.
+// healthNames checks that `cluster health` fails and prints, for each of the brokers, a line that contains `words`.
 func (s *stage) healthNames(words string, nodes ...*cluster.Node) {
 	s.t.Helper()
 	out, err := s.command("cluster", "health")
@@ -263,7 +266,7 @@ func hasLine(text string, id kafka.BrokerID, words string) bool {
 	return false
 }
 
-// said are the lines with these words in the log of any broker.
+// said returns the log lines of all brokers that contain the words.
 func (s *stage) said(words ...string) (lines []string) {
 	for _, n := range s.Nodes {
 		lines = append(lines, n.Said(words...)...)

@@ -47,7 +47,7 @@ func TestDrillWithSeaweedFS(t *testing.T) {
 
 const (
 	user, password = "billing", "the-password-of-billing"
-	// ballast makes a restore last until the kills.
+	// The ballast topic makes a restore take long enough for the kills to interrupt it.
 	ballast, ballastBytes = "ballast", 100_000
 )
 
@@ -58,7 +58,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// within ends when a step hangs.
+// within returns a context whose timeout ends a test step that hangs.
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
@@ -69,13 +69,13 @@ func newClient(t *testing.T, addr string, more ...kgo.Opt) *kgo.Client {
 	return rig.NewClient(t, addr, append(more, kgo.RequestTimeoutOverhead(20*time.Second))...)
 }
 
-// stage is one drill.
+// stage is the state of one backup and restore drill.
 type stage struct {
 	t       *testing.T
 	rng     *rand.Rand
 	store   stores.Store
 	brokers sites.Holdfast
-	logins  string // where the brokers take them
+	logins  string // address of a SASL listener
 }
 
 func run(t *testing.T, name string, store stores.Store) {
@@ -91,7 +91,8 @@ func run(t *testing.T, name string, store stores.Store) {
 	s.awaitCompaction(l)
 	asked := time.Now().Truncate(time.Millisecond)
 	s.makePoint()
-	time.Sleep(time.Duration(s.rng.Int64N(int64(2500 * time.Millisecond)))) // the next one may be under way
+	// The next restore point may be in progress at the kill.
+	time.Sleep(time.Duration(s.rng.Int64N(int64(2500 * time.Millisecond))))
 	s.brokers.KillAll()
 	l.kill()
 	s.wipe()
@@ -123,7 +124,7 @@ func run(t *testing.T, name string, store stores.Store) {
 			"none of %d aborted ones; %d kills during the restore", name, v.Kept, v.Superseded, v.Trimmed, v.Aborted, interrupted)})
 }
 
-// found starts a cluster that shares nothing with an earlier one but the store.
+// startCluster starts a new cluster that shares only the object store with any earlier cluster.
 func (s *stage) found(settings ...string) {
 	s.brokers = sites.NewHoldfast(s.t, 3, slices.Concat(s.store.Settings(), settings,
 		[]string{"sasl.enabled.mechanisms=SCRAM-SHA-512", "group.initial.rebalance.delay.ms=0"})...)
@@ -169,7 +170,8 @@ func (s *stage) hasBallast(cl *kgo.Client, heavy int) {
 	}
 }
 
-// accident kills a broker, the store with a broker, or all brokers. Producers never wait for the store.
+// accident kills one broker, the object store and a broker, or all brokers. Producers must never wait for the
+// object store.
 func (s *stage) accident(round int, l *load) {
 	time.Sleep(time.Duration(s.rng.Int64N(int64(time.Second))))
 	switch victim := s.rng.IntN(3); {
@@ -203,7 +205,7 @@ func missesStore(status archivecall.Status) error {
 	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)
 }
 
-// awaitCompaction returns when most records of every partition are gone.
+// awaitCompaction waits until compaction has removed at least half of the records of every partition.
 func (s *stage) awaitCompaction(l *load) {
 	cl := newClient(s.t, s.brokers.Addr())
 	defer cl.Close()
@@ -217,7 +219,8 @@ func (s *stage) awaitCompaction(l *load) {
 	})
 }
 
-// makePoint asks again if a point is incomplete: an open transaction may outlast the short interval.
+// makePoint creates a restore point. It retries if the point is incomplete, because an open transaction may outlast
+// the short archive interval.
 func (s *stage) makePoint() {
 	sites.Await(s.t, "a point is complete", func() error {
 		out, err := s.brokers.Try("archive", "point")
@@ -250,7 +253,8 @@ func (s *stage) lastComplete() archive.Head {
 	return archive.Head{}
 }
 
-// restore returns how many brokers were killed before it had ended. The store is away meanwhile, so it cannot end by itself.
+// restore restores a point while it kills brokers, and returns how many kills interrupted the restore. The object
+// store is down around each kill, so that the restore cannot finish first.
 func (s *stage) restore(point archive.Head) (interrupted int) {
 	s.brokers.Do("archive", "verify", "--point", point.Point)
 	s.brokers.Do("archive", "restore", "--all", "--point", point.Point, "--no-wait", "--yes")
@@ -279,7 +283,7 @@ func (s *stage) awaitRestore(holds func(archivecall.RestoreStatus) bool) archive
 	}).Restores[0]
 }
 
-// goesOn writes to every topic, and backs the new cluster up.
+// goesOn checks that the restored cluster accepts writes to every topic and can be backed up.
 func (s *stage) goesOn(cl *kgo.Client) {
 	must(s.t, cl.ProduceSync(within(s.t), draw(s.rng, topics...)...).FirstErr())
 	s.brokers.Do("archive", "claim", "--yes")
@@ -287,7 +291,8 @@ func (s *stage) goesOn(cl *kgo.Client) {
 	s.brokers.Do("archive", "verify")
 }
 
-// userGoesOn reads as the group. The group had committed half of what was written, so it must not be at the end either.
+// userGoesOn checks that the restored user and group resume at the committed offsets and that ACLs are enforced.
+// The group had committed half of the records, so it must not resume at the end.
 func (s *stage) userGoesOn(l *load, restored sites.Logs, began time.Time) {
 	s.brokers.Do("cluster", "config", "set", "security.mode=enforce", "--yes")
 	login := kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())

@@ -28,7 +28,7 @@ const (
 
 var topics = []string{drill.Plain, drill.Trimmed, drill.Transactional, drill.Compacted}
 
-// load is programs that run side by side. Each begins anew, with a new client, after an error.
+// load is a set of concurrent client loops. After an error, a loop restarts with a new client.
 type load struct {
 	*drill.Ledger
 	t      *testing.T
@@ -71,7 +71,7 @@ func (l *load) repeat(step func(*kgo.Client) error, options ...kgo.Opt) {
 		}
 		closeOnce := sync.OnceFunc(cl.Close)
 		defer closeOnce()
-		defer context.AfterFunc(l.ctx, closeOnce)() // nothing else ends the wait for a write under way
+		defer context.AfterFunc(l.ctx, closeOnce)() // Only closing the client interrupts a produce in flight.
 		for err == nil && l.rest() {
 			err = step(cl)
 		}
@@ -84,7 +84,7 @@ func (l *load) repeat(step func(*kgo.Client) error, options ...kgo.Opt) {
 	})
 }
 
-// rest reports whether the load is still to run afterwards.
+// rest sleeps for 50 ms and reports whether the load should continue.
 func (l *load) rest() bool {
 	select {
 	case <-l.ctx.Done():
@@ -98,7 +98,7 @@ func (l *load) kill() {
 	l.group.Wait()
 }
 
-// draw makes a batch for one partition of each topic.
+// draw returns random records for one partition of each topic.
 func draw(rng *rand.Rand, topics ...string) (records []*kgo.Record) {
 	for _, topic := range topics {
 		partition := rng.Int32N(partitions)
@@ -124,7 +124,8 @@ func (l *load) write(cl *kgo.Client, rng *rand.Rand) error {
 	return nil
 }
 
-// transact stays open for a while, so that points meet transactions that are.
+// transact writes one transaction and keeps it open for a while, so that restore points encounter open
+// transactions.
 func (l *load) transact(cl *kgo.Client, rng *rand.Rand) error {
 	records, aborts := draw(rng, drill.Transactional, drill.Compacted), rng.IntN(3) == 0
 	l.Send(records, aborts)
@@ -162,7 +163,8 @@ func (l *load) trim(cl *kgo.Client) error {
 	return nil
 }
 
-// advance commits for the group, which stays behind so that it has something to read after the restore.
+// advance commits the group's offsets at half of each partition, so that the group has records to read after the
+// restore.
 func (l *load) advance(cl *kgo.Client) error {
 	offsets := kadm.Offsets{}
 	for i := range int32(partitions) {
@@ -178,7 +180,7 @@ func (l *load) advance(cl *kgo.Client) error {
 	return nil
 }
 
-// goesOn returns when every program has come some steps further.
+// goesOn waits until every client loop has completed some more steps.
 func (l *load) goesOn() {
 	l.t.Helper()
 	goals := map[*atomic.Int64]int64{&l.writes: 20, &l.commits: 6, &l.aborts: 2, &l.trims: 2, &l.advances: 2}

@@ -26,7 +26,8 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
-// The ways to spoil an object. Garage keeps a small one with its metadata, so only chunks and pages have a block to lose.
+// These are the ways to damage an object. Garage stores a small object inline with its metadata, so only chunks and
+// pages have a data block to lose.
 const deleted, emptied, altered, blockLost = "deleted", "emptied", "altered", "without its block"
 
 func TestGarageWithEachKindOfObjectSpoilt(t *testing.T) {
@@ -53,7 +54,8 @@ func TestGarageWithEachKindOfObjectSpoilt(t *testing.T) {
 		Figures: fmt.Sprintf("%d complete points were read whole, and the damage of %d was named", restorable, named)})
 }
 
-// spoiling is two brokers that back up to Garage, and a hand of its own in the bucket.
+// spoiling is two brokers that back up to Garage, and a direct client of the bucket with which the test damages
+// objects.
 type spoiling struct {
 	t       *testing.T
 	garage  stores.Garage
@@ -84,7 +86,8 @@ func startSpoiling(t *testing.T) *spoiling {
 	return s
 }
 
-// round runs no command between the damage and the sound point that follows it.
+// round damages one object and restores from the next verified restore point. No operator command runs between the
+// damage and that point.
 func (s *spoiling) round(topic, kind, way string) {
 	rig.CreateTopics(s.t, s.client, rig.Topic{Name: topic, Partitions: 1, Replicas: 2})
 	s.write(topic)
@@ -103,7 +106,7 @@ func (s *spoiling) round(topic, kind, way string) {
 			_, err := archivestore.Archive{Store: s.store, ID: s.archive}.Marker(s.t.Context())
 			return err
 		})
-	case archive.KindClaim: // only its name counts, and the points say as much
+	case archive.KindClaim: // Only a claim object's name matters, and the restore points have the same information.
 	default:
 		s.awaitNamed(name, way)
 	}
@@ -117,16 +120,16 @@ func (s *spoiling) round(topic, kind, way string) {
 
 func (s *spoiling) write(topic string) {
 	value := make([]byte, 4<<10)
-	_, _ = s.noise.Read(value) // it never fails
+	_, _ = s.noise.Read(value) // ChaCha8.Read never fails.
 	must(s.t, s.client.ProduceSync(within(s.t), &kgo.Record{Topic: topic, Value: value}).FirstErr())
 	s.written[topic] = append(s.written[topic], value)
 }
 
-// awaitSound returns a point that begins after now.
+// awaitVerified waits for a verified restore point that began after the call, and returns its name.
 func (s *spoiling) awaitSound() string {
 	began := time.Now()
 	return s.brokers.AwaitBackups("a new point is sound", func(status archivecall.Status) error {
-		// The age may be as old as the question.
+		// The reported age may date from the start of the status request, so allow a margin.
 		if r := status.Reading; r == nil || r.Verified == "" || r.SoundAge+500*time.Millisecond > time.Since(began) {
 			return fmt.Errorf("%+v, %+v, %+v", r, status.Watch, status.Brokers)
 		}
@@ -157,7 +160,7 @@ func (s *spoiling) names(dir, kind string) (names []string) {
 	return names
 }
 
-// choose takes an object that the point needs.
+// choose returns the name of an object of the given kind that the restore point needs.
 func (s *spoiling) choose(point, dir, kind string) string {
 	switch kind {
 	case objects.Marker:
@@ -212,12 +215,13 @@ func (s *spoiling) restore(point, topic string) {
 	}
 }
 
-// judgePoints reads every point whose damage is not named, as a restore does, and without the cluster.
+// judgePoints reads every complete restore point that has no reported damage, the way a restore does, but without
+// the cluster.
 func (s *spoiling) judgePoints() (restorable, named int) {
 	var listed struct{ Points []archivecall.PointInfo }
 	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	must(s.t, errors.Join(err, sites.DecodeFirst(out, &listed)))
-	wasRead := map[string]bool{} // by the names of manifests
+	wasRead := map[string]bool{} // keyed by manifest name
 	for _, p := range listed.Points {
 		switch {
 		case p.Error != nil, len(p.Health.Damage) > 0:

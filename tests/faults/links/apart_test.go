@@ -20,7 +20,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// outcomeVariable is set in the process of one case, and names the file for its outcome.
+// outcomeVariable is the environment variable that is set in the child process of a test case. It names the file
+// for the case's outcome.
 const outcomeVariable = "HOLDFAST_RIG_LINKS_OUTCOME"
 
 func TestMain(m *testing.M) {
@@ -37,15 +38,16 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// outcome is what one case has found.
+// outcome is the result of one test case.
 type outcome struct {
 	Result rig.Result
-	// Resumed is the time from the fault until a new client has written, and Health the longest that the command has taken.
+	// Resumed is the time from the fault until a new client has written. Health is the longest time that `cluster
+	// health` took.
 	Resumed, Health time.Duration
-	Stopped         bool // can-stop has allowed a stop
+	Stopped         bool // `cluster can-stop` allowed stopping a broker
 }
 
-// series is the cases of one test. It records their sum.
+// series collects the cases of one test and records their combined result.
 type series struct {
 	t        *testing.T
 	mu       sync.Mutex
@@ -81,7 +83,8 @@ func requireNamespaces(t *testing.T) {
 	}
 }
 
-// run runs a case beside the others: the test's program starts again in a new namespace, for this case alone.
+// run runs a case in parallel with the others, by starting the test binary again in a new network namespace for
+// that case alone.
 func (s *series) run(name string, play func(*testing.T) outcome) {
 	s.t.Run(name, func(t *testing.T) {
 		if path := os.Getenv(outcomeVariable); path != "" {

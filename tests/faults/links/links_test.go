@@ -14,13 +14,14 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// What brokers log. The cases that lose large packets demand these lines, so that the others cannot miss them.
+// These are parts of broker log lines. The cases that drop large packets require them, so that cases that forbid
+// them cannot pass merely because the wording has changed.
 const saysMoved, saysCutOff = "its leader reaches too few brokers", "broker demoted: most others cannot reach it"
 
-// actedAfter is longer than a controller needs to move leaders and to demote.
+// actedAfter is longer than the time that the controller needs to move leaders and demote a broker.
 const actedAfter = 22 * time.Second
 
-// fault hits one or two brokers.
+// fault is a network fault that affects one or two brokers.
 type fault struct {
 	name   string
 	strike func(n *network, ends []kafka.BrokerID)
@@ -64,7 +65,8 @@ func TestEachBrokenLink(t *testing.T) {
 	}
 }
 
-// strike adds a case. Brokers are given by their rank, and that of the controller is 0.
+// strike adds a test case for the fault f. The affected brokers are given by rank, where the active controller has
+// rank 0.
 func (s *series) strike(brokers int, f fault, ranks ...int) {
 	name := fmt.Sprintf("%d brokers, %s, rank %d", brokers, f.name, ranks[0])
 	if len(ranks) > 1 {
@@ -97,7 +99,7 @@ func (s *stage) survive(f fault, ranks []int) {
 		s.awaitSaid(saysMoved, saysCutOff)
 	}
 
-	// The stop of a sound broker is the one that can do harm.
+	// Try the unaffected brokers first, because stopping one of them is what can do harm.
 	stopping := s.firstThatMayStop(sound[0], slices.Concat(sound, hit))
 	if stopping == nil && len(ends) == 1 {
 		s.t.Error("can-stop forbids the stop of the broker that loses large packets")
@@ -114,7 +116,7 @@ func (s *stage) survive(f fault, ranks []int) {
 	s.mustWrite(fmt.Sprint("after the stop of broker ", stopping.ID), writeWithFranz, left[0])
 }
 
-// linksOf are the link between two brokers, or all links of one.
+// linksOf returns the peer link between two brokers, or all peer links of a single broker.
 func (s *stage) linksOf(ends []kafka.BrokerID) (links []string) {
 	if len(ends) == 2 {
 		return []string{reach.PairOf(ends[0], ends[1]).String()}
@@ -140,7 +142,7 @@ func (s *stage) awaitSaid(each ...string) {
 
 func TestPoorLinksAreLeftAlone(t *testing.T) {
 	const roundTrip, watched = 80 * time.Millisecond, time.Minute
-	const resent = 200 * time.Millisecond // the least that TCP waits before it sends a last packet again
+	const resent = 200 * time.Millisecond // TCP's minimum retransmission timeout
 	s := newSeries(t, "a tenth of all packets is lost, or one site is 80 ms away")
 	for _, brokers := range []int{3, 5} {
 		s.run(fmt.Sprint(brokers, " brokers lose a tenth"), func(t *testing.T) outcome {

@@ -18,10 +18,10 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// namespace is the id of a process that lives in it.
+// namespace identifies a network namespace by the pid of a process in it.
 type namespace int
 
-// run runs commands without quotes in the namespace, one after the other.
+// run runs the commands in the namespace, in order. The commands are split at spaces and cannot use quotes.
 func (n namespace) run(t *testing.T, commands ...string) {
 	t.Helper()
 	for _, command := range commands {
@@ -32,7 +32,7 @@ func (n namespace) run(t *testing.T, commands ...string) {
 	}
 }
 
-// enter are the arguments of nsenter for a command.
+// enter returns the nsenter arguments that run a command in the namespace.
 func (n namespace) enter(command ...string) []string {
 	return append([]string{"--net", "--target", strconv.Itoa(int(n)), "--"}, command...)
 }
@@ -44,13 +44,13 @@ func newNamespace(t *testing.T) namespace {
 	must(t, holder.Start())
 	t.Cleanup(func() {
 		must(t, holder.Process.Kill())
-		_ = holder.Wait() // it says "killed"
+		_ = holder.Wait() // Wait always reports that the process was killed.
 	})
 	return namespace(holder.Process.Pid)
 }
 
-// network is a router, in which the test and its clients live, and a host for each broker. It is the rig.Target that
-// starts a broker on its host.
+// network is a router namespace, in which the test and its clients run, and a host namespace for each broker. It
+// implements rig.Target and starts each broker in its own namespace.
 type network struct {
 	rig.Holdfast
 	t      *testing.T
@@ -60,7 +60,7 @@ type network struct {
 
 func addressOf(id kafka.BrokerID) string { return fmt.Sprintf("10.0.%d.2", id) }
 
-// newNetwork puts the last far brokers at a site from which an answer takes roundTrip.
+// newNetwork builds the network. The last `far` brokers are at a remote site with the given round-trip time.
 func newNetwork(t *testing.T, brokers, far int, roundTrip time.Duration) *network {
 	t.Helper()
 	n := &network{t: t, router: namespace(os.Getpid())}
@@ -73,7 +73,7 @@ func newNetwork(t *testing.T, brokers, far int, roundTrip time.Duration) *networ
 		host := newNamespace(t)
 		n.prepare(host)
 		n.hosts = append(n.hosts, host)
-		// With one segment in a packet, a rule sees what a wire would carry.
+		// Allow one TCP segment per packet, so that nftables rules see packets as they would be on a real wire.
 		site.run(t, fmt.Sprintf("ip link add name host%d gso_max_segs 1 type veth peer name wire netns %d", i, host),
 			fmt.Sprintf("ip address add 10.0.%d.1/24 dev host%d", i, i), fmt.Sprintf("ip link set host%d up", i))
 		host.run(t, fmt.Sprintf("ip address add %s/24 dev wire", addressOf(kafka.BrokerID(i))), "ip link set wire gso_max_segs 1 up",
@@ -82,7 +82,8 @@ func newNetwork(t *testing.T, brokers, far int, roundTrip time.Duration) *networ
 	return n
 }
 
-// prepare makes the chains for faults. They drop what arrives: a sender would be told of a drop on its own host.
+// prepare creates the nftables chains for faults. They drop incoming packets, because a sender would get an error
+// for a drop on its own host.
 func (n *network) prepare(at namespace) {
 	at.run(n.t, "ip link set lo up", "nft add table ip faults ; "+
 		"add chain ip faults passing { type filter hook prerouting priority 0 ; } ; "+
@@ -93,7 +94,7 @@ func (n *network) prepare(at namespace) {
 	}
 }
 
-// addSite returns a second router.
+// addSite creates and returns a second router, connected to the first with the given round-trip time.
 func (n *network) addSite(roundTrip time.Duration) namespace {
 	site := newNamespace(n.t)
 	n.prepare(site)
@@ -119,7 +120,7 @@ func openTun(t *testing.T, name string) *os.File {
 	return tun
 }
 
-// relay passes each packet on after the delay, until from is closed.
+// relay forwards each packet after the delay, until the device `from` is closed.
 func relay(from, to *os.File, delay time.Duration) {
 	type packet struct {
 		bytes []byte
@@ -130,7 +131,7 @@ func relay(from, to *os.File, delay time.Duration) {
 	go func() {
 		for p := range underWay {
 			time.Sleep(time.Until(p.due))
-			_, _ = to.Write(p.bytes) // a packet may be lost
+			_, _ = to.Write(p.bytes) // A failed write is just a lost packet.
 		}
 	}()
 	for {
@@ -156,14 +157,14 @@ func (n *network) drop(from, to kafka.BrokerID, which string) {
 
 func (n *network) dropPackets(from, to kafka.BrokerID) { n.drop(from, to, "") }
 
-// dropConnections lets open connections be, as a firewall does.
+// dropConnections blocks new connections and leaves established ones working, as a firewall does.
 func (n *network) dropConnections(from, to kafka.BrokerID) {
 	n.drop(from, to, "tcp flags & (syn|ack) == syn")
 }
 
 const largePacket = "meta length > 1400"
 
-// dropLargeFrom and dropLargeTo hit the packets of clients, too.
+// dropLargeFrom and dropLargeTo drop a broker's large packets, including those exchanged with clients.
 func (n *network) dropLargeFrom(id kafka.BrokerID) {
 	n.router.run(n.t, fmt.Sprintf("nft add rule ip faults passing ip saddr %s %s drop", addressOf(id), largePacket))
 }
@@ -172,7 +173,8 @@ func (n *network) dropLargeTo(id kafka.BrokerID) {
 	n.hosts[id-1].run(n.t, "nft add rule ip faults arriving iifname wire "+largePacket+" drop")
 }
 
-// dropEverywhere loses that share of the packets in each direction, also between clients and brokers.
+// dropEverywhere drops the given percentage of packets in each direction, including those between clients and
+// brokers.
 func (n *network) dropEverywhere(percent int) {
 	for _, at := range n.all() {
 		at.run(n.t, fmt.Sprintf("nft add rule ip faults arriving iifname != lo numgen random mod 100 < %d drop", percent))

@@ -25,23 +25,25 @@ import (
 )
 
 const (
-	// patience ends waits whose time is not judged.
+	// waitTimeout limits the waits whose duration the test does not check.
 	patience = 2 * time.Minute
-	// resumesWithin is the promise, and answersWithin the bound of one command.
+	// resumesWithin is the promised time until writes resume after a fault. answersWithin is the time limit of one
+	// command.
 	resumesWithin = 20 * time.Second
 	answersWithin = 40 * time.Second
-	// attemptLasts ends a new client: one that has sent a record to a leader that cannot answer waits for much longer.
+	// attemptLasts is the time limit of one new client. Without it, a client that has sent a record to an
+	// unresponsive leader would wait much longer.
 	attemptLasts = 3 * time.Second
-	// recordBytes take several packets.
+	// recordBytes is a record size that needs several packets.
 	recordBytes = 8000
 )
 
-// stage is a cluster on a network, with a steady writer.
+// stage is a cluster on a simulated network, with a steady writer.
 type stage struct {
 	*cluster.Cluster
 	t       *testing.T
 	network *network
-	// trials takes the records of new clients, which are not in the ledger.
+	// The topic `trials` is for the records of new clients, which are not tracked in the ledger.
 	steady, trials rig.Topic
 	ledger         *rig.Ledger
 	load           *rig.Load
@@ -73,8 +75,8 @@ func newStage(t *testing.T, n *network, set ...string) *stage {
 	return s
 }
 
-// createTopics lets each broker lead two partitions of each topic, with its neighbours on either side as followers. So each
-// link carries records in both directions.
+// createTopics makes each broker the leader of two partitions of each topic, with its neighbours on either side as
+// followers, so that each peer link carries records in both directions.
 func (s *stage) createTopics() {
 	brokers := int32(len(s.Nodes))
 	request := kmsg.NewPtrCreateTopicsRequest()
@@ -100,14 +102,14 @@ func (s *stage) createTopics() {
 	must(s.t, s.WaitISR(patience, s.steady.Name, s.trials.Name))
 }
 
-// byRank are the brokers, the controller first.
+// byRank returns the brokers, with the active controller first.
 func (s *stage) byRank() []*cluster.Node {
 	active, err := s.Controller(s.t.Context())
 	must(s.t, err)
 	return append([]*cluster.Node{s.Node(active)}, s.Others(active)...)
 }
 
-// end repairs everything, and reads every record back.
+// end removes all faults and reads every record back.
 func (s *stage) end() outcome {
 	s.network.repair()
 	must(s.t, s.Start())
@@ -121,7 +123,7 @@ func (s *stage) end() outcome {
 	return s.outcome
 }
 
-// writer is a new client, which writes a large record to each partition of a topic.
+// writer creates a new client and writes a large record to each partition of a topic.
 type writer func(ctx context.Context, addr string, topic rig.Topic) error
 
 func largeValue() string {
@@ -137,7 +139,7 @@ func writeWithFranz(ctx context.Context, addr string, topic rig.Topic) error {
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, cl.Close) // a record that was sent does not heed its context
+	context.AfterFunc(ctx, cl.Close) // Only closing the client aborts a record in flight, which ignores its context.
 	var records []*kgo.Record
 	for p := range topic.Partitions {
 		records = append(records, &kgo.Record{Topic: topic.Name, Partition: p, Value: []byte(largeValue())})
@@ -145,7 +147,7 @@ func writeWithFranz(ctx context.Context, addr string, topic rig.Topic) error {
 	return cl.ProduceSync(ctx, records...).FirstErr()
 }
 
-// writeWithKcat chooses keys that librdkafka's partitioner, a CRC-32, sends to each partition.
+// writeWithKcat writes with kcat, using keys that librdkafka's CRC-32 partitioner maps to each of the partitions.
 func writeWithKcat(ctx context.Context, addr string, topic rig.Topic) error {
 	var lines strings.Builder
 	for key, p := 0, uint32(0); p < uint32(topic.Partitions); key++ {
@@ -162,7 +164,8 @@ func writeWithKcat(ctx context.Context, addr string, topic rig.Topic) error {
 	return nil
 }
 
-// mustWrite starts one client of the broker after the other, until one has written. It returns how long that has taken.
+// mustWrite starts new clients that bootstrap from the broker `through`, one at a time, until one has written. It
+// returns the time that this took.
 func (s *stage) mustWrite(when string, write writer, through *cluster.Node) time.Duration {
 	s.t.Helper()
 	began := time.Now()
@@ -182,7 +185,8 @@ func (s *stage) mustWrite(when string, write writer, through *cluster.Node) time
 	}
 }
 
-// command runs holdfast, and reports whether its status is 0. It fails the test if the command outlasts the limit.
+// command runs holdfast, and returns its output and whether it exited with status 0. It fails the test if the
+// command exceeds the limit.
 func (s *stage) command(limit time.Duration, addr string, args ...string) (string, bool) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
@@ -203,7 +207,7 @@ func (s *stage) awaitHealthy() {
 	}
 }
 
-// healthNames waits until health fails with a line for each of these links. A line for any other is an error.
+// healthNames waits until `cluster health` fails and reports exactly the given peer links as broken.
 func (s *stage) healthNames(asked *cluster.Node, links []string) {
 	s.t.Helper()
 	for deadline := time.Now().Add(rig.Limit(resumesWithin)); ; time.Sleep(time.Second) {
@@ -223,7 +227,7 @@ func (s *stage) healthNames(asked *cluster.Node, links []string) {
 	}
 }
 
-// firstThatMayStop is nil if can-stop allows it of none.
+// firstThatMayStop returns the first of the nodes that `cluster can-stop` allows to stop, or nil.
 func (s *stage) firstThatMayStop(asked *cluster.Node, nodes []*cluster.Node) *cluster.Node {
 	s.t.Helper()
 	for _, n := range nodes {

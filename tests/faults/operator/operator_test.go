@@ -18,7 +18,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-// drawn is a campaign of a few rounds, or in a full run of as many as fit into a time.
+// drawn returns a campaign of random actions. It has `few` rounds, or in a full run as many rounds as fit into the
+// duration `full`.
 func drawn(t *testing.T, actions []operator.Action, few int, full time.Duration) operator.Campaign {
 	t.Helper()
 	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Actions: actions, Rounds: rig.Rounds(t, few, math.MaxInt)}
@@ -28,7 +29,7 @@ func drawn(t *testing.T, actions []operator.Action, few int, full time.Duration)
 	return c
 }
 
-// holds runs a campaign that must find nothing.
+// holds runs a campaign and fails the test if the campaign finds a violation.
 func holds(t *testing.T, c operator.Campaign, what string) {
 	t.Helper()
 	began := time.Now()
@@ -68,7 +69,7 @@ func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
 		if out, err := r.Tool("cluster", "health", "--wait", "1m"); err != nil || !strings.Contains(out, "log.retention.ms differs") {
 			return fmt.Errorf("health does not name the difference (%v): %s", err, out)
 		}
-		defer time.Sleep(3 * shortest) // so that the shorter ones would have deleted
+		defer time.Sleep(3 * shortest) // Wait until the shorter retention times would have deleted records.
 		return operator.FinaliseLevel.Do(r)
 	}}
 	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.FirstRelease), Rounds: 1,
@@ -76,7 +77,7 @@ func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
 	holds(t, c, "three brokers of the release before, with different retention in their files, are upgraded under load")
 }
 
-// The release before has none of the fixes, so the checks have to fail on it.
+// The previous release has none of the fixes, so the checks must fail against it.
 func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

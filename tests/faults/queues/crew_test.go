@@ -17,17 +17,17 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// A job's value begins with what a worker does about it.
+// A record's value begins with one of these words, which determines how a share consumer handles the record.
 const (
 	plain    = "plain"
-	flaky    = "flaky" // it is released the first time
+	flaky    = "flaky" // released on its first delivery
 	bad      = "bad"
 	poisoned = "poison"
 )
 
 const workers = 4
 
-// crew is workers, of which each that dies is started again.
+// crew is a set of share consumers. A consumer that dies is restarted.
 type crew struct {
 	queues.Recorder
 	addr    string
@@ -59,13 +59,14 @@ func startCrew(t *testing.T, addr string) *crew {
 	return c
 }
 
-// killOne waits until a worker runs.
+// killOne kills one share consumer, and blocks until a running consumer is available to kill.
 func (c *crew) killOne() {
 	c.kills <- struct{}{}
 	c.killed.Add(1)
 }
 
-// live is one life of a worker. When its context ends, nothing more leaves it.
+// runConsumer runs one share consumer until it is killed or receives a poison pill. After that, the consumer sends
+// no more bytes.
 func (c *crew) live(ctx context.Context) error {
 	ctx, die := context.WithCancel(ctx)
 	dial := func(limit context.Context, network, address string) (net.Conn, error) {
@@ -108,7 +109,8 @@ func (c *crew) live(ctx context.Context) error {
 	return nil
 }
 
-// mortal is a connection on which a worker that has died says no last word.
+// killableConn is a connection that rejects writes once its consumer is killed, so that the client cannot shut down
+// cleanly.
 type mortal struct {
 	net.Conn
 	life context.Context
