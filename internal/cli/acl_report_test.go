@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// TestACLReport_SaysHowToLetThemIn: the commands are enough, and as few as can be. Nobody is told
-// to make a rule for clients without a login.
+// The report suggests the fewest commands that would allow the denied requests. It suggests no ACL for anonymous
+// clients.
 func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
 	s := &sick{access: admin.AccessStatus{Mode: "observe", Since: time.Now(), Logins: []string{"SASL_SSL://h:9094"}}}
 	add := func(principal kafka.Principal, operation, resource, name string) {

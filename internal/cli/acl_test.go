@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestACL_FromGrantToRevoke: what grant says is what list shows, and revoke takes it back.
+// `acl list` shows the ACLs that `acl grant` created, and `acl revoke` removes them.
 func TestACL_FromGrantToRevoke(t *testing.T) {
 	_, addr := fake(t)
 	acl := func(code int, args string, parts ...string) result {
@@ -44,7 +44,7 @@ func TestACL_FromGrantToRevoke(t *testing.T) {
 	acl(0, "delete --all", "no rule")
 }
 
-// TestACL_Asks: a person sees the rules before the question, and stdout has results only.
+// On a terminal, the ACLs are shown on stderr with the confirmation prompt, and stdout has only results.
 func TestACL_Asks(t *testing.T) {
 	for answer, created := range map[string]bool{"no\n": false, "yes\n": true} {
 		_, addr := fake(t)
@@ -77,7 +77,7 @@ func TestACL_WrongWords(t *testing.T) {
 	}
 }
 
-// TestACL_TheBrokerRefuses: its reason is shown, and what it did is, too.
+// When the broker rejects an ACL, the command shows the broker's reason and the ACLs that were created.
 func TestACL_TheBrokerRefuses(t *testing.T) {
 	c, addr := fake(t)
 	c.ControlKey(int16(kmsg.CreateACLs), func(req kmsg.Request) (kmsg.Response, error, bool) {

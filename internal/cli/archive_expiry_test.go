@@ -14,7 +14,7 @@ func TestArchive_CatSaysThatAPointHasExpired(t *testing.T) {
 	a := startArchived(t)
 	old := a.point().Point
 	hide(t, a.chunks()[0])
-	copied := t.TempDir() // no owner looks at it
+	copied := t.TempDir() // a copy of the store that no cluster maintains
 	later := archive.Point{Head: archive.Head{Point: "1-99-0123456789ab", Horizon: 99}}
 	content, err := later.Encode()
 	points, unfound := filepath.Glob(filepath.Join(a.store, "*", archive.PointsDir))

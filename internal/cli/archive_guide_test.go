@@ -10,9 +10,11 @@ import (
 )
 
 var (
-	// ofArchive is what differs from run to run, beyond byChance: names, and how many points have come before.
+	// ofArchive matches archive output that varies between runs and that byChance misses: IDs, restore point counts
+	// and ages.
 	ofArchive = regexp.MustCompile(`\b[0-9a-f]{16}\b|\b1-\d+-[0-9a-f]{12}\b|\d+ restore points?|\(\w+ ago\)`)
-	// A test has only one disk, and on a busy machine a broker may not tell its free space in time.
+	// ofDisks matches output about disks. A test has only one disk, and on a busy machine a broker may report its
+	// free space late.
 	ofDisks = regexp.MustCompile(`(?m)^(warning|note): .*disk.*\n(  .*\n)?| are needed, and .*`)
 )
 

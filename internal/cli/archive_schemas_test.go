@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// TestArchive_TheSchemasOfAKeptStore reads what feature level 24 has written. Its first record has a schema with a reference, and both
-// subjects were deleted for good. The second has the id 7, which no registry had.
+// The test reads an archive written at feature level 24. The first record's schema has a reference, and both
+// subjects were permanently deleted. The second record has schema ID 7, which no registry had.
 func TestArchive_TheSchemasOfAKeptStore(t *testing.T) {
 	store := t.TempDir()
 	if err := os.CopyFS(store, os.DirFS("testdata/archive-schemas")); err != nil {

@@ -28,7 +28,7 @@ func startOn(t *testing.T, store string, o consoletest.Options) archived {
 	return archived{patient{consoletest.Start(t, o), t}, store}
 }
 
-// startArchived has begun its archive, and has the numbers below 10 in orders.
+// startArchived starts a cluster with an initialized archive and the records 0 to 9 in topic orders.
 func startArchived(t *testing.T) archived {
 	t.Helper()
 	a := startOn(t, t.TempDir(), consoletest.Options{})
@@ -43,7 +43,7 @@ func (a archived) archive(line string) result {
 	return a.operate("archive " + line)
 }
 
-// alone runs a command on the store, without a cluster.
+// alone runs an archive command directly on the object store, without a cluster.
 func (a archived) alone(line string) result {
 	a.t.Helper()
 	return hf(a.t, "", append(strings.Fields("archive "+line), "--url", a.store)...)
@@ -62,7 +62,8 @@ func (a archived) point() archive.Head {
 	return decoded[struct{ Point archive.Head }](a.t, a.archive("point -O json").want(a.t, 0)).Point
 }
 
-// chunks are those of all topics. Each partition has them in their order, up to the ninth version.
+// chunks returns the chunk files of all topics. A partition's chunks are in order as long as versions have a single
+// digit.
 func (a archived) chunks() []string {
 	a.t.Helper()
 	names, err := filepath.Glob(filepath.Join(a.store, "*", "*", "*", "*."+archive.KindChunk))
@@ -72,7 +73,7 @@ func (a archived) chunks() []string {
 	return names
 }
 
-// hide takes a file or a directory away.
+// hide moves a file or directory away, and returns a function that restores it.
 func hide(t *testing.T, name string) (putBack func()) {
 	t.Helper()
 	away := filepath.Join(t.TempDir(), "away")
@@ -109,7 +110,7 @@ func (p patient) has(topic, values string) {
 	p.run("consume "+topic+` -o :end -f %v\n`).want(p.t, 0).prints(p.t, values)
 }
 
-// scaled is a clock by which a command finds that so many times as much time has passed. With 0 it never loses patience.
+// scaled is a clock that multiplies elapsed time by the factor `by`. With factor 0, a command never times out.
 type scaled struct {
 	unhurried
 	by time.Duration
@@ -117,7 +118,7 @@ type scaled struct {
 
 func (s scaled) Since(at time.Time) time.Duration { return s.by * s.unhurried.Since(at) }
 
-// begin runs a command beside the test.
+// begin starts an archive command in the background, with elapsed time multiplied by the factor `by`.
 func (a archived) begin(line string, by time.Duration) (_ *call, wait func() result) {
 	c, code := newCall(""), make(chan int, 1)
 	c.clock = scaled{by: by}
@@ -246,7 +247,8 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	a.operate("acl list").want(t, 0, "billing")
 	a.run("group describe billing").want(t, 0, "2000")
 
-	a.archive("claim --dry-run").want(t, 1, "lacks 1 of the topics", "prices", "--force") // its own has only the name
+	// this cluster's topic prices is a different topic with the same name
+	a.archive("claim --dry-run").want(t, 1, "lacks 1 of the topics", "prices", "--force")
 	a.archive("restore --topic prices --as old-prices -y").want(t, 0)
 	a.archive("claim --dry-run").want(t, 0, point.Point, "uploaded anew", "former owner", "nothing was changed")
 	a.archive("claim").want(t, 2, "the owner of archive "+id, "--yes")
@@ -293,7 +295,8 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 	a.alone(`cat orders -f %v\n`).want(t, 0).prints(t, numbered(0, 10))
 }
 
-// startTorn has two chunks of orders, with the numbers below 10 and those from 10 to 19, and returns the second.
+// startTorn archives topic orders in two chunks, records 0 to 9 and 10 to 19. It returns the first restore point
+// and the second chunk's file.
 func startTorn(t *testing.T) (_ archived, first archive.Head, chunk string) {
 	t.Helper()
 	a := startArchived(t)

@@ -43,7 +43,7 @@ func TestCanStop_OtherBrokersAreNeverAYes(t *testing.T) {
 	}
 }
 
-// lingering is a broker whose stop waits for others until it is told not to.
+// lingering is a fake broker whose Stop blocks until EndWait is called.
 type lingering struct {
 	pretend
 	ended chan struct{}
@@ -74,7 +74,7 @@ func TestServer_ASecondSignalEndsTheWaitAndTheStopIsClean(t *testing.T) {
 	go func() { status <- c.run(t, "server", "--data-dir", "/d") }()
 	await(t, "it has stopped", func() bool {
 		select {
-		case c.interrupts <- os.Interrupt: // those of the first second count as one
+		case c.interrupts <- os.Interrupt: // all signals within the first second count as one
 		default:
 		}
 		return len(status) > 0

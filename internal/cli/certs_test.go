@@ -21,7 +21,7 @@ type authority struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
-	file string // its certificate as PEM
+	file string // path of the CA certificate, in PEM format
 }
 
 func newAuthority(t *testing.T, name string) authority {

@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// reporting is a cluster of broker 0 and controller 7, which have no admin listener. other is what the
-// controller answers: a status, or an error.
+// reporting returns a fake cluster of broker 0 and controller 7, without admin listeners. The controller replies
+// with `other`, a status or an error.
 func reporting(other any) *sick {
 	well := admin.BrokerStatus{Checks: []admin.CheckStatus{{Name: "serving", OK: true}},
 		Members: []admin.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
@@ -39,13 +39,14 @@ func reporting(other any) *sick {
 		if member == 7 && route == "/v1/status" {
 			answer = other
 		}
-		body, _ := json.Marshal(answer) // of plain structures
+		body, _ := json.Marshal(answer) // plain structs always marshal
 		out.UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
 	}
 	return s
 }
 
-// TestHealth_EveryMemberAnswersForItself: also one that clients cannot reach. Only an older version may be silent.
+// The health check needs a status from every member, even one that clients cannot reach. Only a member on an older
+// version may fail to report.
 func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 	t.Parallel()
 	says := func(id kafka.BrokerID, c admin.CheckStatus) admin.BrokerStatus {
@@ -71,7 +72,7 @@ func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 	hf(t, "", "acl", "report", "-b", silent).want(t, 1, "the report is incomplete: broker 7")
 }
 
-// TestHealth_TopicsThatTheLoginMayNotSee are judged by what their brokers say.
+// Topics that the principal may not describe are checked through the brokers' status reports.
 func TestHealth_TopicsThatTheLoginMayNotSee(t *testing.T) {
 	t.Parallel()
 	s := reporting(admin.BrokerStatus{Broker: 7, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}})
@@ -80,7 +81,8 @@ func TestHealth_TopicsThatTheLoginMayNotSee(t *testing.T) {
 	hf(t, "", "cluster", "health", "-b", s.start(t)).want(t, 10, "topic hidden, partition 0: no leader")
 }
 
-// TestHealth_AddressesOfDifferentClusters: each is well, and their clients lose sight of records.
+// Bootstrap addresses of two different clusters are a problem even if both are healthy, because clients would miss
+// records.
 func TestHealth_AddressesOfDifferentClusters(t *testing.T) {
 	t.Parallel()
 	var addresses []string

@@ -23,7 +23,7 @@ import (
 
 const password = `hunter2, with "quotes"; and =x`
 
-// fakeSecured starts a fake cluster that takes logins of alice and, with a certificate, TLS.
+// fakeSecured starts a fake cluster that accepts SASL logins by alice. It uses TLS if cert is not nil.
 func fakeSecured(t *testing.T, cert *tls.Certificate, change func(*tls.Config)) string {
 	t.Helper()
 	opts := []kfake.Opt{kfake.NumBrokers(1), kfake.SeedTopics(3, "here"), kfake.EnableSASL()}
@@ -50,7 +50,8 @@ func fakeSecured(t *testing.T, cert *tls.Certificate, change func(*tls.Config)) 
 	return strings.Join(c.ListenAddrs(), ",")
 }
 
-// plainOnly closes connections that begin with TLS, as brokers do; the fake one waits for more.
+// plainOnly is a listener that closes connections that begin with a TLS handshake, as real brokers do. kfake would
+// wait for more bytes.
 type plainOnly struct{ net.Listener }
 
 func (l plainOnly) Accept() (net.Conn, error) {
@@ -82,7 +83,7 @@ func properties(t *testing.T, lines ...string) string {
 	return name
 }
 
-// The files that Kafka's tools and kcat read work here, for every command.
+// Client properties files written for Kafka's Java tools or for kcat work with every command.
 func TestSecurity_PropertiesOfOthers(t *testing.T) {
 	ca := newAuthority(t, "test authority")
 	cert, _, _ := ca.pair(forThisMachine())
@@ -106,7 +107,7 @@ func TestSecurity_PropertiesOfOthers(t *testing.T) {
 	}
 }
 
-// Key stores of Java are read as they are, also for the certificate of a client.
+// Java PKCS#12 trust stores and key stores work without conversion, including for client certificates.
 func TestSecurity_KeyStoresOfJava(t *testing.T) {
 	ca := newAuthority(t, "test authority")
 	cert, _, _ := ca.pair(forThisMachine())
@@ -132,8 +133,7 @@ func TestSecurity_KeyStoresOfJava(t *testing.T) {
 	}
 }
 
-// What is wrong is said with the setting that mends it, by every command, and without the
-// password.
+// Every command reports a connection error together with the setting that fixes it, and never prints the password.
 func TestSecurity_FaultsNameTheirSetting(t *testing.T) {
 	ca := newAuthority(t, "test authority")
 	good, own, ownKey := ca.pair(forThisMachine())
@@ -224,8 +224,8 @@ func TestSecurity_FaultsNameTheirSetting(t *testing.T) {
 	}
 }
 
-// The environment and a profile say the same as -X. The login of a profile goes to its own
-// brokers only, and nobody is shown the password.
+// Environment variables and profiles set the same properties as -X. A profile's credentials go only to the
+// profile's brokers, and the password is never printed.
 func TestSecurity_EnvironmentAndProfiles(t *testing.T) {
 	ca := newAuthority(t, "test authority")
 	cert, _, _ := ca.pair(forThisMachine())
@@ -248,7 +248,7 @@ func TestSecurity_EnvironmentAndProfiles(t *testing.T) {
 	run([]string{"HOLDFAST_CLIENT_SASL_PASWORD=hunter2"}, 2, "topic", "list", "-b", addr).want(t, 2,
 		"HOLDFAST_CLIENT_SASL_PASWORD: no client property")
 
-	t.Chdir(filepath.Dir(ca.file)) // a profile finds its files from everywhere
+	t.Chdir(filepath.Dir(ca.file)) // the profile must find this relative path from any directory
 	file := properties(t, "security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=alice", "sasl.password="+password,
 		"ssl.ca.location="+filepath.Base(ca.file))
 	run([]string{"HOLDFAST_COMMAND_CONFIG=" + file}, 0, "topic", "list", "-b", addr).want(t, 0, "here")
@@ -288,7 +288,7 @@ func TestDoctor_ConnectNamesTheIssuerThatEndsFirst(t *testing.T) {
 	}
 }
 
-// Every step is reported, up to the one that fails, and every address that clients are told.
+// `doctor connect` reports every step up to the first failure, and checks every advertised address.
 func TestDoctor_Connect(t *testing.T) {
 	ca := newAuthority(t, "test authority")
 	cert, _, _ := ca.pair(forThisMachine())
@@ -313,7 +313,7 @@ func TestDoctor_Connect(t *testing.T) {
 	hf(t, "", "doctor", "connect", addr).want(t, 10, "tls         FAILED", "expects TLS")
 }
 
-// A broker that tells clients a wrong address is found, although it answers itself.
+// A wrong advertised address is detected even though the broker responds at its bootstrap address.
 func TestDoctor_WrongAdvertisedAddress(t *testing.T) {
 	c, addr := fake(t, "here")
 	c.ControlKey(int16(kmsg.Metadata), func(q kmsg.Request) (kmsg.Response, error, bool) {
@@ -326,7 +326,8 @@ func TestDoctor_WrongAdvertisedAddress(t *testing.T) {
 		"broker 7 tells clients to connect to 127.0.0.1:1: nothing listens there", "advertised.listeners")
 }
 
-// The broker sends only its own certificate, and is asked by its name.
+// The broker sends only its leaf certificate, and the client connects by host name. The expiring intermediate CA
+// must still be named.
 func TestDoctor_ConnectNamesAnAuthorityThatOnlyTheClientHas(t *testing.T) {
 	authority := certstest.New(t).Intermediate(t, "brief", time.Hour)
 	cert := authority.IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {

@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/node"
 )
 
-// trio is three brokers in this process, whose files differ in one line.
+// trio is a cluster of three in-process brokers whose configuration files differ in one line.
 type trio struct {
 	t         *testing.T
 	dir       string
@@ -26,7 +26,7 @@ type trio struct {
 	nodes     [3]*node.Node
 }
 
-// startTrio founds a cluster at a feature level that only the last broker is held to.
+// startTrio starts a new cluster at feature level `level`. Only the last broker is limited to that level.
 func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *trio {
 	c := &trio{t: t, dir: t.TempDir(), lines: lines, addresses: []string{freeAddress(), freeAddress(), freeAddress()}}
 	if err := os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)+"\n"), 0o600); err != nil {
@@ -63,18 +63,18 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 	}
 }
 
-// stop gives a broker that long to hand its work over.
+// stop stops broker i, allowing `timeout` for the controlled shutdown.
 func (c *trio) stop(i int, patience time.Duration) {
 	if c.nodes[i] == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	_ = c.nodes[i].Stop(ctx) // without patience it complains, and stops all the same
+	_ = c.nodes[i].Stop(ctx) // with a zero timeout, Stop returns an error but still stops the broker
 	c.nodes[i] = nil
 }
 
-// await runs a command until it says all of the parts, whatever its status.
+// await reruns a command until its output contains all of `parts`. The exit status is ignored.
 func (c *trio) await(line string, parts ...string) {
 	c.t.Helper()
 	for until := time.Now().Add(forever); ; <-time.After(100 * time.Millisecond) {
@@ -119,7 +119,8 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 	at("", "topic create own -p 1 -s retention.ms=-1").want(t, 0)
 	at("k 1\nk 2\nk 3\n", "produce t -f %k\\x20%v\\n").want(t, 0)
 	at("a\n", "produce own").want(t, 0)
-	// refused runs a command on a terminal, where the answer is no. Without a count, nothing must be asked.
+	// refused runs a command on a terminal and answers "no". If `count` is empty, the command must not ask for
+	// confirmation.
 	refused := func(line, count string) {
 		t.Helper()
 		c := newCall("no\n")
@@ -134,11 +135,11 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 	refused("cluster config set log.retention.ms=0", three)
 	refused("cluster config set --delete log.retention.ms", three)
 	refused("cluster config set log.cleanup.policy=compact", "This permanently deletes")
-	refused("cluster config set log.retention.ms=0 --broker 1", "") // the cluster's keeps more
-	refused("cluster config set log.retention.ms=3600000", "")      // nothing is that old
+	refused("cluster config set log.retention.ms=0 --broker 1", "") // the cluster-wide setting retains more
+	refused("cluster config set log.retention.ms=3600000", "")      // no record is that old
 	refused("cluster config set deletion.paused=true", "")
 	at("", "cluster config set log.retention.ms=-1 --broker 1").want(t, 0, "counts like a line in its file")
-	refused("cluster config set log.retention.ms=0", "") // now the broker's keeps more
+	refused("cluster config set log.retention.ms=0", "") // the per-broker setting retains more
 	refused("cluster config set --delete log.retention.ms --broker 1", three)
 	at("", "cluster config set --delete log.retention.ms --broker 1").want(t, 0, "warning: "+three)
 	refused("cluster config set --delete deletion.paused", three)

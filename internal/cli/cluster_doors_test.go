@@ -14,10 +14,10 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// pair is a cluster of brokers 0 and 7. Clients are told of broker 0 alone.
+// pair is a fake cluster of brokers 0 and 7. Metadata responses list only broker 0.
 type pair struct {
 	sick
-	receiver int32 // who is at the address of broker 0
+	receiver int32 // the broker that responds at broker 0's address
 	statuses map[int32]*admin.BrokerStatus
 	modes    map[int32]string
 }
@@ -42,7 +42,7 @@ func newPair(other admin.Member) *pair {
 		if member < 0 {
 			member = p.receiver
 		}
-		body, _ := json.Marshal(map[string]any{"/v1/status": p.statuses[member], // of plain structures
+		body, _ := json.Marshal(map[string]any{"/v1/status": p.statuses[member], // plain structs always marshal
 			"/v1/access":     admin.AccessStatus{Broker: kafka.BrokerID(member), Mode: p.modes[member]},
 			"/v1/partitions": admin.PartitionStatuses{Partitions: p.partitions}}[route])
 		out.UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
@@ -60,7 +60,8 @@ func TestHealth_AnAddressThatLeadsToAnotherBroker(t *testing.T) {
 	hf(t, "", "cluster", "health", "-b", p.start(t)).want(t, 10, "but a broker of another cluster answers there")
 }
 
-// The command finds another way in, but clients of the address that it was given do not.
+// A dead bootstrap address is a problem even if the command connects through the profile, because clients of that
+// address cannot.
 func TestHealth_AListenerThatIsGone(t *testing.T) {
 	t.Parallel()
 	_, addr := fake(t, "t")
@@ -113,12 +114,13 @@ func TestACLReport_FailsWhereOnlySomeBrokersEnforce(t *testing.T) {
 	}
 }
 
-// overdue is a clock by which everything has taken an hour.
+// overdue is a clock whose Since always returns one hour.
 type overdue struct{ unhurried }
 
 func (overdue) Since(time.Time) time.Duration { return time.Hour }
 
-// The broker that describes the topics has not applied a change that another one has.
+// The broker that describes the topics lags behind another broker's metadata. The health check waits for it, and
+// reports the lag on timeout.
 func TestHealth_WaitsForABrokerThatLacksAChange(t *testing.T) {
 	t.Parallel()
 	lagging := func(looks int) string {
@@ -143,7 +145,7 @@ func TestHealth_WaitsForABrokerThatLacksAChange(t *testing.T) {
 		want(t, 10, "- broker 0 has not applied the newest changes of metadata")
 }
 
-// TestHealth_CountsABrokerThatHasJustJoined: the metadata is older than what the members say.
+// A broker that is in the members' status reports but not yet in the Metadata response is counted.
 func TestHealth_CountsABrokerThatHasJustJoined(t *testing.T) {
 	t.Parallel()
 	p := newPair(admin.Member{Broker: true})

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// anyDisk lets replicas move although others have filled the disk of the test.
+// anyDisk allows reassignments even if other processes have nearly filled the test machine's disk.
 const anyDisk = "move.disk.max.percent=98"
 
 // startFilled starts brokers with the topic orders: ten partitions of three replicas, and a record in each.
@@ -27,13 +27,13 @@ func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) patient {
 	return p
 }
 
-// settle returns when every broker knows what has been changed.
+// settle waits until every broker has applied the latest metadata changes.
 func (p patient) settle() {
 	p.t.Helper()
 	p.run("cluster health --wait 5m").want(p.t, 0)
 }
 
-// replicas are counted by broker, as the controller has them.
+// replicas returns the number of replicas on each broker, according to the controller.
 func (p patient) replicas() map[int]int {
 	p.t.Helper()
 	var s reassignment.Status
@@ -59,7 +59,7 @@ func (p patient) awaitSays(line, text string) {
 	p.Await(line+" says "+text, func() bool { return strings.Contains(p.run(line).out, text) })
 }
 
-// TestGrow_DrainBalanceDecommission takes five brokers to three: one that runs, and one that is dead.
+// The test shrinks a cluster from five brokers to three, by decommissioning one running broker and one dead broker.
 func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	t.Parallel()
 	p := startFilled(t, 5, 0)
@@ -99,7 +99,8 @@ func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	p.wantAllRecords()
 }
 
-// TestGrow_BelowTheLevel: the command does the work itself, and topic move and topic elect need no level.
+// Below the feature level for managed reassignments, the decommission command reassigns replicas itself. `topic
+// move` and `topic elect` work at any level.
 func TestGrow_BelowTheLevel(t *testing.T) {
 	t.Parallel()
 	p := startFilled(t, 4, meta.LevelMoves-1)
@@ -134,7 +135,7 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 	p.wantAllRecords()
 }
 
-// TestTopicMove_WaitAndCancel: a move that cannot end, because its throttle lets nothing through.
+// The test waits for, then cancels, a reassignment that a very low throttle keeps from finishing.
 func TestTopicMove_WaitAndCancel(t *testing.T) {
 	t.Parallel()
 	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}), t}
@@ -154,7 +155,7 @@ func TestTopicMove_WaitAndCancel(t *testing.T) {
 	p.run("topic move orders --cancel").want(t, 0, "nothing-to-do")
 
 	p.run("topic move orders --to 2 --wait 1ms").want(t, 1, "not finished", "left", "`holdfast topic move orders --cancel`")
-	p.run("cluster health") // it fails, but only once every broker knows of the move
+	p.run("cluster health") // fails, but only after every broker knows of the reassignment
 	p.run("topic move orders --to 2 --dry-run").want(t, 0, "on its way")
 	p.run("topic elect orders --leader 2").want(t, 1, "not in sync")
 	p.run("topic move orders --cancel --dry-run").want(t, 0, "would-cancel")

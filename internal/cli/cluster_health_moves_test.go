@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// A drain is routine, and no alarm. A move by hand is waited for: a script may stop the old broker next.
+// A cluster stays healthy during a drain. The health check does wait for a manual reassignment, because a script
+// may stop the old broker next.
 func TestHealth_WhileReplicasMove(t *testing.T) {
 	t.Parallel()
 	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024"}}), t}

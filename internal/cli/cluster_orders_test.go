@@ -20,27 +20,30 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// ordered is a cluster of brokers 0 and 4 that answers by a script. Broker 0 is its only voter.
+// scriptedCluster is a fake cluster of brokers 0 and 4 with scripted responses. Broker 0 is the only voter.
 type ordered struct {
 	level        int16
 	now, preview reassignment.Status
-	// after are the reports after an order, one for each question; the last one stays. An empty one is an election.
+	// after has the statuses returned after a reassignment request, one per query; the last repeats. An empty
+	// status simulates a controller election.
 	after []reassignment.Status
-	// answers are the error codes for orders, one for each; after them orders are taken.
+	// answers has the errors returned for the first reassignment requests, one each. Later requests are accepted.
 	answers []*kerr.Error
-	older   bool // it does not repeat the intent
+	older   bool // acts as an older broker, which does not echo the intent
 
 	mu     sync.Mutex
 	orders []int8
 }
 
-// holding is a cluster whose broker 4 is in a stage and has so many replicas, each of 1 GiB and on its way out.
+// holding returns a status in which broker 4 is in `stage` and has `replicas` replicas of 1 GiB, all planned for
+// reassignment.
 func holding(stage string, replicas int) reassignment.Status {
 	s := reassignment.Status{Available: true, ReplaceAfterMs: -1, PlannedCount: replicas, BytesLeft: int64(replicas) << 30,
 		SecondsLeft: int64(replicas) * 32, Brokers: []reassignment.BrokerStatus{
 			{ID: 0, State: "up", Stage: "staying", DiskPercent: 7,
 				After: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}},
-			{ID: 4, State: "up", Stage: stage, DiskPercent: -min(replicas, 1), // an empty one has told of its disk
+			// the broker reports its disk usage only once it is empty
+			{ID: 4, State: "up", Stage: stage, DiskPercent: -min(replicas, 1),
 				Now: reassignment.BrokerLoad{Replicas: replicas, Bytes: int64(replicas) << 30}}}}
 	for i := range replicas {
 		s.Planned = append(s.Planned,
@@ -111,7 +114,7 @@ func (o *ordered) start(t *testing.T) string {
 	control(kmsg.DescribeCluster, func(q kmsg.Request, out kmsg.Response) {
 		q.(*kmsg.DescribeClusterRequest).UnknownTags.Each(func(tag uint32, value []byte) {
 			if tag == wire.RouteTag {
-				body, _ := json.Marshal(o.report((&kbin.Reader{Src: value}).CompactString())) // of plain structures
+				body, _ := json.Marshal(o.report((&kbin.Reader{Src: value}).CompactString())) // plain structs always marshal
 				out.(*kmsg.DescribeClusterResponse).UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
 			}
 		})
@@ -137,7 +140,7 @@ func (o *ordered) wantOrders(t *testing.T, want ...int8) {
 	}
 }
 
-// brisk is a clock whose pauses are short.
+// brisk is a clock whose timers all fire after one millisecond.
 type brisk struct{ unhurried }
 
 func (b brisk) NewTimer(time.Duration) clock.Timer { return b.Real.NewTimer(time.Millisecond) }
@@ -151,7 +154,7 @@ func TestOrders(t *testing.T) {
 	noRoom := func(o *ordered) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
 	below := func(o *ordered) { o.level = 10 }
 	for name, c := range map[string]struct {
-		line, typed string // typed: at a terminal
+		line, typed string // typed is the input at a terminal
 		change      func(*ordered)
 		after       []reassignment.Status
 		code        int

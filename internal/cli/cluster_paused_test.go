@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// halting is the listener of a fake broker that can die, or be paused: then the system still takes
-// connections, and nobody answers.
+// halting is the listener of a fake broker that can be killed or paused. While it is paused, the kernel accepts
+// connections but nothing responds.
 type halting struct {
 	net.Listener
 	halted, closed chan struct{}
@@ -33,7 +33,7 @@ func (l *halting) Close() error {
 	return l.Listener.Close()
 }
 
-// TestHealth_OthersAreSilent: one broker is dead and one is paused. The third one is well, and says so.
+// One broker is dead and one is paused. The health check must report both, and must not blame the third broker.
 func TestHealth_OthersAreSilent(t *testing.T) {
 	var all []*halting
 	listen := func(network, _ string) (net.Listener, error) {
@@ -49,7 +49,7 @@ func TestHealth_OthersAreSilent(t *testing.T) {
 	for _, l := range all[1:] {
 		close(l.halted)
 	}
-	all[1].Listener.Close() // it is dead, and the other one is paused
+	all[1].Listener.Close() // broker 1 is dead, and broker 2 is paused
 	t.Parallel()
 	r := hf(t, "", "cluster", "health", "-b", all[0].Addr().String())
 	r.want(t, 10, "broker 1 ("+all[1].Addr().String()+") is down",

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/platform/env"
 )
 
-// A copy of the directory of a broker that runs.
+// The test runs `cluster recover` on a copy of a running broker's data directory. Only --as-copy may succeed.
 func TestClusterRecover_BesideTheCluster(t *testing.T) {
 	home := t.TempDir()
 	original, restored, secret := filepath.Join(home, "original"), filepath.Join(home, "restored"), filepath.Join(home, "secret")

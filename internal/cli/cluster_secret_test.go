@@ -24,7 +24,8 @@ func TestOperator_ChecksAnUpgradeAndSeesLosses(t *testing.T) {
 	}
 }
 
-// TestHealth_WaitsForAStartWithoutTryingTLS, of which a broker would warn in its log.
+// While waiting for a starting broker, the health check must not probe with TLS, because the broker would log a
+// warning.
 func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -45,11 +46,12 @@ func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 				continue
 			}
 			first := make([]byte, 1)
-			if n, _ := conn.Read(first); n == 1 && first[0] != 0 { // a request begins with its length
+			// a plaintext request begins with its length, whose first byte is 0
+			if n, _ := conn.Read(first); n == 1 && first[0] != 0 {
 				triedTLS.Store(true)
 			}
 			vnet.ResetOnClose(conn)
-			_ = conn.Close() // as a broker that starts
+			_ = conn.Close() // reset the connection, as a starting broker does
 		}
 	}()
 	hf(t, "", "cluster", "health", "--wait", "5m", "-b", l.Addr().String()).want(t, 0)
@@ -58,7 +60,7 @@ func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 	}
 }
 
-// pausing is a clock that calls a function whenever --wait pauses.
+// pausing is a clock that calls `meanwhile` whenever --wait sleeps between health checks.
 type pausing struct {
 	unhurried
 	meanwhile func()
@@ -71,8 +73,8 @@ func (p pausing) NewTimer(d time.Duration) clock.Timer {
 	return p.unhurried.NewTimer(d)
 }
 
-// The first login with the secret fails, as it does while a broker starts: here its file appears late. One listener asks for a
-// login, and the other refuses those who have none.
+// --wait retries a failed login with the broker secret, as is needed while a broker starts. Here the secret file
+// appears late. One listener requires a login, and the other denies anonymous requests.
 func TestWait_TriesTheSecretAgain(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []string{"SASL_PLAINTEXT", "PLAINTEXT"} {
@@ -92,7 +94,7 @@ func TestWait_TriesTheSecretAgain(t *testing.T) {
 	}
 }
 
-// relay joins a connection to another address, until one side ends.
+// relay proxies conn to `address` until one side closes.
 func relay(conn net.Conn, address string) {
 	defer conn.Close()
 	to, err := net.Dial("tcp", address)
@@ -100,6 +102,6 @@ func relay(conn net.Conn, address string) {
 		return
 	}
 	defer to.Close()
-	go func() { _, _ = io.Copy(conn, to) }() // ends with to
+	go func() { _, _ = io.Copy(conn, to) }() // ends when the connection `to` is closed
 	_, _ = io.Copy(to, conn)
 }

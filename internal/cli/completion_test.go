@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/cli/command"
 )
 
-// One flag whose completion is registered with cobra directly can keep all commands alive.
+// The command tree must be garbage-collected after a run. A single flag completion registered directly with cobra
+// can leak the whole tree.
 func TestCompletion_KeepsNoCommandsOfOtherLinesAlive(t *testing.T) {
 	run := func() weak.Pointer[bytes.Buffer] {
 		out, streams := new(bytes.Buffer), command.SystemStreams()

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// What a broker would find in the files that its configuration names.
+// `config check` opens the configured key stores and trust stores, and reports the problems that a broker would
+// find.
 func TestConfigCheck_OpensCertificates(t *testing.T) {
 	authority, dir := certstest.New(t), t.TempDir()
 	pair := func(valid time.Duration) string {

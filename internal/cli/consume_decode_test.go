@@ -25,7 +25,7 @@ import (
 	"holdfast/internal/ops/decode/decodetest"
 )
 
-// withRecords starts a broker whose topic t has these records, each in the partition that it names.
+// withRecords starts a broker with topic t and produces each record to the partition set in the record.
 func withRecords(t *testing.T, partitions int, records ...*kgo.Record) (string, *kgo.Client) {
 	t.Helper()
 	addr := broker(t)
@@ -134,7 +134,8 @@ func TestConsumeDecode_WithoutARegistry(t *testing.T) {
 	}
 }
 
-// Each partition has two plain records, one with a schema id, and two more plain ones.
+// A group must not commit past a record whose schema cannot be fetched. Each partition has two plain records, one
+// with a schema ID, and two more plain ones.
 func TestConsumeDecode_AGroupSkipsNothingWhileTheRegistryIsUnavailable(t *testing.T) {
 	t.Parallel()
 	const each, framed = 5, 2
@@ -185,7 +186,8 @@ func TestConsumeDecode_AGroupSkipsNothingWhileTheRegistryIsUnavailable(t *testin
 	}
 }
 
-// A new group that began at the end has committed nothing when its first record comes.
+// A new group that starts at the log end has no committed offset when its first record arrives. If decoding is
+// interrupted, the next run must not skip that record.
 func TestConsumeDecode_AGroupThatBeganAtTheEndKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	fake, sample := decodetest.NewRegistry(t), decodetest.Samples()[0]
@@ -215,7 +217,8 @@ func TestConsumeDecode_AGroupThatBeganAtTheEndKeepsItsPlace(t *testing.T) {
 	}
 }
 
-// securedRegistry wants a client certificate, which is the server's own. It returns the URL, and one PEM file for everything.
+// securedRegistry serves the registry over mutual TLS. It returns the URL and one PEM file that serves as CA,
+// client certificate and key.
 func securedRegistry(t *testing.T, fake *decodetest.Registry) (url, file string) {
 	t.Helper()
 	server := httptest.NewUnstartedServer(fake)
@@ -275,7 +278,8 @@ func TestConsumeDecode_LoginAndTLSFromFlagsEnvironmentAndProfile(t *testing.T) {
 	read(nil).want(t, 0, sample.JSON)
 	read(nil, "--schema-registry", url+"/").want(t, 0, sample.JSON)
 	read([]string{"HOLDFAST_SCHEMA_REGISTRY=" + fake.URL}, "--profile", "p").want(t, 0, sample.JSON)
-	// At another address the same registry gets no login, and another cluster gets no registry.
+	// The profile's registry credentials are not sent to another URL, and the profile's registry is not used for
+	// another cluster.
 	read(nil, "--schema-registry", fake.URL).want(t, 1, "refuses the login")
 	elsewhere, _ := withRecords(t, 1, &kgo.Record{Value: sample.Value})
 	read(nil, "-b", elsewhere).want(t, 0, "not in the cluster's registry")

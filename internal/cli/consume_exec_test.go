@@ -54,7 +54,8 @@ func jobsAreData(q queue) {
 	hf(q.t, text+"\nb\n", q.args("produce", q.name, "-k", text)...).want(q.t, 0)
 	q.run(q.worker("-n", "1", "--exec", `printf '%s|' "$JOB_KEY"; cat`)...).want(q.t, 0).prints(q.t, text+"|"+text)
 	q.run(q.worker("-n", "1", "--exec", "cat", "-f", "%o=%v")...).want(q.t, 0).prints(q.t, "1=b")
-	// No variable can hold this key, and the command reads nothing of this value.
+	// A key with a NUL byte cannot be put in an environment variable, and the child process never reads the large
+	// value.
 	hf(q.t, strings.Repeat("v", 500_000)+"\n", q.args("produce", q.name, "-k", "a\x00b")...).want(q.t, 0)
 	c := newCall("")
 	c.env = []string{"JOB_KEY=of another job"}
@@ -64,7 +65,8 @@ func jobsAreData(q queue) {
 	q.awaitFigures(lag.ShareStats{Accepted: 3})
 }
 
-// With a backlog, every fetch gets a job. The client fetches ahead only in a narrow race, so this takes many.
+// `consume --exec` must not prefetch while it holds a record. Prefetching happens only in a narrow race, so the
+// test uses a large backlog.
 func TestExec_FetchesNothingAhead(t *testing.T) {
 	t.Parallel()
 	cluster, addr := fake(t, "ahead")
@@ -99,7 +101,7 @@ func jobsOfAllBrokers(q queue) {
 	}
 }
 
-// begin starts a worker, and returns when its command has said "begun".
+// begin starts a share consumer with --exec, and returns once the child process has printed "begun".
 func (q queue) begin(line string, more ...string) (c *call, end func()) {
 	c, done := newCall(""), make(chan int)
 	go func() { done <- c.run(q.t, q.args(q.worker(append(more, "--exec", line)...)...)...) }()
@@ -150,7 +152,7 @@ func ctrlCLetsItFinish(q queue) {
 	q.awaitFigures(lag.ShareStats{Waiting: 2, Accepted: 1})
 }
 
-// A command that ends well because it was told to stop has not done its job.
+// If the child process exits with 0 because it was told to stop, its record must not be accepted.
 func secondCtrlCStops(q queue) {
 	q.fill(3)
 	c, end := q.begin("trap 'exit 0' TERM; echo begun; while :; do sleep 0.05; done")
@@ -173,7 +175,7 @@ func hungCommandIsStopped(q queue) {
 	q.run(q.worker("-n", "1", "--exec-timeout", "1s")...).want(q.t, 2, "--exec-timeout")
 }
 
-// minuteless is a clock on which a timer of exactly one minute rings at once.
+// minuteless is a clock on which timers of exactly one minute fire almost immediately.
 type minuteless struct{ clock.Clock }
 
 type minutelessTimer struct{ clock.Timer }

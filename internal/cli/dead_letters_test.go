@@ -22,7 +22,8 @@ func TestDeadLetters_TheGuide(t *testing.T) {
 	p.run("group seek audit --topic jobs --to start --execute").want(t, 0)
 	p.produce("jobs", "2\nseven\n3\n").want(t, 0)
 	g := readGuide(p, "dead-letters.md")
-	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0], "factor 3", "factor 1") // dev has three brokers
+	// the guide uses `holdfast dev`, which has three brokers
+	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0], "factor 3", "factor 1")
 	g.run(2)
 	work := func(line, n string) result {
 		return hf(t, "", "consume", "jobs", "--share-group", "workers", "--exec", line, "-n", n, "-b", p.Addresses[0])
@@ -37,7 +38,8 @@ func TestDeadLetters_TheGuide(t *testing.T) {
 	}
 }
 
-// A job that was sent back and fails again goes again, also from a topic that the group no longer has.
+// A resent record that fails again can be resent again, even from a dead letter topic that the group no longer
+// uses.
 func TestDeadLetters_AgainAndAgain(t *testing.T) {
 	t.Parallel()
 	q := queue{t, broker(t), "again"}
@@ -150,14 +152,15 @@ func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
 	if strings.Contains(said, "group seek") {
 		t.Errorf("it advises a seek, which could skip jobs that wait: %s", said)
 	}
-	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "end", "--execute").want(t, 0) // as a worker would begin
+	// start at the end, as a new share consumer would
+	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "end", "--execute").want(t, 0)
 	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
 	if got := q.take("1"); got[0][0] != 1 {
 		t.Errorf("the worker gets %v", got)
 	}
 }
 
-// rejectOne leaves a group without members, whose only job is a dead letter.
+// rejectOne produces one record and rejects it, leaving an empty share group with one dead letter.
 func (q queue) rejectOne() {
 	q.t.Helper()
 	q.fill(1)

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A broker of an older version answers only at its admin listener, and says that this speaks TLS.
+// An older broker reports its status only on the admin listener. If it advertises an https URL for that listener,
+// the command must use TLS.
 func TestTopicDescribe_AsksAnAdminListenerWithItsScheme(t *testing.T) {
 	t.Parallel()
 	door := httptest.NewUnstartedServer(http.NotFoundHandler())

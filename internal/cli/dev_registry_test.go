@@ -21,7 +21,7 @@ func wantRegistryAt(t *testing.T, url string) {
 	}
 }
 
-// It is not parallel, since every dev wants the port.
+// This test is not parallel, because every `holdfast dev` tries to bind the registry's port 8081.
 func TestDev_TheRegistryOutlastsABroker_AndASecondDevDoesWithout(t *testing.T) {
 	dev := startDev(t, t.TempDir())
 	ready := dev.next("ready")

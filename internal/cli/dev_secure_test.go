@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// One command makes a cluster that nobody uses without a login, and the files to use it with.
-// They are good at the next start, too.
+// `dev --secure` starts a cluster that requires authentication and writes client configuration files. The
+// credentials stay valid after a restart.
 func TestDev_Secure(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
@@ -62,7 +62,8 @@ func TestDev_Secure(t *testing.T) {
 		"expected SASL_SSL://HOST:PORT")
 }
 
-// whenAllAnswer repeats a command that gives each broker a few seconds: on a busy machine, a login can take longer.
+// whenAllAnswer reruns a command until no broker times out. The command allows each broker a few seconds, and on a
+// busy machine a login can take longer.
 func whenAllAnswer(t *testing.T, args ...string) (r result) {
 	t.Helper()
 	await(t, "every broker answers in time", func() bool {

@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// patient is a cluster for the doctor.
+// cliCluster is a running test cluster against which CLI commands are run.
 type patient struct {
 	*consoletest.Cluster
 	t *testing.T
@@ -34,7 +34,8 @@ type doctorsFinding struct {
 	Commands []string
 }
 
-// findings are those of a topic, apart from where the brokers of a test run.
+// findings returns the doctor's findings for a topic, except those caused by the test setup (a single host,
+// temporary directories).
 func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 	var report struct {
 		Unknown []string
@@ -53,7 +54,8 @@ func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 	}), true
 }
 
-// treat waits for exactly these causes, and runs the doctor's commands.
+// applyFixes waits until the doctor reports exactly these causes, and then runs the commands that the doctor
+// suggests.
 func (p patient) treat(topic string, causes ...string) {
 	p.t.Helper()
 	var found []doctorsFinding
@@ -63,7 +65,7 @@ func (p patient) treat(topic string, causes ...string) {
 	})
 	for _, f := range found {
 		for _, line := range f.Commands {
-			if strings.Contains(line, "group accept") { // it asks a person
+			if strings.Contains(line, "group accept") { // this command asks for confirmation
 				line += " --yes"
 			}
 			p.run(strings.TrimPrefix(line, "holdfast ")).want(p.t, 0)
@@ -71,14 +73,15 @@ func (p patient) treat(topic string, causes ...string) {
 	}
 }
 
-// cure treats, and waits until the doctor finds nothing.
+// fixAndVerify calls applyFixes, and then waits until the doctor has no findings for the topic.
 func (p patient) cure(topic string, causes ...string) {
 	p.t.Helper()
 	p.treat(topic, causes...)
 	p.treat(topic)
 }
 
-// write writes ten records of an age to partition 0, and has a group stand at an offset.
+// write produces ten records of the given age to partition 0. Unless `committed` is negative, it commits that
+// offset for the group "g-" + topic.
 func (p patient) write(topic string, age time.Duration, committed int64, opts ...kgo.Opt) {
 	p.t.Helper()
 	must := func(err error) {
@@ -150,7 +153,8 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.cure("careless", "no-acks")
 }
 
-// A consumer commits before the last marker, which then grows old without being a record that it lacks.
+// A group has committed the offset just before the final transaction marker. The aging marker must not be reported
+// as an unread record.
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
 		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}}), t}
@@ -169,7 +173,8 @@ func TestDoctor_OtherBrokersAreNotCalledSafe(t *testing.T) {
 	hf(t, "", "doctor", "-b", addr).want(t, 10, "UNKNOWN", "not Holdfast's", "its setting durability is not known")
 }
 
-// No broker lists the groups of a partition without a leader, and none reports an error.
+// If a __consumer_offsets partition has no leader, ListGroups omits its groups without an error. The doctor must
+// report the list as incomplete.
 func TestDoctor_GroupsWithoutACoordinatorAreUnknown(t *testing.T) {
 	const unknown = "not all groups were listed: partitions of __consumer_offsets have no leader"
 	for leader, want := range map[int32]bool{0: false, -1: true} {

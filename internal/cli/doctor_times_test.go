@@ -31,7 +31,7 @@ func TestDoctor_ARecordWithoutATimeHasNoKnownAge(t *testing.T) {
 		out = p.run("doctor -O json").out
 		return strings.Contains(out, "near-retention") && !strings.Contains(out, "no broker has told")
 	})
-	// Twice the 7 days of retention.ms is enough for a record of six days.
+	// The advice is to double the 7-day retention.ms, which is enough for a six-day-old record.
 	if !strings.Contains(out, "topic alter mixed --set retention.ms=1209600000") {
 		t.Errorf("the advice does not go by the record of six days:\n%s", out)
 	}

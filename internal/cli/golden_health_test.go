@@ -16,16 +16,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// sick is a fake cluster whose brokers say what a test wants.
+// statusCluster is a fake cluster whose brokers report the status that the test sets.
 type sick struct {
 	status     admin.BrokerStatus
 	partitions []admin.PartitionStatus
 	access     admin.AccessStatus
 	controller int32
-	registered []kmsg.DescribeClusterResponseBroker // those that are fenced
+	registered []kmsg.DescribeClusterResponseBroker // the fenced brokers
 	voters     []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	topics     []kmsg.MetadataResponseTopic
-	// onPort answers on the port for clients; nil: the brokers are of an older version.
+	// onPort serves status requests on the client port. If it is nil, the brokers behave like an older version.
 	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
 
@@ -92,7 +92,7 @@ func (s *sick) start(t *testing.T) string {
 	return addr
 }
 
-// alsoKnows lets a fake cluster say that it answers one more request.
+// alsoKnows makes a fake cluster advertise the API `key` in its ApiVersions response.
 func alsoKnows(c *kfake.Cluster, key kmsg.Key) {
 	c.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -116,7 +116,7 @@ func hostPort(t *testing.T, addr string) (string, int32) {
 	return host, int32(n)
 }
 
-// removed is a controller that has no address.
+// removed is the ID of a controller that has no address.
 const removed = 12
 
 func topicOf(name string, partitions ...kmsg.MetadataResponseTopicPartition) kmsg.MetadataResponseTopic {
@@ -130,8 +130,8 @@ func replicated(leader int32, isr ...int32) kmsg.MetadataResponseTopicPartition 
 	return kmsg.MetadataResponseTopicPartition{Leader: leader, Replicas: []int32{0, 1, 2}, ISR: isr}
 }
 
-// TestGolden_Health: every kind of trouble that cluster health knows, as people and programs
-// get it.
+// The test compares the output of `cluster health` for every kind of problem with golden files, in human-readable
+// and machine-readable form.
 func TestGolden_Health(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A leader that does not tell the end of a partition leaves its lag unknown. It is neither 0 nor gone.
+// If the leader does not return a partition's end offset, the lag is shown as unknown, not as 0 or as a deleted
+// partition.
 func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"silence", "error"} {
@@ -33,7 +34,7 @@ func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
 				t.Errorf("%s", r.out)
 			}
 			if fault == "silence" {
-				return // the other commands would wait as long
+				return // the other commands would hit the same long timeout
 			}
 			hf(t, "", "group", "list", "-O", "json", "-b", addr).want(t, 0, `"lag": -1`)
 			r := hf(t, "", "group", "describe", "g", "-b", addr).want(t, 11, "Lag:             unknown\n", "UNKNOWN_SERVER_ERROR",

@@ -4,7 +4,8 @@ package cli_test
 
 import "testing"
 
-// A client chooses the id of its group, and an operator pastes the advice.
+// The group ID must be shell-quoted in suggested commands, because a client chooses the ID and an operator pastes
+// the command.
 func TestGroupSeek_QuotesTheGroupInItsAdvice(t *testing.T) {
 	t.Parallel()
 	const group = "g$(id)"

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// The move from 1,2 to 1,3 cannot end, because broker 3 is down.
+// Commands must go by the target replica count during a reassignment. The one from 1,2 to 1,3 cannot finish,
+// because broker 3 is down.
 func TestIntended_DuringAMoveAndARestart(t *testing.T) {
 	t.Parallel()
 	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{anyDisk}}), t}

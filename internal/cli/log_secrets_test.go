@@ -12,8 +12,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// TestLogDump_ShowsNoPasswords: the metadata log can be dumped, without what would help to
-// guess a password.
+// A dump of the metadata log hides passwords and the SCRAM data that would help to guess them.
 func TestLogDump_ShowsNoPasswords(t *testing.T) {
 	const secret = "0123456789abcdefghijklmnopqrstuv"
 	password := secret
@@ -25,7 +24,7 @@ func TestLogDump_ShowsNoPasswords(t *testing.T) {
 		{&meta.Config{Resource: meta.ClusterResource(), Key: "ssl.key.password", Value: &password}},
 	} {
 		b := record.NewBuilder(record.Options{BaseOffset: kafka.Offset(i)})
-		b.Append(1000, nil, meta.AppendRecords([]byte{1, 0}, records)) // as the quorum writes entries
+		b.Append(1000, nil, meta.AppendRecords([]byte{1, 0}, records)) // the entry format of the metadata quorum
 		var err error
 		if data, err = b.Build(data); err != nil {
 			t.Fatal(err)
@@ -38,7 +37,7 @@ func TestLogDump_ShowsNoPasswords(t *testing.T) {
 	for _, format := range []string{"text", "json", "jsonl", "yaml"} {
 		got := hf(t, "", "log", "dump", "-r", name, "-O", format).want(t, 0, "(hidden: passwords could be guessed with it)")
 		encoded := base64.StdEncoding.EncodeToString([]byte(secret))
-		for shift := range 3 { // in whatever position it was encoded
+		for shift := range 3 { // try all three base64 alignments
 			middle := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("x", shift) + secret))[4:40]
 			if strings.Contains(got.out, middle) || strings.Contains(got.out, secret) || strings.Contains(got.out, encoded) {
 				t.Errorf("%s: %s", format, got.out)

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// transactionalLog makes a log in which producer 7 aborts offset 0, commits offset 2, and leaves offset 4 open.
+// transactionalLog creates a log in which producer 7 has an aborted record at offset 0, a committed one at 2, and
+// an open transaction at 4.
 func transactionalLog(t *testing.T) string {
 	dir := filepath.Join(t.TempDir(), "orders-0")
 	l, err := log.Create(log.Options{FS: vfs.OS{}, Clock: clock.Real{}, Dir: dir, Topic: "orders", Config: log.DefaultConfig()})

@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// withBrokerIn runs commands against a broker with the data in dir. It has no admin listener.
+// withBrokerIn starts a broker on `dir`, without an admin listener, and lets `do` run commands against it.
 func withBrokerIn(t *testing.T, dir string, do func(run func(input string, args ...string) result)) {
 	t.Helper()
 	c, _, err := config.Load(config.Sources{Hostname: "broker", Flags: []config.Setting{{Key: "admin.listen"},
@@ -43,7 +43,8 @@ func withBrokerIn(t *testing.T, dir string, do func(run func(input string, args 
 	})
 }
 
-// rememberMore has a stopped broker believe that its log of 3 records had 9.
+// rememberMore edits a stopped broker's checkpoint file to claim 9 records for a log that has 3, which simulates
+// data loss.
 func rememberMore(t *testing.T, dir string) {
 	t.Helper()
 	name := filepath.Join(dir, "data", "holdfast.points")

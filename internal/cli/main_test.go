@@ -16,14 +16,14 @@ import (
 	"holdfast/internal/cli"
 )
 
-// Tests that wait run side by side. Those that give up a port or a file's lock in this process and take
-// it again do not: a child that another test starts holds both for a moment, between fork and exec.
+// sideBySide is the value of -test.parallel. Tests that release and reacquire a port or a file lock in this process
+// must not be parallel: another test's child process briefly holds both between fork and exec.
 const sideBySide = "9"
 
-// forever bounds what is waited for, so that a failure ends with a message. No passing test comes near it.
+// forever is the timeout for waits, so that a failing test ends with a message. No passing test comes near it.
 const forever = 5 * time.Minute
 
-// TestMain lets the test binary be the program itself.
+// TestMain runs the test binary as the holdfast program if HOLDFAST_TEST_RUN is 1.
 func TestMain(m *testing.M) {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("tests ask no name server")
@@ -31,8 +31,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv("HOLDFAST_TEST_RUN") == "1" {
 		os.Exit(cli.Main(os.Args))
 	}
-	debug.SetGCPercent(200) // with the GOGC of make, the heap grows to 1 GB, and its page faults cost more than collecting
-	// Children collect garbage as the program does, and do not rest for a second at their end under the race detector.
+	debug.SetGCPercent(200) // with the Makefile's GOGC the heap grows to 1 GB, and page faults cost more than collection
+	// Child processes use the program's own GC setting, and skip the race detector's one-second sleep at exit.
 	err := errors.Join(os.Unsetenv("GOGC"), os.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE")),
 		flag.Set("test.parallel", sideBySide), claimPorts())
 	if err != nil {
@@ -41,14 +41,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Ports for brokers that are named before they listen, or stop and start again. They lie below those that
-// the kernel gives to outgoing connections, and below those of the rigs, so nobody takes one meanwhile.
-// A block has to last for all tests of a run: a port that is given twice leads one test to another's cluster.
+// The port range for brokers whose address must be known before they listen, or must survive a restart. It lies
+// below the kernel's ephemeral ports and those of the test rigs, so nothing else takes a port. One block must last
+// for a whole test run, because a reused port would connect a test to another test's cluster.
 const portsFirst, portsEnd, portsInBlock = 10_000, 15_000, 1000
 
-// ports is the block of this process.
+// ports is the block of ports that this test process has reserved.
 var ports struct {
-	claim net.Listener // on its first port, which keeps other test processes out
+	claim net.Listener // listens on the block's first port, to keep other test processes out
 	first int
 	given atomic.Int32
 }
@@ -79,18 +79,19 @@ func areFree(first, end int) bool {
 	return true
 }
 
-// freePort is a port that nobody listens on, and neither on the three after it, where dev puts its other brokers.
+// freePort returns an unused port. The next three ports are unused too, because `holdfast dev` puts its other
+// brokers there.
 func freePort() int {
 	const inRow = 4
 	return ports.first + 1 + inRow*(int(ports.given.Add(1))%((portsInBlock-1)/inRow))
 }
 
-// freeAddress is the address of a freePort.
+// freeAddress returns a loopback address with an unused port.
 func freeAddress() string { return loopback(freePort()) }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
-// await returns when it is so.
+// await polls until isSo returns true, and fails the test on timeout.
 func await(t *testing.T, what string, isSo func() bool) {
 	t.Helper()
 	until := time.Now().Add(forever)

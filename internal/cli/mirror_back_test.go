@@ -68,7 +68,7 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	}
 }
 
-// closeOnly is a run that was killed after its first step.
+// closeOnly performs only the first failback step, closing the topic, as if the command had then been killed.
 func closeOnly(t *testing.T, p patient, topic string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...))
@@ -119,7 +119,8 @@ func TestMirror_MoveBackTakesOnlyItsOwnFlagsForTheSource(t *testing.T) {
 	s.old.run(`consume orders -o :end -f %v\n`).want(t, 0, numbered(0, 3))
 }
 
-// The rights are those of the guide. Each that is missing is named before anything is closed.
+// Failback needs the permissions listed in the guide. Each missing permission is reported before any topic is
+// closed.
 func TestMirror_MoveBackNeedsItsRights(t *testing.T) {
 	t.Parallel()
 	s := startSites(t, 1)

@@ -9,11 +9,11 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// guide is the commands of a page that are still to be run, each with what the page says that it prints.
+// guide holds the commands of a documentation page that have not run yet, each with its documented output.
 type guide struct {
 	p     patient
 	steps []guideStep
-	// here turns the names of the page into those of the test, and alike makes what is printed fit to be compared.
+	// here replaces the page's names with those of the test. alike normalizes output before comparison.
 	here  *strings.Replacer
 	alike func(string) string
 }
@@ -40,18 +40,20 @@ func readGuide(p patient, name string) *guide {
 	return g
 }
 
-// byChance is what differs from run to run: sizes, times, cluster ids, and the width of columns.
+// byChance matches output that varies between runs: sizes, times, cluster IDs and column padding.
 var byChance = regexp.MustCompile(`[\d.]+ (B|[KMGTP]iB)\b|\b(\d+m)?\d+s\b|\d{4}-\S+Z|cluster [\w-]{22}| +`)
 
-// run runs the next commands. A status is asked for until it shows what the page does.
+// run runs the guide's next commands and compares their output with the page. Status commands are retried until
+// they match.
 func (g *guide) run(commands int) {
 	g.p.t.Helper()
 	for _, step := range g.steps[:commands] {
 		var r result
-		line := strings.Replace(g.here.Replace(step.line), "promote --link old", "promote --link old --idle 100ms", 1) // 5 s less to wait
+		// saves 5 s of waiting
+		line := strings.Replace(g.here.Replace(step.line), "promote --link old", "promote --link old --idle 100ms", 1)
 		isSo := func() bool {
 			r = g.typed(line)
-			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`") // the pages need no -b
+			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`") // the guides omit -b
 			return g.alike(out) == g.alike(g.here.Replace(step.prints))
 		}
 		if strings.HasPrefix(step.line, "mirror status") || strings.HasPrefix(step.line, "archive status") {
@@ -64,7 +66,8 @@ func (g *guide) run(commands int) {
 	g.steps = g.steps[commands:]
 }
 
-// typed runs a line as on a broker's machine. A store's address leads to no cluster.
+// typed runs a command line with the broker secret, as on a broker's host. A command with --url runs without a
+// cluster.
 func (g *guide) typed(line string) result {
 	if strings.Contains(line, " --url ") {
 		return hf(g.p.t, "", strings.Fields(line)...)
@@ -101,7 +104,7 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 	s.old.run("group seek reports --topic prices --to start --execute").want(t, 0)
 	g := readGuide(s.new, "move-from-kafka.md")
 	g.run(6)
-	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // the forgotten producer
+	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // simulates a producer that was not migrated
 	g.run(2)
 	s.new.Await("the range is saved", func() bool { return strings.Contains(s.new.mirror("losses old").out, "late   saved") })
 }
@@ -132,13 +135,14 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	p.mirror("remove main -y").want(t, 0, "the source has not told its topics", "removed")
 }
 
-// work has a group read so many records of one topic, and write them to another.
+// work consumes the given number of records from topic `from` as a group, and produces them to topic `to`.
 func work(p patient, group, from, to, records string) {
 	p.t.Helper()
 	p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(p.t, 0).out).want(p.t, 0)
 }
 
-// startChain mirrors the chain of the guides: orders -> billing -> invoices -> mailer -> letters. Both applications are behind.
+// startChain mirrors the pipeline used in the guides: orders -> billing -> invoices -> mailer -> letters. Both
+// applications (billing and mailer) have lag.
 func startChain(t *testing.T, orders int) sites {
 	s := startSites(t, 1)
 	s.old.run("topic create orders invoices letters -p 1").want(t, 0)

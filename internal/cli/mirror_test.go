@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// sites are a source, and a cluster whose link old leads to it.
+// sites is a source cluster (old) and a destination cluster (new) with a mirror link named "old".
 type sites struct{ old, new patient }
 
 var quickGroups = []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
@@ -37,7 +37,7 @@ func startLinked(t *testing.T, brokers int, link ...string) patient {
 	return patient{consoletest.Start(t, o), t}
 }
 
-// mirror runs a command of that family as on a broker's machine.
+// mirror runs a `holdfast mirror` subcommand with the broker secret, as on a broker's host.
 func (p patient) mirror(line string) result {
 	p.t.Helper()
 	return p.operate("mirror " + line)
@@ -157,7 +157,8 @@ func TestMirror_CheckOfALinkToItself(t *testing.T) {
 	p.mirror("check old").want(t, 10, "problem  source: the link leads to this very cluster")
 }
 
-// The broker's secret may not read the offsets of groups, and has to raise them all the same: also in a second run without force.
+// Promotion must raise committed offsets that are below the log start offset, although the broker secret has no
+// permission to read group offsets. This also holds for a second run without --force.
 func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	t.Parallel()
 	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
@@ -240,7 +241,7 @@ func TestMirror_CheckComparesWhoMayRead(t *testing.T) {
 	p.mirror("check old").want(t, 10, "User:* (orders)")
 }
 
-// The steps are those of the guide, "To give up".
+// The test follows the steps in the guide's section "To give up".
 func TestMirror_GivingUpKeepsTheOffsets(t *testing.T) {
 	t.Parallel()
 	s := startSites(t, 1)

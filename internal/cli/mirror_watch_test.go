@@ -16,13 +16,14 @@ import (
 	"holdfast/internal/ops"
 )
 
-// linkTo are the settings of the link "old" with a login.
+// linkTo returns the settings of a mirror link named "old" that uses SASL.
 func linkTo(address, password string) []string {
 	return []string{"mirror.link.old.bootstrap.servers=" + address, "mirror.link.old.security.protocol=SASL_PLAINTEXT",
 		`mirror.link.old.sasl.jaas.config=PlainLoginModule required username="admin" password="` + password + `";`}
 }
 
-// TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword has a standby whose source ends in a marker, and has a name that is taken.
+// Commands and console pages report a standby's mirrors but never the link's password. One source topic ends in a
+// transaction marker, and another's name is already taken on the standby.
 func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	t.Parallel()
 	source := patient{consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}), t}

@@ -30,7 +30,8 @@ func TestMisread_Times(t *testing.T) {
 	}
 	run("consume", "t", "-o", "@04:30").want(t, 0, "time of day")
 	run("group", "seek", "g", "-t", "t", "--to", "1769860800000", "--yes").want(t, 2, "@1769860800000")
-	run("topic", "trim", "t", "-o", "@1969-12-31T23:59:59.999Z", "--yes").want(t, 0) // -1 is the protocol's word for the end
+	// this is timestamp -1, which means "latest" in ListOffsets
+	run("topic", "trim", "t", "-o", "@1969-12-31T23:59:59.999Z", "--yes").want(t, 0)
 	run("consume", "t", "-o", ":end").want(t, 0, `"a"`)
 }
 

@@ -32,7 +32,8 @@ const (
 	iamModule = "sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required"
 )
 
-// iamKeys are the keys that the mock knows. Those of a role have a token.
+// iamKeys returns the credentials that the mock accepts for an access key ID. The ID "ROLE" also has a session
+// token.
 func iamKeys(id string) aws.Credentials {
 	keys := aws.Credentials{AccessKeyID: id, SecretAccessKey: "sesame/" + id}
 	if id == "ROLE" {
@@ -41,16 +42,17 @@ func iamKeys(id string) aws.Credentials {
 	return keys
 }
 
-// msk is a cluster on this machine that takes logins by AWS_MSK_IAM.
+// msk is a local fake cluster that accepts AWS_MSK_IAM authentication.
 type msk struct {
 	t       *testing.T
 	address string
-	last    atomic.Value // the access key that has last logged in
+	last    atomic.Value // the access key ID of the latest successful login
 }
 
 func startMSK(t *testing.T) *msk {
 	home := t.TempDir()
-	for _, variable := range os.Environ() { // nothing of this machine counts, and no metadata address is asked
+	// ignore this machine's AWS settings; the instance metadata service is disabled below
+	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
 		}
@@ -85,7 +87,7 @@ func startMSK(t *testing.T) *msk {
 	return m
 }
 
-// check signs the request once more, with the signer of AWS's own SDK.
+// check verifies a login by recomputing its signature with the AWS SDK's signer.
 func (m *msk) check(login []byte) error {
 	var said map[string]string
 	if err := json.Unmarshal(login, &said); err != nil {
@@ -118,7 +120,7 @@ func writeKeys(t *testing.T, name, profile, id string) string {
 	return name
 }
 
-// startSTS hands the role out to the key VARIABLES, if that knows the external id.
+// startSTS starts a fake STS that lets the access key "VARIABLES" assume the role, given the correct external ID.
 func startSTS(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		keys := iamKeys("ROLE")

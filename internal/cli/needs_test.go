@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// A refused command names its resource and its rights, and works after the advice was followed.
+// An authorization error names the resource and the missing permissions, and the command succeeds once the
+// suggested ACL exists.
 func TestRefusal_LeadsToTheRule(t *testing.T) {
 	t.Parallel()
 	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
@@ -26,7 +27,7 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 	operate("cluster config set security.mode=enforce")
 	advised := regexp.MustCompile("`holdfast (acl create USER [^`]*)`")
 	for _, c := range [][2]string{
-		{"produce seen", "WRITE on topic seen"}, // who may write nowhere gets no producer id
+		{"produce seen", "WRITE on topic seen"}, // without WRITE on any topic, the client gets no producer ID
 		{"produce written", "WRITE on topic written"},
 		{"consume read -n 1 -g g-reads", "READ on topic read"},
 		{"consume read -n 1 --share-group g-works", "READ on group g-works"},
@@ -46,13 +47,13 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		{"user list", "DESCRIBE on the cluster"},
 	} {
 		r := at(c[0]).want(t, 1, c[1], "A rule that denies")
-		for range 2 { // a topic and a group
+		for range 2 { // a command may need both a topic ACL and a group ACL
 			if rule := advised.FindStringSubmatch(r.err); rule != nil {
 				operate(strings.NewReplacer("USER", "ANONYMOUS", "NAME", "applied").Replace(rule[1]))
 				r = at(c[0])
 			}
 		}
-		if r.code != 0 && r.code != 11 { // what the brokers tell of themselves is for those who may describe the cluster
+		if r.code != 0 && r.code != 11 { // 11 means incomplete: broker status needs DESCRIBE on the cluster
 			t.Errorf("%s, after the advice: status %d: %s", c[0], r.code, r.err)
 		}
 	}

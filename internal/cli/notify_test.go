@@ -12,10 +12,10 @@ import (
 	"testing"
 )
 
-// TestServer_TellsSystemdOnceItServesAndBeforeItStops: `systemctl restart` returns when the
-// broker serves, and a stop gets the time that it may take.
+// The server sends READY=1 to systemd once it serves, so that `systemctl restart` returns then. On shutdown it
+// extends systemd's stop timeout.
 func TestServer_TellsSystemdOnceItServesAndBeforeItStops(t *testing.T) {
-	dir, err := os.MkdirTemp("/tmp", "hf") // a socket's name may have 100 bytes
+	dir, err := os.MkdirTemp("/tmp", "hf") // a Unix socket path is limited to about 100 bytes
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,8 +59,8 @@ func TestServer_GoesOnWithoutSystemd(t *testing.T) {
 	}
 }
 
-// TestServer_PutsNoSecretIntoTheDataDirectory: the home directory of a service's user often
-// is its data directory, and a broker refuses a directory in which something else is.
+// A service user's home is often the data directory. The broker secret must not be created there, because a broker
+// refuses a directory with foreign files.
 func TestServer_PutsNoSecretIntoTheDataDirectory(t *testing.T) {
 	for _, c := range []struct{ home, want string }{
 		{"/x/data", ""}, {"/x/data/home", ""}, {"/x/data2", "/x/data2/.config/holdfast/broker.secret"},
@@ -75,8 +75,8 @@ func TestServer_PutsNoSecretIntoTheDataDirectory(t *testing.T) {
 	}
 }
 
-// TestServer_KeepsASecretInTheDataDirectory: where somebody has put the cluster's secret into the
-// home directory of the service, a broker that lost it in an upgrade would not be let in.
+// A broker secret that already exists inside the data directory is still used. Otherwise an upgraded broker could
+// not rejoin its cluster.
 func TestServer_KeepsASecretInTheDataDirectory(t *testing.T) {
 	home := t.TempDir()
 	secret := filepath.Join(home, ".config", "holdfast", "broker.secret")
@@ -92,8 +92,7 @@ func TestServer_KeepsASecretInTheDataDirectory(t *testing.T) {
 	}
 }
 
-// TestServer_KnowsItsDataDirectoryByAnyName: the home directory is a link to the data directory,
-// which is on a larger disk.
+// The home directory is a symlink to the data directory. The broker secret must not be created there either.
 func TestServer_KnowsItsDataDirectoryByAnyName(t *testing.T) {
 	dir, home := t.TempDir(), filepath.Join(t.TempDir(), "home")
 	if err := os.Symlink(dir, home); err != nil {

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// sendHeedless writes one record of a size to orders, as a program that ignores errors does.
+// sendHeedless produces one record of `size` bytes to orders, and ignores any error.
 func (p patient) sendHeedless(id string, size int, opts ...kgo.Opt) {
 	p.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(p.Addresses...), kgo.ClientID(id), kgo.MetadataMinAge(10*time.Millisecond),

@@ -26,7 +26,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// queue is a topic with one partition, and the share group of the same name.
+// queue is a topic with one partition, together with a share group of the same name.
 type queue struct {
 	t          *testing.T
 	addr, name string
@@ -50,7 +50,7 @@ func (q queue) worker(more ...string) []string {
 	return append([]string{"consume", q.name, "--share-group", q.name}, more...)
 }
 
-// take returns the offset and the delivery count of each record that a worker prints.
+// take consumes n records as a share consumer, and returns the offset and delivery count of each.
 func (q queue) take(n string) (list [][2]int) {
 	q.t.Helper()
 	for line := range strings.Lines(q.run(q.worker("-n", n, "-f", "jsonl")...).want(q.t, 0).out) {
@@ -107,7 +107,8 @@ func (q queue) wantFigures(want lag.ShareStats) {
 	}
 }
 
-// answer takes the first records as a member, and gives each its answer. It stays a member until the client is closed.
+// answer joins the share group, fetches the first records, and acknowledges each with the given status. The member
+// stays until the returned client is closed.
 func (q queue) answer(answers ...kgo.AckStatus) *kgo.Client {
 	q.t.Helper()
 	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "start", "--execute").want(q.t, 0, "moved")
@@ -141,7 +142,8 @@ func TestQueue_OfOneBroker(t *testing.T) {
 	}
 }
 
-// The records are older than the group, and -n uses up no attempt of those that it leaves.
+// A new share group gets records produced before it existed, and -n does not raise the delivery count of records
+// that it does not print.
 func takesWhatItPrints(q queue) {
 	q.fill(6)
 	if got := slices.Concat(q.take("1"), q.take("3")); !slices.Equal(got, [][2]int{{0, 1}, {1, 1}, {2, 1}, {3, 1}}) {
@@ -182,7 +184,7 @@ func closedPipe(q queue) {
 	q.wantFigures(lag.ShareStats{Waiting: 2, Accepted: 1})
 }
 
-// Ctrl-C ends a worker whose reader takes nothing, and nothing is accepted.
+// Ctrl-C stops a share consumer that is blocked on stdout, and no record is accepted.
 func blockedPipe(q queue) {
 	q.fill(3)
 	c, done, blocked := newCall(""), make(chan int), make(chan struct{})
@@ -215,7 +217,7 @@ func workerRefusals(q queue) {
 	q.run(q.worker()...).want(q.t, 1, "not a share group", "group delete")
 }
 
-// The first record is unfinished, and the two behind it are finished.
+// leaveFirst produces five records, releases the first, and accepts the next two.
 func leaveFirst(q queue) {
 	q.fill(5)
 	q.answer(kgo.AckRelease, kgo.AckAccept, kgo.AckAccept).Close()
@@ -365,7 +367,7 @@ func TestQueue_OfAClusterWithoutShareGroups(t *testing.T) {
 	}
 }
 
-// hurried is a clock whose timers begin with a hundredth of their time.
+// hurried is a clock that shortens each new timer to a hundredth of its duration.
 type hurried struct{ unhurried }
 
 func (h hurried) NewTimer(d time.Duration) clock.Timer { return h.Real.NewTimer(d / 100) }

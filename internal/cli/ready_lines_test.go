@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/config"
 )
 
-// warming is a broker that serves, and is ready when it is asked for the third time.
+// warming is a fake broker whose Ready returns true from the third call on.
 type warming struct {
 	pretend
 	asked atomic.Int64
@@ -20,7 +20,7 @@ type warming struct {
 
 func (w *warming) Ready() bool { return w.asked.Add(1) >= 3 }
 
-// lineWriter hands on each write.
+// lineWriter passes each write to a function, as a string.
 type lineWriter func(string)
 
 func (w lineWriter) Write(p []byte) (int, error) {

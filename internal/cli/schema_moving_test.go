@@ -18,11 +18,12 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// otherRegistry is a cluster's registry with only Confluent's routes.
+// otherRegistry simulates a third-party schema registry: a proxy that exposes only the Confluent routes of a
+// cluster's registry.
 type otherRegistry struct {
 	patient
 	url string
-	// ignored is a method that it answers with success, and does not carry out.
+	// ignored is an HTTP method for which the proxy returns success without forwarding the request.
 	ignored atomic.Value
 }
 
@@ -61,7 +62,7 @@ func (r *otherRegistry) must(method, target, body string) string {
 	return string(a.Body)
 }
 
-// fill registers the ids 1, 2 and 3. The second is soft-deleted, and the third refers to the first.
+// fill registers the schema IDs 1, 2 and 3. Schema 2 is soft-deleted, and schema 3 references schema 1.
 func (r *otherRegistry) fill() *otherRegistry {
 	r.must("PUT", "/mode", `{"mode":"IMPORT"}`)
 	r.must("POST", "/subjects/price/versions", fmt.Sprintf(`{"id":1,"schema":%q}`, `{"type":"fixed","name":"Price","size":8}`))

@@ -22,7 +22,7 @@ func orderSchema(more string) string {
 	return `{"type":"record","name":"Order","fields":[{"name":"n","type":"int"}` + more + `]}`
 }
 
-// schemaAt runs holdfast schema with the words of a line.
+// schemaAt returns a function that runs a `holdfast schema` command line against addr.
 func schemaAt(t *testing.T, addr string) func(input, line string) result {
 	return func(input, line string) result {
 		t.Helper()

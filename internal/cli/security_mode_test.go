@@ -7,12 +7,13 @@ import (
 	"holdfast/internal/config"
 )
 
-// TestSecurityMode_LoweringIsSaid: a person is asked, a script is warned, and raising it is silent.
+// Lowering security.mode asks for confirmation on a terminal and prints a warning in a script. Raising it does
+// neither.
 func TestSecurityMode_LoweringIsSaid(t *testing.T) {
 	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
 		config.Setting{Key: "super.users", Value: "User:ANONYMOUS"})
 	for _, step := range []struct {
-		args, typed string // nothing typed: a script
+		args, typed string // an empty `typed` means no terminal
 		code        int
 		said        bool
 		after       string

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/console/pages"
 )
 
-// The only voter is gone, so the metadata has it in sync for ever.
+// The only voter is down, so no controller can shrink the ISR. Listings must still count the partition as
+// under-replicated.
 func TestListings_DoNotBelieveAnISRThatCannotShrink(t *testing.T) {
 	t.Parallel()
 	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}, pages.All()...), t}

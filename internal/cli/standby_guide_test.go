@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// startStandbyOf is a cluster of one broker with the settings of a link.
+// startStandbyOf starts a one-broker cluster with a mirror link to `source` configured.
 func startStandbyOf(source patient, link string, more ...string) patient {
 	settings := append([]string{"mirror.link." + link + ".bootstrap.servers=" + source.Addresses[0]}, quickGroups...)
 	return patient{consoletest.Start(source.t, consoletest.Options{Set: append(settings, more...)}), source.t}
@@ -44,7 +44,7 @@ func TestStandby_TheGuideToADrill(t *testing.T) {
 	standby.mirror("status main").want(t, 0, "It has everything")
 }
 
-// recipe is the indented commands of a page, in their order.
+// recipe holds the indented holdfast commands of a documentation page, in order.
 type recipe []string
 
 func readRecipe(t *testing.T, name string) (lines recipe) {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/account"
 )
 
-// unaligned has one space between words.
+// unaligned returns the result with all whitespace in stdout collapsed to single spaces.
 func (r result) unaligned() result {
 	r.out = strings.Join(strings.Fields(r.out), " ")
 	return r

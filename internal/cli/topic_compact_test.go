@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestTopicCompact: a topic becomes a compacted one. Each step says first what it will remove, and
-// describe says what was.
+// The test converts a topic to a compacted topic. Each step announces what it will remove, and `topic describe`
+// reports what was removed.
 func TestTopicCompact(t *testing.T) {
 	t.Parallel()
 	addr := broker(t)
@@ -32,7 +32,7 @@ func TestTopicCompact(t *testing.T) {
 		t.Errorf("the topic holds %q", got.out)
 	}
 	at("", "topic", "describe", "prices", "-O", "json").want(t, 0, `"live_keys": 2`, `"last_round_removed": 2`, `"state": "clean"`)
-	at("", "topic", "compact", "prices").want(t, 0, "2 live key(s)") // nothing is left to do
+	at("", "topic", "compact", "prices").want(t, 0, "2 live key(s)") // nothing is left to compact
 
 	at("a 4\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
 	at("", "topic", "alter", "prices", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
@@ -46,7 +46,7 @@ func TestTopicCompact(t *testing.T) {
 	at("", "topic", "compact", "prices").want(t, 1, "is paused", "log.cleaner.enable=true")
 }
 
-// A broker that does not know the request must not take it for one that deletes.
+// A broker without support for the compaction request must not mistake it for a request to delete records.
 func TestTopicCompact_OtherBrokers(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "a\n", "produce", "t", "-p", "0", "-b", addr).want(t, 0)
@@ -54,7 +54,8 @@ func TestTopicCompact_OtherBrokers(t *testing.T) {
 	hf(t, "", "consume", "t", "-o", "start", "-n", "1", "-b", addr).want(t, 0, "a")
 }
 
-// Before an upgrade begins to compact topics, it names them, and says how to keep their history.
+// Before an upgrade enables compaction, the commands list the affected topics and explain how to keep their
+// history.
 func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
 	addr, _ := levelled(t, 7, 8, 8, 8)
 	hf(t, "", "topic", "create", "prices", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
@@ -67,8 +68,8 @@ func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
 	}
 }
 
-// Warnings do not take the offsets that compaction has emptied for records, nor retention for something
-// that applies to every topic.
+// Deletion warnings must not count compacted-away offsets as records, nor assume that retention applies to a
+// compact-only topic.
 func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 	t.Parallel()
 	addr := broker(t)

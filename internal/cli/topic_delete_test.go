@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestTopicDelete_NobodyServesIt: a topic is deleted without a long wait for the number of its
-// records, where no broker can tell it. What can be counted is.
+// `topic delete` does not wait long for the record count of partitions that no broker serves. It still counts the
+// other partitions.
 func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	t.Parallel()
 	c, addr := fake(t, "served", "closed")
-	var forStarts, forEnds atomic.Int32 // the two questions are asked side by side, and each has its own tries
+	var forStarts, forEnds atomic.Int32 // start and end offsets are requested concurrently, with separate retries
 	c.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		q := req.(*kmsg.ListOffsetsRequest)
@@ -43,7 +43,7 @@ func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	})
 	hf(t, "", "topic", "delete", "served", "closed", "--yes", "-b", addr).want(t, 0, "served: 3 partitions, about 15 records\n",
 		"closed: 3 partitions, about 0 records, and those of 3 partitions that no broker serves now", "closed: deleted")
-	const allTries = 6 // as many as the client makes if nothing stops it; the last one comes after 7 s
+	const allTries = 6 // the client's full number of attempts; the last one comes after 7 s
 	if n := max(forStarts.Load(), forEnds.Load()); n >= allTries {
 		t.Errorf("it has asked %d times: until the client gave up", n)
 	}

@@ -21,7 +21,7 @@ func TestTopic_EveryWayToASingleCopyWarns(t *testing.T) {
 		hf(t, file, "topic", "apply", "-f", "-", "--dry-run", "-b", addr).want(t, 0, own)
 	}
 
-	// Only the broker knows what its defaults give.
+	// With default settings, the warning must come from the broker, because only the broker knows its defaults.
 	said := kmsg.StringPtr("too few")
 	c.ControlKey(int16(kmsg.CreateTopics), func(q kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// without fails if the command has said one of the texts.
+// without fails the test if the command's output contains any of the texts.
 func (r result) without(t *testing.T, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
@@ -31,7 +31,7 @@ func TestNamedGroups_PlansSayWhatWaits(t *testing.T) {
 	at("topic alter orders -s retention.ms=0 --dry-run").want(t, 0, "except those that wait for group billing", "about 1 record(s)").
 		without(t, "unread by")
 
-	// A group without offsets holds everything.
+	// A group in retention.groups that has no committed offsets blocks retention of all records.
 	at("topic alter orders --append retention.groups=audit -s retention.ms=0").want(t, 0, `no group "audit"`).without(t, "exist now")
 	at("topic alter orders --subtract retention.groups=audit --dry-run").
 		want(t, 0, "no longer wait for group audit", "about 1 record(s) of orders that exist now (1 unread by group audit)")
@@ -58,7 +58,7 @@ func TestNamedGroups_OnlyForceTrimsPastThem(t *testing.T) {
 	at("topic trim orders -o end --dry-run").want(t, 0, passed, "would-trim")
 	at("topic trim orders -o end --yes").want(t, 1, passed, "Nothing was deleted", "--force")
 	at("topic trim orders -o 1 --yes").want(t, 0, "begins at 1").without(t, "billing")
-	// With a limit the broker decides.
+	// With retention.groups.max.ms set, the broker rejects the trim, not the CLI.
 	at("topic alter orders -s retention.groups.max.ms=3600000").want(t, 0)
 	at("topic trim orders -o end --yes").want(t, 1, "POLICY_VIOLATION: the records wait for group billing", "--force")
 	at("topic trim orders -o end --force").want(t, 2, passed, "--yes")

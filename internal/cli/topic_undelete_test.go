@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// keepingBroker runs command lines against a broker that has the topic orders with two records.
+// keepingBroker starts a broker with two records in topic orders, and returns a function that runs command lines
+// against it.
 func keepingBroker(t *testing.T) (at func(line string) result, addr, secret string) {
 	t.Helper()
 	addr, secret = realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},

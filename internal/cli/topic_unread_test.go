@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// Rot that nobody has read is known to no broker. The command says so, and its advice finds the rot.
+// No broker knows of corruption in data that has not been read. `topic recover` says so, and the command that it
+// suggests finds the corruption.
 func TestRecover_VouchesForNothingUnread(t *testing.T) {
 	t.Parallel()
 	dir, noScrub := filepath.Join(t.TempDir(), "data"), "--set=scrub.bytes.per.second=0"
@@ -51,7 +52,8 @@ func TestRecover_VouchesForNothingUnread(t *testing.T) {
 	}
 }
 
-// The advice must also work beside a partition of the topic that nobody can read.
+// Consuming one partition works even if another partition of the topic is unreadable. The advice of `topic recover`
+// relies on this.
 func TestConsume_WaitsOnlyForItsPartitions(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Damage may hide a marker, and holds the last stable offset back. That is not the end of the committed records.
+// A corrupt range may hide a transaction marker, so it holds back the LSO. `consume --read-committed -o :end` must
+// not treat that LSO as the end.
 func TestConsume_DamageIsNoOpenTransaction(t *testing.T) {
 	t.Parallel()
 	dir, few := filepath.Join(t.TempDir(), "data"), "--set=transaction.state.log.num.partitions=1"
@@ -40,7 +41,8 @@ func TestConsume_DamageIsNoOpenTransaction(t *testing.T) {
 	}
 }
 
-// spoilAndForget changes a value in a log, and removes the producer tables, so that the next start replays it.
+// spoilAndForget corrupts a record value in a log and deletes the producer state files, so that the next start
+// replays the log.
 func spoilAndForget(t *testing.T, dir, value string) {
 	name := filepath.Join(dir, "00000000000000000000.log")
 	all, err := os.ReadFile(name)
@@ -50,7 +52,7 @@ func spoilAndForget(t *testing.T, dir, value string) {
 	if err := os.WriteFile(name, bytes.Replace(all, []byte(value), bytes.ToUpper([]byte(value)), 1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	tables, _ := filepath.Glob(filepath.Join(dir, "*"+logfile.SuffixWindow)) // the pattern is well formed
+	tables, _ := filepath.Glob(filepath.Join(dir, "*"+logfile.SuffixWindow)) // the pattern is valid
 	for _, table := range tables {
 		if err := os.Remove(table); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// start runs a command line until it ends or is interrupted; wait gives its result.
+// start runs a command line in the background. The function `wait` blocks until the command ends and returns its
+// result.
 func (b txnBroker) start(in io.Reader, line string) (c *call, wait func() result) {
 	c, code := newCall(""), make(chan int, 1)
 	c.in = in
@@ -36,7 +37,8 @@ func TestConsume_AStaticMemberComesBackAtOnce(t *testing.T) {
 	if r := b.run("", member).want(t, 1, "UNRELEASED_INSTANCE_ID", "its own group.instance.id"); strings.Contains(r.err, ".:") {
 		t.Errorf("two messages in one: %s", r.err)
 	}
-	b.run("", member).want(t, 1, "UNRELEASED_INSTANCE_ID") // the refused one has not left in the name of the other
+	// the rejected member must not have removed the running one from the group
+	b.run("", member).want(t, 1, "UNRELEASED_INSTANCE_ID")
 
 	classic, waitForClassic := b.start(strings.NewReader(""), "consume t -g g")
 	await(t, "the classic member is marked", func() bool {
@@ -60,7 +62,8 @@ func TestTransaction_ReaderAndWriterSayWhatHappened(t *testing.T) {
 	b.run("", "produce t -X transactional.id=x").want(t, 2, "--transaction --transactional-id")
 	b.run("", "consume t --isolation-level read_committed").want(t, 2, "--read-committed")
 
-	// The abort is met by the commit, and by a record.
+	// The producer discovers the abort when it commits (first round) or when it sends another record (second
+	// round).
 	for _, rest := range []string{"", "more\n"} {
 		in, feed := io.Pipe()
 		_, wait := b.start(in, "produce t --transaction --transactional-id x")
@@ -89,7 +92,8 @@ func TestTransaction_ReaderAndWriterSayWhatHappened(t *testing.T) {
 	}
 }
 
-// The fake has no reports of transactions, which is all that a user without rights on the cluster sees, too.
+// Pending transactional offsets are reported even without broker reports of transactions. The fake has none, and a
+// user without cluster permissions sees none either.
 func TestGroupDescribe_TellsOfPendingOffsetsThatNobodyNames(t *testing.T) {
 	t.Parallel()
 	c, address := fake(t, "t")

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// The coordinator loses a decision that has reached a partition. In version 2 that partition's marker proves it.
+// The coordinator loses a commit decision whose marker has reached a partition. Under transaction version 2 the
+// marker proves the commit, so --abort is refused.
 func TestResolve_RefusesWhatAMarkerContradicts(t *testing.T) {
 	t.Parallel()
 	dir, few := filepath.Join(t.TempDir(), "data"), "--set=transaction.state.log.num.partitions=1"
@@ -22,7 +23,7 @@ func TestResolve_RefusesWhatAMarkerContradicts(t *testing.T) {
 	b.run("paid\n", "produce t --transaction --transactional-id payer").want(t, 0)
 	b.settle()
 	end(t, cmd)
-	const decision = 2 // behind the producer's beginning, and the transaction's
+	const decision = 2 // the commit record's offset, after those that begin the producer and the transaction
 	spoilFrom(t, filepath.Join(dir, "__transaction_state-0", "00000000000000000000.log"), decision)
 	cmd, b.address = brokerProcess(t, dir, "127.0.0.1:0", few)
 	defer end(t, cmd)
@@ -40,7 +41,7 @@ func TestResolve_RefusesWhatAMarkerContradicts(t *testing.T) {
 	b.wantCommitted("t", "paid\n")
 }
 
-// spoilFrom flips a bit in each batch from an offset on.
+// spoilFrom flips a bit in every batch of the segment whose base offset is at least `offset`.
 func spoilFrom(t *testing.T, segment string, offset kafka.Offset) {
 	all, err := os.ReadFile(segment)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
-	// Not parallel: a process that another test is starting would inherit the directory's lock for a moment.
+	// Not parallel: a child process of another test would briefly inherit the data directory's lock.
 	data, backup, secret := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
 		t.Fatal(err)
@@ -55,7 +55,7 @@ func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
 }
 
 func TestRecover_WarnsOfGroupsAndRunningConsumers(t *testing.T) {
-	// Not parallel, as above.
+	// Not parallel: a child process of another test would briefly inherit the data directory's lock.
 	data := filepath.Join(t.TempDir(), "data")
 	planAfter := func(lines ...string) result {
 		cmd, address := brokerProcess(t, data, "127.0.0.1:0", "--set", "offsets.topic.num.partitions=1")

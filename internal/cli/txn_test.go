@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// txnBroker is a broker on which command lines are run.
+// txnBroker runs command lines against the broker at `address`.
 type txnBroker struct {
 	t       *testing.T
 	address string
@@ -36,7 +36,7 @@ func (b txnBroker) run(input, line string) result {
 	return hf(b.t, input, append(strings.Fields(line), "-b", b.address)...)
 }
 
-// wantCommitted reads a topic to its end.
+// wantCommitted reads a topic to its end with read_committed, and compares the values with `want`.
 func (b txnBroker) wantCommitted(topic, want string) {
 	b.t.Helper()
 	if got := b.run("", "consume "+topic+` --read-committed -o :end -f %v\n`).want(b.t, 0).out; got != want {
@@ -44,7 +44,7 @@ func (b txnBroker) wantCommitted(topic, want string) {
 	}
 }
 
-// settle waits for the markers of what has been decided.
+// settle waits until the markers of all committed and aborted transactions are written.
 func (b txnBroker) settle() {
 	b.t.Helper()
 	await(b.t, "no transaction is ending", func() bool { return !strings.Contains(b.run("", "txn list").out, "Prepare") })
@@ -58,7 +58,7 @@ func (b txnBroker) open(id, topic, value string) *kgo.Client {
 		b.t.Fatal(err)
 	}
 	b.t.Cleanup(cl.Close)
-	if _, _, err := cl.ProducerID(b.t.Context()); err != nil { // the client learns of version 2
+	if _, _, err := cl.ProducerID(b.t.Context()); err != nil { // lets the client discover transaction version 2
 		b.t.Fatal(err)
 	}
 	if err := cl.BeginTransaction(); err != nil {
@@ -106,7 +106,7 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	b.run("", "txn abort stalled --yes").want(t, 1, "is not open")
 	b.run("", "txn list --all").want(t, 0, "stalled", "CompleteAbort")
 
-	b.run("", "group seek g --to 3 --execute").want(t, 0) // only the marker is left
+	b.run("", "group seek g --to 3 --execute").want(t, 0) // only the transaction marker is left unread
 	b.run("", "group describe g").want(t, 0, "Lag:             0 record(s), 0s behind")
 }
 
@@ -125,7 +125,8 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 		b.run("e\n", "produce t "+flags).want(t, 2, "--transaction")
 	}
 
-	// Ctrl-C also ends the program that feeds produce, and its end of file may come first.
+	// Ctrl-C also ends the program that pipes into produce, so EOF may arrive before the signal. The transaction
+	// must not commit.
 	in, feed := io.Pipe()
 	c, code := newCall(""), make(chan int)
 	c.in = in
@@ -138,11 +139,12 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 	feed.CloseWithError(io.EOF)
 	result{<-code, "", c.err.String()}.want(t, 1, "interrupted", "nothing was committed")
 
-	b.open("killed", "t", "half") // as kill -9 leaves it
+	b.open("killed", "t", "half") // an open transaction, as left by kill -9
 	b.run("f\n", "produce t --transaction --transactional-id killed").want(t, 0)
 	b.wantCommitted("t", "a\nb\nf\n")
 
-	// The last offset before the last stable one is aborted, and its marker lies behind the open transaction.
+	// The last record before the LSO is aborted, and its marker comes after the start of an open transaction. The
+	// consumer must still finish.
 	aborted := b.open("aborted", "t", "g")
 	b.open("open", "t", "h")
 	if err := aborted.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
@@ -152,7 +154,8 @@ func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
 	b.wantCommitted("t", "a\nb\nf\n")
 }
 
-// A commit whose first answer was lost may have succeeded, whatever its repetition is told.
+// If the first EndTxn response is lost, the commit may have succeeded. The outcome must be reported as unknown,
+// even if the retry gets PRODUCER_FENCED.
 func TestProduceTransaction_NeverCallsAnUnknownCommitAborted(t *testing.T) {
 	t.Parallel()
 	for lost, want := range map[int]result{0: {code: 1, err: "failed=1 unknown=0"}, 1: {code: 11, err: "failed=0 unknown=1"}} {
@@ -183,7 +186,7 @@ func TestTxn_EndsNothingOnOtherBrokers(t *testing.T) {
 func TestGroupConfig_IsSetAndShown(t *testing.T) {
 	t.Parallel()
 	b := startTxnBroker(t)
-	shown := func(line string) result { // without the widths of its columns
+	shown := func(line string) result { // collapses the column padding in the output
 		r := b.run("", line)
 		r.out = strings.Join(strings.Fields(r.out), " ")
 		return r
@@ -223,7 +226,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 		t.Helper()
 		await(t, "group describe shows "+text, func() bool { return strings.Contains(b.run("", "group describe g").out, text) })
 	}
-	var reads atomic.Int32 // partitions; the first assignment may be empty
+	var reads atomic.Int32 // counts assigned partitions, since the first assignment may be empty
 	slow := join("slow", kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, got map[string][]int32) {
 		reads.Add(int32(len(got["t"])))
 	}),
@@ -254,7 +257,8 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 	b.run("", "group offset-delete g --topic t --yes").want(t, 0, "deleted")
 }
 
-// A partition loses the marker of a commit, and the producer has moved on: nobody knows the outcome any more.
+// A partition loses a commit marker after the producer has begun another transaction, so neither the partition nor
+// the coordinator knows the outcome.
 func TestTxn_InDoubtIsNamedAndResolved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -282,7 +286,7 @@ func TestTxn_InDoubtIsNamedAndResolved(t *testing.T) {
 	})
 	b.address = start(1)
 	b.run("", "topic create other -p 1").want(t, 0)
-	b.run("x\n", "produce other --transaction").want(t, 0) // the coordinator lives on broker 1 alone
+	b.run("x\n", "produce other --transaction").want(t, 0) // creates the transaction log while broker 1 is the only broker
 	join(2)
 	join(3)
 	b.run("", "topic create t -p 1 -r 2 --set min.insync.replicas=1").want(t, 0)

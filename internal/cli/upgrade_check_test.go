@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// levelled lets the brokers of a fake cluster tell feature levels: the one in force, which an
-// operator can raise, and what each knows.
+// levelled starts a fake cluster at the finalized feature level `level`, which UpdateFeatures can raise. `known`
+// has each broker's highest supported level.
 func levelled(t *testing.T, level int16, known ...int16) (addr string, inForce *atomic.Int32) {
 	t.Helper()
 	c, err := kfake.NewCluster(kfake.NumBrokers(len(known)), kfake.SeedTopics(3, "orders"))
@@ -31,7 +31,7 @@ func levelled(t *testing.T, level int16, known ...int16) (addr string, inForce *
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range []kmsg.Key{kmsg.DescribeQuorum, kmsg.UpdateFeatures} { // kfake does not know them
+	for _, key := range []kmsg.Key{kmsg.DescribeQuorum, kmsg.UpdateFeatures} { // kfake does not advertise these APIs
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MaxVersion = int16(key), 1
 		usual.ApiKeys = append(usual.ApiKeys, k)
@@ -76,7 +76,7 @@ func levelled(t *testing.T, level int16, known ...int16) (addr string, inForce *
 	return strings.Join(c.ListenAddrs(), ","), inForce
 }
 
-// What an upgrade waits for, at each of its steps.
+// At each stage of a rolling upgrade, `upgrade-check` reports what the upgrade is waiting for.
 func TestUpgradeCheck_Levels(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
@@ -97,7 +97,7 @@ func TestUpgradeCheck_Levels(t *testing.T) {
 	}
 }
 
-// The upgrade is finalised only with a yes, and never beside an older version.
+// An upgrade is finalized only after confirmation, and never while a broker runs an older version.
 func TestClusterUpgrade(t *testing.T) {
 	addr, level := levelled(t, 3, 4, 4, 4)
 	hf(t, "", "cluster", "upgrade", "-b", addr, "--dry-run").want(t, 0, "Level 4 brings:", "nothing was changed")

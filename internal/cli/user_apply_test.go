@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// applyRig is a broker that asks for a login. Every password that its tests give begins with hunter.
+// applyRig is a broker that requires SASL. All test passwords begin with "hunter", so that leaks into the output
+// can be detected.
 type applyRig struct {
 	*testing.T
 	addr, secret string
@@ -149,7 +150,7 @@ func TestUserApply_NeedsAnAdministrator(t *testing.T) {
 	}
 }
 
-// A user whose rule that denies was refused must get neither the rules that allow nor a password.
+// If a user's deny ACL is rejected, `user apply` must create neither the user's allow ACLs nor the password.
 func TestUserApply_StopsAtARefusal(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {

@@ -24,8 +24,7 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// realBroker starts a broker with a secret in this process and returns its address and the
-// secret's file.
+// realBroker starts an in-process broker, and returns its address and the path of its broker secret file.
 func realBroker(t *testing.T, flags ...config.Setting) (address, secret string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -119,7 +118,7 @@ func TestUser_PasswordsThatAreRefused(t *testing.T) {
 		{"", "expected 4096 to 16384", 2, []string{"--iterations", "1"}},
 		{"", "unknown flag", 2, []string{"--password", "x"}},
 	} {
-		// Refused before anybody is asked.
+		// The command must fail before it contacts a broker.
 		r := hf(t, c.input, append([]string{"user", "create", "alice", "-b", "127.0.0.1:1"}, c.args...)...).want(t, c.code, c.says)
 		if c.input != "" && strings.Contains(r.err, strings.TrimSpace(c.input)) {
 			t.Errorf("the password is shown: %s", r.err)
@@ -127,7 +126,7 @@ func TestUser_PasswordsThatAreRefused(t *testing.T) {
 	}
 }
 
-// TestUser_BothMechanismsAtOnce: Kafka's own example for kafka-configs.sh sets both in one request.
+// One request may set both SCRAM mechanisms for a user, as Kafka's own example for kafka-configs.sh does.
 func TestUser_BothMechanismsAtOnce(t *testing.T) {
 	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
 		config.Setting{Key: "super.users", Value: "User:ANONYMOUS"})
@@ -144,8 +143,7 @@ func TestUser_BothMechanismsAtOnce(t *testing.T) {
 	}
 }
 
-// TestOperator_FirstAdministrator: on a listener where everybody has to log in and there is no
-// user yet, the broker's secret is the way in.
+// On a SASL listener with no users yet, the broker secret can be used to create the first user.
 func TestOperator_FirstAdministrator(t *testing.T) {
 	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "SASL_PLAINTEXT://127.0.0.1:0"})
 	withSecret := []string{"-b", addr, "-X", "broker.secret.file=" + secret}
@@ -169,7 +167,7 @@ func TestOperator_FirstAdministrator(t *testing.T) {
 	hf(t, "", "user", "list", "-b", addr, "-X", "broker.secret.file="+other+"x").want(t, 1, "no such file")
 }
 
-// TestOperator_OnAPlainListener: the environment names the secret, as it does for the broker.
+// The CLI takes the broker secret file from the same environment variable as the broker does.
 func TestOperator_OnAPlainListener(t *testing.T) {
 	addr, secret := realBroker(t)
 	c := newCall("")
@@ -182,8 +180,8 @@ func TestOperator_OnAPlainListener(t *testing.T) {
 	}
 }
 
-// TestOperator_NeedsNoCertificate: a listener that only takes clients with a certificate lets an
-// operator in, and nobody else without TLS.
+// A listener that requires client certificates accepts the broker secret without TLS, but rejects other clients
+// without TLS.
 func TestOperator_NeedsNoCertificate(t *testing.T) {
 	authority := certstest.New(t)
 	broker := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
@@ -206,8 +204,7 @@ func TestOperator_NeedsNoCertificate(t *testing.T) {
 	}
 }
 
-// TestOperator_WhenEverybodyIsLockedOut: under enforce, without a user or a rule, the secret is
-// the way back in.
+// With security.mode=enforce and no users or ACLs, the broker secret still gives administrative access.
 func TestOperator_WhenEverybodyIsLockedOut(t *testing.T) {
 	addr, secret := realBroker(t)
 	c := newCall("")
@@ -220,8 +217,8 @@ func TestOperator_WhenEverybodyIsLockedOut(t *testing.T) {
 	}
 }
 
-// TestOperator_ALoopbackAddressProvesNothing: while access is open, whoever reaches the broker from its
-// own machine may write, and yet change no user, rule, mode or password without the secret.
+// While ACLs are not enforced, a client on loopback may create topics. Without the broker secret it still may not
+// change users, ACLs or the security mode.
 func TestOperator_ALoopbackAddressProvesNothing(t *testing.T) {
 	addr, _ := realBroker(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr))
@@ -251,8 +248,8 @@ func TestOperator_ALoopbackAddressProvesNothing(t *testing.T) {
 		want(t, 1, "CLUSTER_AUTHORIZATION_FAILED", "as somebody who can read the")
 }
 
-// TestOperator_SeesHowTheClusterIs: where rules are enforced, the broker's secret is enough to find
-// out what is wrong, and without it nobody sees anything.
+// With ACLs enforced, the broker secret is enough to check the cluster's health, and without it the check is
+// denied.
 func TestOperator_SeesHowTheClusterIs(t *testing.T) {
 	own := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
 	for listener, admin := range map[string]string{"PLAINTEXT": "", "SASL_SSL": "https://"} {

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/cli/command"
 )
 
-// TestRun_ErrorsStayText: whatever a message repeats.
+// Terminal control characters that an error message echoes from the input are escaped.
 func TestRun_ErrorsStayText(t *testing.T) {
 	var said bytes.Buffer
 	Run(t.Context(), command.Program{Streams: command.Streams{Out: &said, Err: &said}}, []string{"config", "check", "\x1b[2J\x9b"})

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A broker whose file names Kafka's authorizer enforces the rules, whatever the cluster says.
+// A broker whose configuration file names Kafka's authorizer enforces ACLs, regardless of the cluster's
+// security.mode.
 func TestAccess_FollowsTheFileAndTheCluster(t *testing.T) {
 	const authorizer = "authorizer.class.name=" + standardAuthorizer + "\n"
 	for _, c := range []struct {

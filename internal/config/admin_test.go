@@ -7,12 +7,12 @@ import (
 	"holdfast/internal/config"
 )
 
-// The admin listener has the certificate of the others, or one of its own.
+// An https admin listener uses the shared key store, unless one is configured for the admin listener itself.
 func TestAdmin_EncryptsWhenAsked(t *testing.T) {
 	for _, c := range []struct {
 		file []string
 		at   string
-		key  string // file of the private key; empty: no TLS
+		key  string // the expected key store location; empty for no TLS
 	}{
 		{nil, "127.0.0.1:9644", ""},
 		{[]string{"admin.listen="}, "", ""},

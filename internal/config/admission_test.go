@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestAdmission_ObeyedOrRefused: a line that would decide who gets in stops the start, and config
-// check names it. Kafka's defaults do not.
+// An unsupported setting that would affect who gets access prevents startup, and `config check` names it. Kafka's
+// default values are accepted.
 func TestAdmission_ObeyedOrRefused(t *testing.T) {
 	const base = "listeners=CLIENT://127.0.0.1:9092,SASL_SSL://127.0.0.1:9093\n" +
 		"listener.security.protocol.map=CLIENT:SSL,SASL_SSL:SASL_SSL\n" +

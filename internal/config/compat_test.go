@@ -127,7 +127,7 @@ func TestCompat_TheFileOfKafkaServerStart(t *testing.T) {
 	c.want(t, "4 falser", show)
 }
 
-// Whatever is accepted can be written down and read again.
+// Any accepted list of startup topics can be formatted and parsed again with the same result.
 func FuzzFirstTopics(f *testing.F) {
 	for _, seed := range []string{"a:1:1,b:2:3:compact,delete", "a", ":::", "a::2", "a:99999999999:1", "\"a:1:1\"\nb:1"} {
 		f.Add(seed, ",")

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Versions without transactions and KIP-848 started with any value of these settings.
+// Invalid values of these settings only cause a warning, because versions without transactions and KIP-848 started
+// with any value.
 func TestUnusableSettingsOfCoordinatorsOnlyWarn(t *testing.T) {
 	plain, _, err := Load(Sources{Hostname: "localhost"})
 	if err != nil {
@@ -26,7 +27,7 @@ func TestUnusableSettingsOfCoordinatorsOnlyWarn(t *testing.T) {
 			continue
 		}
 		want, says := plain.Transactions, "the default applies"
-		if s.Key == "transactional.id.expiration.ms" { // nothing is forgotten sooner than it has to be
+		if s.Key == "transactional.id.expiration.ms" { // falls back to the maximum, so that no ID expires early
 			want.IDExpiration, says = math.MaxInt32*time.Millisecond, "the largest applies"
 		}
 		if len(warnings) != 1 || warnings[0].Key != s.Key || !strings.Contains(warnings[0].Text, says) {

@@ -1,6 +1,6 @@
 package config
 
-// Check is CheckSources for a file alone.
+// Check calls CheckSources with a configuration file as the only source.
 func Check(settings []Setting) []Finding {
 	return CheckSources(Sources{File: settings, Hostname: "localhost"})
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// A broker whose bounds differ from the controller's obeys its own, and never lets members expire between heartbeats.
+// A broker clamps a group's timeouts to its own bounds, even if the controller's differ, and keeps the heartbeat
+// interval below the session timeout.
 func TestGroupInForce_KeepsToThisBroker(t *testing.T) {
 	b := &Broker{ConsumerGroups: ConsumerGroups{Session: 45 * time.Second, MinSession: 6 * time.Second, MaxSession: time.Minute,
 		Heartbeat: 9 * time.Second, MinHeartbeat: time.Second, MaxHeartbeat: 15 * time.Second}}

@@ -11,7 +11,7 @@ import (
 
 const plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 
-// TestLogin_Settings: what is said for a listener, or for one of its mechanisms, counts there alone.
+// A SASL setting with a listener or mechanism prefix applies only to that listener or mechanism.
 func TestLogin_Settings(t *testing.T) {
 	b, warnings, err := config.Load(config.Sources{File: set("listeners=A://:9092,B-1.x://:9093,C://:9094",
 		"listener.security.protocol.map=A:SASL_PLAINTEXT,B-1.x:SASL_PLAINTEXT,C:PLAINTEXT",
@@ -42,7 +42,8 @@ func TestLogin_Settings(t *testing.T) {
 	}
 }
 
-// TestLogin_Provider: a JAAS line names the authorities of its own listener, and tokens may be large.
+// A trust store in an OAUTHBEARER JAAS line applies only to its listener. The default SASL message limit is larger
+// for tokens.
 func TestLogin_Provider(t *testing.T) {
 	b, _, err := config.Load(config.Sources{Hostname: "h", File: set("listeners=A://:9092,B://:9093",
 		"listener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_PLAINTEXT", "sasl.enabled.mechanisms=OAUTHBEARER",
@@ -61,7 +62,7 @@ func TestLogin_Provider(t *testing.T) {
 	}
 }
 
-// TestLogin_WithoutMechanism: a JAAS line that is for no login of clients is not taken silently.
+// A sasl.jaas.config without a mechanism prefix does not apply to client logins, and is reported as ignored.
 func TestLogin_WithoutMechanism(t *testing.T) {
 	for name, want := range map[string]config.Fate{
 		"sasl.jaas.config": config.Ignored, "listener.name.a.sasl.jaas.config": config.Ignored,
@@ -113,7 +114,7 @@ func TestLogin_Refused(t *testing.T) {
 			strings.Contains(err.Error(), "hush")) {
 			t.Errorf("%q: %v, want %q", c.settings, err, c.want)
 		}
-		// A broker without such a listener starts as ever.
+		// The same settings do not prevent startup of a broker without a SASL listener.
 		if _, _, err := config.Load(config.Sources{File: set(c.settings...), Hostname: "h"}); err != nil {
 			t.Errorf("%q without a login: %v", c.settings, err)
 		}

@@ -9,12 +9,13 @@ import (
 
 func TestCheck_WarnsWhereARestartStopsWrites(t *testing.T) {
 	for file, want := range map[string]string{
-		"default.replication.factor=2":                                                  "writes to new topics stop",
-		"default.replication.factor=3":                                                  "",
-		"default.replication.factor=2 min.insync.replicas=1":                            "",
-		"min.insync.replicas=3":                                                         "writes to new topics stop",
-		"offsets.topic.replication.factor=2":                                            "groups stop",
-		"transaction.state.log.replication.factor=2":                                    "", // it has as many as that of groups
+		"default.replication.factor=2":                       "writes to new topics stop",
+		"default.replication.factor=3":                       "",
+		"default.replication.factor=2 min.insync.replicas=1": "",
+		"min.insync.replicas=3":                              "writes to new topics stop",
+		"offsets.topic.replication.factor=2":                 "groups stop",
+		// the transaction log gets as many replicas as __consumer_offsets
+		"transaction.state.log.replication.factor=2":                                    "",
 		"transaction.state.log.replication.factor=2 offsets.topic.replication.factor=2": "transactions stop",
 		"transaction.state.log.min.isr=2":                                               "",
 		"transaction.state.log.min.isr=3":                                               "transactions stop",

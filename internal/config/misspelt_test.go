@@ -12,14 +12,15 @@ func TestMisspelt_RefusedOnlyWhereMoreWouldGetIn(t *testing.T) {
 		"ssl.keystore.location=/k\nssl.truststore.location=/t\nsasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n"
 	const client, sasl, asks = "listener.name.CLIENT.", "listener.name.sasl.ssl.", " ssl.client.auth=required"
 	for lines, refused := range map[string]bool{
-		sasl + "sasl.enabled.mechanisms=scram-sha-512,SCRAM-SHA-256":              false,
-		sasl + "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512,PLAIN":        false,
-		sasl + "sasl.enabled.mechanisms=SCRAM-SHA-512":                            true,
-		client + "ssl.client.auth=required" + asks:                                false,
-		client + "ssl.client.auth=none":                                           false,
-		client + "ssl.client.auth=requested":                                      true,
-		client + "ssl.client.auth=required ssl.client.auth=requested":             true,
-		sasl + "ssl.client.auth=required" + asks:                                  true, // the common one is not for logins
+		sasl + "sasl.enabled.mechanisms=scram-sha-512,SCRAM-SHA-256":       false,
+		sasl + "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512,PLAIN": false,
+		sasl + "sasl.enabled.mechanisms=SCRAM-SHA-512":                     true,
+		client + "ssl.client.auth=required" + asks:                         false,
+		client + "ssl.client.auth=none":                                    false,
+		client + "ssl.client.auth=requested":                               true,
+		client + "ssl.client.auth=required ssl.client.auth=requested":      true,
+		// the unprefixed ssl.client.auth does not apply to SASL listeners
+		sasl + "ssl.client.auth=required" + asks:                                  true,
 		client + "ssl.truststore.location=/t" + asks:                              false,
 		client + "ssl.truststore.location=/other":                                 false,
 		client + "ssl.truststore.location=/other" + asks:                          true,
@@ -34,7 +35,7 @@ func TestMisspelt_RefusedOnlyWhereMoreWouldGetIn(t *testing.T) {
 		sasl + "connections.max.reauth.ms=9 connections.max.reauth.ms=8":          false,
 		sasl + "connections.max.reauth.ms=9 connections.max.reauth.ms=10":         true,
 		sasl + "scram.sha.512.sasl.server.callback.handler.class=x.Y":             true,
-		sasl + "plain.sasl.server.callback.handler.class=x.Y":                     false, // not enabled
+		sasl + "plain.sasl.server.callback.handler.class=x.Y":                     false, // PLAIN is not enabled
 		sasl + "sasl.oauthbearer.expected.issuer=i":                               false,
 		sasl + "sasl.server.callback.handler.class=ScramServerCallbackHandler":    false,
 		"listener.name.sasl_ssl.scram.sha.512.connections.max.reauth.ms=9":        true,

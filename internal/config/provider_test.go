@@ -59,7 +59,8 @@ func TestProviders_FillOrRefuse(t *testing.T) {
 	}
 }
 
-// TestProviders_NeverForAClient: whoever may change a setting could read any file of the broker.
+// Config provider placeholders in dynamic settings are not resolved. Otherwise anyone who may alter configs could
+// read any file on the broker.
 func TestProviders_NeverForAClient(t *testing.T) {
 	b, _, err := Load(providedSources(parsed(t, withProviders+"num.partitions=${env:N}\n")))
 	if err != nil || b.Partitions != 7 {
@@ -74,8 +75,7 @@ func TestProviders_NeverForAClient(t *testing.T) {
 	}
 }
 
-// TestProviders_SecretsAreNotShown: not by an error about any setting, and not by a description of
-// one that is meant for secrets.
+// A value from a config provider appears in no error message, and not in the description of a password setting.
 func TestProviders_SecretsAreNotShown(t *testing.T) {
 	for _, k := range BrokerKeys() {
 		if k.Ignored != "" && k.Type != Password && k.Name != principalKey {
@@ -109,7 +109,7 @@ func TestResolveClient_OnlyWithProviders(t *testing.T) {
 	}
 }
 
-// FuzzProviders: what is not refused has no placeholder of the operator's left.
+// Unless a value is rejected, its config provider placeholders have been resolved.
 func FuzzProviders(f *testing.F) {
 	for _, seed := range []string{"${env:PW}", "${dir:/s:admin}${", "${:}", "${file:::}", "${a${env:N}}"} {
 		f.Add(seed)

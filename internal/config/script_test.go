@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// container is the image with variables, files and volumes.
+// container describes a run of the container image: its environment variables, files and volumes.
 type container struct {
-	env     string // lines of NAME=value
+	env     string // whitespace-separated NAME=value pairs
 	more    []string
-	file    string // instead of the image's
+	file    string // replaces the image's configuration file
 	files   map[string]string
 	volumes []string
 }
@@ -45,7 +45,8 @@ func (c container) sources(t *testing.T) Sources {
 		}}
 }
 
-// want compares what show makes of the broker and its warnings. A want that begins with ! is a part of the only refusal.
+// want loads the configuration and compares the output of `show` with `want`. If `want` begins with "!", loading
+// must fail with a single error that contains the rest.
 func (c container) want(t *testing.T, want string, show func(*Broker, []Warning) string) {
 	t.Helper()
 	b, warnings, err := Load(c.sources(t))
@@ -118,7 +119,7 @@ func TestScript_Listeners(t *testing.T) {
 	}
 }
 
-// The ids are in data directories: they may never change.
+// The cluster IDs derived from these variables are stored in data directories, so the derivation must never change.
 func TestScript_ClusterID(t *testing.T) {
 	for variable, want := range map[string]string{
 		"CLUSTER_ID=my-cluster":             "TL_OyWywwDfaxBGw9NShvw",
@@ -319,7 +320,7 @@ func TestImage_FindsItsData(t *testing.T) {
 	}
 }
 
-// Every module of a file can be written as a line that says the same.
+// Every login module in a JAAS file can be converted to an equivalent sasl.jaas.config line.
 func FuzzParseJAASFile(f *testing.F) {
 	for _, seed := range []string{jaasFile, "a{};a{};", "/*", "a { b required c='\\r'; }", "\ufeffa{"} {
 		f.Add(seed)

@@ -9,10 +9,11 @@ import (
 	"holdfast/internal/config"
 )
 
-// planted is what must not come out anywhere.
+// planted is a password that must not appear in any output.
 const planted = "hunter2"
 
-// TestSecrets_HaveTheirMark: whatever by its name is a password or a key is marked as one.
+// Every setting whose name suggests a password or key is marked as sensitive, and no sensitive setting has a
+// default.
 func TestSecrets_HaveTheirMark(t *testing.T) {
 	secret := regexp.MustCompile(`password|passphrase|secret|jaas|\.key$|private`)
 	names := regexp.MustCompile(`\.(file|location|class)$|\.(ms|seconds|iterations|algorithm|length)$`)
@@ -26,8 +27,8 @@ func TestSecrets_HaveTheirMark(t *testing.T) {
 	}
 }
 
-// TestSecrets_StayInside: passwords in settings come out neither in errors nor in warnings, in
-// what `config check` says or in what clients are told, however they were written.
+// However a password is configured, it appears in no error, warning, `config check` output or DescribeConfigs
+// response.
 func TestSecrets_StayInside(t *testing.T) {
 	const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="hunter2" user_ann="hunter2";`
 	names := []string{
@@ -35,7 +36,7 @@ func TestSecrets_StayInside(t *testing.T) {
 		"sasl.jaas.confg", "ssl.keystore.pasword", "keystore.password", "my.token",
 		"zookeeper.ssl.keystore.password", "zookeeper.ssl.truststore.passwd",
 		"remote.log.storage.manager.secret", "log4j.appender.kafka.password", "confluent.license", "rsm.config.s3.secret",
-		// A JAAS line that goes on without a backslash.
+		// Keys that result when a multi-line JAAS value lacks its backslashes.
 		"username", "password", "user_ann", "org.apache.kafka.common.security.plain.PlainLoginModule",
 	}
 	for _, k := range config.BrokerKeys() {

@@ -64,7 +64,8 @@ func TestResolveGroup_RefusesWhatAShareGroupCannotHave(t *testing.T) {
 	}
 }
 
-// Versions without share groups started with any number here.
+// Invalid values of these settings only cause a warning, because versions without share groups started with any
+// number.
 func TestUnusableSettingsOfShareGroupsOnlyWarn(t *testing.T) {
 	for _, k := range shareBrokerTable {
 		if k.Type != Int {

@@ -63,7 +63,8 @@ func TestTLS_WarnsOfAListenerThatThereIsNot(t *testing.T) {
 	}
 }
 
-// TestSecurity_RefusedOnlyWhereItIsRead: leftovers in the file of an open broker stop nothing.
+// An invalid TLS or SASL setting prevents startup only if a listener uses it. On a PLAINTEXT broker it only causes
+// a warning.
 func TestSecurity_RefusedOnlyWhereItIsRead(t *testing.T) {
 	for _, tc := range []struct{ setting, protocol, want string }{
 		{"ssl.client.auth=", "SSL", "expected one of required, requested, none"},

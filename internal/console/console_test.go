@@ -26,7 +26,7 @@ import (
 	"holdfast/internal/ops"
 )
 
-// probe has pages that do what the real ones do, and no more.
+// probe returns minimal pages that use the same console features as the real pages.
 func probe() console.PageSet {
 	show := func(r *console.Request, text any) error {
 		return r.Render(console.Page{Title: r.FormValue("title"), Template: "text", Data: text})
@@ -155,7 +155,8 @@ func TestOpenCluster(t *testing.T) {
 		}
 		expect(t, b.Do("GET", "/", "", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "iframe"), 403, "other origins")
 		expect(t, b.Do("GET", "/", "", "Origin", "http://other.example"), 403, "other origins")
-		expect(t, b.Do("GET", "/", "", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document"), 200, "sees") // a shared link
+		// following a link from another site is allowed
+		expect(t, b.Do("GET", "/", "", "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document"), 200, "sees")
 	})
 
 	t.Run("a name that was rebound gets only metrics and health", func(t *testing.T) {
@@ -196,20 +197,21 @@ func TestOpenCluster(t *testing.T) {
 	t.Run("an open stream does not hold the broker up", func(t *testing.T) {
 		rest := openStream(t, b)
 		c.Stop(0)
-		if text, _ := io.ReadAll(rest); strings.Contains(string(text), `"done"`) { // the connection may just break
+		// a read error is fine: the connection may simply be closed
+		if text, _ := io.ReadAll(rest); strings.Contains(string(text), `"done"`) {
 			t.Errorf("a stream that was cut off says that it is whole: %s", text)
 		}
 	})
 }
 
-// openStream returns what comes after the first row.
+// openStream opens the event stream, reads up to the first row, and returns the rest.
 func openStream(t *testing.T, b *consoletest.Browser) io.Reader {
 	t.Helper()
 	got, err := b.Client.Get(b.Base + "/stream")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = got.Body.Close() }) // it was only read
+	t.Cleanup(func() { _ = got.Body.Close() }) // a close error does not matter after reading
 	in := bufio.NewReader(got.Body)
 	for {
 		line, err := in.ReadString('\n')
@@ -222,7 +224,7 @@ func openStream(t *testing.T, b *consoletest.Browser) io.Reader {
 	}
 }
 
-// Three brokers, so that two of the three leaders are reached through another broker's door.
+// The cluster has three brokers, so that the console reaches two of the three partition leaders on other brokers.
 func TestSecureCluster(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Secure: true}, probe())
@@ -295,7 +297,8 @@ func TestSecureCluster(t *testing.T) {
 	})
 }
 
-// awaitAudit waits for a line with all the texts in the audit log of a broker, or of any for -1.
+// awaitAudit waits until a line in a broker's audit log contains all the texts. If `broker` is -1, any broker's log
+// counts.
 func awaitAudit(t *testing.T, c *consoletest.Cluster, broker int, texts ...string) {
 	t.Helper()
 	c.Await(fmt.Sprint("the audit log has ", texts), func() bool {
@@ -314,7 +317,7 @@ func awaitAudit(t *testing.T, c *consoletest.Cluster, broker int, texts ...strin
 	})
 }
 
-// Rules that are off do not make a cluster open whose clients all have to log in.
+// If all listeners require authentication, the console requires a login too, even with ACLs disabled.
 func TestLoginsWithoutRules(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}, probe())

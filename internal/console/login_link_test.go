@@ -16,11 +16,11 @@ import (
 
 func TestLink_LetsOneBrowserInUntilRulesAreEnforced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const page, onwards, closed = 404, 303, 403 // the console has no pages
+		const page, onwards, closed = 404, 303, 403 // this console has no pages, so 404 means access was granted
 		host, settings := &loneHost{entry: admin.Entry{Address: "a:1", Open: true}}, &config.Broker{}
 		settings.AdminConsole = "auto"
 		c := New(Options{Host: host, Config: settings, Env: env.NewReal(), Log: slog.New(slog.DiscardHandler)})
-		defer time.Sleep(time.Minute) // for the clients' timers
+		defer time.Sleep(time.Minute) // let the clients' timers expire
 		defer c.Close()
 		get := func(what, path, cookie string, want int) (newCookie string) {
 			t.Helper()

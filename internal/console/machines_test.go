@@ -27,7 +27,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// olderForBob shows one user a cluster whose third broker runs a version without the console.
+// olderForBob makes broker 3 appear, to the user bob only, to run a version without the console.
 type olderForBob struct{ admin.Host }
 
 func (h olderForBob) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
@@ -37,7 +37,7 @@ func (h olderForBob) Dial(ctx context.Context, address string, who kafka.Princip
 	return h.Host.Dial(ctx, address, who, from)
 }
 
-// startOn starts a broker on a simulated machine that has those files.
+// startOn starts a broker on a simulated machine that has the given files.
 func startOn(ground *env.Test, secret auth.Secret, files map[string]string, lines ...string) (*node.Node, error) {
 	for name, content := range files {
 		if err := vfs.WriteFile(ground.FS, name, []byte(content)); err != nil {
@@ -61,7 +61,8 @@ func startOn(ground *env.Test, secret auth.Secret, files map[string]string, line
 		}})
 }
 
-// Between machines the brokers' connections are sealed, and here their listeners demand TLS and a certificate.
+// The console works across machines, where connections between brokers are encrypted and the listeners require
+// mutual TLS.
 func TestCertificatesOnSeveralMachines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		world := env.NewTest(1)
@@ -90,10 +91,10 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 			cancel()
 			for _, n := range nodes {
 				if n != nil {
-					_ = n.Stop(ended) // without time it complains, and stops all the same
+					_ = n.Stop(ended) // with a canceled context, Stop returns an error but still stops the broker
 				}
 			}
-			time.Sleep(time.Minute) // for the clients' timers
+			time.Sleep(time.Minute) // let the clients' timers expire
 		}()
 		if t.Failed() {
 			return
@@ -115,7 +116,7 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer func() { _ = got.Body.Close() }() // it was only read
+			defer func() { _ = got.Body.Close() }() // a close error does not matter after reading
 			if body, err := io.ReadAll(got.Body); err != nil || !strings.Contains(string(body), want) {
 				t.Errorf("%s: %d without %q, error %v: %s", url, got.StatusCode, want, err, body)
 			}
@@ -130,11 +131,11 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 		ask(alice, "GET", "https://broker3:9644/metrics", "holdfast_")
 
 		bob := users.Issue(t, pkix.Name{CommonName: "bob"}, time.Hour)
-		for range 6 { // the client chooses among the brokers
+		for range 6 { // repeated because the client may pick any broker
 			ask(bob, "GET", "https://broker1:9644/survey", "3 answer, 3 partitions, reasons []")
 		}
 
 		world.Network.Partition([]string{"broker2"}, []string{"broker1", "broker3"}, true)
-		ask(alice, "GET", "https://broker1:9644/reports", "[1 3] answer") // one that is silent holds nobody up
+		ask(alice, "GET", "https://broker1:9644/reports", "[1 3] answer") // an unreachable broker does not block the page
 	})
 }

@@ -27,7 +27,7 @@ func TestPanic_EndsOnlyItsPage(t *testing.T) {
 	}
 	b := consoletest.Start(t, consoletest.Options{}, console.PageSet{Routes: routes}).Browser()
 	for path := range routes {
-		for range 10 { // more than there are turns
+		for range 10 { // more requests than concurrency slots, to detect a leaked slot
 			if a := b.Get(path); a.Status != http.StatusInternalServerError || !strings.Contains(a.Text(), "planted") {
 				t.Fatalf("%s: %d %s", path, a.Status, a.Text())
 			}

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// loneHost is a broker that nothing connects to.
+// loneHost is an admin.Host whose Dial always fails.
 type loneHost struct {
 	admin.Host
 	entry admin.Entry
@@ -35,7 +35,7 @@ func (loneHost) Dial(context.Context, string, kafka.Principal, netip.AddrPort) (
 }
 
 func TestWhoIsAnswered(t *testing.T) {
-	const page, login, closed, starting = 404, 303, 403, 503 // the console has no pages
+	const page, login, closed, starting = 404, 303, 403, 503 // this console has no pages, so 404 means access was granted
 	open, enforced := admin.Entry{Address: "a:1", Open: true}, admin.Entry{Address: "a:1", Open: true, Enforced: true}
 	for _, c := range []struct {
 		setting     string
@@ -74,7 +74,8 @@ func FuzzOwnPath(f *testing.F) {
 	}
 	base := &url.URL{Scheme: "http", Host: "broker"}
 	f.Fuzz(func(t *testing.T, next string) {
-		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(safeRedirectPath(next)) // by a browser
+		// normalized as a browser would
+		asRead := strings.NewReplacer(`\`, "/", "\t", "", "\n", "", "\r", "").Replace(safeRedirectPath(next))
 		if to, err := base.Parse(asRead); err == nil && to.Host != "broker" || strings.HasPrefix(asRead, "//") {
 			t.Errorf("%q leads to %q", next, asRead)
 		}
@@ -182,7 +183,7 @@ func TestCached_ShowsAnOldValueWithItsAge(t *testing.T) {
 		expect(1, 0, 0)
 		time.Sleep(time.Second)
 		expect(2, 0, 0)
-		takes.Store(int64(10 * time.Second)) // a broker is frozen
+		takes.Store(int64(10 * time.Second)) // simulates a frozen broker
 		time.Sleep(time.Second)
 		expect(2, 0, refreshWait)
 		time.Sleep(6*time.Second - refreshWait)
@@ -217,7 +218,7 @@ func TestCachedWhileUnchanged(t *testing.T) {
 		expect(0, 7, 1)
 		expect(time.Hour, 7, 1)
 		expect(0, 8, 2)
-		expect(0, 9, 2) // a change does not make it due sooner
+		expect(0, 9, 2) // a change does not trigger an earlier refresh
 		expect(time.Second, 9, 3)
 		failure = errors.New("no answer")
 		expect(time.Second, 10, 4)

@@ -26,6 +26,6 @@ func TestPace_SlowsPagesDownWhileManyAreOpen(t *testing.T) {
 		if granted != c.want || len(p.open) > openPagesMax {
 			t.Errorf("%d pages: every %v, want %v; %d are counted", c.pages, granted, c.want, len(p.open))
 		}
-		now = now.Add(time.Minute) // all are closed
+		now = now.Add(time.Minute) // long enough for all pages to count as closed
 	}
 }

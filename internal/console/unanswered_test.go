@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// deafHost fails every question whether the user may describe the cluster.
+// deafHost fails every DescribeCluster request, which the console uses to check the user's cluster permission.
 type deafHost struct{ admin.Host }
 
 func (h deafHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/trial/benchload"
 )
 
-// stage is a fake cluster of three brokers with the topic orders.
+// benchCluster is a fake cluster of three brokers with the topic orders.
 type stage struct {
 	*kfake.Cluster
 	t          *testing.T
@@ -39,10 +39,10 @@ func newStage(t *testing.T) *stage {
 	return &stage{Cluster: c, t: t, interrupts: make(chan os.Signal, 1)}
 }
 
-// untilCtrlC is a light load that does not end by itself.
+// untilCtrlC has the flags for a light load that runs until it is interrupted.
 const untilCtrlC = " --warm-up 0 --duration 1h --pending 1 --linger 0"
 
-// talk is stderr, to which a timer may write too.
+// lockedBuffer captures stderr. It needs a lock because a timer may write concurrently.
 type talk struct {
 	sync.Mutex
 	text bytes.Buffer
@@ -54,7 +54,7 @@ func (t *talk) Write(b []byte) (int, error) {
 	return t.text.Write(b)
 }
 
-// bench runs the command, and returns its stdout. It must end with the status, and say the parts.
+// bench runs the command and returns its stdout. The command must exit with `status` and print each of `parts`.
 func (s *stage) bench(args string, status int, parts ...string) string {
 	s.t.Helper()
 	var out bytes.Buffer
@@ -78,7 +78,8 @@ func (s *stage) bench(args string, status int, parts ...string) string {
 	return out.String()
 }
 
-// onProduce has f see the number of each produce request, from 1. An error code other than 0 answers it.
+// onProduce calls f with the number of each Produce request, starting at 1. If f returns a nonzero error code, the
+// request fails with that code.
 func (s *stage) onProduce(f func(n int64) int16) {
 	var count atomic.Int64
 	s.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -93,7 +94,7 @@ func (s *stage) onProduce(f func(n int64) int16) {
 	})
 }
 
-// interruptAt presses Ctrl-C at a produce request.
+// interruptAt sends Ctrl-C when the Produce request with the given number arrives.
 func (s *stage) interruptAt(request int64) {
 	s.onProduce(func(n int64) int16 {
 		if n == request {

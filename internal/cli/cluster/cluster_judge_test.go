@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// TestJudge_TimeIsUp: who was not asked in time is not called paused.
+// If the check is canceled before a broker was queried, it returns an error and does not report the broker as
+// paused.
 func TestJudge_TimeIsUp(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// inRacks has a broker for each letter, in the rack of that name.
+// inRacks returns one broker for each letter of `racks`, in the rack named by that letter.
 func inRacks(racks string) (list []clusterBroker) {
 	for i, rack := range racks {
 		list = append(list, clusterBroker{ID: int32(i), Rack: string(rack)})

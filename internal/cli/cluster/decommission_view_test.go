@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// fiveBrokers has the voters 1, 2 and 5. Broker 5 is leaving, and empty.
+// fiveBrokers returns a cluster with the voters 1, 2 and 5. Broker 5 is being decommissioned and has no replicas
+// left.
 func fiveBrokers() decommissionView {
 	l := decommissionView{voters: []int32{1, 2, 5}}
 	for id := kafka.BrokerID(1); id <= 5; id++ {

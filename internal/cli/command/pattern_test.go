@@ -18,7 +18,7 @@ func TestMatching(t *testing.T) {
 	}
 }
 
-// To compare each of so many names with each other one takes longer than a test may run.
+// Matching must not be quadratic: comparing all pairs of 200,000 names would exceed the test timeout.
 func TestMatching_ManyNames(t *testing.T) {
 	all := make([]string, 200_000)
 	for i := range all {

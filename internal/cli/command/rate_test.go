@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A rate that is taken is never negative, and is no limit only where that was meant.
+// An accepted rate is never negative, and a nonzero number is never parsed as 0, which means unlimited.
 func FuzzParseRate(f *testing.F) {
 	for _, seed := range []string{"50MiB", "1.5 GiB/s", "none", "0", "0.5", "-1", "NaN", "Inf", "1e30", ""} {
 		f.Add(seed)

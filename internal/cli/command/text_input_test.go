@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// FuzzUTF16: text comes out as it was before it was saved in UTF-16, in either byte order,
-// and bytes that are no text come out as something that is UTF-8, or end with an error.
+// Text encoded as UTF-16 decodes to the original in either byte order. Arbitrary bytes decode to valid UTF-8,
+// possibly followed by an error.
 func FuzzUTF16(f *testing.F) {
 	for _, seed := range []string{"a\r\nb\n", "ä𝄞\n", "", "\r\r\n\r", "\ufeff\ufeff", "\x00", "\xd8\x00\xdc"} {
 		f.Add([]byte(seed))

@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// FuzzPrint_NamesStayText: JSON and YAML give a name back, a table keeps it in its row, and nothing
-// of it acts on a terminal.
+// Any name round-trips through JSON and YAML output, stays within its table row, and cannot inject terminal control
+// sequences.
 func FuzzPrint_NamesStayText(f *testing.F) {
 	for _, name := range []string{"", "a", "\x1b[2J", "\x7f", "\u0085", "\u009b", "\u2028", "\u202e", "\ufeff", "\uffff",
 		"\U000e0001", "\x00",
@@ -26,7 +26,7 @@ func FuzzPrint_NamesStayText(f *testing.F) {
 			Names []string          `json:"names" yaml:"names"`
 			Keys  map[string]string `json:"keys" yaml:"keys"`
 		}
-		want := string([]rune(name)) // JSON has no bytes that are not UTF-8
+		want := string([]rune(name)) // JSON replaces invalid UTF-8, and so does this conversion
 		for format, read := range map[string]func([]byte, any) error{FormatJSON: json.Unmarshal, FormatJSONL: json.Unmarshal,
 			FormatYAML: yaml.Unmarshal, FormatText: nil} {
 			var out bytes.Buffer

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// treeOf is the next value of the JSON for the library, which then lays out the whole document.
+// treeOf converts the next JSON value to a yaml.Node, so that the YAML library can format the whole document as a
+// reference.
 func treeOf(t *testing.T, dec *json.Decoder) *yaml.Node {
 	token, err := dec.Token()
 	node := &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}
@@ -36,7 +37,7 @@ func treeOf(t *testing.T, dec *json.Decoder) *yaml.Node {
 	return node
 }
 
-// FuzzPrint_InPiecesAsInOne: the bytes are those that the libraries write for a whole document.
+// Streamed JSON and YAML output is byte-identical to what the libraries write for the whole document.
 func FuzzPrint_InPiecesAsInOne(f *testing.F) {
 	const shapes = `[T,{T:T},{T:[T,[],{}]},{T:{T:{T:[[T,1],{"a":null,"b":[{T:true}]}]},"z":{}}},[[[T]],[]],{T:[],"z":-1.5e30}]`
 	for _, text := range []string{"", "a", "é", "no", "1:30", "? a", "a: 0", "- a", "---", "'", " a ", "a\nb", "\u2028", "\u202e",
@@ -80,7 +81,7 @@ func FuzzPrint_InPiecesAsInOne(f *testing.F) {
 	})
 }
 
-// countedItem counts how many have been encoded.
+// countedItem is a list item that increments a shared counter when it is marshaled.
 type countedItem struct{ encoded *int }
 
 func (c *countedItem) MarshalText() ([]byte, error) {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// deaf is a client that ends the context of a request and then ignores it.
+// hangingClient cancels the request's context and then keeps blocking, ignoring the cancellation.
 type deaf struct {
 	cancel context.CancelFunc
 	until  <-chan struct{}

@@ -21,7 +21,7 @@ func propertiesOf(pairs ...string) *properties {
 	return p
 }
 
-// FuzzLineScanner wants Java's lines, however the input is cut into reads.
+// The scanner splits lines as Java does (at CR, LF or CRLF), even if the input arrives one byte at a time.
 func FuzzLineScanner(f *testing.F) {
 	for _, seed := range []string{"", "a", "a\n", "\n\n", "a\r\nb\rc\n", "\r\r\n\n", "a\r\n", "a\r\nb"} {
 		f.Add(seed)
@@ -41,7 +41,7 @@ func FuzzLineScanner(f *testing.F) {
 	})
 }
 
-// FuzzLineFormat wants a value to be the end of its line, and null only for the marker.
+// A parsed record's value is a suffix of the line, and is null only if the line ends with the null marker.
 func FuzzLineFormat(f *testing.F) {
 	for _, seed := range []string{"", "h:1,i:N\tk\tv", "N\tN\tN", "h:1,\t\t", "h\tk\tv", "N:1\tk\tv", "k\tv"} {
 		f.Add([]byte(seed), false)
@@ -57,7 +57,7 @@ func FuzzLineFormat(f *testing.F) {
 	})
 }
 
-// FuzzParseAssignment wants what is accepted to be a table.
+// In an accepted replica assignment, all partitions have the same number of distinct replicas.
 func FuzzParseAssignment(f *testing.F) {
 	for _, seed := range []string{"", "1", "1:2, 2:3", "1:1", "1,2:3", "a", "1,", "99999999999"} {
 		f.Add(seed)
@@ -75,7 +75,7 @@ func FuzzParseAssignment(f *testing.F) {
 	})
 }
 
-// FuzzParseAddresses wants an address that was accepted to stay as it is.
+// Parsing an already parsed address list does not change it.
 func FuzzParseAddresses(f *testing.F) {
 	for _, seed := range []string{"PLAINTEXT://kafka:9092, :9093", "[::1]:9092", "kafka", "kafka:port", ","} {
 		f.Add(seed)

@@ -15,13 +15,14 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// script runs tools as a shell script would. In its lines, $B names the broker and $A is its address.
+// script runs tools as a shell script would. In command lines, $B expands to the --bootstrap-server option and $A
+// to the broker's address.
 type script struct {
-	*consoletest.Cluster // nil: it has none
+	*consoletest.Cluster // nil if the script has no cluster
 	t                    *testing.T
 	address              string
 	in                   io.Reader
-	out                  io.Writer // nil: it is kept in the result
+	out                  io.Writer // if nil, stdout is captured in the result
 	env                  []string
 	signals              chan os.Signal
 }
@@ -53,7 +54,7 @@ type result struct {
 	out, err string
 }
 
-// lockedText is written by several goroutines.
+// lockedText is a text buffer that is safe for concurrent writes.
 type lockedText struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -77,7 +78,7 @@ func (s script) run(line string) result {
 	return result{s.t, line, status, out.text.String(), talk.text.String()}
 }
 
-// prints wants success, and exactly this on standard output.
+// prints checks that the command succeeded and wrote exactly `out` to stdout.
 func (r result) prints(out string) result {
 	r.t.Helper()
 	if r.status != 0 || r.out != out {
@@ -86,7 +87,7 @@ func (r result) prints(out string) result {
 	return r
 }
 
-// ends wants a status, and some texts on either stream.
+// ends checks the exit status, and that each of `parts` appears on stdout or stderr.
 func (r result) ends(status int, parts ...string) result {
 	r.t.Helper()
 	if r.status != status {
@@ -100,7 +101,7 @@ func (r result) ends(status int, parts ...string) result {
 	return r
 }
 
-// writerFunc is a standard output that a test watches or breaks.
+// writerFunc adapts a function to io.Writer, so that a test can observe stdout or make it fail.
 type writerFunc func(p []byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }

@@ -60,8 +60,8 @@ func TestHealthChecks(t *testing.T) {
 	s.run("cub kafka-ready 2 1 -b $A").ends(1, "timed out")
 }
 
-// door is an address at which the first connections are dropped, as by the proxy of a container whose broker is starting.
-// The others lead to the broker. It counts all of them.
+// flakyProxy starts a proxy to `broker` that closes the first `drops` connections, like a container's port proxy
+// while the broker starts. It returns the proxy's address and a count of all connections.
 func door(t *testing.T, broker string, drops int64) (address string, count *atomic.Int64) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

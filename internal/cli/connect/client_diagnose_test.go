@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// withLogin is the configuration of a client with a password.
+// withLogin returns a client configuration with SASL/PLAIN credentials.
 func withLogin(t *testing.T, address string, options ...string) ops.ClientConfig {
 	t.Helper()
 	a := asks(t, t.TempDir(), &bytes.Buffer{}, address)
@@ -29,7 +29,8 @@ func withLogin(t *testing.T, address string, options ...string) ops.ClientConfig
 	return c
 }
 
-// A broker that waits for its cluster finishes TLS, and then ends the connection.
+// A broker that waits for its cluster completes the TLS handshake and then closes the connection. That must not be
+// reported as a wrong password.
 func TestExplainSecured_AStartIsNoWrongPassword(t *testing.T) {
 	authority := certstest.New(t)
 	own := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()

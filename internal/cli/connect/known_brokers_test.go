@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// frozen takes connections and never answers, as a broker does that was stopped.
+// frozen returns an address that accepts connections but never responds, like a broker suspended by SIGSTOP.
 func frozen(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -42,8 +42,8 @@ func asks(t *testing.T, home string, said *bytes.Buffer, brokers ...string) *App
 	return a
 }
 
-// TestPast: whoever names one broker, and that one is frozen, gets an answer from another one
-// of the same cluster, as an earlier answer or a profile names it; never from another cluster.
+// If the only bootstrap broker is frozen, the command falls back to another broker known from an earlier response
+// or a profile. It never uses a broker of another cluster.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.ClusterID("ours"))
@@ -58,7 +58,7 @@ func TestPast(t *testing.T) {
 	}{
 		"an earlier answer": {func(a *App) {
 			a.Remember("ours", append(c.ListenAddrs(), stopped), nil)
-			a.Remember("ours", c.ListenAddrs(), nil) // while the other one was away
+			a.Remember("ours", c.ListenAddrs(), nil) // a later response, without the frozen broker
 		}, true},
 		"another cluster that listens there now": {func(a *App) { a.Remember("older", append(c.ListenAddrs(), stopped), nil) }, false},
 		"a profile": {func(a *App) {
@@ -89,8 +89,8 @@ func TestPast(t *testing.T) {
 	}
 }
 
-// TestPast_ARefusalIsAnAnswer: a listener that wants a certificate is not silent, and the command does
-// not go to another one that wants none.
+// A listener that rejects a client without a certificate is not unresponsive, so the command must not fall back to
+// a listener that requires none.
 func TestPast_ARefusalIsAnAnswer(t *testing.T) {
 	authority := certstest.New(t)
 	own := authority.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()
@@ -114,7 +114,8 @@ func TestPast_ARefusalIsAnAnswer(t *testing.T) {
 	}
 }
 
-// Whoever forgets their properties at a listener with TLS is told so, and not taken to one that asks for nothing.
+// A client without TLS settings at a TLS listener must not fall back to a plaintext listener, which would hide the
+// mistake.
 func TestPast_StaysAtAListenerWithTLS(t *testing.T) {
 	own := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour).TLS()
 	var addresses []string
@@ -134,7 +135,7 @@ func TestPast_StaysAtAListenerWithTLS(t *testing.T) {
 	}
 }
 
-// TestAsk_RemembersTheBrokers: a command that was answered lets the next one find its way.
+// A successful command caches the cluster's broker addresses for later commands.
 func TestAsk_RemembersTheBrokers(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3))
 	if err != nil {
@@ -154,8 +155,7 @@ func TestAsk_RemembersTheBrokers(t *testing.T) {
 	}
 }
 
-// TestAsk_WaitsAsLongAsItSays: a broker that is silent is given up when the time is over that
-// was named, not long before.
+// A command gives up on an unresponsive broker at about the timeout that it announced, and not much earlier.
 func TestAsk_WaitsAsLongAsItSays(t *testing.T) {
 	t.Parallel()
 	var said bytes.Buffer
@@ -165,7 +165,8 @@ func TestAsk_WaitsAsLongAsItSays(t *testing.T) {
 	began := time.Now()
 	done := make(chan error, 1)
 	go func() { done <- a.Ask(cmd, func(context.Context, *kadm.Client) error { return nil }) }()
-	// Steps are counted, because they fall behind as the command does where the machine is busy.
+	// The upper bound counts timer steps instead of wall time, because on a busy machine the steps are delayed as
+	// much as the command.
 	const step = 10 * time.Millisecond
 	var counted time.Duration
 	var err error

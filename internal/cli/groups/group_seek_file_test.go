@@ -27,12 +27,12 @@ func TestOffsetsOfGroup(t *testing.T) {
 	}
 }
 
-// FuzzOffsetsOfGroup: no text panics, and the row of another group never counts, whatever the two are called.
+// No input causes a panic, and another group's row is never used, whatever the two groups are named.
 func FuzzOffsetsOfGroup(f *testing.F) {
 	f.Add("pay", "eu,pay")
 	f.Add(`"`, `""`)
 	f.Fuzz(func(t *testing.T, own, other string) {
-		_, _ = offsetsOfGroup(other, own, t.Logf) // it only has to return
+		_, _ = offsetsOfGroup(other, own, t.Logf) // only checks that the call does not panic
 		if own == other || own == "" || other == "" || strings.Contains(own+other, "\n") {
 			return
 		}

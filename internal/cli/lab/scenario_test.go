@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/trial/labserver"
 )
 
-// A test in a bubble also fails where a goroutine is left at its end.
+// newApp returns an app that is never interrupted. The tests run it in a synctest bubble, which also detects leaked
+// goroutines.
 
 func newApp(out io.Writer, format string) *app {
 	never := make(chan os.Signal)
@@ -34,7 +35,7 @@ func mustFind(t *testing.T, name string) labserver.Scenario {
 	return sc
 }
 
-// The verdict follows from what happens, not from the scenario's name.
+// A scenario's result depends on whether records were actually lost, not on the scenario's name.
 func TestRun_ASafeScenarioThatLosesExitsWith10(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sc := mustFind(t, "defaults")

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// The kernel accepts connections for a frozen broker, and the others go on answering.
+// Only a response from the frozen broker shows that it is back. A successful connect does not, since the kernel
+// accepts connections, and neither do other brokers' responses.
 func TestPresence_OnlyItsOwnAnswerSaysThatABrokerIsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said strings.Builder

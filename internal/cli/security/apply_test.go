@@ -123,7 +123,7 @@ func TestApply_RefusesWhatItCannotHonour(t *testing.T) {
 	}
 }
 
-// Whatever is accepted is something that brokers take.
+// Every file that parses yields only entities and ACLs that brokers accept.
 func FuzzApplyFile(f *testing.F) {
 	for _, table := range []map[string]string{meanings, faults} {
 		for text := range table {

@@ -60,7 +60,7 @@ func TestSchemaRegistry_WithALoginAndTLS(t *testing.T) {
 
 func TestSchemaRegistry_EverySettingIsAPropertyOfTheClient(t *testing.T) {
 	for _, k := range config.BrokerKeys() {
-		if k.Name == config.SchemasListenKey { // of the broker's own registry
+		if k.Name == config.SchemasListenKey { // configures the built-in registry, not the client
 			continue
 		}
 		if p, known := schemalookup.Find(k.Name); strings.HasPrefix(k.Name, schemalookup.Prefix) && (!known || p.Secret != k.Sensitive) {

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// The brokers of dev have ports in a row. They must know each other's before they start, so port 0 becomes a number.
+// The brokers of `holdfast dev` use consecutive ports. They must know each other's ports before they start, so port
+// 0 is resolved to a real port.
 func TestCountOn(t *testing.T) {
 	if got, err := countOn("127.0.0.1", 9092, 2); got != "127.0.0.1:9094" || err != nil {
 		t.Errorf("the third after 9092: %s, %v", got, err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestHangups: the process lives on, and each signal is a wish.
+// SIGHUP does not end the process, and each signal triggers a reload.
 func TestHangups(t *testing.T) {
 	reloads, stop := hangups(slog.New(slog.DiscardHandler), false)
 	defer stop()

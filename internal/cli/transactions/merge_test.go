@@ -24,7 +24,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 	for name, c := range map[string]struct {
 		described []kadm.DescribedTransaction
 		report    healthcheck.Transactions
-		want      string // the oldest first
+		want      string // the merged transactions, oldest first
 	}{
 		"both sides of one":               {ongoing, healthcheck.Transactions{Open: open(500, "")}, "a Ongoing, weak t-0 t-1; "},
 		"ended between the two questions": {nil, healthcheck.Transactions{Open: open(500, "")}, ""},
@@ -48,7 +48,8 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 	}
 }
 
-// The coordinator has gone back to transaction 2 of version 1, which has joined t-1.
+// The coordinator's state is stale: it shows the producer's transaction number 2, which includes t-1. A later
+// transaction open on a partition must not be merged with it.
 func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, ProducerID: 7, StartTimestamp: 1,
 		Topics: kadm.TopicsSet{"t": {1: {}}}}}
@@ -56,7 +57,7 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		version int8
 		open    healthcheck.OpenTransaction
 		want    string
-		warns   bool // of the coordinator's
+		warns   bool // whether the coordinator's transaction gets a warning
 	}{
 		"the same number": {1, healthcheck.OpenTransaction{Partition: 1, Number: 2}, "a t-1; ", false},
 		"a later number":  {1, healthcheck.OpenTransaction{Partition: 1, Number: 3}, "a t-1; (producer 7) t-1; ", false},

@@ -24,7 +24,7 @@ import (
 	"holdfast/internal/trial/verifier"
 )
 
-// stage is a fake cluster of three brokers with the topic orders, and the name of a file.
+// verifyCluster is a fake cluster of three brokers with the topic orders, and the path of an acknowledgment file.
 type stage struct {
 	*kfake.Cluster
 	t          *testing.T
@@ -42,7 +42,7 @@ func newStage(t *testing.T) *stage {
 	return &stage{Cluster: c, t: t, file: filepath.Join(t.TempDir(), "run.acks"), interrupts: make(chan os.Signal, 1)}
 }
 
-// verify runs the command, and returns its stdout. It must end with the status, and say the parts.
+// verify runs the command and returns its stdout. The command must exit with `status` and print each of `parts`.
 func (s *stage) verify(args string, status int, parts ...string) string {
 	s.t.Helper()
 	var out, talk bytes.Buffer
@@ -63,10 +63,10 @@ func (s *stage) verify(args string, status int, parts ...string) string {
 	return out.String()
 }
 
-// interruptWhenWritten presses Ctrl-C when each partition of the topic has records.
+// interruptWhenWritten sends Ctrl-C once every partition of the topic has an acknowledged record.
 func (s *stage) interruptWhenWritten(topic string) {
 	written := func() bool {
-		text, _ := os.ReadFile(s.file) // not there yet
+		text, _ := os.ReadFile(s.file) // the file may not exist yet
 		partitions := s.PartitionInfos(topic)
 		for p := range partitions {
 			if !bytes.Contains(text, fmt.Appendf(nil, " ack %d ", p)) {

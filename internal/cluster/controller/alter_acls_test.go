@@ -18,8 +18,7 @@ func reads(topic string, who kafka.Principal) access.Rule {
 		Permission: access.Allow}
 }
 
-// TestAlterACLs_EachRuleByItself: a rule that says nothing is refused, with the reason, and
-// the others are added.
+// Each invalid ACL in a request is rejected with its own reason, and the valid ones are added.
 func TestAlterACLs_EachRuleByItself(t *testing.T) {
 	w := levelled(t, meta.LevelSecurity, meta.FeatureLevelMax)
 	with := func(change func(*access.Rule)) access.Rule {
@@ -65,8 +64,8 @@ func TestAlterACLs_EachRuleByItself(t *testing.T) {
 	}
 }
 
-// TestAlterACLs_ManyAreRemovedInSteps: however many rules a filter chooses, all can be
-// removed, and each step says what it took.
+// Any number of ACLs that match a filter can be removed over several commands, and each reply lists the ACLs that
+// it removed.
 func TestAlterACLs_ManyAreRemovedInSteps(t *testing.T) {
 	w := levelled(t, meta.LevelSecurity, meta.FeatureLevelMax)
 	const many = 2*controller.ACLStep + 7
@@ -94,8 +93,8 @@ func TestAlterACLs_ManyAreRemovedInSteps(t *testing.T) {
 	}
 }
 
-// TestAlterACLs_Bounds: a command is refused as a whole where older programs could not read
-// the metadata, and where it would keep the controller busy.
+// A whole command is rejected if older brokers could not read the resulting metadata, or if it would keep the
+// controller busy for too long.
 func TestAlterACLs_Bounds(t *testing.T) {
 	scans := func(n int) controller.AlterACLs {
 		return controller.AlterACLs{Remove: slices.Repeat([]access.Filter{access.Everything()}, n)}

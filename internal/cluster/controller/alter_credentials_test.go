@@ -42,8 +42,8 @@ func TestAlterCredentials_EachUserByHimself(t *testing.T) {
 	const bad, twice, unknown = kafka.ErrUnacceptableCredential, kafka.ErrDuplicateResource, kafka.ErrUnsupportedSaslMechanism
 	for name, c := range map[string]struct {
 		command controller.AlterCredentials
-		code    kafka.ErrorCode // of the first user that is named
-		left    string          // users that have a password afterwards, once for each mechanism
+		code    kafka.ErrorCode // the result for the command's first user
+		left    string          // users with a credential afterwards, once per mechanism
 	}{
 		"new":                  {set(password("new", sha256)), 0, "a a b new"},
 		"both mechanisms":      {set(password("new", sha256), password("new", sha512)), 0, "a a b new new"},
@@ -103,8 +103,7 @@ func TestAlterCredentials_Bounds(t *testing.T) {
 	}
 }
 
-// TestAlterCredentials_NoKeyIsShown: whatever prints a command, a record or a refusal shows no
-// salt and no key.
+// Formatting a command, the metadata image or a decoding error never reveals a SCRAM salt or key.
 func TestAlterCredentials_NoKeyIsShown(t *testing.T) {
 	c := password("alice", meta.SCRAMSHA256)
 	command := controller.AlterCredentials{Set: []controller.NewCredential{c}}
@@ -122,7 +121,7 @@ func TestAlterCredentials_NoKeyIsShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range encoded { // damaged in every place
+	for i := range encoded { // corrupt each byte in turn
 		b := bytes.Clone(encoded)
 		b[i] = '*'
 		_, err := controller.DecodeCommand(b)

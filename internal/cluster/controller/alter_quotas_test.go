@@ -25,7 +25,7 @@ func TestAlterQuotas_EachEntityByItself(t *testing.T) {
 	change := func(list ...controller.QuotaChange) []controller.QuotaChange { return list }
 	for name, c := range map[string]struct {
 		changes []controller.QuotaChange
-		refused string // part of the first entity's message
+		refused string // a substring of the first entity's error message
 		want    string
 	}{
 		"another value":      {change(of(ann, set(bytes, 6))), "", "producer_byte_rate of user \"ann\": 6\n"},

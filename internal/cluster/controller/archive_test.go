@@ -13,7 +13,7 @@ import (
 
 var firstClaim = controller.Claim{Archive: "00000000000000a1", Generation: 1}
 
-// archiving has the topic orders, and an archive with a history of 100 ms.
+// archiving returns a cluster with the topic orders and an archive that keeps restore points for 100 ms.
 func archiving(t *testing.T) *world {
 	w := newWorld(t, 3)
 	w.mustDo(create(topic("orders", 1, 3)))
@@ -29,7 +29,8 @@ func (w *world) refusesWith(words string, command controller.Command) {
 	}
 }
 
-// addUnread names the next point, and with a time calls it stored.
+// addUnread adds the next restore point without verifying it. A nonzero `stored` is the time at which the point was
+// stored.
 func (w *world) addUnread(stored kafka.Timestamp) meta.PointID {
 	w.t.Helper()
 	a := w.image.Archive()
@@ -44,7 +45,7 @@ func (w *world) readBack(id meta.PointID) {
 	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.ReadBack, Stage: meta.WalkIdle}, Read: id, At: 1})
 }
 
-// addPoint is addUnread, and has the point read back.
+// addPoint adds the next restore point and marks it as read back from the store.
 func (w *world) addPoint(stored kafka.Timestamp) meta.PointID {
 	w.t.Helper()
 	id := w.addUnread(stored)
@@ -56,7 +57,7 @@ func (w *world) horizonAt(now kafka.Timestamp) int64 {
 	return controller.Horizon(w.image, w.config.InForce(w.image.Config(meta.ClusterResource()), nil), now)
 }
 
-// nextManifest is that of orders.
+// nextManifest returns the next manifest version for the partition of topic orders.
 func (w *world) nextManifest() meta.Manifest {
 	p := w.first("orders")
 	id := kafka.TopicIDPartition{TopicID: p.TopicID}
@@ -64,7 +65,7 @@ func (w *world) nextManifest() meta.Manifest {
 		End: 10, Size: 99}
 }
 
-// accepts reports whether the metadata names the first of some manifests after they were offered.
+// accepts offers the manifests to the controller, and reports whether the first one ends up in the metadata.
 func (w *world) accepts(list ...meta.Manifest) bool {
 	w.t.Helper()
 	w.mustDo(controller.OfferManifests{Claim: controller.ClaimOf(w.image.Archive()), Manifests: list})
@@ -143,7 +144,7 @@ func TestDistrustManifests_LastsUntilAWholeUpload(t *testing.T) {
 	damaged.Whole = damaged.Version
 	distrust := controller.DistrustManifests{Claim: firstClaim,
 		Manifests: []controller.ManifestVersion{{ID: damaged.ID, Version: damaged.Version}}}
-	w.mustDo(distrust) // there is none yet
+	w.mustDo(distrust) // the partition has no manifest yet
 	w.accepts(damaged)
 	next := func(whole int64) meta.Manifest {
 		m := w.nextManifest()

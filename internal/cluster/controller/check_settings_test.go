@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// worldBelow is a cluster of three brokers of this version that has not been finalised beyond a level.
+// worldBelow returns a cluster of three current brokers whose finalized feature level is `level`.
 func worldBelow(t testing.TB, level meta.FeatureLevel) *world {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
 	w.apply(controller.Found(kafka.ClusterID{1}, level))
@@ -26,7 +26,7 @@ func worldBelow(t testing.TB, level meta.FeatureLevel) *world {
 	return w
 }
 
-// changesOf reads KEY=VALUE as a change, and KEY as a removal.
+// changesOf builds an AlterConfigs command in which KEY=VALUE sets a key and a bare KEY deletes it.
 func changesOf(r meta.Resource, words ...string) controller.AlterConfigs {
 	change := controller.ResourceChange{Resource: r}
 	for _, word := range words {
@@ -52,7 +52,8 @@ func (w *world) plainTopic(name string) meta.Resource {
 	return meta.TopicResource(name)
 }
 
-// The file lists what the release of level 3 takes over the wire. Whatever has come since needs a level.
+// The testdata file lists the settings that the release at feature level 3 accepts through the API. Every newer
+// setting must require a feature level.
 func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 	text, err := os.ReadFile("testdata/settings-level3.txt")
 	if err != nil {

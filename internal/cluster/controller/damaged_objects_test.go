@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// chunkFlaw is in the offsets 0 to 4 of a manifest.
+// damagedChunk returns a damage report for a chunk that holds offsets 0 to 4 of manifest m.
 func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundDamage {
 	return controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: name},
 		To: 5, Blocks: 1, In: in}}

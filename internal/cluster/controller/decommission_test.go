@@ -15,7 +15,7 @@ func mark(stage meta.Stage, brokers ...kafka.BrokerID) controller.MarkBrokers {
 	return controller.MarkBrokers{Brokers: brokers, Stage: stage}
 }
 
-// mustRefuse wants the command refused as a whole, with these words.
+// mustRefuse checks that the whole command fails with an error that contains `words`.
 func (w *world) mustRefuse(command controller.Command, words string) {
 	w.t.Helper()
 	if _, err := w.do(command); err == nil || !strings.Contains(err.Error(), words) {
@@ -23,7 +23,7 @@ func (w *world) mustRefuse(command controller.Command, words string) {
 	}
 }
 
-// placed makes a topic of one partition on these brokers.
+// placed creates a topic with one partition, whose replicas are on the given brokers.
 func (w *world) placed(name string, brokers ...kafka.BrokerID) kafka.TopicID {
 	w.t.Helper()
 	t := topic(name, controller.Default, controller.Default)
@@ -31,7 +31,8 @@ func (w *world) placed(name string, brokers ...kafka.BrokerID) kafka.TopicID {
 	return w.mustDo(create(t)).Topics[0].ID
 }
 
-// plan is the planner's move of a topic's first partition; without brokers a cancel. It returns why it was refused.
+// plan starts a planner-initiated reassignment of a topic's first partition, or cancels it if `to` is empty. It
+// returns the rejection message, if any.
 func (w *world) plan(topic string, cause meta.ReassignCause, to ...kafka.BrokerID) string {
 	w.t.Helper()
 	p := w.first(topic)
@@ -47,7 +48,8 @@ func TestMarkBrokers_Refusals(t *testing.T) {
 	w.mustRefuse(mark(meta.Leaving, 1, 2, 3, 4), "no broker would stay")
 	w.mustRefuse(mark(meta.Draining, 1, 4), "topic a has 3 replicas, and only 2")
 	w.mustDo(mark(meta.Draining, 1))
-	w.mustRefuse(mark(meta.Draining, 4), "topic a has 3 replicas") // it is empty, and the only place for those of broker 1
+	// broker 4 is empty, but it is the only destination for broker 1's replicas
+	w.mustRefuse(mark(meta.Draining, 4), "topic a has 3 replicas")
 	w.mustDo(mark(meta.Staying, 1))
 	w.mustRefuse(mark(meta.Draining, 1, 4), "topic alter a -r 2")
 	w.mustDo(mark(meta.Draining, 4))
@@ -66,7 +68,8 @@ func TestMarkBrokers_Refusals(t *testing.T) {
 	w.mustDo(mark(meta.Draining, 1))
 }
 
-// After "safe to stop", the only copy of a partition would go with the broker.
+// No new replica may be assigned to a broker that is being decommissioned. Otherwise a partition's only replica
+// could vanish after "safe to stop".
 func TestDecommission_NobodyChoosesTheBroker(t *testing.T) {
 	w := newWorld(t, 4)
 	w.placed("a", 1)
@@ -84,12 +87,13 @@ func TestDecommission_NobodyChoosesTheBroker(t *testing.T) {
 	}
 }
 
-// TestDrain_NewTopicsKeepTheirFactor: with one of three brokers draining, a new topic would have two replicas for good.
+// With one of three brokers draining, a new topic still gets three replicas by default. Otherwise it would keep
+// only two permanently.
 func TestDrain_NewTopicsKeepTheirFactor(t *testing.T) {
 	w := newWorld(t, 3)
 	w.mustDo(mark(meta.Draining, 2))
 	w.fence(2)
-	w.join(registration(2, 2)) // the mark outlives a start
+	w.join(registration(2, 2)) // the draining mark survives a restart
 	w.mustDo(create(topic("all", 6, controller.Default), topic("two", 6, 2), topic(kafka.OffsetsTopic, 1, 2, "cleanup.policy", "compact")))
 	w.mustDo(controller.EnsureReplication{})
 	for _, x := range w.image.Topics() {
@@ -101,7 +105,8 @@ func TestDrain_NewTopicsKeepTheirFactor(t *testing.T) {
 	}
 }
 
-// TestDecommission_RefusesTheDirectory: a supervisor would start the broker again, and it would be filled again.
+// A decommissioned broker cannot register again with its old data directory. Otherwise a supervisor would restart
+// it and it would receive replicas again.
 func TestDecommission_RefusesTheDirectory(t *testing.T) {
 	w := newWorld(t, 3)
 	w.placed("a", 3)
@@ -111,7 +116,7 @@ func TestDecommission_RefusesTheDirectory(t *testing.T) {
 	w.mustDo(purgeOf(w.image.DeletedTopics()[0]))
 	w.mustRefuse(controller.UnregisterBroker{Broker: 3, IfLeaving: true}, "not being decommissioned")
 	w.mustDo(mark(meta.Leaving, 3))
-	w.mustDo(mark(meta.Draining, 3)) // takes nothing back
+	w.mustDo(mark(meta.Draining, 3)) // does not undo the decommission
 	w.mustDo(controller.UnregisterBroker{Broker: 3, IfLeaving: true})
 	w.mustRefuse(registration(3, 2), "was decommissioned")
 	retired := w.image
@@ -156,7 +161,7 @@ func TestStartMoves_Refusals(t *testing.T) {
 	stale := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5},
 		Cause: meta.ReassignReplace}
 	for want, why := range map[string]string{
-		"broker 3 is down":    w.plan("a", meta.ReassignReplace, 1, 4, 3), // it would never end
+		"broker 3 is down":    w.plan("a", meta.ReassignReplace, 1, 4, 3), // the reassignment would never finish
 		"broker 6 is down, o": w.plan("a", meta.ReassignReplace, 1, 4, 6),
 		"keeps the number":    w.plan("a", meta.ReassignReplace, 1, 4),
 		"has a cause":         w.plan("a", meta.NotPlanned, 1, 4, 5),
@@ -174,7 +179,8 @@ func TestStartMoves_Refusals(t *testing.T) {
 	}
 }
 
-// TestStartMoves_KeepsMinISRCopies: brokers 1 and 4 have acknowledged writes, so 4 stays, also from the ELR.
+// Brokers 1 and 4 hold the acknowledged writes, so changing the reassignment must not remove replica 4, even when
+// it is only in the ELR.
 func TestStartMoves_KeepsMinISRCopies(t *testing.T) {
 	w := newWorld(t, 6)
 	w.placed("a", 1, 2, 3)
@@ -191,7 +197,7 @@ func TestStartMoves_KeepsMinISRCopies(t *testing.T) {
 	}
 }
 
-// TestStartMoves_KeepsRegrow: a move after a recovery of the cluster would forget the replication factor.
+// A reassignment after a cluster recovery must keep Regrow, the replication factor to be restored.
 func TestStartMoves_KeepsRegrow(t *testing.T) {
 	w := newWorld(t, 2)
 	recovered := &meta.PartitionChange{Fields: meta.SetRegrow}
@@ -204,7 +210,8 @@ func TestStartMoves_KeepsRegrow(t *testing.T) {
 	}
 }
 
-// TestUpgrade_SwitchesGrowthOff, in one step or two, unless the file has chosen. A new cluster has both on.
+// An upgrade, in one step or two, leaves automatic replica replacement and retention of deleted topics off, unless
+// the configuration file sets them. A new cluster has both on.
 func TestUpgrade_SwitchesGrowthOff(t *testing.T) {
 	chosen, _, err := config.Load(config.Sources{File: []config.Setting{{Key: config.DeletedKeptForKey, Value: "5000"}}})
 	if err != nil {
@@ -233,7 +240,7 @@ func TestUpgrade_SwitchesGrowthOff(t *testing.T) {
 		for _, level := range x.steps {
 			w.mustDo(controller.FinalizeLevel{Level: level})
 		}
-		// A tool that replaces all settings switches nothing on.
+		// A non-incremental AlterConfigs, which replaces all settings, must not enable either feature.
 		w.mustDo(controller.AlterConfigs{Replace: true, Resources: []controller.ResourceChange{{Resource: meta.ClusterResource()}}})
 		w.placed("a", 1)
 		w.mustDo(remove("a"))

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// levelled is a cluster that began at a level, of brokers that know these levels.
+// levelled returns a cluster created at feature level `begins`. `known` has each broker's highest supported level.
 func levelled(t *testing.T, begins meta.FeatureLevel, known ...meta.FeatureLevel) *world {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
 	w.apply(controller.Found(kafka.ClusterID{1}, begins))
@@ -27,8 +27,8 @@ func knows(id int, level meta.FeatureLevel) controller.RegisterBroker {
 	return r
 }
 
-// TestFeatureLevel_OfOldPrograms: levels that every released program knows come into force
-// by themselves, when the last broker knows them, and what they gate waits for that.
+// Feature levels that every release supports take effect automatically once all brokers have registered support.
+// Until then, the commands that they gate are rejected.
 func TestFeatureLevel_OfOldPrograms(t *testing.T) {
 	w := levelled(t, 1, 0, meta.FeatureLevelMax)
 	w.mustDo(create(topic("a", 1, 1)))
@@ -63,9 +63,8 @@ func TestFeatureLevel_OfOldPrograms(t *testing.T) {
 	}
 }
 
-// TestFeatureLevel_WaitsForTheOperator: no registration and no removal raises the level
-// beyond what released programs know. A broker of the last release can take over until it is
-// finalised, and no longer.
+// Registering or removing a broker never raises the feature level beyond LevelReleased. A broker can be rolled back
+// to the last release until the upgrade is finalized, but not afterwards.
 func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
 	w := levelled(t, old, old, newest, old)
@@ -96,7 +95,7 @@ func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 	finalize("broker 1 runs an older version", "broker 3 runs an older version", "cluster unregister")
 	w.mustDo(controller.FenceBroker{Broker: 3, Epoch: w.epoch(3), Reason: "test"})
 	w.mustDo(controller.UnregisterBroker{Broker: 3})
-	for _, level := range []meta.FeatureLevel{newest, old} { // upgraded, and back
+	for _, level := range []meta.FeatureLevel{newest, old} { // upgrade, then roll back
 		if err := restart(1, level); err != nil || w.image.FeatureLevel() != old {
 			t.Fatalf("restart with a program of level %d: %v, the cluster is at level %d", level, err, w.image.FeatureLevel())
 		}
@@ -121,7 +120,7 @@ func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 	}
 }
 
-// TestFeatureLevel_FoundersCount: one that has not joined yet may run an older version.
+// A founding broker that has not joined yet blocks finalization, because it may run an older version.
 func TestFeatureLevel_FoundersCount(t *testing.T) {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
 	w.apply(slices.Concat(controller.Found(kafka.ClusterID{1}, meta.LevelReleased), []meta.Record{controller.Expect(2, directory(2))}))

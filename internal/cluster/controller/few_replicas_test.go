@@ -14,7 +14,7 @@ func placedOn(name string, brokers ...kafka.BrokerID) controller.NewTopic {
 	return t
 }
 
-// moveFirst reassigns the first partition of a topic; without a target it cancels.
+// moveFirst reassigns the first partition of a topic. An empty target cancels the reassignment.
 func (w *world) moveFirst(topic string, target ...kafka.BrokerID) controller.PartitionResult {
 	w.t.Helper()
 	return w.mustDo(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: topic, Replicas: target}}}).Partitions[0]
@@ -45,7 +45,7 @@ func TestReassign_KeepsMinISRCopies(t *testing.T) {
 			w.fence(2)
 			w.fence(3)
 			w.moveFirst("a", 1, 4, 3)
-			w.mustISR("a", 1, 4) // these two acknowledge writes
+			w.mustISR("a", 1, 4) // only brokers 1 and 4 hold the acknowledged writes
 			if c.before != nil {
 				c.before(w)
 			}
@@ -58,7 +58,7 @@ func TestReassign_KeepsMinISRCopies(t *testing.T) {
 	}
 }
 
-// A replica that has not caught up can always be dropped, however few copies there are.
+// A new replica that has not caught up can always be removed, however small the ISR is.
 func TestReassign_CancelsWhatHoldsNothing(t *testing.T) {
 	w := newWorld(t, 4)
 	w.mustDo(create(placedOn("a", 1, 2)))

@@ -10,13 +10,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// volume is a disk of the replication model while another one is mounted.
+// volume holds the state of a broker's unmounted disk in the replication model.
 type volume struct {
 	disk, starts int
 	log          []entry
 }
 
-// swap kills a broker and mounts its other disk, which is empty at first.
+// swap kills a broker and mounts its other disk, which starts out empty.
 func (w *replicaWorld) swap(s *replicas, id int) bool {
 	if !w.die(s, id) {
 		return false
@@ -24,14 +24,15 @@ func (w *replicaWorld) swap(s *replicas, id int) bool {
 	w.fence(s, id)
 	next := s.spare[id]
 	if next.starts == 0 {
-		next.disk = 128 // no empty disk of a walk gets that far
+		next.disk = 128 // a disk number that ordinary disk replacements in the model never reach
 	}
 	s.spare[id] = volume{s.disk[id], s.starts[id], s.logs[id]}
 	s.disk[id], s.starts[id], s.logs[id] = next.disk, next.starts, next.log
 	return true
 }
 
-// isElsewhere reports whether a replica is in another directory than the one that its partition names.
+// isElsewhere reports whether broker `id` lacks the directory that the partition's metadata records for its
+// replica.
 func (w *replicaWorld) isElsewhere(s *replicas, id kafka.BrokerID) bool {
 	p := w.partition(s)
 	return !s.image.Broker(id).HasDirectory(p.Directories[slices.Index(p.Replicas, id)])
@@ -56,7 +57,7 @@ func recallsEverything(i *meta.Image, in controller.Inputs, c controller.Command
 	return controller.Decide(i, in, c)
 }
 
-// onDisk is a start of broker 1 on one of its disks; disk 1 is the one that it began with.
+// onDisk returns a registration of broker 1 on the given disk. Disk 1 is the broker's original disk.
 func onDisk(disk, start int) controller.RegisterBroker {
 	r := registration(1, start)
 	r.Incarnation[2] = byte(disk)
@@ -64,7 +65,8 @@ func onDisk(disk, start int) controller.RegisterBroker {
 	return r
 }
 
-// withoutVolume is a world in which broker 1, with the only replica of "a", has started once on an empty directory.
+// withoutVolume returns a cluster in which broker 1, the only replica of topic "a", has restarted once on an empty
+// directory.
 func withoutVolume(t *testing.T, level meta.FeatureLevel) *world {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
 	w.apply(controller.Found(kafka.ClusterID{1}, level))
@@ -108,9 +110,9 @@ func TestFormer_TheVolumeComesBack(t *testing.T) {
 
 func TestFormer_AnEarlierStartOfTheVolumeIsRefused(t *testing.T) {
 	w := withoutVolume(t, meta.LevelDeletion)
-	for disk := 3; disk < 3+2*meta.FormerMax; disk++ { // every start of a pod has another empty directory
+	for disk := 3; disk < 3+2*meta.FormerMax; disk++ { // each start of the pod gets a new empty directory
 		w.join(onDisk(disk, 1))
-		w.join(onDisk(disk, 1)) // the answer was lost
+		w.join(onDisk(disk, 1)) // a retry after a lost response
 		w.fence(1)
 	}
 	if _, err := w.do(onDisk(1, 5)); !errors.Is(err, kafka.ErrStaleBrokerEpoch) {

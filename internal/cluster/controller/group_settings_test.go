@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// outcomes are those of each resource, also of the refused ones.
+// outcomes runs the command and returns the result for each resource, including rejected ones.
 func outcomes(w *world, c controller.AlterConfigs) []controller.ConfigResult {
 	w.t.Helper()
 	reply, err := w.do(c)
@@ -27,7 +27,7 @@ func TestGroupSettings_AreJudged(t *testing.T) {
 	for _, c := range []struct {
 		key, value string
 		op         controller.ConfigOp
-		says       string // part of the refusal
+		says       string // a substring of the error message
 		stored     string
 	}{
 		{key: config.GroupSessionKey, value: "50000", stored: "50000"},

@@ -15,8 +15,8 @@ func readsFrom(host string) access.Rule {
 	return r
 }
 
-// TestAlterACLs_NoNewRuleMatchesNothing: one that an older version has stored still loads, and a
-// tool may apply it again.
+// A new ACL that can never match is rejected. If an older version already stored such an ACL, it still loads and
+// may be applied again.
 func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
 	w := levelled(t, meta.LevelDeletion, meta.FeatureLevelMax)
 	add := func(r access.Rule) kafka.ErrorCode {

@@ -12,13 +12,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// asAlice decides on a command as the API hands it over.
+// asAlice runs a command with the principal User:alice attached, as the API layer would.
 func (w *world) asAlice(c controller.Command) {
 	w.t.Helper()
 	w.mustDo(controller.WithPrincipal(c, "User:alice", w.image.FeatureLevel()))
 }
 
-// wantIncident checks that the ledger has so many entries, and what the newest says.
+// wantIncident checks that the loss ledger's newest incident has the given number and contains each of `parts`.
 func (w *world) wantIncident(number int64, parts ...string) {
 	w.t.Helper()
 	all := w.image.Incidents()
@@ -49,12 +49,13 @@ func TestIncidents_OneForAllTopicsOfARequest(t *testing.T) {
 	w.wantIncident(1, `topic-deleted at 1000 by "User:alice": "501 topics in one request", 1002 partitions [t0 t1 `)
 }
 
-// TestIncidents_ASingleCopyIsGone: the new directory is no loss yet; going on with it is one, and decided.
+// Replacing the directory of a sole replica is not yet a loss. Forcing recovery on it is recorded as a loss, but
+// one that needs no further acceptance.
 func TestIncidents_ASingleCopyIsGone(t *testing.T) {
 	w := newWorld(t, 1)
 	w.mustDo(create(topic("orders", 2, 1)))
 	w.join(registration(1, 2))
-	w.wantIncident(0) // a restart
+	w.wantIncident(0) // a plain restart is not an incident
 	wiped := registration(1, 3)
 	wiped.Directories = []kafka.DirectoryID{directory(77)}
 	w.join(wiped)
@@ -82,7 +83,7 @@ func TestIncidents_ReportedAndAccepted(t *testing.T) {
 		{ID: kafka.TopicIDPartition{TopicID: id.TopicID, Partition: 1}, Missing: controller.Span{From: 3, To: -1}, Cached: true},
 		{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}}}}
 	w.mustDo(report)
-	w.mustDo(report) // the first answer got lost
+	w.mustDo(report) // a retry after a lost response
 	w.wantIncident(2, "page-cache-lost", "[orders-1 from offset 3]")
 	for _, c := range []controller.AcceptLosses{{Numbers: []int64{1, 3}}, {Numbers: []int64{1}, Reason: strings.Repeat("x", 129)}} {
 		if _, err := w.do(c); !errors.Is(err, kafka.ErrInvalidRequest) || w.image.OpenLosses() != 1 {
@@ -97,7 +98,8 @@ func TestIncidents_ReportedAndAccepted(t *testing.T) {
 	}
 }
 
-// TestIncidents_NoneBeforeTheLevel: the release before must be able to read every record and command.
+// Below the loss ledger's feature level no incident is recorded, because the previous release must be able to read
+// every record and command.
 func TestIncidents_NoneBeforeTheLevel(t *testing.T) {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
 	w.apply(controller.Found(kafka.ClusterID{1}, meta.LevelCompaction))
@@ -118,7 +120,8 @@ func TestIncidents_NoneBeforeTheLevel(t *testing.T) {
 	w.wantIncident(0)
 }
 
-// TestIncidents_APolicyThatDeletesMore, whichever setting it comes from; one that keeps more is none.
+// Any setting change that makes a topic's policy delete more is recorded in the loss ledger. A change that retains
+// more is not.
 func TestIncidents_APolicyThatDeletesMore(t *testing.T) {
 	w := newWorld(t, 2)
 	state := func(id int, retention string) {

@@ -29,7 +29,8 @@ func TestInternalTopics_AreSyncedWhateverTheDefault(t *testing.T) {
 	wantSynced("at first")
 	w.mustDo(change(offsets, controller.ConfigDelete, config.DurabilityKey, ""))
 	wantSynced("after the setting was deleted")
-	w.apply([]meta.Record{&meta.Config{Resource: offsets, Key: config.DurabilityKey}}) // as an older version makes it
+	// no durability setting, as when an older version creates the topic
+	w.apply([]meta.Record{&meta.Config{Resource: offsets, Key: config.DurabilityKey}})
 	w.join(registration(1, 2))
 	wantSynced("after an upgrade")
 }

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Brokers below LevelRemade do not know a replica that has left the ISR and still counts.
+// A killed broker whose page cache survived leaves the ISR, but its replica is not marked lost. That applies from
+// LevelRemade on, because older brokers do not know this state.
 func TestRegisterBroker_AKeptCacheCountsFromLevelRemadeOn(t *testing.T) {
 	for level, wantLost := range map[meta.FeatureLevel]bool{meta.LevelRemade - 1: true, meta.LevelRemade: false} {
 		w := &world{t: t, image: meta.Empty(), config: defaults}

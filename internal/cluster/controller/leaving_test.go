@@ -25,7 +25,8 @@ var waysToLeave = map[string]func(w *world){
 	},
 }
 
-// Brokers 1 and 2 keep less than broker 3, which leaves. Then they state again, and so does a new one.
+// Broker 3 has the defaults that retain the most, and leaves. The effective defaults must not change when brokers 1
+// and 2, and a new broker, then report their files.
 func TestLeaving_KeepsWhatWasInForce(t *testing.T) {
 	less := strings.Fields("log.retention.ms=3000 log.retention.bytes=5 log.cleanup.policy=compact,delete durability=page-cache " +
 		"log.cleaner.min.compaction.lag.ms=0 log.cleaner.max.compaction.lag.ms=9 log.cleaner.delete.retention.ms=1 " +
@@ -97,7 +98,7 @@ func TestLeaving_BeforeAllHaveStated(t *testing.T) {
 		for file, pauses := range map[string]bool{"log.retention.ms=-1": true, "log.retention.ms=3000": false, "": true} {
 			w := newWorld(t, 3)
 			w.state(1, "log.retention.ms=3000")
-			if file != "" { // else nobody knows what it kept
+			if file != "" { // without a report, broker 3's retention is unknown
 				w.state(3, file)
 			}
 			leave(w)

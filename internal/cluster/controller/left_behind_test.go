@@ -7,11 +7,12 @@ import (
 	"holdfast/internal/config"
 )
 
-// Broker 3 kept everything and has left. A file that gets lost and comes back asks for nothing to be deleted.
+// Broker 3 had unlimited retention and has left. If another broker's configuration file disappears and returns, the
+// effective retention must not be lowered.
 func TestLeaving_AFileThatComesBackIsNoChange(t *testing.T) {
 	const less, other = "log.retention.ms=3000", "log.retention.ms=4000"
 	for name, c := range map[string]struct {
-		files [][]string // of broker 1, one start after the other
+		files [][]string // broker 1's configuration file at each successive start
 		want  string
 	}{
 		"one start without the file": {[][]string{nil, {less}}, "-1"},

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// fill adds a topic with one replica on the broker, without deciding.
+// fill adds a topic whose partitions each have one replica on `broker`. It applies the records directly, bypassing
+// the controller's checks.
 func (w *world) fill(broker, partitions int) {
 	id, replicas := kafka.TopicID{0x20, byte(w.image.TopicCount())}, []kafka.BrokerID{kafka.BrokerID(broker)}
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: fmt.Sprint("filler", w.image.TopicCount())}}
@@ -22,7 +23,8 @@ func (w *world) fill(broker, partitions int) {
 	w.apply(records)
 }
 
-// refusalOf decides without the pictures that do compares; empty: nothing is refused.
+// refusalOf returns the command's rejection message, or "" if it is accepted. Unlike `do`, it does not compare
+// snapshots of the metadata.
 func (w *world) refusalOf(command controller.Command) string {
 	_, reply, err := controller.Decide(w.image, w.inputs(), command)
 	if err != nil {
@@ -62,7 +64,8 @@ func TestLimits_OfTheClusterAndOfABroker(t *testing.T) {
 	}
 }
 
-// TestMinISR_DefaultChangesInSteps: but not while an older controller may take over, which would not finish.
+// A new default min ISR is applied to partitions in batches. Below LevelScale it is applied at once, because an
+// older controller that took over would not finish the batches.
 func TestMinISR_DefaultChangesInSteps(t *testing.T) {
 	const newest, more = meta.FeatureLevelMax, 7
 	for level, left := range map[meta.FeatureLevel]int{meta.LevelScale - 1: 0, meta.LevelScale: more} {

@@ -12,10 +12,12 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// The model of replication, with broken links. What the controller has noted need not be true: replicas fetch over every link.
-// A leader yields whenever it is asked, because these worlds have no acks=1.
+// This file extends the replication model with broken peer links. The links that the controller records as broken
+// need not be: replicas still fetch over every link. A leader always yields when asked, because the model has no
+// acks=1 writes.
 
-// linkMoves note that one broker is cut from the two others, from one, or that all links work; and they move leaders.
+// linkMoves are the model steps that record broken peer links (a broker cut off from both others, from one, or from
+// none) or that move leadership.
 var linkMoves = slices.Concat(
 	each("broker %d is noted as cut off", 3, func(w *replicaWorld, s *replicas, id int) bool {
 		return noteLinks(w, s, pairOf(id, id%3+1), pairOf(id, (id+1)%3+1))
@@ -49,14 +51,14 @@ func noteLinks(w *replicaWorld, s *replicas, pairs ...reach.Pair) bool {
 	return true
 }
 
-// order runs a command that is never refused.
+// order runs a command that must succeed, and records any error as a model failure.
 func (w *replicaWorld) order(s *replicas, c controller.Command) {
 	if _, err := w.run(s, c); err != nil && !w.mutant {
 		w.err = fmt.Errorf("%T: %w", c, err)
 	}
 }
 
-// linkWorlds begin where a replica lacks a committed record, or is about to.
+// linkWorlds returns models that start where a replica lacks a committed record, or is about to.
 func linkWorlds(t *testing.T, decide decider) map[string]*replicaWorld {
 	moves := slices.Concat(lifeOf(3), linkMoves, minISR("1"), minISR("2"))
 	world := func(moves []move, before ...string) *replicaWorld {
@@ -84,7 +86,8 @@ func TestLinksModel(t *testing.T) {
 	}
 }
 
-// movingTo has the replica lead that choose names, whenever the leader is cut off and anybody is asked to move it.
+// movingTo returns a mutant controller. When asked to replace a leader that is cut off, it installs the leader and
+// ISR returned by `choose`.
 func movingTo(choose func(p meta.Partition) (leader kafka.BrokerID, isr []kafka.BrokerID)) decider {
 	return func(i *meta.Image, in controller.Inputs, command controller.Command) ([]meta.Record, controller.Reply, error) {
 		switch command.(type) {
@@ -104,7 +107,7 @@ func movingTo(choose func(p meta.Partition) (leader kafka.BrokerID, isr []kafka.
 	}
 }
 
-// firstOf is the first of some replicas that does not lead, as the whole ISR.
+// firstOf returns the first of `ids` that is not the leader, and an ISR of only that replica.
 func firstOf(p meta.Partition, ids []kafka.BrokerID) (kafka.BrokerID, []kafka.BrokerID) {
 	for _, id := range ids {
 		if id != p.Leader {
@@ -147,7 +150,8 @@ func TestLinksModel_MutantsAreRefuted(t *testing.T) {
 	}
 }
 
-// TestLinksModel_MovesWhereItHelps: the model would also pass if nothing ever moved.
+// Leadership must actually move away from a cut-off leader where that helps. The safety model alone would also pass
+// if it never moved.
 func TestLinksModel_MovesWhereItHelps(t *testing.T) {
 	for _, x := range []struct {
 		world  string
@@ -172,7 +176,8 @@ func TestLinksModel_MovesWhereItHelps(t *testing.T) {
 	}
 }
 
-// TestLinks_NobodyElectsACutOffReplica while there is another: not a fail-over, not an operator, not the relief of a full disk.
+// While another candidate exists, a cut-off replica is not elected: not by preferred election, leader balancing, or
+// relief of a full disk.
 func TestLinks_NobodyElectsACutOffReplica(t *testing.T) {
 	w := linkWorlds(t, controller.Decide)["in sync"]
 	s := w.begin()
@@ -189,7 +194,8 @@ func TestLinks_NobodyElectsACutOffReplica(t *testing.T) {
 	}
 }
 
-// TestLinks_AYieldIsForOneEpoch: one that comes late ends nothing, and one that is not needed any more ends with its epoch.
+// A leader's yield applies to one leader epoch. A yield that is no longer needed only bumps the epoch, and a late
+// duplicate has no effect.
 func TestLinks_AYieldIsForOneEpoch(t *testing.T) {
 	w := linkWorlds(t, controller.Decide)["in sync"]
 	s := w.begin()

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// worldOfRacks has a broker for each letter.
+// worldOfRacks returns a cluster with one broker for each letter of `racks`, in the rack named by that letter.
 func worldOfRacks(t *testing.T, racks string) *world {
 	w := newWorld(t, 0)
 	for n, rack := range racks {

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestAlterConfigs_ContradictionsAreRefused: brokers could use none of the settings then, and
-// after a restart they would not know the others either.
+// Contradictory settings are rejected. Brokers could then use none of the dynamic settings, and after a restart
+// would not know the valid ones either.
 func TestAlterConfigs_ContradictionsAreRefused(t *testing.T) {
 	w := newWorld(t, 1)
 	both := controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.ClusterResource()}}}
@@ -25,8 +25,8 @@ func TestAlterConfigs_ContradictionsAreRefused(t *testing.T) {
 	w.mustDo(both)
 }
 
-// TestSecurityMode_IsOfTheWholeCluster: a broker that does not know access rules would let
-// everybody in.
+// security.mode can be set only cluster-wide, and only at a feature level with ACLs, because a broker without ACL
+// support would allow everything.
 func TestSecurityMode_IsOfTheWholeCluster(t *testing.T) {
 	observe := func(r meta.Resource) controller.AlterConfigs {
 		return change(r, controller.ConfigSet, config.SecurityModeKey, config.SecurityObserve)

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// An only copy that has lost records may have lost markers. Its transactions are in doubt as after a forced recovery.
+// A sole replica that lost records may also have lost transaction markers, so its transactions are in doubt, as
+// after a forced recovery.
 func TestShortCopy_GoesOnAsAfterAForcedRecovery(t *testing.T) {
 	w := newWorld(t, 1)
 	w.mustDo(create(topic("orders", 1, 1)))
@@ -16,7 +17,7 @@ func TestShortCopy_GoesOnAsAfterAForcedRecovery(t *testing.T) {
 	short := controller.ShortReplica{ID: id, Missing: controller.Span{From: 5, To: -1}, Cached: true}
 	report := controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortReplica{short, short}}
 	w.mustDo(report)
-	w.mustDo(report) // the first answer got lost
+	w.mustDo(report) // a retry after a lost response
 	p := w.first("orders")
 	if f := p.Forced; p.Leader != 1 || p.LeaderEpoch != before.LeaderEpoch+1 || f == nil || f.LeaderEpoch != p.LeaderEpoch || f.Cut != 5 {
 		t.Errorf("leader %d in epoch %d after %d, forced: %+v", p.Leader, p.LeaderEpoch, before.LeaderEpoch, f)

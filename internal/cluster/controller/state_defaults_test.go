@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// fileOf is a broker whose file has these KEY=VALUE lines.
+// fileOf returns the broker configuration loaded from a file with the given KEY=VALUE lines.
 func fileOf(t testing.TB, lines ...string) *config.Broker {
 	t.Helper()
 	var settings []config.Setting
@@ -34,7 +34,8 @@ func (w *world) state(id int, lines ...string) {
 	w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id), Values: fileOf(w.t, lines...).StaticPolicy()})
 }
 
-// policyOf is the policy of a topic on a member that holds no partitions and has a file of its own.
+// policyOf returns a topic's effective policy as seen by a member that holds no partitions and has different
+// defaults in its own file.
 func (w *world) policyOf(topic string) config.Topic {
 	return policy.Of(fileOf(w.t, "log.retention.ms=1", "durability=page-cache"), 99, w.image, w.image.TopicByName(topic))
 }
@@ -99,7 +100,7 @@ func TestStateDefaults_MinISRChangesOnlyWhenAllFilesAgree(t *testing.T) {
 	for id := range 3 {
 		w.state(id + 1)
 	}
-	w.config = fileOf(t, "min.insync.replicas=3") // the controller is the first with the new file
+	w.config = fileOf(t, "min.insync.replicas=3") // the controller gets the new configuration file first
 	for id := range 3 {
 		w.join(registration(id+1, 2))
 		w.plainTopic("new" + string(rune('a'+id)))
@@ -158,7 +159,7 @@ func TestReplace_KeepsWhatProtects(t *testing.T) {
 		replace(topic, "segment.ms=5")
 		for key, want := range map[string]bool{"log.retention.ms": true, "security.mode": true, "min.insync.replicas": true,
 			"log.cleaner.enable": true, "log.cleaner.threads": false, "max.connections": false,
-			"log.retention.bytes": level < meta.LevelDeletion} { // until then, some file may say less
+			"log.retention.bytes": level < meta.LevelDeletion} { // below LevelDeletion, a broker's file may have a lower value
 			if _, kept := w.image.Config(cluster)[key]; kept != want || strings.Contains(warning, key) != want {
 				t.Errorf("level %d: %s is kept: %t; %s", level, key, kept, warning)
 			}
@@ -185,7 +186,8 @@ func TestStateDefaults_OffsetsLastAsLongOnEveryBroker(t *testing.T) {
 	}
 }
 
-// A topic that is compacted by default must not get the built-in "delete" by a change that does not name it.
+// APPEND and SUBTRACT on an unset list start from the effective default. A topic that is compacted by default must
+// not gain the built-in default "delete".
 func TestAlterConfigs_AListBeginsWithTheDefaultInForce(t *testing.T) {
 	for op, want := range map[controller.ConfigOp]string{controller.ConfigAppend: "compact", controller.ConfigSubtract: ""} {
 		for key, r := range map[string]meta.Resource{"cleanup.policy": meta.TopicResource("t"),
@@ -205,7 +207,8 @@ func TestAlterConfigs_AListBeginsWithTheDefaultInForce(t *testing.T) {
 	}
 }
 
-// A tool that alters N topics one by one must not cost N times all topics.
+// If the defaults are unchanged, Shortened checks only the touched topics. Otherwise altering N topics one by one
+// would scan all topics N times.
 func TestShortened_UnderTheSameDefaultsLooksOnlyAtTouchedTopics(t *testing.T) {
 	w := newWorld(t, 1)
 	w.state(1, "log.retention.ms=-1")

@@ -12,7 +12,7 @@ import (
 
 var ownTopic = controller.CreateTransactionsTopic(config.Transactions{Partitions: 2, SegmentBytes: 1 << 20})
 
-// resultOf is what became of the one topic of a command.
+// resultOf runs a command about one topic and returns that topic's result.
 func resultOf(w *world, command controller.Command) controller.TopicResult {
 	w.t.Helper()
 	reply, err := w.do(command)
@@ -43,7 +43,8 @@ func TestTransactionsTopic_OnlyBrokersCreateIt(t *testing.T) {
 	}
 }
 
-// TestTransactionsTopic_OfAClient: older versions let a client create the topic. The level waits until it is gone.
+// Older versions let a client create __transaction_state. The transactions feature level cannot be finalized until
+// that topic is deleted.
 func TestTransactionsTopic_OfAClient(t *testing.T) {
 	for _, name := range []string{kafka.TransactionsTopic, "__transaction.state"} {
 		w := levelled(t, meta.LevelTransactions-1, meta.FeatureLevelMax)
@@ -62,7 +63,8 @@ func TestTransactionsTopic_OfAClient(t *testing.T) {
 	}
 }
 
-// TestTransactionsTopic_FollowsTheOffsets: an operator has given __consumer_offsets more replicas than the settings do.
+// If an operator gave __consumer_offsets more replicas than configured, __transaction_state gets as many, whichever
+// is created first.
 func TestTransactionsTopic_FollowsTheOffsets(t *testing.T) {
 	const newest = meta.FeatureLevelMax
 	offsets := create(topic(kafka.OffsetsTopic, 1, 4, "cleanup.policy", "compact"))

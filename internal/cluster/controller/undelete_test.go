@@ -28,7 +28,8 @@ func purgeOf(t *meta.Topic) controller.PurgeTopics {
 	return controller.PurgeTopics{Topics: []controller.DeletedTopic{{ID: t.ID, At: t.Deleted.At}}}
 }
 
-// TestDeleted_IsLookedAfter: were its replicas not marked, an empty log could lead after the undelete.
+// The controller keeps tracking the replicas of a soft-deleted topic. Otherwise a wiped replica could become leader
+// after an undelete.
 func TestDeleted_IsLookedAfter(t *testing.T) {
 	w := newWorld(t, 4)
 	id := w.placed("a", 1, 2, 3)
@@ -56,7 +57,8 @@ func TestDeleted_IsLookedAfter(t *testing.T) {
 	}
 }
 
-// TestDeleted_NoTwoTopicsShareADirectory, whatever their case and length, and under whichever name they come back.
+// Live and soft-deleted topics never share a directory name, regardless of letter case, name length, or the name
+// under which a topic is undeleted.
 func TestDeleted_NoTwoTopicsShareADirectory(t *testing.T) {
 	w := newWorld(t, 1)
 	long := strings.Repeat("x", controller.TopicNameMax)
@@ -79,7 +81,8 @@ func TestDeleted_NoTwoTopicsShareADirectory(t *testing.T) {
 	}
 }
 
-// TestUndelete_ANameThatWasUsed: a consumer of the other topic would go on at its offset in this one.
+// Undeleting a topic under a name that was reused needs Force, because a consumer of the other topic would resume
+// at its old offset.
 func TestUndelete_ANameThatWasUsed(t *testing.T) {
 	w := newWorld(t, 2)
 	id := w.placed("a", 1, 2)
@@ -105,7 +108,8 @@ func TestUndelete_ANameThatWasUsed(t *testing.T) {
 	}
 }
 
-// TestUndelete_RetentionWaits: with an hour of retention and an undelete after five, the first pass would delete everything.
+// After an undelete, retention is held off for as long as the topic was deleted. Otherwise a topic with one hour of
+// retention, undeleted after five, would be emptied at once.
 func TestUndelete_RetentionWaits(t *testing.T) {
 	w := newWorld(t, 1)
 	id := w.mustDo(create(topic("a", 1, 1, "retention.ms", "3600000"))).Topics[0].ID
@@ -113,7 +117,7 @@ func TestUndelete_RetentionWaits(t *testing.T) {
 	w.mustDo(removeAt("a", hour))
 	w.mustDo(controller.EndHolds{At: 3 * hour})
 	w.mustDo(controller.UndeleteTopic{ID: id, Name: "a", At: 6 * hour})
-	w.mustDo(removeAt("a", 7*hour)) // four hours of the hold are left
+	w.mustDo(removeAt("a", 7*hour)) // four hours of the retention hold are left
 	w.mustDo(controller.UndeleteTopic{ID: id, Name: "a", At: 8 * hour})
 	w.mustDo(controller.EndHolds{At: 13*hour - 1})
 	w.mustDo(change(meta.TopicResource("a"), controller.ConfigSet, "retention.ms", "7200000"))
@@ -130,7 +134,8 @@ func TestUndelete_RetentionWaits(t *testing.T) {
 	}
 }
 
-// TestPurge_NeverTakesWhatHasComeBack: it may have been planned before the undelete, and arrive after the next deletion.
+// A delayed purge, planned before an undelete, must not remove the topic, even if the topic has been deleted again
+// since.
 func TestPurge_NeverTakesWhatHasComeBack(t *testing.T) {
 	w := newWorld(t, 1)
 	id := w.placed("a", 1)
@@ -154,8 +159,8 @@ func TestPurge_NeverTakesWhatHasComeBack(t *testing.T) {
 	}
 }
 
-// TestDeleted_GivesWayToNewTopics: a program that creates and deletes topics goes on at the limit of open files, and the
-// oldest go first. A pause of deletion keeps them.
+// At the open-file limit, soft-deleted topics are purged oldest first to make room for new topics. While deletion
+// is paused they are kept, and creation fails.
 func TestDeleted_GivesWayToNewTopics(t *testing.T) {
 	const openFiles = 4096
 	w := newWorld(t, 1)

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 )
 
-// The metadata has all three replicas in sync throughout.
+// A follower that cannot store records counts as out of sync, although the metadata lists all three replicas in the
+// ISR.
 func TestHealth_CountsOnlyReplicasThatStore(t *testing.T) {
 	for name, harm := range map[string]func(*healthcheck.Broker, *healthcheck.Partition){
 		"full": func(b *healthcheck.Broker, _ *healthcheck.Partition) {

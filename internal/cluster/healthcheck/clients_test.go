@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 )
 
-// TestChecks_OfClients: what is silent, a warning, a problem, and a reason to send nobody to the broker.
+// Each client-related check is classified as silent, a warning, a problem, or a failure that makes the broker not
+// ready.
 func TestChecks_OfClients(t *testing.T) {
 	const gib = 1 << 30
 	for i, x := range []struct {

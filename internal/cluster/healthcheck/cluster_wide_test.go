@@ -23,7 +23,8 @@ func TestHealth_WhatIsAboutTheClusterIsSaidOnce(t *testing.T) {
 	}
 }
 
-// TestReplace_AStrandedVoteNeverCounts, also while the leader still remembers its last fetch.
+// A stranded voter does not count toward the quorum, even while the leader still considers it up because of its
+// last fetch.
 func TestReplace_AStrandedVoteNeverCounts(t *testing.T) {
 	for _, up := range []bool{true, false} {
 		c := wellOf(3, 2)

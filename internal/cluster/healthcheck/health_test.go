@@ -9,13 +9,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// part is partition 0 of topic t on brokers 1 to 3, with min.insync.replicas=2.
+// part returns partition 0 of topic t, with replicas on brokers 1 to 3 and min.insync.replicas=2.
 func part(leader kafka.BrokerID, isr ...kafka.BrokerID) healthcheck.Partition {
 	return healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: leader, Replicas: []kafka.BrokerID{1, 2, 3},
 		ISR: isr, MinISR: 2}
 }
 
-// numbered gives partitions their places in the topic.
+// numbered sets each partition's number to its index in the list.
 func numbered(list ...healthcheck.Partition) []healthcheck.Partition {
 	for i := range list {
 		list[i].Partition = kafka.PartitionIndex(i)
@@ -23,8 +23,8 @@ func numbered(list ...healthcheck.Partition) []healthcheck.Partition {
 	return list
 }
 
-// TestHealth_Partitions: each kind of trouble is one line that names the topic, the partitions
-// and the cause, and none is told of what is well.
+// Each kind of partition problem yields one line that names the topic, the partitions and the cause. Healthy
+// partitions yield none.
 func TestHealth_Partitions(t *testing.T) {
 	suspended := part(1, 1, 2, 3)
 	suspended.Suspended = true
@@ -39,7 +39,7 @@ func TestHealth_Partitions(t *testing.T) {
 		brokers                               []healthcheck.Broker
 		partitions                            []healthcheck.Partition
 		leaderless, refusing, underReplicated int
-		want                                  string // behind what is said of the brokers
+		want                                  string // the reasons that follow those about brokers
 	}{
 		{"well", nil, numbered(part(1, 1, 2, 3)), 0, 0, 0, ""},
 		{"behind", nil, numbered(part(1, 1, 2), part(2, 1, 2, 3), part(2, 2, 3)), 0, 0, 2,
@@ -67,7 +67,8 @@ func TestHealth_Partitions(t *testing.T) {
 	}
 }
 
-// TestHealth_Brokers: what is seen of a broker from outside, and what it says of itself.
+// A broker's health combines what is observed from outside (fenced, unreachable) with the checks that the broker
+// reports.
 func TestHealth_Brokers(t *testing.T) {
 	const problem, warning = healthcheck.Problem, healthcheck.Warning
 	check := func(c healthcheck.Check) healthcheck.Broker {
@@ -110,7 +111,7 @@ func TestHealth_Brokers(t *testing.T) {
 	}
 }
 
-// TestHealth_Controllers: one that is a broker too is judged as a broker.
+// A controller that is also a broker is reported as a broker, not a second time as a controller.
 func TestHealth_Controllers(t *testing.T) {
 	cluster := healthcheck.Cluster{NoController: true, Brokers: []healthcheck.Broker{{ID: 1, Fenced: true}, {ID: 2}},
 		Controllers: []healthcheck.Controller{{ID: 1}, {ID: 2, Address: "c:2", Up: true}, {ID: 3, Address: "c:3"}, {ID: 4, Stranded: true}}}

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// wellOf is a cluster of so many brokers, of which the first vote, and nothing is wrong.
+// wellOf returns a healthy cluster of `brokers` brokers, of which the first `voters` are voters.
 func wellOf(brokers, voters int) *healthcheck.Cluster {
 	c := &healthcheck.Cluster{}
 	p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: 1, MinISR: min(2, brokers)}
@@ -23,7 +23,8 @@ func wellOf(brokers, voters int) *healthcheck.Cluster {
 	return c
 }
 
-// TestJudge_WhatStatusZeroGuarantees: no missing answer passes, and what no waiting cures is no problem.
+// A cluster is not healthy while a status report is missing. Conditions that waiting cannot resolve do not count as
+// problems.
 func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 	type cluster = *healthcheck.Cluster
 	removed := func(idle int) func(cluster) {

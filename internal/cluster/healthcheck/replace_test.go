@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestReplace: a broker may go where every partition keeps its min ISR without it, and so may
-// one whose absence costs the same at any other moment.
+// A broker may be replaced if every partition keeps its min ISR without it, or if its absence would have the same
+// impact at any other time.
 func TestReplace(t *testing.T) {
 	part := func(minISR int, isr ...kafka.BrokerID) healthcheck.Partition {
 		p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: kafka.NoBroker,
@@ -27,7 +27,7 @@ func TestReplace(t *testing.T) {
 	}
 	for _, x := range []struct {
 		name            string
-		up              string // of three controllers
+		up              string // IDs of the running controllers, out of three
 		partition       healthcheck.Partition
 		broker          kafka.BrokerID
 		reasons, pauses string
@@ -71,7 +71,7 @@ func TestReplace(t *testing.T) {
 	}
 }
 
-// TestReplace_SaysManyInFewLines: a cluster can have thousands of topics.
+// The list of reasons stays short even if thousands of partitions are affected.
 func TestReplace_SaysManyInFewLines(t *testing.T) {
 	c := wellOf(3, 3)
 	for i := range 2000 {
@@ -86,7 +86,7 @@ func TestReplace_SaysManyInFewLines(t *testing.T) {
 	}
 }
 
-// TestBrings: the level that can be finalised says what it is good for.
+// Every feature level from LevelReplication on has a description of the features that it enables.
 func TestBrings(t *testing.T) {
 	for level := meta.LevelReplication; level <= meta.FeatureLevelMax; level++ {
 		if len(healthcheck.LevelFeatures(int(level))) == 0 {

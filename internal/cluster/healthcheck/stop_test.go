@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// digits are ids, one a character.
+// digits parses each character of `text` as a broker ID.
 func digits(text string) (ids []kafka.BrokerID) {
 	for _, c := range text {
 		ids = append(ids, kafka.BrokerID(c-'0'))
@@ -19,7 +19,7 @@ func digits(text string) (ids []kafka.BrokerID) {
 	return ids
 }
 
-// fiveBrokers has the voters 1, 2 and 3, and one partition.
+// fiveBrokers returns a cluster of five brokers with the voters 1, 2 and 3, and one partition.
 func fiveBrokers(replicas, isr string, minISR int) *healthcheck.Cluster {
 	p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Leader: kafka.NoBroker, Replicas: digits(replicas),
 		ISR: digits(isr), MinISR: minISR}
@@ -112,7 +112,7 @@ func TestCanStop(t *testing.T) {
 	}
 }
 
-// The headroom is exact: so many more may stop, whichever they are, and one more is too many for some.
+// Headroom is exact: any set of that many additional brokers may stop, and some set with one more may not.
 func TestCanStop_Headroom(t *testing.T) {
 	subset := func(bits int) []kafka.BrokerID {
 		return slices.DeleteFunc(digits("12345"), func(id kafka.BrokerID) bool { return bits&(1<<(id-1)) == 0 })
@@ -149,7 +149,7 @@ func TestCanStop_SaysManyInFewLines(t *testing.T) {
 	}
 }
 
-// Broker 1 is told to stop. The min ISR is 2.
+// Each case checks which replicas broker 1 waits for before its controlled shutdown. The min ISR is 2.
 func TestWaitBeforeStop(t *testing.T) {
 	for _, x := range []struct {
 		name, replicas, isr, adding, removing string

@@ -19,7 +19,7 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 	for name, c := range map[string]struct {
 		of      healthcheck.Transactions
 		problem bool
-		says    string // empty: nothing
+		says    string // empty if nothing is reported
 	}{
 		"young":      {of: healthcheck.Transactions{Open: open("a", minute, "")}},
 		"committing": {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
@@ -53,7 +53,7 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 	}
 }
 
-// No flood of one kind hides another.
+// Each kind of problem transaction has its own limit in a report, so many of one kind cannot hide another kind.
 func TestSieve_BoundsEachKind(t *testing.T) {
 	all, sieve := healthcheck.Transactions{MaxTimeoutMs: 900_000}, healthcheck.TxnFilter{}
 	for _, o := range []healthcheck.OpenTransaction{{AgeMs: 1000}, {AgeMs: 120_000}, {AgeMs: 9_000_000}, {Doubt: "lost"}} {

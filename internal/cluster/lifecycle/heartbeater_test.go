@@ -13,8 +13,8 @@ import (
 
 var errSilent = errors.New("no answer")
 
-// Who does not answer a heartbeat is asked before the next one, and nobody else is. A broker
-// does not ask itself.
+// After a failed heartbeat, the broker probes that controller before sending it the next one. It probes no other
+// node, and never itself.
 func TestPulse_AsksWhoWasSilent(t *testing.T) {
 	p := lifecycle.NewHeartbeater(1)
 	for i, step := range []struct {
@@ -30,7 +30,7 @@ func TestPulse_AsksWhoWasSilent(t *testing.T) {
 	}
 }
 
-// A heartbeat follows one hint. Two that name each other do not send it round for ever.
+// A heartbeat follows at most one leader hint, so two nodes that name each other cannot cause an endless loop.
 func TestRound_FollowsOneHint(t *testing.T) {
 	r := lifecycle.HeartbeatRoute{To: 1}
 	if r.Follow(kafka.NoBroker) || r.Follow(1) || r.To != 1 {
@@ -59,12 +59,13 @@ func TestMajorityHeard(t *testing.T) {
 	}
 }
 
-// Who leaves asks until it may go, until it is refused, or until nobody can take over.
+// A stopping broker requests controlled shutdown until it is granted or rejected, or until no other broker can take
+// over.
 func TestFarewell(t *testing.T) {
 	start := time.Unix(1000, 0)
 	yes := controller.HeartbeatResult{MayShutDown: true}
 	type answer struct {
-		after, majority time.Duration // since the start; since a majority was heard
+		after, majority time.Duration // time since the start, and since the last contact with a majority
 		result          controller.HeartbeatResult
 		err             error
 	}

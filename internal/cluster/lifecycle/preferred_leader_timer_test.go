@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestHomecoming_ABrokerThatComesAndGoesWaits: each return of its leaders is followed by a fail-over.
+// A flapping broker waits the full interval for preferred leader election, because each election would be followed
+// by another failover.
 func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		m := newTeam(t, 1, 2, 3)
@@ -32,7 +33,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 			now = due
 			h.RecordScan(present, now)
 		}
-		look(30 * time.Second) // any of them may have come back just before
+		look(30 * time.Second) // a new controller cannot know whether a broker has just returned
 		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
 		h.NextScan(absent, now, interval)
@@ -41,7 +42,7 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 		look(30 * time.Second)
 		look(interval)
 
-		h = lifecycle.PreferredLeaderTimer{} // one that joins has not come back, and may do so soon
+		h = lifecycle.PreferredLeaderTimer{} // a broker's first join does not count as a return
 		h.NextScan(absent, now, interval)
 		look(30 * time.Second)
 		h.NextScan(absent, now, interval)

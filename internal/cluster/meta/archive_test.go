@@ -27,7 +27,7 @@ func archiveSamples() map[string]meta.Record {
 	}
 }
 
-// archived is an image with a manifest, a point, a retired topic and a restore.
+// archived returns a metadata image with a manifest, a restore point, a retired topic and a restore.
 func archived(t *testing.T) (*meta.Image, kafka.TopicIDPartition) {
 	s := archiveSamples()
 	m := s["manifest"].(*meta.Manifest)

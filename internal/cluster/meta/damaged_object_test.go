@@ -57,7 +57,8 @@ func TestSoundness(t *testing.T) {
 		return &meta.DamagedObject{DamageKey: meta.DamageKey{Name: name}, In: meta.PointID{Generation: generation}, Trace: trace,
 			First: first, Until: until}
 	}
-	for want, flaws := range map[string][]meta.Record{ // of the points 1 to 8: sound, damaged or in doubt
+	// want has a letter for each restore point 1 to 8: s verified, d damaged, ? unknown
+	for want, flaws := range map[string][]meta.Record{
 		"ssssssss": {flaw("a", 1, meta.Untraced, 2, 3)},
 		"?d??????": {flaw("a", 2, meta.Untraced, 2, 3)},
 		"ssdd????": {flaw("a", 2, meta.OpenEnded, 3, 5)},

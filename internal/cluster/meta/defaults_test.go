@@ -16,7 +16,8 @@ func defaultsSamples() map[string]meta.Record {
 	}
 }
 
-// Whoever deletes waits for the newest entry that changes a setting, so every one that moves the defaults must count.
+// Deletion of records waits for the newest metadata entry that changes a setting, so every entry that can change
+// the defaults must count as such a change.
 func TestDefaults_CountAsSettingsAndSurviveASnapshot(t *testing.T) {
 	image := meta.Empty()
 	broker := func(id kafka.BrokerID, role kafka.Role) *meta.Broker {

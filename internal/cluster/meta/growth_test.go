@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// growthSamples are the records of meta.LevelMoves and meta.LevelUndelete.
+// growthSamples returns sample records for meta.LevelMoves and meta.LevelUndelete.
 func growthSamples() map[string]meta.Record {
 	p := *samplesV3()["partition"].(*meta.PartitionRecord)
 	p.Move, p.Narrowed = meta.ReassignSpread, true
@@ -37,7 +37,7 @@ func deletion(n int, name string) *meta.TopicLifecycle {
 		Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 5, Until: 9}}}
 }
 
-// checkFates compares what the image keeps ready of deleted topics with a look at all.
+// checkDeletedTopics compares the image's indexes of soft-deleted topics with a scan of all topics.
 func checkFates(t *rapid.T, image *meta.Image) {
 	var volume meta.TopicTotals
 	held, deleted := slices.Collect(image.Held()), image.DeletedTopics()
@@ -104,7 +104,8 @@ func TestGrowth_Refusals(t *testing.T) {
 	}
 }
 
-// TestDeparture_OutlivesStartsAndNotTheBroker: whoever gets the id next is not drained, and the old directory stays refused.
+// A decommission mark survives a broker restart but not unregistration. The next broker with that ID is not
+// drained, and the old directory stays rejected.
 func TestDeparture_OutlivesStartsAndNotTheBroker(t *testing.T) {
 	i, _ := mustApply(t, baseImage(t), 1, &meta.FeatureLevelRecord{Level: meta.LevelMoves})
 	i, delta := mustApply(t, i, 2, &meta.Departure{Broker: 2, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{7}}})

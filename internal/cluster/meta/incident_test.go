@@ -38,8 +38,8 @@ func withIncidents(t fataler, i *meta.Image, cause meta.Cause, n int) *meta.Imag
 	return i
 }
 
-// TestIncidents_NoOpenLossVanishes: whatever follows it, a loss counts until it is accepted; the rings stay bounded,
-// older images stay as they were, and a snapshot gives the same image.
+// A loss stays open until it is accepted, however many incidents follow. The ledger stays bounded, older images are
+// unchanged, and a snapshot reproduces the image.
 func TestIncidents_NoOpenLossVanishes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		i, open := imageAt(t, meta.LevelDeletion), int64(0)

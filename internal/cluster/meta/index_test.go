@@ -13,8 +13,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestIndex_SaysWhatAWalkSays: after every entry of a random history, what the image keeps ready
-// is what a look at everything finds.
+// After every entry of a random history, the image's indexes match a full scan of the image.
 func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 	unsettled, below, tight := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -99,7 +98,8 @@ func checkPartitionIndexes(t *rapid.T, image *meta.Image) {
 	}
 }
 
-// checkSpareCopies returns how many topics have no spare copy.
+// checkNeedingAllReplicas compares Image.NeedingAllReplicas with a full scan, and returns the number of such
+// topics.
 func checkSpareCopies(t *rapid.T, image *meta.Image) int {
 	want := slices.DeleteFunc(slices.Collect(image.EachTopic()), func(topic *meta.Topic) bool {
 		return topic.Deleted != nil || !config.NeedsAllReplicas(topic.Partitions[0].MinISR, topic.Partitions[0].TargetReplicas)

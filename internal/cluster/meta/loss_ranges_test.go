@@ -27,7 +27,7 @@ func cutoverSamples() map[string]meta.Record {
 
 func TestLossRanges_Golden(t *testing.T) { golden(t, "cutover", cutoverSamples()) }
 
-// However many ranges come, each offset stays in one, and the list stays bounded.
+// However many loss ranges are added, every lost offset stays covered by a range, and the list stays bounded.
 func TestLossRanges_AreJoinedAndNeverCut(t *testing.T) {
 	for seed := range uint64(300) {
 		random, l := rand.New(rand.NewPCG(seed, 0)), meta.LossRanges{}

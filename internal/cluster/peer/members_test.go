@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// TestMembers_PullASnapshotInPieces: and an older version, which asks for none, gets it whole.
+// A member pulls a large metadata snapshot in pieces. An older version, which does not request pieces, gets the
+// whole snapshot.
 func TestMembers_PullASnapshotInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := env.NewTest(1)

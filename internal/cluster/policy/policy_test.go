@@ -15,11 +15,11 @@ import (
 
 const (
 	retention = config.RetentionMsKey
-	none      = "none" // a file without the line
+	none      = "none" // stands for a configuration file without the setting
 	week      = "604800000"
 )
 
-// hosts are brokers 1, 2, ... whose files have these values of a setting.
+// hosts returns brokers 1, 2, ... whose configuration files set `key` to the given values.
 func hosts(key string, files ...string) (list []policy.BrokerValues) {
 	for i, value := range files {
 		h := policy.BrokerValues{ID: kafka.BrokerID(i + 1)}
@@ -31,7 +31,7 @@ func hosts(key string, files ...string) (list []policy.BrokerValues) {
 	return list
 }
 
-// restarted returns d after brokers 1, 2, ... have stated these files.
+// restarted returns d after brokers 1, 2, ... have reported the given file values for `key`.
 func restarted(d policy.Defaults, key string, files ...string) policy.Defaults {
 	if d.Hosts == nil {
 		d.Hosts = hosts(key, files...)
@@ -58,7 +58,8 @@ func TestSafer(t *testing.T) {
 	}
 }
 
-// Each row is a rollout: the files at each step, and what is in force then.
+// Each case is a rolling change of the brokers' configuration files. A step reads "value in each file -> effective
+// default".
 func TestDefaults_Rollouts(t *testing.T) {
 	for name, c := range map[string]struct {
 		key   string
@@ -96,7 +97,8 @@ func kept(text string) int64 {
 	return math.MaxInt64
 }
 
-// Every start of three files, and every three changes of one file each.
+// The model covers every initial combination of three configuration files, followed by every sequence of three
+// single-file changes.
 func TestDefaults_Model(t *testing.T) {
 	values := []string{none, "5", "-1"}
 	var walk func(d policy.Defaults, files []string, depth int)
@@ -194,7 +196,8 @@ func TestDeletesMore(t *testing.T) {
 	}
 }
 
-// The stored default is left over from brokers that are gone. The values of each row keep more and more.
+// Raising a file's value never lowers the effective default, even if the stored default is left over from removed
+// brokers. Each row lists values from least to most retention.
 func TestDefaults_RaisingNeverKeepsLess(t *testing.T) {
 	for key, values := range map[string][]string{
 		retention:                  {"5", "10", none, "999999999999", "-1"},

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// slowSnapshots makes the sync of a snapshot take a minute, and has the member begin one.
+// slowSnapshots makes the fsync of a snapshot take a minute, and then runs `begin` on the member's loop to start a
+// snapshot.
 func (m *mate) slowSnapshots(begin func(*core)) {
 	m.ground.Disk.SetLatency(m.clock, func(op vfs.Op, name string, _ int) time.Duration {
 		if op == vfs.OpSync && strings.Contains(name, snapshotSuffix) {
@@ -26,7 +27,8 @@ func (m *mate) slowSnapshots(begin func(*core)) {
 	must(m.team.t, m.call(m.team.t.Context(), begin))
 }
 
-// TestCheckpoint_IsWrittenBesideTheLoop: commands are decided meanwhile, and a power cut at any time loses none of them.
+// Commands are processed while a snapshot is written in the background, and a power loss at any point loses none of
+// them.
 func TestCheckpoint_IsWrittenBesideTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, 1).open(1, func(o *Options) { o.DirectoryID = testDirectory })
@@ -56,7 +58,7 @@ func TestCheckpoint_IsWrittenBesideTheLoop(t *testing.T) {
 	})
 }
 
-// TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken: a voter that is writing its own gets a newer one from its leader.
+// A voter receives a newer snapshot from the leader while still writing its own, and must end up with the leader's.
 func TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)
@@ -77,7 +79,7 @@ func TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken(t *testing.T) {
 	})
 }
 
-// TestCheckpoint_KeepsNoVoterWaiting: a busy leader may be writing one all the time.
+// A lagging voter catches up while the leader is writing a snapshot, which a busy leader may be doing constantly.
 func TestCheckpoint_KeepsNoVoterWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)
@@ -95,7 +97,7 @@ func TestCheckpoint_KeepsNoVoterWaiting(t *testing.T) {
 	})
 }
 
-// outrun leaves only a snapshot for members that are away.
+// outrun writes many entries and takes a snapshot, so that absent members can catch up only from the snapshot.
 func (m *mate) outrun(last ...controller.Command) {
 	t := m.team.t
 	for range entriesKept + 10 {
@@ -107,7 +109,8 @@ func (m *mate) outrun(last ...controller.Command) {
 	must(t, m.call(t.Context(), func(c *core) { must(t, c.takeSnapshot()) }))
 }
 
-// TestLoop_SlowDecisionsDeposeNobody: together they take longer than the voters wait for a heartbeat.
+// A backlog of slow commands, which together take longer than the election timeout, must not cost the leader its
+// term.
 func TestLoop_SlowDecisionsDeposeNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)
@@ -138,7 +141,8 @@ func TestLoop_SlowDecisionsDeposeNobody(t *testing.T) {
 	})
 }
 
-// TestFollowUp_IsFinishedByTheNextLeader: the one that has begun to change the default min ISR dies.
+// The leader dies partway through applying a new default min ISR to all partitions, and the next leader finishes
+// the change.
 func TestFollowUp_IsFinishedByTheNextLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)

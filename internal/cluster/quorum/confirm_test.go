@@ -27,7 +27,8 @@ func setRetention(resource meta.Resource, key string) controller.AlterConfigs {
 		{Resource: resource, Changes: []controller.ConfigChange{{Key: key, Value: new("-1")}}}}}
 }
 
-// A leader that is cut off still takes itself for one, for a second or more.
+// An isolated leader still considers itself the leader for a second or more. It must not answer Confirm without a
+// majority.
 func TestConfirm_NotByALeaderAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)
@@ -88,7 +89,8 @@ func TestConfirm_AnOlderControllerNamesEverything(t *testing.T) {
 	}
 }
 
-// Retention is what frees the disk for the entry that waits.
+// A sole voter answers Confirm even on a full disk. Retention needs the answer to free the space that the pending
+// entry waits for.
 func TestConfirm_TheOnlyVoterAnswersOnAFullDisk(t *testing.T) {
 	g := env.NewTest(1)
 	g.Disk.SetCapacity(64 << 20)

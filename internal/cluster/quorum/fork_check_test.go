@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// lived is the only voter after a life told in letters. A digit is a start with that random number, S a snapshot that
-// replaces the entries, D the deletion of topic a, and a small letter makes a topic.
+// lived returns a sole voter after the history in `life`, one step per character. A digit is a start with that
+// incarnation, S is a snapshot that replaces the log entries, D deletes topic a, and a lowercase letter creates
+// that topic.
 func lived(t *testing.T, life string) source {
 	g, starts := env.NewTest(99), uint64(0)
 	var r *rig
@@ -33,7 +34,7 @@ func lived(t *testing.T, life string) source {
 		case step == 'D':
 			r.must(controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "a"}}})
 		default:
-			for range step { // another name, another topic id
+			for range step { // advance the random source, so that different names get different topic IDs
 				g.Rand.Uint64()
 			}
 			r.must(create(fmt.Sprintf("%c", step), 1))
@@ -57,14 +58,14 @@ func TestLineage_TellsAnotherHistoryFromALongerOne(t *testing.T) {
 		{"1a", "1aD2S", false},
 		{"1a2b", "1a2bc3S", false},
 
-		{"1ab", "1a", true},          // shorter
-		{"1ab", "1a2cd", true},       // a later term at the observer's end
-		{"1a2b", "1a3b", true},       // the same terms and the same last entry
-		{"1a2bS", "1a3bc", true},     // and the observer has no entries
-		{"1a2b", "1a3Sbc", true},     // and the voter's start is in its snapshot
-		{"1a2b", "1a3bcS", true},     // and everything is
-		{"1ab", "1a2S", true},        // a start that the observer would have seen
-		{"1a2b", "1a3cde4fgS", true}, // only the topic tells
+		{"1ab", "1a", true},          // the voter's log is shorter
+		{"1ab", "1a2cd", true},       // the voter has a later term at the observer's last offset
+		{"1a2b", "1a3b", true},       // same terms and same last entry, but different starts
+		{"1a2bS", "1a3bc", true},     // different starts, and the observer has only a snapshot
+		{"1a2b", "1a3Sbc", true},     // different starts, and the voter's start is in its snapshot
+		{"1a2b", "1a3bcS", true},     // different starts, and the voter's whole history is in its snapshot
+		{"1ab", "1a2S", true},        // the voter has a start that the observer should have seen
+		{"1a2b", "1a3cde4fgS", true}, // only the topics reveal the fork
 	} {
 		h, err := lived(t, x.observer).logView()
 		must(t, err)

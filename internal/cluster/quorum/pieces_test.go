@@ -35,7 +35,7 @@ func piecesAt(t testing.TB, level meta.FeatureLevel, index uint64, size int) [][
 	return slices.Collect(out[0].Pieces())
 }
 
-// samplePieces end with one of a few bytes.
+// samplePieces returns a snapshot in three pieces, the last only a few bytes long.
 func samplePieces(t testing.TB, index uint64) [][]byte {
 	return piecesAt(t, meta.LevelScale, index, 2*pieceBytes+9)
 }
@@ -74,7 +74,8 @@ func TestPieces_MakeOneSnapshotOrNone(t *testing.T) {
 	}
 }
 
-// withBallast stores more than two pieces with each new topic.
+// withBallast wraps controller.Decide to pad each CreateTopics with more than two snapshot pieces' worth of
+// metadata.
 func withBallast(i *meta.Image, in controller.Inputs, c controller.Command) ([]meta.Record, controller.Reply, error) {
 	records, reply, err := controller.Decide(i, in, c)
 	if _, is := c.(controller.CreateTopics); is {
@@ -86,7 +87,8 @@ func withBallast(i *meta.Image, in controller.Inputs, c controller.Command) ([]m
 	return records, reply, err
 }
 
-// TestPieces_ReachVotersAndObservers: on a network where the whole snapshot takes longer than an observer ever waits for an answer.
+// A snapshot in several pieces reaches a voter, and also an observer on a network so slow that the whole snapshot
+// would exceed the longest pull timeout.
 func TestPieces_ReachVotersAndObservers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTeam(t, 1)

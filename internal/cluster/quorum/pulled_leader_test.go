@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestPull_AnObserverLearnsTheLeaderWithoutNewEntries: the last entries have come from a voter that knew no leader.
+// An observer got its last entries from a voter that knew no leader. It must learn the leader from later pulls that
+// have no new entries.
 func TestPull_AnObserverLearnsTheLeaderWithoutNewEntries(t *testing.T) {
 	s, g := newSource(t), env.NewTest(1)
 	must(t, g.FS.MkdirAll("data"), g.FS.SyncDir("."))

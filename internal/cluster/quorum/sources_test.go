@@ -8,14 +8,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// asker plays pulls to sources.
+// pullSimulator simulates an observer's pulls, to test which node `sources` chooses.
 type asker struct {
 	sources
 	now time.Time
 }
 
-// ask pulls so many times. A node answers after half a second as the map says, and is served where it says nothing. One that fails uses
-// up the patience.
+// ask simulates `times` pulls and returns the chosen nodes. A node replies after half a second with its entry in
+// `results`, or with success if it has none. A failed pull takes the full timeout.
 func (a *asker) ask(times int, nodes []kafka.BrokerID, results map[kafka.BrokerID]pullResult) (asked []kafka.BrokerID) {
 	for range times {
 		node, took := a.next(sight{nodes: nodes})

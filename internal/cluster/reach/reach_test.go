@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// watcher is broker 1 with its tracker. Its probes end at once, unless they are lost.
+// watcher is the Tracker of broker 1 on a fake clock. Its probes complete immediately, with the results set in
+// `faults`.
 type watcher struct {
 	reach.Tracker
 	now    time.Time
@@ -107,7 +108,7 @@ func TestTracker_TwoFailuresMakeItLookAtAll(t *testing.T) {
 	}
 }
 
-// A broker that was frozen finds one probe failed, and much time gone.
+// A broker that was frozen sees one failed probe and a large time jump. That must not mark the peer link as broken.
 func TestTracker_OneFailureBreaksNothing(t *testing.T) {
 	w := newWatcher(2)
 	w.now = w.now.Add(time.Second)
@@ -117,7 +118,8 @@ func TestTracker_OneFailureBreaksNothing(t *testing.T) {
 	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 
-// What the other end says counts here, and is not said back: each would keep the other's fault alive.
+// A fault reported by the other end counts locally but is not reported back. Otherwise the two ends would keep the
+// fault alive forever.
 func TestTracker_TheOtherEndIsBelievedAndNotEchoed(t *testing.T) {
 	w := newWatcher(2)
 	w.theirs[2] = reach.NoConnection
@@ -154,7 +156,7 @@ func TestTracker_ANewIncarnationIsNotKnown(t *testing.T) {
 	w.want(t, reach.Link{From: 1, To: 2, State: reach.Unverified})
 }
 
-// TestBroken_ConnectedIsTheLargest, in every network of five brokers.
+// For every set of broken peer links among five brokers, Connected returns a largest fully connected subset.
 func TestBroken_ConnectedIsTheLargest(t *testing.T) {
 	ids := []kafka.BrokerID{1, 2, 3, 4, 5}
 	var pairs []reach.Pair

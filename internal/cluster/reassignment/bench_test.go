@@ -13,8 +13,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// large is a cluster of 100 brokers and 10 empty ones, with topics of 50 partitions, three replicas and very different sizes.
-// With racks there are three, and the empty brokers are all in one.
+// large returns a cluster of 100 loaded and 10 empty brokers. Its topics have 50 partitions, three replicas and
+// very different sizes. If `racks` is true there are three racks, with all empty brokers in one.
 func large(t testing.TB, partitions int, racks bool, wish meta.Record) reassignment.Input {
 	const brokers, added, each = 100, 10, 50
 	r := rand.New(rand.NewPCG(1, 2))
@@ -70,7 +70,8 @@ var largeCases = []struct {
 	{"drain-in-racks", true, &meta.Departure{Broker: 8, Stage: meta.Draining}},
 }
 
-// BenchmarkMake reports CPU time too, with that of the garbage collector. The aim is a second for 200,000 partitions.
+// BenchmarkMake also reports CPU time, including garbage collection. The target is one second for 200,000
+// partitions.
 func BenchmarkMake(b *testing.B) {
 	for _, x := range largeCases {
 		for _, partitions := range []int{20_000, 200_000} {
@@ -90,7 +91,8 @@ func BenchmarkMake(b *testing.B) {
 	}
 }
 
-// TestMake_ALargeCluster: the plan is even. In the full run it also takes under a second of CPU time for 200,000 partitions.
+// The plan for a large cluster is balanced. In the full-size run, planning 200,000 partitions takes under a second
+// of CPU time.
 func TestMake_ALargeCluster(t *testing.T) {
 	partitions := sizetest.Pick(10_000, 200_000)
 	for _, x := range largeCases {

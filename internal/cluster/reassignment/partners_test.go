@@ -12,7 +12,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// hundred has 100 brokers in so many racks, and partitions that the controller has placed.
+// hundred returns a cluster of 100 brokers spread over `racks`, with at least `partitions` partitions placed by the
+// controller.
 func hundred(racks []string, partitions int) *cluster {
 	c := newCluster(1)
 	for n := range 100 {
@@ -24,7 +25,8 @@ func hundred(racks []string, partitions int) *cluster {
 	return c
 }
 
-// sharing is how many sets of brokers share a partition once a plan is done, and how many partners a broker has at most.
+// sharing returns the number of distinct replica sets after the plan, and the largest number of other brokers with
+// which any broker shares a partition.
 func (c *cluster) sharing(plan *reassignment.Plan) (sets, partners int) {
 	targets := map[kafka.TopicIDPartition]ids{}
 	for _, m := range plan.Moves {
@@ -50,7 +52,8 @@ func (c *cluster) sharing(plan *reassignment.Plan) (sets, partners int) {
 	return len(used), partners
 }
 
-// TestPartners_FewSetsOfBrokersSharePartitions: as they are placed, after a drain, and after a balance to new brokers.
+// The number of distinct replica sets stays small after initial placement, after a drain, and after balancing onto
+// new brokers.
 func TestPartners_FewSetsOfBrokersSharePartitions(t *testing.T) {
 	for _, x := range []struct {
 		racks    []string

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// story begins with brokers from 1 on in these racks, with disks of 1000 MiB.
+// scenario runs a test on a cluster with one broker per letter of `racks`, numbered from 1, each with a 1000 MiB
+// disk.
 func story(t *testing.T, racks string, tell func(c *cluster)) {
 	t.Helper()
 	c := newCluster(1)
@@ -22,7 +23,8 @@ func story(t *testing.T, racks string, tell func(c *cluster)) {
 	}
 }
 
-// expect settles, and wants these replicas, in any order, in the order in which the partitions were made.
+// expect runs reassignments to completion and compares the sorted replicas of all partitions, in creation order,
+// with `want`.
 func (c *cluster) expect(want string) {
 	c.settle()
 	topics := c.image.Topics()
@@ -53,13 +55,13 @@ func TestDead_OnlyAloneAndAfterItsTime(t *testing.T) {
 		c.mark(meta.Staying, 2)
 		c.stop(30*time.Minute, 3)
 		c.expect("[1 2 4]")
-		c.stop(time.Hour, 4) // 3 is empty, and does not count as down
+		c.stop(time.Hour, 4) // broker 3 has no replicas, so it does not count as down
 		c.expect("[1 2 5]")
 		c.start(3, "a")
-		c.stop(time.Hour, 2, 5) // a rack may be cut off
+		c.stop(time.Hour, 2, 5) // two brokers down may be a network partition, so neither is replaced
 		c.expect("[1 2 5]")
 		c.mark(meta.Leaving, 2)
-		c.expect("[1 2 5]") // a move to 1, 3, 5 would never end
+		c.expect("[1 2 5]") // a reassignment to 1, 3, 5 would never finish
 		c.mark(meta.Leaving, 5)
 		c.expect("[1 3 6]")
 	})
@@ -72,7 +74,7 @@ func TestDead_IsReplacedBeforeADrainThatHasNoPlace(t *testing.T) {
 		c.disks[4].foreign = 850 * mib
 		c.mark(meta.Draining, 2)
 		c.stop(time.Hour, 3)
-		c.expect("[1 2 5]") // a replacement may fill a disk to 90 %, a drain to 80 %
+		c.expect("[1 2 5]") // a replacement may fill a disk to 90 %, a drain only to 80 %
 		c.expectRefusal("no broker has room", 2)
 	})
 }
@@ -80,7 +82,7 @@ func TestDead_IsReplacedBeforeADrainThatHasNoPlace(t *testing.T) {
 func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
 	story(t, "abca", func(c *cluster) {
 		c.place(1, mib, 1, 2, 3)
-		c.place(1, mib, 1, 2, 4) // an operator's choice
+		c.place(1, mib, 1, 2, 4) // placed in only two racks by an operator
 		c.mark(meta.Draining, 3)
 		c.expectRefusal("fewer racks", 3)
 		c.mark(meta.Staying, 3)
@@ -90,7 +92,7 @@ func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
 		}
 		c.add(1000*mib, "c")
 		c.look()
-		c.disks[5].foreign = 950 * mib // cancelled, and not forgotten
+		c.disks[5].foreign = 950 * mib // the reassignment is canceled for lack of space, but retried later
 		c.expect("[1 2 4] [1 2 4]")
 		c.disks[5].foreign = 0
 		c.expect("[1 2 5] [1 2 4]")
@@ -100,7 +102,7 @@ func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
 	})
 }
 
-// TestRoom_WhatLeavesIsNoRoomYet: two brokers that swap would both fill up.
+// Space used by a departing replica is not free yet. Otherwise two brokers that swap replicas could both fill up.
 func TestRoom_WhatLeavesIsNoRoomYet(t *testing.T) {
 	story(t, "aaa", func(c *cluster) {
 		c.place(1, 500*mib, 1)
@@ -114,7 +116,7 @@ func TestRoom_WhatLeavesIsNoRoomYet(t *testing.T) {
 	})
 }
 
-// TestRoom_AFullBrokerIsRelievedAndNotEmptied: what is about to leave it counts.
+// Replicas already planned to leave a full broker count as gone, so the planner moves only as many as needed.
 func TestRoom_AFullBrokerIsRelievedAndNotEmptied(t *testing.T) {
 	story(t, "aa", func(c *cluster) {
 		c.place(10, 10*mib, 1)
@@ -177,7 +179,8 @@ func TestOrder_TheMostUrgentFirst(t *testing.T) {
 	})
 }
 
-// TestPurge_TheOldestThatHelps: at 82 %, deleted topics would block a repair and not be purged.
+// The oldest soft-deleted topics that free space on the needed broker are purged. Otherwise a disk at 82 % would
+// block a replacement, yet not be full enough to trigger a purge.
 func TestPurge_TheOldestThatHelps(t *testing.T) {
 	story(t, "aaa", func(c *cluster) {
 		var deleted []*meta.Topic
@@ -198,7 +201,7 @@ func TestPurge_TheOldestThatHelps(t *testing.T) {
 		expect(0, deleted[1])
 		c.disks[3].foreign = 815 * mib
 		expect(0, deleted[1], deleted[2])
-		expect(c.image.Offset() + 1) // the report is older than the last purge
+		expect(c.image.Offset() + 1) // the disk report predates the last purge, so nothing is purged
 		if got := reassignment.Expired(c.image, deleted[1].Deleted.Until).Topics; len(got) != 2 || slices.Contains(got, deleted[2]) {
 			failf("%d topics have expired", len(got))
 		}
@@ -211,7 +214,7 @@ func TestNext_HaltedWritesDoNotWaitForADrain(t *testing.T) {
 		c.place(1, mib, 1, 5)
 		c.stop(time.Minute, 5)
 		c.mark(meta.Draining, 2)
-		c.look() // four copies from broker 1, which never end
+		c.look() // starts four transfers from broker 1 that never finish
 		c.stop(time.Hour, 5)
 		if next := c.plan().Next(); len(next) != 1 || next[0].Cause != meta.ReassignReplace {
 			failf("want the replacement alone: %v", next)

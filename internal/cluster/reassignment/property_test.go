@@ -22,7 +22,7 @@ func (c *cluster) someSize() int64 {
 	return []int64{0, 100, mib, 10 * mib}[c.r.IntN(4)] * (1 + c.r.Int64N(10))
 }
 
-// storm lets anything happen to a random cluster while it moves, and then waits until it rests.
+// storm applies random events to a random cluster during reassignments, and then runs until the cluster is stable.
 func (c *cluster) storm() {
 	racks := [][]string{{""}, {""}, {"a", "b"}, {"a", "b", "c"}, {"a", "b", "c", "d"}}[c.r.IntN(5)]
 	grow := func() { c.add([]int64{ample, 2000 * mib, 500 * mib}[c.r.IntN(3)], racks[c.r.IntN(len(racks))]) }
@@ -61,7 +61,8 @@ func (c *cluster) wait() {
 	}
 }
 
-// events may be refused: that is one more thing that happens.
+// events returns the random events of a simulation. The controller may reject their commands, which is a valid
+// outcome.
 func (c *cluster) events() []func() {
 	try := func(command controller.Command) { _, _ = c.try(command) }
 	restart := func() {
@@ -90,7 +91,8 @@ func (c *cluster) events() []func() {
 	}
 }
 
-// growth adds brokers to a cluster whose partitions are small beside a broker's share, and balances it.
+// growth adds brokers to a cluster whose partitions are small relative to a broker's load, balances it, and checks
+// the result.
 func (c *cluster) growth() {
 	racks := [][]string{{"", "", ""}, {"a", "b", "c"}, {"a", "b", "c", "d"}}[c.r.IntN(3)]
 	for range 1 + c.r.IntN(2) {
@@ -106,7 +108,7 @@ func (c *cluster) growth() {
 		c.add(ample, slices.Repeat([]string{rack}, map[bool]int{true: c.r.IntN(3), false: 1}[len(racks) == 3])...)
 	}
 	for _, b := range c.image.Hosts() {
-		tied := map[bool]string{true: b.Rack}[len(racks) == 3] // each of three racks has a copy of everything
+		tied := map[bool]string{true: b.Rack}[len(racks) == 3] // with three racks, each rack has one replica of every partition
 		groups[tied] = append(groups[tied], b.ID)
 	}
 	c.balance()
@@ -138,7 +140,7 @@ func (c *cluster) growth() {
 	}
 }
 
-// explore lives through clusters until one of them breaks a rule.
+// explore runs `life` on one cluster per seed, and returns the first invariant violation, or "".
 func explore(seeds uint64, life func(*cluster), m mutant, seen map[string]int) string {
 	for seed := range seeds {
 		c := newCluster(seed)
@@ -167,7 +169,8 @@ func TestProperty_ABalanceEndsEven(t *testing.T) {
 	}
 }
 
-// TestBalance_ThreeBrokersBecomeSixAndThree, with so few partitions that one more or less on a broker counts.
+// The cluster grows from three brokers to six and shrinks back, with so few partitions that a single replica
+// affects the balance.
 func TestBalance_ThreeBrokersBecomeSixAndThree(t *testing.T) {
 	for partitions := 12; partitions <= 48; partitions++ {
 		for seed := range sizetest.Pick[uint64](2, 40) {
@@ -191,15 +194,15 @@ func TestBalance_ThreeBrokersBecomeSixAndThree(t *testing.T) {
 	}
 }
 
-// mutant breaks a rule, in what the planner sees, in what begins of its plan, or in the controller.
+// mutant is a deliberate bug in the planner's input, in the choice of reassignments to start, or in the controller.
 type mutant struct {
 	input  func(*reassignment.Input)
 	next   func(plan *reassignment.Plan, next []reassignment.Move) []reassignment.Move
 	decide func(*meta.Image, controller.Inputs, controller.Command) ([]meta.Record, controller.Reply, error)
-	grows  bool // it comes out in a balance
+	grows  bool // the bug shows only when a grown cluster is balanced
 }
 
-// seeing is a planner for which the records of the image are others.
+// seeing returns an input mutation that rewrites each record of the planner's metadata image with `edit`.
 func seeing(edit func(meta.Record) meta.Record) func(*reassignment.Input) {
 	return func(in *reassignment.Input) {
 		records := in.Image.Records()

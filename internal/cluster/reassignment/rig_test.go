@@ -23,12 +23,12 @@ var defaults = config.Default()
 
 type ids = []kafka.BrokerID
 
-// broken ends a cluster with the rule that does not hold.
+// violation is the panic value that ends a simulation. It describes the broken invariant.
 type broken string
 
 func failf(format string, args ...any) { panic(broken(fmt.Sprintf(format, args...))) }
 
-// catch returns the rule that f has found broken; empty: none.
+// catch runs f and returns the invariant violation that f panicked with, or "".
 func catch(f func()) (found broken) {
 	defer func() {
 		what := recover()
@@ -41,26 +41,26 @@ func catch(f func()) (found broken) {
 	return ""
 }
 
-// cluster has the real controller, and brokers that are nothing but numbers.
+// cluster is a simulation with the real controller logic, and brokers modeled only as byte counts.
 type cluster struct {
 	r        *rand.Rand
 	image    *meta.Image
 	settings config.Growth
 	sizes    map[kafka.TopicIDPartition]int64
-	held     map[reassignment.Replica]int64 // bytes on a disk
+	held     map[reassignment.Replica]int64 // bytes that each replica has on disk
 	disks    map[kafka.BrokerID]*disk
 	down     map[kafka.BrokerID]time.Duration
 	arrived  map[reassignment.Replica]bool
 	copied   int64
-	seen     map[string]int // what has happened
+	seen     map[string]int // counts of the events that have occurred
 	mutant   mutant
-	kept     *reassignment.Plan // the last one, while nothing but copying has happened
+	kept     *reassignment.Plan // the last plan, valid while only copying has happened since
 }
 
 type disk struct {
 	total, foreign int64
 	silent         bool
-	reserve        int64 // with less free it is full; 0: never
+	reserve        int64 // the disk is full below this many free bytes; 0 means never
 }
 
 func newCluster(seed uint64) *cluster {
@@ -79,7 +79,7 @@ func (c *cluster) apply(records []meta.Record) {
 	c.image = next
 }
 
-// try has a command decided. It may be refused.
+// try runs a controller command, which may be rejected.
 func (c *cluster) try(command controller.Command) (controller.Reply, error) {
 	decide := controller.Decide
 	if c.mutant.decide != nil {
@@ -100,7 +100,7 @@ func (c *cluster) do(command controller.Command) controller.Reply {
 	return reply
 }
 
-// add starts a new broker in each of the racks; "" is none.
+// add starts a new broker in each of the racks. The empty string means no rack.
 func (c *cluster) add(total int64, racks ...string) {
 	for _, rack := range racks {
 		id := kafka.BrokerID(len(c.disks) + 1)
@@ -118,7 +118,7 @@ func (c *cluster) start(id kafka.BrokerID, rack string) {
 	delete(c.down, id)
 }
 
-// stop has brokers be down for so long.
+// stop fences the brokers and records them as down for at least the duration `since`.
 func (c *cluster) stop(since time.Duration, brokers ...kafka.BrokerID) {
 	for _, id := range brokers {
 		c.do(controller.FenceBroker{Broker: id, Epoch: c.image.Broker(id).Epoch})
@@ -130,7 +130,8 @@ func (c *cluster) mark(stage meta.Stage, brokers ...kafka.BrokerID) {
 	c.do(controller.MarkBrokers{Brokers: brokers, Stage: stage})
 }
 
-// create makes a topic, unless the controller refuses it.
+// create creates a topic whose partitions get their sizes from `size`. It does nothing if the controller rejects
+// the topic.
 func (c *cluster) create(t controller.NewTopic, size func() int64) {
 	t.Name = fmt.Sprintf("t%d", c.image.Offset())
 	c.do(controller.CreateTopics{Topics: []controller.NewTopic{t}})
@@ -144,7 +145,7 @@ func (c *cluster) create(t controller.NewTopic, size func() int64) {
 	}
 }
 
-// place makes a topic of partitions that are all alike.
+// place creates a topic whose partitions all have the given size and replicas.
 func (c *cluster) place(partitions int, size int64, brokers ...kafka.BrokerID) {
 	t := controller.NewTopic{Partitions: controller.Default, ReplicationFactor: controller.Default}
 	for n := range partitions {
@@ -168,7 +169,7 @@ func (c *cluster) isLive(id kafka.BrokerID) bool { return c.image.Broker(id).IsL
 
 func (c *cluster) stays(id kafka.BrokerID) bool { return c.image.DepartureOf(id).Stage == meta.Staying }
 
-// report is what a broker says of its disk.
+// report returns the disk report that broker `id` would send.
 func (c *cluster) report(id kafka.BrokerID) *reassignment.Disk {
 	d := &reassignment.Disk{Total: c.disks[id].total, Free: c.disks[id].total - c.disks[id].foreign, Applied: c.image.Offset()}
 	for t := range c.image.EachTopic() {
@@ -201,7 +202,8 @@ func (c *cluster) input() reassignment.Input {
 
 func (c *cluster) plan() *reassignment.Plan { return reassignment.Make(c.input()) }
 
-// look is one of the controller's, as package reassignmentsvc has it. It reports whether it has changed anything.
+// planOnce runs one planning round, as package reassignmentsvc does on the controller. It reports whether anything
+// changed.
 func (c *cluster) look() bool {
 	in, before := c.input(), c.image
 	plan := reassignment.Make(in)
@@ -215,7 +217,8 @@ func (c *cluster) look() bool {
 		c.seen[fmt.Sprint("obstacle ", s.Why)]++
 	}
 	if c.kept != nil && c.r.IntN(4) > 0 {
-		if rest := c.kept.Resume(in); rest != nil && len(rest.Next()) > 0 { // the mover plans anew soon
+		// otherwise use the new plan, as reassignmentsvc soon would
+		if rest := c.kept.Resume(in); rest != nil && len(rest.Next()) > 0 {
 			plan = rest
 			c.seen["resumed"]++
 		}
@@ -235,7 +238,7 @@ func (c *cluster) look() bool {
 	return len(next) > 0 || c.image.IsBalancing() != before.IsBalancing()
 }
 
-// begin checks moves, and gives them to the controller.
+// begin checks the reassignments against the invariants and submits them to the controller.
 func (c *cluster) begin(moves []reassignment.Move) {
 	if len(moves) == 0 {
 		return
@@ -257,7 +260,7 @@ func (c *cluster) begin(moves []reassignment.Move) {
 	c.checkRoom(moves)
 }
 
-// forget removes the bytes of replicas that are gone.
+// forget frees the disk space of replicas that are no longer assigned.
 func (c *cluster) forget() {
 	maps.DeleteFunc(c.held, func(at reassignment.Replica, _ int64) bool {
 		p, ok := c.image.Partition(at.Of)
@@ -265,7 +268,8 @@ func (c *cluster) forget() {
 	})
 }
 
-// replicate lets followers copy some of what they lack, and join. It reports whether one of them had anything to do.
+// replicate lets out-of-sync followers copy some data, and join the ISR once caught up. It reports whether any
+// follower had work to do.
 func (c *cluster) replicate() (busy bool) {
 	for _, p := range c.partitions() {
 		isr := slices.Clone(p.ISR)
@@ -297,7 +301,7 @@ func (c *cluster) admit(p meta.Partition, isr ids) {
 	c.checkInSync(p)
 }
 
-// settle goes on until nothing happens any more.
+// settle alternates planning and replication until neither makes progress.
 func (c *cluster) settle() {
 	for range 500 {
 		if planned, copied := c.look(), c.replicate(); !planned && !copied {

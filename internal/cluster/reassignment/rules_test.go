@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The invariants of the package comment, said once more without the planner's own words.
+// This file checks the invariants from the package comment, without using the planner's own code.
 
 func having(list ids, is func(kafka.BrokerID) bool) ids {
 	return slices.DeleteFunc(slices.Clone(list), func(id kafka.BrokerID) bool { return !is(id) })
@@ -27,7 +27,7 @@ func (c *cluster) racks(brokers ids) int {
 	return len(racks)
 }
 
-// missed are the brokers that are down and have replicas.
+// missed returns the brokers that are fenced and have replicas.
 func (c *cluster) missed() (list ids) {
 	for _, b := range c.image.Hosts() {
 		if b.Fenced && c.image.LoadOf(b.ID).Replicas > 0 {
@@ -83,7 +83,8 @@ func (c *cluster) checkBalancing(m reassignment.Move, goes ids) {
 	}
 }
 
-// checkInSync compares a partition with what it was before a step of its move.
+// checkInSync checks that a reassignment step has not cost the partition an in-sync replica. `old` is the state
+// before the step.
 func (c *cluster) checkInSync(old meta.Partition) {
 	p, _ := c.image.Partition(idOf(old))
 	complete, left := slices.Concat(old.ISR, old.ELR), slices.Concat(p.ISR, p.ELR)
@@ -93,7 +94,8 @@ func (c *cluster) checkInSync(old meta.Partition) {
 	}
 }
 
-// checkBusy counts the copies of those who get one more, by their bytes: each as 1 MiB at least, and as 16 MiB at most.
+// checkBusy checks the limit on concurrent transfers for each broker that gets a new one. A transfer counts as its
+// size, clamped to between 1 and 16 MiB.
 func (c *cluster) checkBusy(moves []reassignment.Move) {
 	busy, halted := map[kafka.BrokerID]int64{}, map[kafka.BrokerID]int64{}
 	count := func(p meta.Partition, to ids) (brokers ids) {
@@ -124,7 +126,7 @@ func (c *cluster) checkBusy(moves []reassignment.Move) {
 	}
 }
 
-// knownSize is that of the largest replica that is reported.
+// knownSize returns the size of the partition's largest replica among the brokers that report their disks.
 func (c *cluster) knownSize(p meta.Partition) (size int64) {
 	for _, id := range p.Replicas {
 		if c.isLive(id) && !c.disks[id].silent {
@@ -134,7 +136,7 @@ func (c *cluster) knownSize(p meta.Partition) (size int64) {
 	return size
 }
 
-// fill is how full a disk is when all has come that is on its way, with so many bytes more, in percent.
+// fill returns a broker's disk usage in percent after all incoming replicas have arrived, plus `more` bytes.
 func (c *cluster) fill(id kafka.BrokerID, more int64) float64 {
 	used := c.report(id).Used() + more
 	for _, p := range c.partitions() {
@@ -145,7 +147,7 @@ func (c *cluster) fill(id kafka.BrokerID, more int64) float64 {
 	return 100 * float64(used) / float64(c.disks[id].total)
 }
 
-// checkRoom looks at the brokers that moves have just been given to.
+// checkRoom checks that the reassignments just started will not overfill any destination broker's disk.
 func (c *cluster) checkRoom(moves []reassignment.Move) {
 	limits := map[kafka.BrokerID]float64{}
 	for _, m := range moves {
@@ -163,7 +165,7 @@ func (c *cluster) checkRoom(moves []reassignment.Move) {
 	}
 }
 
-// checkRest: nothing is left to plan, and what has not moved has a true reason.
+// checkRest checks that nothing is left to plan, and that every stuck replica is listed with a correct reason.
 func (c *cluster) checkRest() {
 	plan := c.plan()
 	waits := slices.ContainsFunc(plan.Running, func(m reassignment.Move) bool { return m.Cause != meta.NotPlanned })
@@ -202,7 +204,8 @@ func (c *cluster) isTrue(s reassignment.Stuck, p meta.Partition) bool {
 	return len(outside(p.Adding, slices.Concat(p.ISR, p.ELR))) < len(p.Adding)
 }
 
-// checkEven: the brokers of each group have their bytes within a tenth of its mean, and so have all their leaders.
+// checkEven checks that each broker's bytes are within 10 % of its group's mean, and its leader count within 10 %
+// (or one) of the cluster's mean.
 func (c *cluster) checkEven(groups ...ids) {
 	bytes, leads := map[kafka.BrokerID]int64{}, map[kafka.BrokerID]int{}
 	for _, p := range c.partitions() {
@@ -227,7 +230,7 @@ func (c *cluster) checkEven(groups ...ids) {
 	}
 }
 
-// isHalted reports whether writes to the partition wait for a replica.
+// isHalted reports whether a live topic's partition is below its min ISR, so that writes are blocked.
 func (c *cluster) isHalted(p meta.Partition) bool {
 	return len(p.ISR) < p.MinISR && c.image.TopicByID(p.TopicID).Deleted == nil
 }

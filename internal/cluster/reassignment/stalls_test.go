@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Other files fill most of each disk, so that each would like to give all its replicas away.
+// Unrelated files fill most of each of the three disks, so every broker would need to move all its replicas away.
 func TestRelieve_OneNewBrokerRescuesThreeFullOnes(t *testing.T) {
 	for _, order := range []ids{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}} {
 		c := newCluster(1)

@@ -43,7 +43,8 @@ func TestBalance_SpreadsTheLeadersOfEachTopic(t *testing.T) {
 	})
 }
 
-// Broker 3 has 1,000 MiB, with deleted topics of 1 and 40 MiB. The replica of a dead broker has 200.
+// Soft-deleted topics are purged only if that frees enough space. Broker 3 has a 1,000 MiB disk with deleted topics
+// of 1 and 40 MiB, and the dead broker's replica is 200 MiB.
 func TestPurge_OnlyWhereThatMakesTheRoom(t *testing.T) {
 	for name, x := range map[string]struct {
 		used, wanted int64

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestChanceOfThree_IsThatOfTryingEverySet, with partitions of one to four copies.
+// ChanceOfThree matches a brute-force count over all sets of three brokers, for partitions with one to four
+// replicas.
 func TestChanceOfThree_IsThatOfTryingEverySet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		brokers := rapid.IntRange(4, 8).Draw(t, "brokers")

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/cluster/risk"
 )
 
-// Whoever runs all commands ends with the value of the last one, so each has to keep enough for every group.
+// If an operator runs all suggested commands, the last value wins. So each suggested retention must be enough for
+// every group.
 func TestAssess_NoFixOfRetentionLowersAnother(t *testing.T) {
 	r := risk.Assess(three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 		t.RetentionMs, t.RetentionBytes = time.Hour.Milliseconds(), 1000

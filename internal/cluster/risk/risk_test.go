@@ -16,7 +16,8 @@ import (
 
 type ids = []kafka.BrokerID
 
-// cluster has a broker for each "HOST" or "HOST/RACK". The first three vote, or the first one.
+// cluster returns a cluster with a broker for each "HOST" or "HOST/RACK". The first three are voters, or only the
+// first if there are fewer than three.
 func cluster(places ...string) (c risk.Cluster) {
 	for i, place := range places {
 		host, rack, _ := strings.Cut(place, "/")
@@ -26,7 +27,7 @@ func cluster(places ...string) (c risk.Cluster) {
 	return c
 }
 
-// with adds the topic t, with default settings and all replicas in sync, and changes it.
+// with adds the topic t, with default settings and all replicas in sync, and then applies `changes`.
 func with(c risk.Cluster, replicas ids, changes ...func(*risk.Cluster, *risk.Topic, *risk.Partition)) risk.Cluster {
 	t := risk.Topic{Name: "t", Durability: "fsync", AcksPolicy: "upgrade", RetentionMs: -1, RetentionBytes: -1,
 		Partitions: []risk.Partition{{Leader: replicas[0], Replicas: replicas, ISR: replicas, MinISR: len(replicas)/2 + 1}}}
@@ -152,7 +153,7 @@ func findings(c risk.Cluster) []risk.SharedFinding {
 	return r.Summary()
 }
 
-// obey changes the facts as the command would.
+// obey updates c as if the suggested holdfast command line had been run.
 func obey(t *testing.T, c *risk.Cluster, line string) {
 	words := strings.Fields(line)
 	numbers := func(text string) (list ids) {
@@ -195,7 +196,8 @@ func obey(t *testing.T, c *risk.Cluster, line string) {
 	}
 }
 
-// TestAssess_CommandsFix: a finding is gone after its commands. With three racks to choose from, they lead to a safe topic.
+// A finding's suggested commands resolve it. With three racks available, following all suggestions leads to a safe
+// topic.
 func TestAssess_CommandsFix(t *testing.T) {
 	for seed := range uint64(sizetest.Pick(500, 50_000)) {
 		dice := rand.New(rand.NewPCG(seed, 1))

@@ -20,7 +20,7 @@ func tallyOf(c risk.Cluster) risk.Tally {
 	})
 }
 
-// anyCluster has a few brokers that differ from the rest, and so have a few partitions.
+// anyCluster returns a random cluster in which a few brokers and partitions have problems.
 func anyCluster(dice *rand.Rand) risk.Cluster {
 	rarely := func() bool { return dice.IntN(12) == 0 }
 	places, racks := make([]string, 3+dice.IntN(6)), dice.IntN(2) == 0
@@ -77,7 +77,8 @@ func TestTally_SaysWhatAssessDoes(t *testing.T) {
 	}
 }
 
-// wide has 100 brokers in three racks, and topics whose partitions are spread over the racks at random.
+// wide returns a cluster of 100 brokers in three racks. Each partition has a replica on a random broker of each
+// rack.
 func wide(topics, partitions int) risk.Cluster {
 	places, dice := make([]string, 100), rand.New(rand.NewPCG(1, 1))
 	for i := range places {

@@ -19,7 +19,8 @@ const (
 	session = 3 * time.Second
 )
 
-// Every cluster of up to five brokers, each of them right, a month behind or a month ahead.
+// The test covers every cluster of up to five brokers in which each clock is correct, a month behind, or a month
+// ahead.
 func TestMedian_WrongClocksCostNothingUnlessTheyAreMost(t *testing.T) {
 	now := time.Unix(0, 0)
 	for n, worlds := 1, 3; n <= 5; n, worlds = n+1, worlds*3 {
@@ -57,7 +58,7 @@ func TestMedian_WaitsUntilEnoughAreHeard(t *testing.T) {
 		}
 	}
 	readings.Add(1, walltime.Reading{Shown: right + month, Trusted: right + month}, now)
-	want(0, false, 1) // the only live one, of three voters
+	want(0, false, 1) // broker 1 is the only live one of three voters
 	readings.Add(2, walltime.Reading{Shown: right, Trusted: right}, now)
 	want(0, false, 1, 2, 3)
 	now = now.Add(time.Second)
@@ -148,7 +149,7 @@ func TestClock_AStopOfHoursJudgesAfterAnHourWithoutAWarning(t *testing.T) {
 	const hour = kafka.Timestamp(3600_000)
 	for name, x := range map[string]struct {
 		stop      kafka.Timestamp
-		corrected time.Duration // after the first half hour
+		corrected time.Duration // the clock correction applied after the first half hour
 		lags      [3]kafka.Timestamp
 	}{
 		"under an hour": {hour - 1, 0, [3]kafka.Timestamp{}},

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/config/subject"
 )
 
-// recorded reads what Java and Apache Kafka answered: a question and its answer on each line.
+// recorded reads results recorded from Java and Apache Kafka. Each line has an input and its result, separated by a
+// tab.
 func recorded(t *testing.T) (list [][2]string) {
 	t.Helper()
 	f, err := os.Open("testdata/java.txt")
@@ -34,7 +35,7 @@ func unhex(t testing.TB, text string) string {
 	return string(b)
 }
 
-// TestSubject_AsJavaWritesIt compares with what Java 17 and Kafka 4.3 answered.
+// Certificate subjects and principal mappings match results recorded from Java 17 and Kafka 4.3.
 func TestSubject_AsJavaWritesIt(t *testing.T) {
 	names, maps := 0, 0
 	for _, line := range recorded(t) {

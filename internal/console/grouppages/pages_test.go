@@ -17,14 +17,15 @@ import (
 	"holdfast/internal/console/grouppages"
 )
 
-// desk is a cluster, and a browser at its console.
+// fixture is a test cluster and a browser for its console.
 type desk struct {
 	*consoletest.Cluster
 	t *testing.T
 	b *consoletest.Browser
 }
 
-// forget is a page that changes nothing. As every POST does, it empties the cache, which spares the tests its seconds.
+// forget has a no-op POST route. Every POST clears the console's cache, so tests use it to avoid waiting for cache
+// expiry.
 var forget = console.PageSet{Routes: map[string]func(*console.Request) error{
 	"POST /forget": func(r *console.Request) error { return r.Redirect("/assets/icon.svg", "") }}}
 
@@ -49,7 +50,8 @@ func (d desk) client(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// topic has one partition with ten records in one batch. The one at offset n is 10-n days old, and a minute.
+// topic creates a single-partition topic with ten records in one batch. The record at offset n is 10-n days and one
+// minute old.
 func (d desk) topic(name string) {
 	d.t.Helper()
 	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, map[string]*string{"retention.ms": new("-1")}, name)
@@ -69,7 +71,7 @@ func (d desk) commit(group, topic string, at int64) {
 	d.Await("the offset is committed", func() bool { return d.Admin.CommitAllOffsets(d.t.Context(), group, offsets) == nil })
 }
 
-// shows waits until a page has all the texts.
+// shows reloads a page until it contains all the texts.
 func (d desk) shows(path string, texts ...string) (last consoletest.Response) {
 	d.t.Helper()
 	missing := ""
@@ -164,7 +166,7 @@ func noCommit(d desk) {
 	member.LeaveGroup()
 	d.shows("/groups?q=new", "new Empty 0 0 – no offsets")
 
-	// 3 records are left of one topic, and of the other none or all 10.
+	// The lag is 3 on one topic. The other has no committed offset, so its lag is either 0 or 10.
 	d.topic("begun")
 	d.commit("half", "begun", 7)
 	d.client(kgo.ConsumerGroup("half"), kgo.ConsumeTopics("begun", "fresh"), kgo.DisableAutoCommit())
@@ -198,24 +200,25 @@ func TestPages_ShowWhatTheUserMaySee(t *testing.T) {
 		d.must(cmp.Or(err, made[0].Err))
 	}
 	allow(kadm.NewACLs().Topics("t").Groups("hers"))
-	if got := d.shows("/groups", "hers Empty 0 t 6 unknown no members"); strings.Contains(got.Body, "secret") { // an age needs Read
+	// showing a record's age needs READ
+	if got := d.shows("/groups", "hers Empty 0 t 6 unknown no members"); strings.Contains(got.Body, "secret") {
 		t.Errorf("%s", got.Text())
 	}
 	if got := d.b.Get("/group?name=secret"); got.Status != http.StatusForbidden {
 		t.Errorf("status %d: %s", got.Status, got.Text())
 	}
-	allow(kadm.NewACLs().Clusters()) // all groups are listed now, and one of them is refused
+	allow(kadm.NewACLs().Clusters()) // all groups can be listed, but one cannot be described
 	d.shows("/groups", "hers Empty 0 t 6", "secret Empty unknown unknown unknown not described")
 }
 
 func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	t.Parallel()
 	d := start(t, consoletest.Options{Brokers: 3})
-	on := map[int32]string{} // a topic that each broker leads
+	on := map[int32]string{} // maps a broker ID to a topic that the broker leads
 	for i := 0; on[1] == "" || on[3] == ""; i++ {
 		name := fmt.Sprint("t", i)
 		d.topic(name)
-		d.Await("a broker knows the leader", func() bool { // the client may remember the error of one that lagged
+		d.Await("a broker knows the leader", func() bool { // the client may have cached an error from a lagging broker
 			topics, err := d.Admin.ListTopics(t.Context(), name)
 			p, known := topics[name].Partitions[0]
 			if known = known && err == nil && p.Err == nil; known {
@@ -234,7 +237,7 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.shows("/group?name=partly", "Lag at least 3", "nobody reads at least 3 records")
 }
 
-// The picture keeps only the sums of so many offsets, and the rows are asked for again.
+// With this many offsets, the cached snapshot keeps only totals, so the page must fetch the displayed rows again.
 func TestList_OfManyOffsets(t *testing.T) {
 	d := start(t, consoletest.Options{})
 	d.topic("orders")

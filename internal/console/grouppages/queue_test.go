@@ -27,7 +27,8 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up", "Resend dead letters")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
-	// The third record stays in the client. A poll that empties its buffer may start another fetch before it returns.
+	// The third record is left in the client's buffer, because a poll that empties the buffer may start another
+	// fetch before it returns.
 	records := cl.PollRecords(t.Context(), 2).Records()
 	records[0].Ack(kgo.AckReject)
 	d.must(cl.FlushAcks(t.Context()))

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/console/consoletest"
 )
 
-// stable makes a group of one member with a subscription and an assignment.
+// stable creates a stable classic group with one member that has the given subscription and assignment.
 func (d desk) stable(group string, topics []string, assigned []kmsg.ConsumerMemberAssignmentTopic) {
 	d.t.Helper()
 	cl, join := d.client(), kmsg.NewPtrJoinGroupRequest()
@@ -33,7 +33,8 @@ func (d desk) stable(group string, topics []string, assigned []kmsg.ConsumerMemb
 	d.must(kerr.ErrorForCode(synced.ErrorCode))
 }
 
-// Each group has sent nearly a megabyte that names what does not exist, and then a topic that does.
+// Each group's member sends nearly a megabyte of nonexistent topics or partitions, followed by a real one. The
+// pages must not allocate excessively.
 func TestGroups_WhatMembersHaveSentIsNotUnfolded(t *testing.T) {
 	d := start(t, consoletest.Options{Set: []string{"group.initial.rebalance.delay.ms=0"}})
 	d.topic("orders")

@@ -34,7 +34,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// want checks the text of an answer. A ! in front of a text says that it must not be there.
+// want checks a response's status and that it contains each text. A text prefixed with "!" must be absent.
 func want(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
@@ -131,7 +131,8 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	want(t, alice.Get("/topics"), http.StatusOK, "!Deleted topics")
 }
 
-// olderHost has the broker answer as one that lacks the routes: they are asked for under other names.
+// olderHost simulates a broker without the moves and deleted-topics routes, by changing the route names in
+// requests.
 type olderHost struct{ admin.Host }
 
 func (h olderHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {

@@ -72,9 +72,9 @@ func TestBetween(t *testing.T) {
 		2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}
 	after := sample{
 		1: {Started: 1, BytesIn: 300, RecordsIn: 4, Flushes: 2, FlushMicros: 3000, Acks: map[int64]int64{1000: 103, 8000: 2, 64000: 7}},
-		2: {Started: 2, BytesIn: 5000}, // has started again
-		3: {Started: 1, BytesIn: 10},   // has lost a partition
-		4: {Started: 1, BytesIn: 7000}, // is new
+		2: {Started: 2, BytesIn: 5000}, // broker 2 has restarted
+		3: {Started: 1, BytesIn: 10},   // broker 3 has lost a partition
+		4: {Started: 1, BytesIn: 7000}, // broker 4 is new
 	}
 	if got, want := trafficBetween(before, after, 2*time.Second), [valueCount]float64{100, 0, 2, 1, 8, 1.5}; got != want {
 		t.Errorf("got %v, want %v", got, want)
@@ -88,7 +88,7 @@ func TestBetween(t *testing.T) {
 func TestHistory_ShowsAGap_WhereBrokersTellNoPast(t *testing.T) {
 	var h history
 	start := time.Unix(1000, 0)
-	for _, second := range []int64{0, 1, 2, 60, 62} { // the second one is of another user, and too soon
+	for _, second := range []int64{0, 1, 2, 60, 62} { // the sample at second 1 comes from another user, too soon to be kept
 		h.add(start.Add(time.Duration(second)*time.Second), sample{1: {Started: 1, RecordsIn: 10 * second}})
 	}
 	got := plots(h.upTo(start.Add(63 * time.Second)))[1]
@@ -100,7 +100,7 @@ func TestHistory_ShowsAGap_WhereBrokersTellNoPast(t *testing.T) {
 	}
 }
 
-// steady is a broker that has taken so many records in each second since it began.
+// steady returns the traffic report of a broker that has received `perSecond` records each second since it started.
 func steady(up time.Duration, perSecond int64) admin.Traffic {
 	at := func(d time.Duration) admin.Traffic {
 		return admin.Traffic{Started: 1, Up: d.Milliseconds(), RecordsIn: perSecond * d.Milliseconds() / 1000}
@@ -132,7 +132,7 @@ func TestHistory_FillsWhatNobodyLookedAt(t *testing.T) {
 		}
 	}
 	var h history
-	h.add(start.Add(-sampleEvery), sample{}, 1) // a first look without an answer does not cost the past
+	h.add(start.Add(-sampleEvery), sample{}, 1) // an empty first sample must not prevent backfilling the history
 	for _, later := range []time.Duration{0, 2 * time.Second, 63 * time.Second} {
 		h.add(start.Add(later), sample{1: steady(time.Hour+later, 10)})
 	}
@@ -154,7 +154,7 @@ func TestOverview_PlotsWhatCameBeforeTheFirstLook(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := c.Browser()
-	for _, plot := range []string{"bytes", "records", "latency"} { // nothing is written while they are looked at
+	for _, plot := range []string{"bytes", "records", "latency"} { // no records are produced while the page is polled
 		hasValue := regexp.MustCompile(`id="lines-` + plot + `"[^>]* data-points="\[\[[^]]*\],\[[^]]*[1-9]`)
 		c.Await("the plot of "+plot+" has a value", func() bool { return hasValue.MatchString(b.Get("/").Body) })
 	}
@@ -184,7 +184,7 @@ func TestTurn_IsNotWaitedForWithoutEnd(t *testing.T) {
 			return leave
 		}
 		leaveFirst := take(0)
-		take(healthSlotWait)() // it has not had the turn, and frees none
+		take(healthSlotWait)() // times out without getting the slot, so it must not release one
 		time.AfterFunc(healthSlotWait/2, leaveFirst)
 		take(healthSlotWait / 2)()
 		take(0)()

@@ -48,7 +48,7 @@ func TestRoot_CannotBeTheBeginningOfARoute(t *testing.T) {
 	}
 }
 
-// inhabited has something on every page.
+// populatedCluster starts a cluster that has content for every console page.
 func inhabited(t *testing.T) *consoletest.Cluster {
 	c := consoletest.Start(t, consoletest.Options{Secure: true,
 		Set: []string{consoletest.WithRoot, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}, pages.All()...)
@@ -71,19 +71,19 @@ func inhabited(t *testing.T) *consoletest.Cluster {
 	return c
 }
 
-// lookalike is a text that must not be taken for an address.
+// lookalike is a record value that resembles a link, and must not be treated as one.
 const lookalike = `<a href="/topics">`
 
-// crawler follows a few addresses of every route.
+// crawler follows the console's links, visiting a few URLs for every route.
 type crawler struct {
 	t      *testing.T
 	b      *consoletest.Browser
 	mux    *http.ServeMux
 	seen   map[string]bool
-	visits map[string]int // by pattern
+	visits map[string]int // visit counts by route pattern
 }
 
-// attribute is any at all, so that a new way to name an address is noticed.
+// attribute matches a URL in any HTML attribute, so that the test also notices new ways of linking.
 var attribute = regexp.MustCompile(`\s([\w-]+)=["']?(/[^"'\s>]*)|\s(href|src|action)="([^"/#][^"]*)"`)
 
 func (c *crawler) visit(address string) {
@@ -101,7 +101,7 @@ func (c *crawler) visit(address string) {
 	c.visits[kind]++
 	c.visits[pattern+" at all"]++
 	if strings.HasSuffix(pattern, "/tail") || strings.HasSuffix(pattern, "/scan") {
-		if c.visits[pattern+" at all"] == 1 { // where it goes on, nothing is left to send
+		if c.visits[pattern+" at all"] == 1 { // only the first stream, since its continuation has no rows to send
 			c.follow(address, c.rowsOf(address))
 		}
 		return
@@ -122,7 +122,7 @@ var tag = regexp.MustCompile(`<[^>]*>`)
 func (c *crawler) follow(from, page string) {
 	for _, m := range attribute.FindAllStringSubmatch(strings.Join(tag.FindAllString(page, -1), ""), -1) {
 		switch address := html.UnescapeString(m[2]); {
-		case m[1] == "value": // of a field, such as next
+		case m[1] == "value": // a form field's value, such as "next", is not a link
 		case !strings.HasPrefix(address, root+"/"), strings.HasPrefix(address, root+root):
 			c.t.Errorf("%s has%s", from, m[0])
 		default:
@@ -131,7 +131,7 @@ func (c *crawler) follow(from, page string) {
 	}
 }
 
-// rowsOf reads a stream up to the first word of its progress.
+// rowsOf returns the HTML of an event stream up to its first progress update.
 func (c *crawler) rowsOf(address string) (page string) {
 	got, err := c.b.Client.Get(c.b.Base + address)
 	must(c.t, err)

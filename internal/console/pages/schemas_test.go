@@ -54,7 +54,8 @@ func TestSchemas_AreTextAndHaveTheRightsOfTheUser(t *testing.T) {
 		{admin, page + "&from=x", 400, "number of a version", "salary"},
 		{admin, "/brokers/schema?subject=none", 404, "Not found", "salary"},
 		{admin, "/topics/pay/records/0/0", 200, "salary", "--schema-registry"},
-		{reader, "/topics/pay/records/0/0", 200, "needs the right", "salary"}, // although the console has just parsed it
+		// denied, although the console has just parsed the schema for admin
+		{reader, "/topics/pay/records/0/0", 200, "needs the right", "salary"},
 		{admin, "/topics/pay/records/0/0", 200, "salary", "needs the right"},
 		{reader, "/topics/pay/records/0/1", 200, "month", "needs the right"},
 		{reader, "/topics/pay/records/0/2", 200, "schema.registry.url", "salary"},

@@ -19,7 +19,8 @@ func FuzzFields(f *testing.F) {
 		}
 		if list, err := parsePartitions(text); err == nil {
 			again, err := parsePartitions(display.Joined(list, ","))
-			if err != nil || !slices.Equal(again, list) || (len(list) == 0) != blank { // none would mean all
+			// an empty list would mean all partitions
+			if err != nil || !slices.Equal(again, list) || (len(list) == 0) != blank {
 				t.Errorf("the partitions %q are %v, and then %v: %v", text, list, again, err)
 			}
 		}

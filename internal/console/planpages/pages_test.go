@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// desk is a cluster, and a browser at its console.
+// fixture is a test cluster and a browser for its console.
 type desk struct {
 	*consoletest.Cluster
 	t *testing.T
@@ -40,7 +40,7 @@ func (d desk) must(err error) {
 	}
 }
 
-// topic creates one with a single partition.
+// topic creates a single-partition topic with one record of each age.
 func (d desk) topic(name string, ages ...time.Duration) {
 	d.t.Helper()
 	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, nil, name)
@@ -48,7 +48,7 @@ func (d desk) topic(name string, ages ...time.Duration) {
 	d.write(name, ages...)
 }
 
-// write adds a record of each age. All have the same key.
+// write produces one record of each age, all with the same key.
 func (d desk) write(topic string, ages ...time.Duration) {
 	d.t.Helper()
 	for _, age := range ages {
@@ -74,7 +74,7 @@ func (d desk) committed(group, topic string) int64 {
 	return -1
 }
 
-// setting is empty for a topic that does not exist.
+// setting returns the value of a topic setting, or "" if the topic does not exist.
 func (d desk) setting(topic, key string) string {
 	d.t.Helper()
 	all, err := plan.SettingsOf(d.t.Context(), d.Admin, topic)
@@ -102,7 +102,7 @@ func (d desk) get(path string, texts ...string) consoletest.Response {
 
 var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input type="hidden" name="shown" value="([^"]*)"`)
 
-// confirm presses the button of a plan.
+// confirm submits the confirmation form of a displayed plan.
 func (d desk) confirm(shown consoletest.Response, typed string) consoletest.Response {
 	d.t.Helper()
 	form := confirmation.FindStringSubmatch(shown.Body)
@@ -112,7 +112,8 @@ func (d desk) confirm(shown consoletest.Response, typed string) consoletest.Resp
 	return d.b.Post(html.UnescapeString(form[1]), url.Values{"shown": {form[2]}, "typed": {typed}})
 }
 
-// done confirms a plan that is carried out. The page that says so is another family's.
+// done confirms a plan and checks the redirect to `next`. The page there belongs to another page set, so its
+// content is not checked.
 func (d desk) done(shown consoletest.Response, typed, next string) {
 	d.t.Helper()
 	if got := d.confirm(shown, typed); got.URL.Path != next {
@@ -165,7 +166,8 @@ func retention(d desk) {
 	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "lowers no limit")
 	shown := d.get(hour, "Records older than 1 h are permanently deleted", "No record is due yet")
 
-	// Records fall due, and then a group that has not read them appears. Each is a new kind of loss.
+	// Records become due for deletion, and then a group appears that has not read them. Each is a new kind of loss
+	// and needs a new confirmation.
 	d.write("kept", 3*time.Hour, 3*time.Hour)
 	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "permanently deletes about 2 records")
 	d.commit("late", "kept", 1)
@@ -176,7 +178,7 @@ func retention(d desk) {
 	if got := d.setting("kept", "retention.ms"); got != "604800000" {
 		d.t.Fatalf("retention.ms is %s after three refusals", got)
 	}
-	d.write("kept", 3*time.Hour, 0) // more of the same kind
+	d.write("kept", 3*time.Hour, 0) // more loss of the same kind needs no new confirmation
 	d.get(form+"&key=retention.bytes&plan=set&value=1", "of a partition above 1 B", "permanently deletes about 3 records")
 	d.done(shown, "", "/topics/kept/settings")
 	if got := d.setting("kept", "retention.ms"); got != "3600000" {
@@ -190,20 +192,21 @@ func retention(d desk) {
 	}
 }
 
-// Half of the bytes are not half of the records: here all the small ones are in the older half.
+// unevenSizes tests retention.bytes estimates when record sizes differ: all the small records are in the older half
+// of the bytes.
 func unevenSizes(d desk) {
 	const form = "/change/topic-settings?topic=uneven&key=retention.bytes&plan=set&value="
 	d.topic("uneven", 0, 0, 0, 0, 0, 0, 0, 0)
 	for range 2 {
 		large := make([]byte, 10_000)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(large) // it never fails, and the bytes cannot be compressed
+		_, _ = rand.NewChaCha8([32]byte{}).Read(large) // Read never fails, and random bytes do not compress
 		d.must(d.Client.ProduceSync(d.t.Context(), &kgo.Record{Topic: "uneven", Value: large}).FirstErr())
 	}
 	d.commit("far", "uneven", 1)
 	shown := d.get(form+"10000", "about 5 records", "up to 10 go", "far 4 or up to 9")
 	d.commit("near", "uneven", 7)
 	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "near up to 3")
-	d.get(form+"20000", "about 1 record", "far up to 9") // by its share of the bytes, less than one would go
+	d.get(form+"20000", "about 1 record", "far up to 9") // in proportion to bytes, less than one record would be deleted
 }
 
 func compaction(d desk) {
@@ -227,7 +230,7 @@ func topicDeletion(d desk) {
 	_, err := d.Admin.DeleteTopic(d.t.Context(), "doomed")
 	d.must(err)
 	d.topic("doomed")
-	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown) // it is another topic
+	shown = d.want(d.confirm(shown, "doomed"), http.StatusConflict, grown) // the name belongs to a new topic
 	d.write("doomed", 0, 0)
 	d.commit("reader", "doomed", 1)
 	d.want(d.b.Get("/change/delete-topic?topic=__consumer_offsets"), http.StatusBadRequest, "cannot be deleted")
@@ -244,7 +247,7 @@ func topicDeletion(d desk) {
 }
 
 func move(d desk) {
-	const group = "<b>a\r\nb/..%41" // a browser would change the line break in a field
+	const group = "<b>a\r\nb/..%41" // a browser would normalize the line break in a form field
 	form := "/change/move-group?name=" + url.QueryEscape(group)
 	d.want(d.b.Get(form), http.StatusNotFound)
 	d.topic("moved", 3*time.Hour, 3*time.Hour, 0, 0)
@@ -270,7 +273,7 @@ func move(d desk) {
 			d.t.Errorf("to %s: the group is at %d, want %d: %s", c.to, got, c.want, shown.Body)
 		}
 	}
-	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // a second click does not shift again
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // submitting twice does not shift the offsets again
 	if got := d.committed(group, "moved"); got != 2 {
 		d.t.Errorf("the group is at %d", got)
 	}
@@ -380,11 +383,13 @@ func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
 	for path, shown := range plans {
 		typed := ""
 		if strings.Contains(path, "delete-topic") {
-			typed, shown = "t", d.get(path, "Whether it can be undone is not known") // the plan of the admin has promised more
+			// the plan shown to admin promised an undelete
+			typed, shown = "t", d.get(path, "Whether it can be undone is not known")
 		}
 		d.want(d.confirm(shown, typed), http.StatusForbidden)
 	}
-	// She may lower the limit now, but not ask for the sizes that say what it takes.
+	// With ALTER_CONFIGS the user may lower the limit, but cannot read the log sizes that show what would be
+	// deleted.
 	allow(kadm.OpAlterConfigs)
 	if got := d.b.Await(lower, unknown); confirmation.MatchString(got.Body) {
 		t.Errorf("it can be confirmed: %s", got.Text())
@@ -398,7 +403,7 @@ func TestForms_HaveOnlyTheRightsOfTheUser(t *testing.T) {
 func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
 	t.Parallel()
 	d := start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1"}})
-	on := map[int32]string{} // a topic that each broker leads
+	on := map[int32]string{} // maps a broker ID to a topic that the broker leads
 	for i := 0; on[1] == "" || on[3] == ""; i++ {
 		name := fmt.Sprint("t", i)
 		d.topic(name, 0)

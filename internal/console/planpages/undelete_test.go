@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// bury deletes a topic, and returns the address of the plan that brings it back.
+// softDelete deletes a topic, and returns the URL of the plan page for undeleting it.
 func (d desk) bury(topic string) string {
 	d.t.Helper()
-	all, err := d.Admin.ListTopics(kadm.WithAuthorizedOps(d.t.Context()), topic) // past the client's cache
+	all, err := d.Admin.ListTopics(kadm.WithAuthorizedOps(d.t.Context()), topic) // bypasses the client's metadata cache
 	d.must(err)
 	_, err = d.Admin.DeleteTopic(d.t.Context(), topic)
 	d.must(err)
@@ -42,7 +42,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 
 	form = d.bury("pay")
 	ticked := d.get(form+"&force=1", "comes back with its records")
-	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // that was the plan for another deletion
+	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // the confirmed plan was for the earlier deletion
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, nil, "pay")
 	d.must(err)
 	d.want(d.b.Get(form), http.StatusUnprocessableEntity, "topic pay exists", "To have both topics")

@@ -86,7 +86,7 @@ func FuzzAddressAndForm(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		query, _ := url.ParseQuery(text) // it returns the parameters that it can read
+		query, _ := url.ParseQuery(text) // on error, ParseQuery still returns the valid parameters
 		s, err := parseSearch("t", 1200, query, time.UnixMilli(0))
 		if list := s.start.Partitions; err == nil && (len(list) > partitionsMax || list[0] < 0 || list[len(list)-1] >= 1200) {
 			t.Errorf("partitions %v", list)

@@ -19,7 +19,8 @@ import (
 
 const orders = "/topics/orders/records"
 
-// withSamples has a record of each format in the topic orders. Their keys are the longs 0, 1 and 2.
+// withSamples starts a cluster with one record of each schema format in topic orders. The keys are 0, 1 and 2 as
+// big-endian longs.
 func withSamples(t *testing.T, schemas *schemalookup.Client) fixture {
 	pace := Timing{First: time.Hour, Stream: time.Hour, PollInterval: 10 * time.Millisecond, TailMax: time.Hour}
 	c := consoletest.Start(t, consoletest.Options{}, newPageSet(pace, schemas))
@@ -31,7 +32,8 @@ func withSamples(t *testing.T, schemas *schemalookup.Client) fixture {
 	return f
 }
 
-// decoded is page where a schema is not known yet: on a busy machine the registry may be too slow for one page.
+// decoded is like page, but retries until the schema has been fetched. On a busy machine the registry may be too
+// slow for the first request.
 func (f fixture) decoded(path string, texts ...string) consoletest.Response {
 	f.t.Helper()
 	return f.want(f.b.Await(path, texts[0]), http.StatusOK, texts...)
@@ -95,7 +97,7 @@ func TestDecoded_WhatDoesNotDecodeIsBytesWithTheReason(t *testing.T) {
 	f.decoded(orders+"/0/3", "Schema 999 is not in the registry", "00 00 00 03 e7 6c 6f 73 74")
 	f.decoded(orders+"/0/4", "Not Avro of schema 2")
 
-	// The last page has met no such record itself.
+	// The last page must repeat the warning, although it has no undecodable record itself.
 	got := f.page(orders+"?order=oldest&value=customer", "incomplete", "offset 3 of partition 0")
 	for len(found(nextPattern, got.Body)) > 0 {
 		got = f.page(found(nextPattern, got.Body)[0], "incomplete", "offset 3 of partition 0")

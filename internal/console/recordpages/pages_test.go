@@ -22,14 +22,15 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// fixture is a cluster, and a browser without scripts.
+// fixture is a test cluster and a browser without JavaScript.
 type fixture struct {
 	*consoletest.Cluster
 	t *testing.T
 	b *consoletest.Browser
 }
 
-// start takes the time of the round before a page is sent. With 0 it is one step, however fast the machine is.
+// start starts a cluster whose console scans for the duration `first` before it sends a page. With 0 it scans
+// exactly one step, however fast the machine is.
 func start(t *testing.T, o consoletest.Options, first time.Duration) fixture {
 	o.Set = append(o.Set, "transaction.state.log.num.partitions=1")
 	c := consoletest.Start(t, o,
@@ -71,7 +72,7 @@ func (f fixture) produce(cl *kgo.Client, records ...*kgo.Record) {
 	f.must(cl.ProduceSync(f.t.Context(), records...).FirstErr())
 }
 
-// want checks the status of an answer, and that its text has each of the texts, or lacks one that begins with "!".
+// want checks a response's status and that it contains each text. A text prefixed with "!" must be absent.
 func (f fixture) want(got consoletest.Response, status int, texts ...string) consoletest.Response {
 	f.t.Helper()
 	for _, text := range texts {
@@ -105,7 +106,7 @@ const (
 
 type event struct{ Do, ID, HTML string }
 
-// listen calls take with the events of a page's stream, until it returns false.
+// listen calls `take` for each event of a page's stream, until `take` returns false.
 func (f fixture) listen(page consoletest.Response, take func(event) bool) {
 	f.t.Helper()
 	streams := found(streamPattern, page.Body)
@@ -248,7 +249,7 @@ func boundsHugeRecords(f fixture) {
 	cl := f.producer(kgo.ProducerBatchMaxBytes(32<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	deep := strings.Repeat("[", 5000) + strings.Repeat("1,", 500_000)
 	f.produce(cl, &kgo.Record{Topic: "huge", Key: []byte(deep), Value: []byte(deep), Headers: make([]kgo.RecordHeader, 10_000)})
-	if sizetest.Full() { // package scan tests the bound itself in every run
+	if sizetest.Full() { // package scan tests the limit itself in every run
 		f.produce(cl, &kgo.Record{Topic: "huge", Value: make([]byte, scan.UnpackedMax)})
 		f.page("/topics/huge/records", "unpacks to more than 16 MiB", "consume huge -p 0 -o 1:2")
 	}
@@ -334,7 +335,7 @@ func TestALongSearch_ShowsProgress_Continues_AndNamesWhatIsDown(t *testing.T) {
 	f.produce(f.producer(), numbered("long", 6, 36)...)
 	page := f.page("/topics/long/records?value=3", "6 of 36 offsets, 1 found", "Stop")
 	keys, next := found(keyPattern, page.Body), ""
-	f.listen(page, func(e event) bool { // stops after one round
+	f.listen(page, func(e event) bool { // stops after one scan round
 		keys = append(keys, found(keyPattern, e.HTML)...)
 		if e.ID == "progress" {
 			next = found(nextPattern, e.HTML)[0]

@@ -18,7 +18,7 @@ func without(c change, lines []line) (texts []string) {
 
 func TestDiff_HoldsBothTexts_AndMarksNoMoreThanWasEdited(t *testing.T) {
 	draw := rand.New(rand.NewPCG(1, 2))
-	for _, size := range append(draw.Perm(100), 10_000) { // the last is beyond cellsMax
+	for _, size := range append(draw.Perm(100), 10_000) { // the last size exceeds cellsMax
 		var edits []line
 		for range size {
 			edits = append(edits, line{[]change{kept, kept, added, removed}[draw.IntN(4)], strconv.Itoa(draw.IntN(5))})

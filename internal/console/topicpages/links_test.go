@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/console/topicpages"
 )
 
-// The console is that of broker 1, which is neither end.
+// The peer link between brokers 2 and 3 is broken, and the console of broker 1, which is neither end, reports it.
 func TestBothEndsOfABrokenLinkAreNamed(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, topicpages.Pages(), overview.Pages())

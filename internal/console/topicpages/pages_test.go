@@ -37,7 +37,7 @@ func write(t *testing.T, client *kgo.Client, topic string, records int) {
 	}
 }
 
-// says checks the text of an answer. A ! in front of a text says that it must not be there.
+// says checks a response's status and that it contains each text. A text prefixed with "!" must be absent.
 func says(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	t.Helper()
 	if got.Status != status {
@@ -50,7 +50,8 @@ func says(t *testing.T, got consoletest.Response, status int, texts ...string) {
 	}
 }
 
-// shows waits until a page has the texts, since a slow broker is left out. Those with a ! must not be there then.
+// shows reloads a page until it contains the texts, because a page omits slow brokers. Texts prefixed with "!" must
+// then be absent.
 func shows(t *testing.T, c *consoletest.Cluster, b *consoletest.Browser, path string, texts ...string) (got consoletest.Response) {
 	t.Helper()
 	defer func() { says(t, got, http.StatusOK, texts...) }()
@@ -143,7 +144,7 @@ func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
 	says(t, bob.Get("/topics/orders"), http.StatusForbidden)
 	says(t, c.Login("admin").Get("/brokers/1/settings?q=jaas"), http.StatusOK, "hidden", "!"+consoletest.Password)
 
-	// The list is kept while the metadata stays the same, and a rule is part of that.
+	// The topic list is cached until the metadata changes, and a new ACL must count as such a change.
 	denial := kadm.NewACLs().Topics("orders").Deny("User:ann").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
 	_, err := c.Admin.CreateACLs(t.Context(), denial)
 	must(t, err)

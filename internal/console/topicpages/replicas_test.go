@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// scene is a partition that broker 1 leads in epoch 4, with 100 records on all three brokers.
+// scene is the reported state of a partition that broker 1 leads in epoch 4, with 100 records on all three brokers.
 type scene struct {
 	m    kmsg.MetadataResponseTopicPartition
 	told reports
@@ -47,7 +47,7 @@ func (s *scene) fill(id int32) {
 	s.told.byBroker[id] = admin.PartitionStatuses{Partitions: s.told.byBroker[id].Partitions, DiskFull: true}
 }
 
-// write has the leader and broker 2 put five more records on their disks.
+// write adds five durable records on the leader and on broker 2.
 func (s *scene) write() {
 	s.own(1).LogEnd, s.own(1).Durable = 105, 105
 	s.follower(2).FetchEnd, s.follower(2).Durable = 105, 105
@@ -97,7 +97,7 @@ func TestWrites(t *testing.T) {
 	}
 }
 
-// A follower that has answered before the leader did must not seem to lack what is committed.
+// A follower's report may be older than the leader's. The follower must not appear to lack committed records.
 func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	s := newScene()
 	s.own(2).Durable, s.own(2).LogEnd = 90, 90
@@ -109,7 +109,8 @@ func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	}
 }
 
-// Without the leader the high watermark is not known, and what the followers know to be committed still is.
+// Without the leader's report the high watermark is unknown, but offsets that a follower knows to be committed are
+// still drawn as committed.
 func TestPicture_WithoutTheLeader(t *testing.T) {
 	s := newScene()
 	s.silence(1, healthcheck.Paused)
@@ -124,7 +125,8 @@ func TestPicture_WithoutTheLeader(t *testing.T) {
 	}
 }
 
-// Every end is inside the picture, with a box to its left unless the log begins there.
+// Every replica's end offset lies inside the diagram, with at least one box to its left unless the diagram starts
+// at offset 0.
 func TestPicture_HasEveryEnd(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	some := func() kafka.Offset { return kafka.Offset(random.Int64N(1 << random.IntN(50))) }
@@ -155,7 +157,8 @@ func percentOf(t *testing.T, width string) float64 {
 	return n
 }
 
-// An older broker tells of every topic, and any broker names only so many clients.
+// Weak-acks reports are filtered by topic, because an older broker reports all topics. Batches of clients that a
+// broker does not name are counted as others.
 func TestWeakWriters_AreAddedUp(t *testing.T) {
 	told := newBrokerResults[admin.WeakAckStatus]()
 	told.byBroker[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},

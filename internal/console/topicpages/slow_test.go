@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// busyHost has one broker that needs longer for each report than a first question waits.
+// busyHost delays one broker's status requests beyond the timeout of the console's first attempt.
 type busyHost struct {
 	admin.Host
 	address *atomic.Value

@@ -77,7 +77,7 @@ func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {
 	set, err := c.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "security.mode", Value: new("observe")}})
 	must(t, err)
 	must(t, set[0].Err)
-	c.Login("ann").Await("/quotas", "No quotas") // for which she has no rule
+	c.Login("ann").Await("/quotas", "No quotas") // ann has no ACL for this page
 	b := c.Login("admin")
 	want(t, b.Await("/rules/refused", "ann describe-configs cluster"), http.StatusOK, "holdfast acl create ann --allow")
 	want(t, b.Get("/rules"), http.StatusOK, "observed, and not enforced", "would have been refused", "No access rules yet")

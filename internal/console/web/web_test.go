@@ -27,7 +27,7 @@ func TestAssets_AreSmallAndLoadNothingFromOutside(t *testing.T) {
 		size += got.Body.Len()
 		return nil
 	})
-	const most = 200_000 // leaves 50 KB for the styles of the pages
+	const most = 200_000 // leaves 50 KB for the pages' own styles
 	if err != nil || size == 0 || size > most {
 		t.Errorf("%d bytes, error %v", size, err)
 	}
@@ -48,7 +48,7 @@ func TestFuncs(t *testing.T) {
 	}
 }
 
-// No name but a known one, however it is written, is let in.
+// A Host header is accepted only if it is an IP address, localhost or a configured name, however it is spelled.
 func FuzzIsKnown(f *testing.F) {
 	for _, seed := range []string{"", ".", ":80", "localhost.", "known.example:1", "known.example.other.example", "[::1]:9644",
 		"other.example#localhost", "localhost@other.example", "127.0.0.1.other.example", "[other.example]"} {

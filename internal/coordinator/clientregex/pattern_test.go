@@ -35,7 +35,7 @@ func TestCompile_Refusals(t *testing.T) {
 		"(?i)" + strings.Repeat("[B-\U0001e942]", 500):           "ignores case",
 		"(?si:" + strings.Repeat(`[^B-\x{00001E942}]`, 2) + ")":  "ignores case",
 		"a(?i-s)[" + strings.Repeat("--\U0001e942", 2) + "]":     "ignores case",
-		"(?i)" + strings.Repeat("[B-\ufffd]", 3) + "(unfinished": "ignores case", // before it is parsed
+		"(?i)" + strings.Repeat("[B-\ufffd]", 3) + "(unfinished": "ignores case", // rejected before parsing
 	} {
 		if _, err := Compile(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: %v, want %q", text, err, want)
@@ -43,7 +43,7 @@ func TestCompile_Refusals(t *testing.T) {
 	}
 }
 
-// FuzzCompile: a name matches if the longest match of the bare pattern is all of it.
+// A compiled pattern matches a name exactly if the unanchored pattern's longest match covers the whole name.
 func FuzzCompile(f *testing.F) {
 	for _, seed := range []string{"orders-.*", `\Qa`, "a)|(b", "(a{10}){10}", "(?i)x|A", `(?i)-\x{`} {
 		f.Add(seed, "a")

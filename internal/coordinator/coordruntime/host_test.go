@@ -16,12 +16,13 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// notes is a machine that writes down words, and announces each with an action.
+// notes is a test state machine that writes each word as a record, and emits an action for the word after the
+// commit.
 type notes struct {
 	replayed []effect.Stored
 	seq      effect.Seq
 	moment   effect.Moment
-	due      kafka.Timestamp // of writing "tick"; 0: never
+	due      kafka.Timestamp // when to write "tick"; 0 means never
 }
 
 func (m *notes) Replay(r effect.Stored) error {
@@ -70,7 +71,7 @@ func newBench(t *testing.T, partitions int) *bench {
 	return b
 }
 
-// steps works until nothing is due, and returns how many steps that took.
+// steps calls Step until no work is due, and returns the number of calls.
 func (b *bench) steps() (n int) {
 	for n = 1; b.Step() == 0; n++ {
 	}
@@ -163,7 +164,7 @@ func TestShard_AWriteWithoutRoomIsRefusedBeforeTheMachineSeesIt(t *testing.T) {
 		}) {
 			t.Fatal("the shard is gone")
 		}
-		// A machine that writes all the same has run ahead of its log.
+		// If the state machine writes anyway, it is ahead of its log, so the shard must be replaced.
 		wantOutcome(t, s.Call(nobody(), note("a")), Outcome{Code: kafka.ErrNotCoordinator})
 		time.Sleep(b.Step())
 		b.steps()
@@ -230,8 +231,8 @@ func TestLoad_ThatFailsLeavesTheShardOffline(t *testing.T) {
 	})
 }
 
-// TestLoad_WaitingForReplicasHoldsUpNobody: partitions whose newest records are not
-// committed, because a replica is away, wait for it and not the others for them.
+// Partitions that wait to load because a missing replica keeps their newest records uncommitted must not block the
+// loading of other partitions.
 func TestLoad_WaitingForReplicasHoldsUpNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, loadsAtOnce+1)

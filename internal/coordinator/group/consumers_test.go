@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// oneTopic is a cluster whose one topic, t, has two partitions.
+// oneTopic is fake cluster metadata with a single topic t of two partitions.
 type oneTopic struct{ moment effect.Moment }
 
 func (c *oneTopic) Moment() effect.Moment                         { return c.moment }
@@ -34,7 +34,7 @@ func consumerSettings() (Settings, *oneTopic) {
 	return s, cluster
 }
 
-// beat sends a heartbeat of the consumer protocol whose member holds no partitions.
+// beat sends a ConsumerGroupHeartbeat for a member that owns no partitions.
 func (r *rig) beat(id string, epoch int32) *wire.ConsumerGroupHeartbeatResponse {
 	r.t.Helper()
 	q := &wire.ConsumerGroupHeartbeatRequest{
@@ -50,7 +50,7 @@ func (r *rig) beat(id string, epoch int32) *wire.ConsumerGroupHeartbeatResponse 
 	return answer[*wire.ConsumerGroupHeartbeatResponse](r, c)
 }
 
-// assign has the target assignments computed that are due.
+// assign computes and adopts the target assignments that are due.
 func (r *rig) assign() {
 	r.advance(time.Second)
 	for _, job := range r.m.Consumers().TakeJobs() {
@@ -66,7 +66,7 @@ func (r *rig) listed() string {
 	return b.String()
 }
 
-// assignmentOf is what a classic leader gives a member: partitions of t, and data of its assignor.
+// assignmentOf encodes a classic member assignment with the given partitions of t and assignor user data.
 func assignmentOf(data string, partitions ...byte) string {
 	b := []byte{0, 0, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, byte(len(partitions))}
 	for _, p := range partitions {
@@ -75,7 +75,7 @@ func assignmentOf(data string, partitions ...byte) string {
 	return string(append(b, 0, 0, 0, byte(len(data)))) + data
 }
 
-// classicPair is a stable classic group whose members a and b have these assignments.
+// classicPair returns a rig with a stable classic group whose members a and b have the given assignments.
 func classicPair(t *testing.T, s Settings, a, b string) *rig {
 	r := newRig(t, s)
 	r.enter("a")
@@ -86,7 +86,8 @@ func classicPair(t *testing.T, s Settings, a, b string) *rig {
 	return r
 }
 
-// rejoin is the JoinGroup of a classic member of a converted group, which is answered at once.
+// rejoin sends a JoinGroup for a classic member of a group converted to the consumer protocol, which responds
+// immediately. It returns the generation.
 func (r *rig) rejoin(id string) int32 {
 	r.t.Helper()
 	joined := answer[*wire.JoinGroupResponse](r, r.join(joinRequest(id)))

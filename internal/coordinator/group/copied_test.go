@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A link, a standby's round and a restore all commit without a connection. The transaction comes on the producer's.
+// A member that starts at a copied offset has missed no records. Mirrors, standbys and restores commit copied
+// offsets without a connection, while the transactional commit arrives on the producer's connection.
 func TestCopied_AMemberThatBeginsAtACopiedOffsetMissesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		log                           Log

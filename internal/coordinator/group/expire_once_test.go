@@ -2,7 +2,8 @@ package group
 
 import "testing"
 
-// The coordinator calls Expire a little later than once in each interval, because it waits for the controller first.
+// The coordinator calls Expire slightly late, because it first waits for the controller. The state machine must not
+// start its own sweep in the meantime.
 func TestExpire_IsTheOnlySweepOfItsInterval(t *testing.T) {
 	s := testSettings()
 	r := newRig(t, s)

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A gap names no producer, which must not be taken for the marker of producer 0.
+// A gap in the log has no producer ID. Replay must not mistake it for a transaction marker of producer 0.
 func TestReplay_AGapEndsNoTransaction(t *testing.T) {
 	m := New(Settings{})
 	offset := Record{Key: encodeOffsetKey("g", kafka.TopicPartition{Topic: "t"}), Value: encodeOffset(committed{offset: 7})}

@@ -13,14 +13,14 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// mixer sends the requests of both protocols to one group, in any order.
+// mixer sends classic and consumer protocol requests to one group, in random order.
 type mixer struct {
 	*rig
 	random *rand.Rand
-	epochs map[string]int32 // as the members of the consumer protocol know them
+	epochs map[string]int32 // the member epoch that each consumer protocol member last received
 }
 
-// classic plays a rebalance of some of the classic members.
+// classic simulates a rebalance in which a random subset of the classic members takes part.
 func (x *mixer) classic() {
 	members := x.m.Describe(0, "g").Value.Members
 	members = slices.DeleteFunc(members, func(m wire.DescribeGroupsResponseGroupMember) bool {
@@ -34,7 +34,7 @@ func (x *mixer) classic() {
 	for _, c := range calls {
 		if j := answer[*wire.JoinGroupResponse](x.rig, c); j != nil && j.ErrorCode == 0 {
 			x.sync(j.MemberID, j.Generation, j.MemberID, assignmentOf("", 0, 1))
-			_ = x.heartbeat(j.MemberID, j.Generation) // any answer is right at some time
+			_ = x.heartbeat(j.MemberID, j.Generation) // any error code can be valid here
 		}
 	}
 }
@@ -60,7 +60,8 @@ func (x *mixer) act() {
 	}
 }
 
-// kinds lists which kinds of groups the log has a last record of.
+// kinds reports whether the log has live (not tombstoned) records of a classic group and of a converted consumer
+// group.
 func kinds(log []logged) (classic, converted bool) {
 	last := map[string][]byte{}
 	for _, l := range log {

@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// missedRig has the topic t, which commitRequest is for.
+// missedRig is a rig whose catalog has the topic t, the topic that commitRequest uses.
 type missedRig struct {
 	*rig
 	topics shelf
-	// bend changes a removal before the machine hears of it; mutants do.
+	// mutate lets a mutant alter a removal notice before the state machine receives it.
 	bend func(*Machine, *wire.TellRemovalsRequestRemoval)
 }
 
@@ -28,7 +28,7 @@ func newMissedRig(t testing.TB) *missedRig {
 	return &missedRig{rig: newRig(t, s), topics: topics, bend: func(*Machine, *wire.TellRemovalsRequestRemoval) {}}
 }
 
-// coded takes effects whose reply is a code, and returns that.
+// coded applies effects whose reply is an error code, and returns that code.
 func (r *missedRig) coded(e Effects) kafka.ErrorCode {
 	code, _ := e.Replies[0].Response.(kafka.ErrorCode)
 	e.Replies = nil
@@ -42,7 +42,7 @@ func (r *missedRig) commitAt(group string, partition int32, offset int64) kafka.
 	return commitCode(r.rig, r.commit(q))
 }
 
-// stand is a commit that must succeed.
+// mustCommit commits an offset, and fails the test on error.
 func (r *missedRig) stand(group string, partition int32, offset int64) {
 	if code := r.commitAt(group, partition, offset); code != kafka.ErrNone {
 		r.t.Fatalf("commit of %d: %v", offset, code)
@@ -68,7 +68,8 @@ func (r *missedRig) accept(total int64) {
 	_ = r.coded(r.m.AcceptMissed(r.now, r.call(), "g", []wire.DeleteGroupsRequestAccepted{{TopicID: missedTopic, Total: total}}))
 }
 
-// shown is the total of g, and its gaps with what it may have skipped.
+// shown formats the missed records of group g: the total, each gap, and any offsets that the group may have
+// skipped.
 func (r *missedRig) shown() string {
 	var words []string
 	for _, t := range r.m.Missed("g") {
@@ -174,8 +175,8 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 	r.want("gaps and count at the limit", fmt.Sprint(r.shown(), r.m.TakeMissedCount()), "10")
 }
 
-// missedIsWrong tries all short histories of a group that only goes forward. Its total must be the offsets that it had not committed
-// when they went, since the last accept.
+// missedIsWrong reports whether any short history of a forward-only group yields a wrong total. The total must
+// equal the offsets removed before the group committed them, since the last accept.
 func missedIsWrong(t *testing.T, bend func(*Machine, *wire.TellRemovalsRequestRemoval)) bool {
 	const actions, depth = 5, 5
 	for history := range 3125 {
@@ -192,7 +193,7 @@ func missedIsWrong(t *testing.T, bend func(*Machine, *wire.TellRemovalsRequestRe
 				from, start = start, start+2
 				want += max(0, start-max(at, from))
 				r.retain(from, start)
-			case 2: // the leader has had no answer
+			case 2: // the leader resends the notice after a lost response
 				r.retain(from, start)
 			case 3:
 				r.accept(want)

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// shelf is a Catalog.
+// fakeCatalog implements Catalog with a map.
 type shelf map[kafka.TopicID]TopicState
 
 func (s shelf) Topic(id kafka.TopicID) TopicState { return s[id] }
@@ -43,11 +43,11 @@ func (s shelf) ids() []kafka.TopicID {
 	return slices.SortedFunc(maps.Keys(s), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
 }
 
-// nameWorld is topics that take turns at a few names, and the group g. It knows by topic id what clients were promised.
+// nameWorld models the group g and topics that reuse a few names. It tracks the acknowledged commits by topic ID.
 type nameWorld struct {
 	txnWorld
 	topics   shelf
-	told     func(TopicState) TopicState // what the machine hears of a topic; mutants lie
+	told     func(TopicState) TopicState // the topic state that the machine sees; mutants falsify it
 	made     byte
 	promised map[kafka.TopicIDPartition][]promise
 }
@@ -57,7 +57,7 @@ var sharedNames = []string{"a", "b", "c"}
 func newNameWorld(seed uint64, told func(TopicState) TopicState) *nameWorld {
 	w := &nameWorld{topics: shelf{}, told: told, promised: map[kafka.TopicIDPartition][]promise{}}
 	w.txnDriver, w.now, w.random = honestTxn(), 1_000_000, rand.New(rand.NewPCG(seed, 17))
-	_ = w.load() // the log is empty
+	_ = w.load() // cannot fail, since the log is empty
 	return w
 }
 
@@ -76,7 +76,7 @@ func (w *nameWorld) load() error {
 	return err
 }
 
-// commitTo commits for one partition of each of the names that a topic has, in one request.
+// commitTo commits, in one request, an offset for `partition` of each named topic that exists.
 func (w *nameWorld) commitTo(by kafka.ProducerID, partition int32, names ...string) {
 	r := txnCommit(by, 0, 0)
 	r.Topics = nil
@@ -113,7 +113,7 @@ func (w *nameWorld) expected(id kafka.TopicID, p int32) (offset int64, open bool
 	return w.txnWorld.promised(0)
 }
 
-// change makes, deletes, undeletes or purges a topic.
+// change randomly creates, deletes, undeletes or purges a topic.
 func (w *nameWorld) change(name string) {
 	deleted := slices.DeleteFunc(w.topics.ids(), func(id kafka.TopicID) bool { return !w.topics[id].Deleted })
 	switch id, draw := w.topics.ID(name), w.random.IntN(6); {
@@ -130,7 +130,7 @@ func (w *nameWorld) change(name string) {
 	}
 }
 
-// age lets everything expire that may.
+// age advances time by 30 days and expires every offset that is eligible.
 func (w *nameWorld) age() {
 	w.now += millis(30 * 24 * time.Hour)
 	w.take(w.m.Expire(w.now, time.Hour))
@@ -176,7 +176,7 @@ func (w *nameWorld) check() error {
 	var want, got, shown []string
 	for _, name := range sharedNames {
 		id := w.topics.ID(name)
-		if id.IsZero() { // what a purge has left for a later sweep may show
+		if id.IsZero() { // offsets of a purged topic may stay visible until a later sweep
 			continue
 		}
 		plain, stable := w.m.Fetch(asking(name, id), false).Value.Topics[0], w.m.Fetch(asking(name, id), true).Value.Topics[0]
@@ -211,7 +211,7 @@ func (w *nameWorld) check() error {
 	return nil
 }
 
-// finish purges every topic: nothing may be left.
+// finish purges every topic and checks that no group state is left.
 func (w *nameWorld) finish() error {
 	w.topics = shelf{}
 	w.take(w.m.DeleteTopics(w.now, w.m.Topics()))
@@ -267,7 +267,8 @@ func TestPlace_MutantsAreRefuted(t *testing.T) {
 	}
 }
 
-// remade is a world in which topic 1 has the offset 1, and has lost its name a to topic 2.
+// remade returns a model in which topic 1, with committed offset 1, was deleted, and topic 2 has taken its name
+// "a".
 func remade() *nameWorld {
 	w := newNameWorld(0, asItIs)
 	w.topics[kafka.TopicID{1}] = TopicState{Name: "a"}
@@ -276,7 +277,8 @@ func remade() *nameWorld {
 	return w
 }
 
-// Programs that read __consumer_offsets know topics by the names in its keys.
+// The current topic's offsets must be keyed by its name, because tools that read __consumer_offsets identify topics
+// by the names in the keys.
 func TestPlace_TheKeyGetsTheName(t *testing.T) {
 	want := []TopicRef{{"a", kafka.TopicID{2}}, {keyOfID(kafka.TopicID{1}, 0).Topic, kafka.TopicID{1}}}
 	plain, transactional := remade(), remade()
@@ -315,7 +317,7 @@ func TestPlace_MovesKeepTheLimit(t *testing.T) {
 	}
 }
 
-// behind are the surroundings of a coordinator whose metadata may be older than its log.
+// staleSurroundings is the environment of a coordinator whose metadata may be older than its log.
 type behind struct{}
 
 func (behind) Moment() effect.Moment              { return effect.Moment{} }
@@ -324,7 +326,7 @@ func (behind) Timing(string) (_, _ time.Duration) { return 0, 0 }
 
 func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {
 	w := remade()
-	delete(w.topics, kafka.TopicID{1}) // not heard of yet
+	delete(w.topics, kafka.TopicID{1}) // the coordinator's metadata does not have topic 1 yet
 	w.m.settings.Surroundings = behind{}
 	w.commitTo(0, 0, "a")
 	w.topics[kafka.TopicID{1}] = TopicState{Name: "b"}
@@ -344,7 +346,7 @@ func TestPlace_Doubts(t *testing.T) {
 	for _, c := range []struct {
 		what           string
 		q              wire.OffsetFetchRequestGroup
-		deleted, after bool // in doubt while topic 1 is deleted, and when it is back
+		deleted, after bool // whether the answer is uncertain while topic 1 is deleted, and after its undelete
 	}{
 		{"an unknown name", asking("b", kafka.TopicID{}), true, true},
 		{"a name that has changed hands since it was looked up", asking("a", three), true, true},

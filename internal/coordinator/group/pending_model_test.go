@@ -14,7 +14,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// txnDriver is how the model uses a machine. Mutants replace a part.
+// txnDriver holds the state machine operations that the model calls. A mutant replaces one of them.
 type txnDriver struct {
 	replay func(m *Machine, log []effect.Stored) error
 	fetch  func(m *Machine, q wire.OffsetFetchRequestGroup, stable bool) Read[wire.OffsetFetchResponseGroup]
@@ -38,14 +38,15 @@ func honestTxn() txnDriver {
 		expire: (*Machine).Expire, topics: (*Machine).DeleteTopics}
 }
 
-// promise is an acknowledged commit. It counts, or waits for the marker of a producer.
+// ackedCommit is an acknowledged offset commit. It is either in effect or waiting for a producer's transaction
+// marker.
 type promise struct {
 	offset int64
-	waits  kafka.ProducerID // 0: for none
+	waits  kafka.ProducerID // the producer whose marker is awaited, or 0
 }
 
-// txnWorld is two partitions of the topic t in the group g, and two producers. It knows what clients were promised
-// without looking at records.
+// txnWorld models the group g with two partitions of topic t and two transactional producers. It tracks the
+// acknowledged commits independently of the log.
 type txnWorld struct {
 	txnDriver
 	m        *Machine
@@ -53,7 +54,7 @@ type txnWorld struct {
 	log      []effect.Stored
 	topic    kafka.TopicID
 	commits  int64
-	promises [2][]promise // by partition, in the order of the answers
+	promises [2][]promise // by partition, in order of acknowledgment
 	random   *rand.Rand
 }
 
@@ -98,7 +99,7 @@ func (w *txnWorld) end(id kafka.ProducerID, kind effect.Kind) {
 	}
 }
 
-// promised is the last commit that counts, and whether a later one is still open.
+// promised returns the last committed offset in effect, and whether a later commit is in an open transaction.
 func (w *txnWorld) promised(partition int) (offset int64, open bool) {
 	for _, p := range slices.Backward(w.promises[partition]) {
 		if p.waits == 0 {
@@ -109,7 +110,8 @@ func (w *txnWorld) promised(partition int) (offset int64, open bool) {
 	return -1, open
 }
 
-// waitAWeek lets every offset expire that no open transaction is about to replace.
+// waitAWeek advances time by the offset retention, which expires every offset that no open transaction is about to
+// replace.
 func (w *txnWorld) waitAWeek() {
 	w.now += millis(testSettings().OffsetRetention)
 	w.take(w.expire(w.m, w.now, testSettings().OffsetRetention))
@@ -120,7 +122,8 @@ func (w *txnWorld) waitAWeek() {
 	}
 }
 
-// remake deletes the topic and makes it again. The machine hears of that after a transaction has committed to the new one.
+// remake deletes and recreates the topic. The state machine learns of the deletion only after a transaction has
+// written an offset for the new topic.
 func (w *txnWorld) remake() {
 	gone := TopicRef{Name: "t", ID: w.topic}
 	w.topic[1]++
@@ -150,8 +153,8 @@ var txnActions = []struct {
 	{"the topic is made again", (*txnWorld).remake},
 }
 
-// compactedWithTransactions removes at random what a compaction may, before the first open transaction: records that are
-// aborted or have a later committed one of their key, and then tombstones and markers that nothing is left before.
+// compactedWithTransactions simulates a partial compaction of the log before the first open transaction. It
+// randomly removes aborted and superseded records, and tombstones and markers whose records are all gone.
 func compactedWithTransactions(log []effect.Stored, random *rand.Rand) (kept []effect.Stored) {
 	limit, counts := len(log), make([]bool, len(log))
 	outcome := map[kafka.ProducerID]effect.Kind{}
@@ -187,7 +190,8 @@ func compactedWithTransactions(log []effect.Stored, random *rand.Rand) (kept []e
 	return append(kept, log[limit:]...)
 }
 
-// keepsPromises asks a machine as clients do, by topic and for all topics.
+// keepsPromises checks that OffsetFetch returns the acknowledged commits, both for a named topic and for all
+// topics.
 func (w *txnWorld) keepsPromises(m *Machine) error {
 	named := wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
 		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: w.topic, Partitions: []int32{0, 1}}}}
@@ -220,7 +224,7 @@ func (w *txnWorld) keepsPromises(m *Machine) error {
 	return nil
 }
 
-// dumpPending is dump with the offsets of open transactions, and the weight.
+// dumpPending is like dump, but adds the pending transactional offsets and the memory weight.
 func dumpPending(m *Machine) string {
 	text := fmt.Sprint(dump(m), m.weight, m.transactions)
 	for _, name := range m.names() {
@@ -231,8 +235,8 @@ func dumpPending(m *Machine) string {
 	return text
 }
 
-// check compacts the log, and compares the machine with what clients were promised and with a replay.
-// Now and then the replayed one goes on.
+// check compares the state machine with the acknowledged commits and with a replay of the compacted log. Sometimes
+// the model continues with the replayed machine.
 func (w *txnWorld) check() error {
 	if err := w.keepsPromises(w.m); err != nil {
 		return err
@@ -255,7 +259,7 @@ func (w *txnWorld) check() error {
 	return nil
 }
 
-// runTxnHistory checks after every action from the one at index first on.
+// runTxnHistory runs the actions, and checks the model after each one from index `first` on.
 func runTxnHistory(d txnDriver, seed uint64, actions []int, first int) error {
 	w := &txnWorld{txnDriver: d, m: New(testSettings()), now: 1_000_000, topic: kafka.TopicID{1}, random: rand.New(rand.NewPCG(seed, 6))}
 	w.take(w.m.Loaded(w.now))
@@ -279,7 +283,7 @@ func runTxnHistory(d txnDriver, seed uint64, actions []int, first int) error {
 	return nil
 }
 
-// exploreTransactions tries every short history, and some long ones.
+// exploreTransactions runs every short history of actions, and some random long ones.
 func exploreTransactions(d txnDriver) error {
 	var seed uint64
 	var extend func(actions []int) error
@@ -295,21 +299,23 @@ func exploreTransactions(d txnDriver) error {
 	for seed := uint64(0); seed < sizetest.Pick[uint64](60, 2000) && err == nil; seed++ {
 		random, actions := rand.New(rand.NewPCG(seed, 7)), make([]int, 40)
 		for i := range actions {
-			actions[i] = min(random.IntN(len(txnActions)), random.IntN(2*len(txnActions))) // more writes than deletions
+			// biased toward writes over deletions
+			actions[i] = min(random.IntN(len(txnActions)), random.IntN(2*len(txnActions)))
 		}
 		err = runTxnHistory(d, seed, actions, random.IntN(len(actions))/2)
 	}
 	return err
 }
 
-// TestPending_ModelAndAnyCompaction: clients get what they were promised, from a machine and from every compaction of its log.
+// Clients read back their acknowledged commits, both from the live state machine and after a replay of any
+// compaction of its log.
 func TestPending_ModelAndAnyCompaction(t *testing.T) {
 	if err := exploreTransactions(honestTxn()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// hidingPending lets do work on a machine that knows no pending offsets.
+// hidingPending runs `do` with the pending offsets of group g temporarily removed from the state machine.
 func hidingPending(m *Machine, do func() Effects) Effects {
 	g := m.groups["g"]
 	if g == nil {
@@ -353,7 +359,7 @@ var txnMutants = map[string]func(d *txnDriver){
 			open := map[kafka.ProducerID][]effect.Stored{}
 			for _, r := range log {
 				if id := r.Producer.ID; r.Key == nil {
-					moved, open[id] = append(moved, open[id]...), nil // once more, just before their marker
+					moved, open[id] = append(moved, open[id]...), nil // repeat the transaction's records just before its marker
 				} else if r.Kind == effect.Transactional {
 					open[id] = append(open[id], r)
 				}

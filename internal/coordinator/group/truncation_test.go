@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// oneLog is what the metadata says of every partition.
+// oneLog is fake metadata that returns the same Log for every partition.
 type oneLog struct{ log Log }
 
 func (l *oneLog) Log(kafka.TopicIDPartition) (Log, bool) { return l.log, true }
@@ -39,7 +39,7 @@ func (r cutRig) recover() {
 	r.oneLog.log = Log{Epoch: 5, HasLeader: true, RecoveredIn: 5, RecoveredAt: r.now, LostBefore: 5}
 }
 
-// answerAll is a leader whose older epochs all end at one offset.
+// answerAll answers the pending truncation checks as a leader whose older epochs all end at offset `end`.
 func (r cutRig) answerAll(end kafka.Offset) {
 	var cuts []TruncationResult
 	for _, d := range r.m.AllTruncationChecks(10) {
@@ -67,7 +67,7 @@ func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
 	for name, c := range map[string]struct {
 		log    Log
 		offset committed
-		meant  kafka.LeaderEpoch // -1: no doubt
+		meant  kafka.LeaderEpoch // the leader epoch to check; -1 if no check is needed
 	}{
 		"after ordinary elections":                {Log{Epoch: 6, HasLeader: true}, in(2, -1), -1},
 		"before a recovery":                       {recovered, in(2, -1), 2},
@@ -211,7 +211,7 @@ func TestCut_RecordsThatAreGivenUpCountOnceAndHideNoRemovalBelow(t *testing.T) {
 	}{{wire.MissedByLoss, 50, 60, 10}, {wire.MissedByLoss, 50, 60, 0}, {wire.MissedByLoss, 0, 10, 0}, {wire.MissedByTrim, 0, 30, 20}} {
 		list := []wire.TellRemovalsRequestRemoval{{TopicID: cutPartition.TopicID, From: c.from, To: c.to, Cause: int8(c.cause)}}
 		e := r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), 0)
-		e.Replies = nil // the rig takes only those for clients
+		e.Replies = nil // the rig handles only replies to clients
 		r.take(e)
 		if got := r.m.TakeMissedCount(); got != c.want {
 			t.Errorf("%+v: %d offsets count as missed", c, got)

@@ -16,7 +16,7 @@ import (
 
 type txnCommitter func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects
 
-// closed is what txnCode says for OldConnection.
+// closed is the pseudo error code that txnCode returns for an OldConnection reply.
 const closed kafka.ErrorCode = -99
 
 func txnCode(e Effects) kafka.ErrorCode {
@@ -26,7 +26,8 @@ func txnCode(e Effects) kafka.ErrorCode {
 	return closed
 }
 
-// checkWhoCommits tries producers on a group whose second generation waits for its assignment.
+// checkWhoCommits tries transactional offset commits from various senders while the group's second generation is in
+// CompletingRebalance.
 func checkWhoCommits(t *testing.T, commit txnCommitter) error {
 	r := stableOf(t, testSettings(), "a")
 	r.enter("b")
@@ -59,7 +60,8 @@ func checkWhoCommits(t *testing.T, commit txnCommitter) error {
 	return nil
 }
 
-// checkDelayedCommit: a request of transaction version 1 is repeated on a new connection, and arrives two transactions later.
+// checkDelayedCommit checks that a delayed transaction version 1 commit is rejected. The client has retried on a
+// new connection, and the original arrives two transactions later.
 func checkDelayedCommit(t *testing.T, commit txnCommitter) error {
 	r := newRig(t, testSettings())
 	send := func(connection uint64, offset int64) kafka.ErrorCode {
@@ -82,7 +84,8 @@ func checkDelayedCommit(t *testing.T, commit txnCommitter) error {
 	return nil
 }
 
-// TestTxnCommit_AfterALoad: a connection from before may hold a request that is older than the pending offset.
+// After a coordinator load, a transaction version 1 commit is rejected on a connection from before the load,
+// because the request may be older than the pending offset.
 func TestTxnCommit_AfterALoad(t *testing.T) {
 	q, s := txnCommit(1, 0, 20), testSettings()
 	written := newRig(t, s).m.CommitInTransaction(1, 1, q)
@@ -117,7 +120,8 @@ func TestTxnCommit_WhoMay(t *testing.T) {
 	}
 }
 
-// asOffsetCommit is a mutant that refuses what an OffsetCommit is refused with a code for.
+// asOffsetCommit returns a mutant that rejects a transactional commit whenever a plain OffsetCommit would fail with
+// `code`.
 func asOffsetCommit(code kafka.ErrorCode) txnCommitter {
 	return func(m *Machine, now kafka.Timestamp, c CallID, r TxnCommitRequest) Effects {
 		if _, got := m.begin(now).checkCommit(&r.CommitRequest); got == code {
@@ -151,7 +155,8 @@ func TestTxnCommit_MutantsAreRefuted(t *testing.T) {
 	}
 }
 
-// tryProducers has one producer commit without a member, and one for each classic member. The transaction aborts.
+// tryProducers sends one transactional commit without a member ID, and commits for each classic member in the
+// current and previous generation. It then aborts.
 func (x *mixer) tryProducers(commit txnCommitter) error {
 	type sender struct {
 		member     string
@@ -176,14 +181,15 @@ func (x *mixer) tryProducers(commit txnCommitter) error {
 	return nil
 }
 
-// exploreProducers tries producers after each of any requests of both protocols, and in the middle of rebalances.
+// exploreProducers calls tryProducers after each step of random request sequences in both group protocols,
+// including during rebalances.
 func exploreProducers(t *testing.T, commit txnCommitter) error {
 	for seed := range sizetest.Pick[uint64](10, 1000) {
 		s, _ := consumerSettings()
 		x := &mixer{rig: newRig(t, s), random: rand.New(rand.NewPCG(seed, 2)), epochs: map[string]int32{}}
 		for step := range 100 {
 			if x.act(); x.random.IntN(4) == 0 {
-				x.advance(4 * time.Second) // a rebalance gets as far as its assignment
+				x.advance(4 * time.Second) // lets a rebalance reach its assignment phase
 			}
 			if err := x.tryProducers(commit); err != nil {
 				return fmt.Errorf("seed %d, step %d: %w", seed, step, err)
@@ -193,7 +199,7 @@ func exploreProducers(t *testing.T, commit txnCommitter) error {
 	return nil
 }
 
-// TestTxnCommit_Model: in every state of a group, a transaction is refused only for a member's old generation.
+// In every group state, a transactional offset commit is rejected only if it carries a member's old generation.
 func TestTxnCommit_Model(t *testing.T) {
 	if err := exploreProducers(t, (*Machine).CommitInTransaction); err != nil {
 		t.Fatal(err)
@@ -207,7 +213,8 @@ func TestTxnCommit_Model(t *testing.T) {
 	}
 }
 
-// TestTxnCommit_IsBounded: by the transactions on one partition, and by the machine's limit. Markers need no room.
+// Pending offsets are limited per partition and by the state machine's memory limit. Transaction markers are
+// applied even at the limit.
 func TestTxnCommit_IsBounded(t *testing.T) {
 	r := newRig(t, testSettings())
 	send := func(id kafka.ProducerID, partition int32) kafka.ErrorCode {
@@ -226,7 +233,8 @@ func TestTxnCommit_IsBounded(t *testing.T) {
 	r.want("transactions that still matter", len(r.m.transactions), 1)
 }
 
-// TestPending_WeighsNoLessThanItHolds: in the worst case each offset has a group and a transaction to itself.
+// The memory accounted for pending offsets covers actual heap use in the worst case, where each offset has its own
+// group and transaction.
 func TestPending_WeighsNoLessThanItHolds(t *testing.T) {
 	r := newRig(t, testSettings())
 	before := heap()
@@ -240,7 +248,8 @@ func TestPending_WeighsNoLessThanItHolds(t *testing.T) {
 	}
 }
 
-// TestPending_OfADeletedTopicGoWithIt: at once, or after the marker of a transaction that a tombstone would hit as well.
+// A deleted topic's pending offsets are removed immediately, unless the tombstone would also hit a pending offset
+// of the recreated topic. Then removal waits for that transaction's marker.
 func TestPending_OfADeletedTopicGoWithIt(t *testing.T) {
 	r := newRig(t, testSettings())
 	r.m.CommitInTransaction(r.now, r.call(), txnCommit(1, 1, 5))
@@ -258,7 +267,8 @@ func TestPending_OfADeletedTopicGoWithIt(t *testing.T) {
 	r.want("topics in the end", len(r.m.Topics()), 0)
 }
 
-// TestMarker_DelaysWhatFollows: nobody hears of an offset whose marker a fail-over could take back.
+// Replies wait until an earlier transaction marker is committed, so that no client sees an offset that a failover
+// could undo.
 func TestMarker_DelaysWhatFollows(t *testing.T) {
 	r := newRig(t, testSettings())
 	written := r.m.CommitInTransaction(r.now, r.call(), txnCommit(1, 0, 5))
@@ -267,11 +277,12 @@ func TestMarker_DelaysWhatFollows(t *testing.T) {
 	r.want("numbers", []Seq{written.Replies[0].After, marked.Seq, marked.Replies[0].After, read.After}, []Seq{1, 2, 2, 2})
 }
 
-// fuzzPending: a record of a committed transaction says what the same one says without, if it is an offset.
+// fuzzPending checks that an offset record in a committed transaction replays to the same state as the same record
+// outside a transaction.
 func fuzzPending(t *testing.T, k, v []byte) {
 	m, plain := New(testSettings()), New(testSettings())
 	err := replayAll(m, []effect.Stored{{Record: Record{Key: k, Value: v}, Kind: effect.Transactional}, {Kind: effect.CommitMarker}})
-	if decoded, _ := decodeKey(k); !decoded.offset { // no offset, or no key
+	if decoded, _ := decodeKey(k); !decoded.offset { // not an offset key, or not a valid key
 		return
 	}
 	if want := plain.Replay(k, v, 1); (err == nil) != (want == nil) || dumpPending(m) != dumpPending(plain) {

@@ -14,13 +14,13 @@ import (
 
 const day = 24 * time.Hour
 
-// leftRig has the group "g" with an offset in the topic "t", and is its catalog.
+// leftRig is a rig in which group "g" has a committed offset for topic "t". It also implements Catalog.
 type leftRig struct {
 	cutRig
 	member     string
 	generation int32
 	isNamed    bool
-	isOld      bool // the upgrade is not finalised
+	isOld      bool // the upgrade is not finalized
 }
 
 func (r *leftRig) Topic(kafka.TopicID) TopicState {
@@ -51,7 +51,7 @@ func reading(topic string) []byte {
 	return bin.AppendString(bin.AppendCount(bin.AppendInt16(nil, 0), 1, false), topic, false)
 }
 
-// subscribe begins a generation whose only member has that metadata.
+// subscribe starts a new generation whose only member has the given subscription metadata.
 func (r *leftRig) subscribe(metadata []byte) {
 	r.t.Helper()
 	call := r.call()
@@ -77,7 +77,7 @@ func TestLeft_ExpiresAWholeRetentionAfterTheLastSubscription(t *testing.T) {
 	r.wantAfter(8*day, 10)
 	r.subscribe(reading("other"))
 	r.wantAfter(6*day, 10)
-	r.subscribe(reading("t")) // between two sweeps
+	r.subscribe(reading("t")) // a brief subscription between two expiry sweeps
 	r.subscribe(reading("other"))
 	r.reload()
 	r.wantAfter(6*day, 10)

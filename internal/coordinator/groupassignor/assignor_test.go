@@ -15,7 +15,7 @@ func sorted(result [][]Partition) string {
 	return fmt.Sprint(result)
 }
 
-// randomGroup has members that hold anything, also what does not exist.
+// randomGroup returns a group whose members own random partitions, including some that do not exist.
 func randomGroup(r *rand.Rand, alike bool) Group {
 	var g Group
 	racks := []string{"", "a", "b", "c"}
@@ -114,7 +114,7 @@ func TestUniform_MovesTheFewestPartitions(t *testing.T) {
 			total += len(result[i])
 			kept += len(slices.DeleteFunc(exist, func(p Partition) bool { return !slices.Contains(result[i], p) }))
 		}
-		// The most that can stay: those who hold most get the larger shares.
+		// Compute the most partitions that can stay in place: the members that own the most get the larger quotas.
 		slices.SortFunc(held, func(a, b int) int { return b - a })
 		most := 0
 		for i, n := range held {

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// crowd is a stable group of so many members of the topic t.
+// stableGroup returns a stable group with the given number of members, all subscribed to topic t.
 func crowd(t testing.TB, members, partitions int, static bool) (*shard, []*prompt) {
 	c := newShard(topics{"t": partitions})
 	var all []*prompt
@@ -105,7 +105,7 @@ func TestGroup_AMemberThatKeepsAPartitionIsNamedAndThenRemoved(t *testing.T) {
 	c, members := crowd(t, 1, 2, false)
 	slow, waiting := members[0], c.enter(t, joining("waiting", "t"))
 	c.pass(100)
-	for range 10 { // its rebalance timeout is 300 s
+	for range 10 { // the member's rebalance timeout is 300 s
 		if _, _, no := c.heartbeat(beating(slow.id, slow.epoch)); no != nil || len(waiting.holds) > 0 {
 			t.Fatalf("%v; the other holds %v", no, waiting.holds)
 		}
@@ -233,7 +233,8 @@ func TestGroup_WeightCoversTheHeap(t *testing.T) {
 	}
 }
 
-// A commit may be under way while its static member joins again under a new id. Clients give up at FENCED_INSTANCE_ID.
+// A commit may be in flight while its static member rejoins under a new member ID. It must get UNKNOWN_MEMBER_ID,
+// because clients treat FENCED_INSTANCE_ID as fatal.
 func TestCommit_OfAStaticMembersFormerID(t *testing.T) {
 	c, members := crowd(t, 1, 1, true)
 	late := Commit{MemberID: "former", Instance: new("i0"), Epoch: members[0].epoch, Partitions: slices.Values(members[0].holds)}

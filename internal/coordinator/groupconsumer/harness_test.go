@@ -14,13 +14,13 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// planted is the rule that is broken. The tests of this package do not run in parallel.
+// planted is the deliberate fault currently injected. It is global, so this package's tests do not run in parallel.
 var planted fault
 
-// Plants hides that of plant.None: the tests of this package have its planted faults.
+// Plants shadows the method of the embedded plant.None, to enable fault injection in this package's tests.
 func (*Group) Plants(f fault) bool { return f == planted }
 
-// topics is metadata: the number of partitions by name. A topic's id is its name.
+// topics is fake metadata that maps topic names to partition counts. A topic's ID is its name, padded with zeros.
 type topics map[string]int
 
 func idOf(name string) (id kafka.TopicID) {
@@ -53,7 +53,7 @@ const (
 	room     = 256 << 10
 )
 
-// shard is a coordinator in miniature, with one group.
+// shard is a minimal coordinator with one group.
 type shard struct {
 	settings          Settings
 	topics            topics
@@ -98,7 +98,7 @@ func (c *shard) finishJob() {
 	}
 }
 
-// pass lets time go by, and has a target computed if one is due.
+// pass advances time, and computes the target assignment if one is due.
 func (c *shard) pass(ms kafka.Timestamp) {
 	c.now += ms
 	c.tick()
@@ -113,7 +113,7 @@ func (c *shard) heartbeat(q *wire.ConsumerGroupHeartbeatRequest) (p *wire.Consum
 	return p, after, no
 }
 
-// replayed is the group that records give.
+// replayed returns the group that results from replaying the records.
 func (c *shard) replayed(records []effect.Record, apply func(*Replay, effect.Record) error) (g *Group, err error) {
 	var replay Replay
 	for _, r := range records {
@@ -142,7 +142,7 @@ func (c *shard) reload(t testing.TB) {
 	c.g, c.job = g, nil
 }
 
-// dump is what the log must say of a group.
+// dump formats the group state that must survive a replay of the log.
 func dump(g *Group) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, g.epoch)
@@ -184,13 +184,13 @@ func assignmentOf(p *wire.ConsumerGroupHeartbeatResponse) (list []partition) {
 	return list
 }
 
-// prompt is a member that does at once what it is told, and reports that at once.
+// promptMember is a group member that applies and acknowledges each assignment immediately.
 type prompt struct {
 	id    string
 	epoch int32
 	holds []partition
-	next  kafka.Timestamp // of its next heartbeat
-	taken int             // partitions that it has taken up
+	next  kafka.Timestamp // time of the next heartbeat
+	taken int             // total number of partitions newly assigned to the member
 }
 
 func (c *shard) enter(t testing.TB, q *wire.ConsumerGroupHeartbeatRequest) *prompt {
@@ -218,7 +218,7 @@ func (c *shard) send(t testing.TB, m *prompt, q *wire.ConsumerGroupHeartbeatRequ
 	c.send(t, m, ack)
 }
 
-// settle lets members beat when they are told to, until the group is stable.
+// settle sends each member's heartbeats when they are due, until the group is stable.
 func (c *shard) settle(t testing.TB, members ...*prompt) {
 	t.Helper()
 	for end := c.now + 60_000; c.now < end; {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// client is a consumer of the model. Like the Java client, it says each thing once, and everything again after an error.
+// client is a consumer in the model. Like the Java client, it sends a heartbeat field only when it changes, and all
+// fields after an error.
 type client struct {
 	w            *world
 	id, instance string
@@ -20,14 +21,14 @@ type client struct {
 	pattern      string
 
 	epoch    int32
-	reads    map[partition]int // with the tenure
+	reads    map[partition]int // partitions being consumed, each with its world.tenures number
 	told     []partition
 	reported []partition
-	said     []string // the topics
+	said     []string // the subscribed topics last sent
 	repeat   bool
 }
 
-// stop is the end of a process, or of its membership.
+// stop resets the client, as when its process exits or it loses its membership.
 func (c *client) stop() {
 	clear(c.reads)
 	c.epoch, c.told, c.reported = 0, nil, nil
@@ -52,7 +53,7 @@ func (c *client) request() *wire.ConsumerGroupHeartbeatRequest {
 	return q
 }
 
-// beat sends a heartbeat, whose reply may be lost.
+// beat sends a heartbeat. If `lost` is true, the response is dropped.
 func (c *client) beat(lost bool) error {
 	if c.classic {
 		return c.beatClassic(lost)
@@ -63,7 +64,8 @@ func (c *client) beat(lost bool) error {
 	case lost:
 	case no != nil:
 		return c.refused(no.Code)
-	case c.epoch == 0 && p.MemberEpoch <= c.w.settings.EpochFloor && planted != mutantNoFloor: // that mutant must show in a commit
+	// that mutant must be caught by a stale commit instead
+	case c.epoch == 0 && p.MemberEpoch <= c.w.settings.EpochFloor && planted != mutantNoFloor:
 		return errors.New("a member joins below the floor")
 	default:
 		c.w.committed = max(c.w.committed, int(after))
@@ -86,7 +88,7 @@ func (c *client) refused(code kafka.ErrorCode) error {
 	return nil
 }
 
-// classicMetadata is the subscription of a cooperative consumer.
+// classicMetadata encodes the JoinGroup subscription of a classic cooperative-sticky consumer.
 func classicMetadata(topics []string, owned []partition) []wire.JoinGroupRequestProtocol {
 	dst := bin.AppendCount(bin.AppendInt16(nil, 1), len(topics), false)
 	for _, topic := range topics {
@@ -99,7 +101,7 @@ func classicMetadata(topics []string, owned []partition) []wire.JoinGroupRequest
 	return []wire.JoinGroupRequestProtocol{{Name: "cooperative-sticky", Metadata: dst}}
 }
 
-// beatClassic sends a Heartbeat, and JoinGroup and SyncGroup if they are due.
+// beatClassic sends a classic Heartbeat, followed by JoinGroup and SyncGroup if a rebalance is needed.
 func (c *client) beatClassic(lost bool) error {
 	w, code := c.w, kafka.ErrRebalanceInProgress
 	if c.epoch > 0 && !c.repeat && slices.Equal(c.said, c.topics) {
@@ -139,7 +141,7 @@ func (c *client) beatClassic(lost bool) error {
 	return nil
 }
 
-// follow makes the client read what it was told to.
+// follow makes the client consume its latest assignment, and checks that no other client consumes those partitions.
 func (c *client) follow() error {
 	w := c.w
 	maps.DeleteFunc(c.reads, func(p partition, _ int) bool { return !has(c.told, p) })
@@ -159,7 +161,8 @@ func (c *client) follow() error {
 	return nil
 }
 
-// commit sends a commit that arrives at any time. It must not count once somebody has begun to read the partition anew.
+// commit queues an offset commit that may arrive at any later time. The commit must be rejected once a client has
+// started consuming the partition anew.
 func (c *client) commit() error {
 	w, reads := c.w, sorted(slices.Collect(maps.Keys(c.reads)))
 	if len(reads) == 0 {
@@ -191,12 +194,12 @@ func (c *client) resubscribe() error {
 	return nil
 }
 
-// leave ends the client's membership. A static one comes back under a new id.
+// leave ends the client's membership. A static member returns under a new member ID.
 func (c *client) leave() error {
 	c.stop()
 	q := beating(c.id, epochLeave)
 	if c.classic {
-		c.w.do(func(s *Step) { _ = c.w.g.Leave(s, c.id, nil) }) // it is gone whatever the answer
+		c.w.do(func(s *Step) { _ = c.w.g.Leave(s, c.id, nil) }) // the client leaves regardless of the response
 		return nil
 	}
 	if c.instance != "" {
@@ -209,7 +212,7 @@ func (c *client) leave() error {
 	return nil
 }
 
-// joinLate delivers a copy of the client's first heartbeat. Its reply goes nowhere.
+// joinLate delivers a delayed duplicate of the client's first heartbeat, and discards the response.
 func (c *client) joinLate() error {
 	if c.classic || c.epoch == 0 {
 		return nil

@@ -14,16 +14,17 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// world is a coordinator with three clients, and what really happens: who reads which partition, and since when.
+// world models a coordinator with three clients. It tracks which client really consumes each partition, and since
+// when.
 type world struct {
 	*shard
 	random    *rand.Rand
-	truth     topics // the shard's metadata may be older
-	committed int    // batches
+	truth     topics // the real topics; the shard's metadata may be stale
+	committed int    // number of committed batches
 	clients   []*client
-	tenures   int               // counts each time that a client begins to read a partition
-	latest    map[partition]int // the tenure that began last
-	late      []func() error    // requests on their way
+	tenures   int               // incremented whenever a client starts consuming a partition
+	latest    map[partition]int // the latest value of `tenures` for each partition
+	late      []func() error    // requests in flight
 	apply     func(*Replay, effect.Record) error
 }
 
@@ -40,7 +41,7 @@ func newWorld(seed uint64, apply func(*Replay, effect.Record) error) *world {
 	return w
 }
 
-// act does one thing, and holds the coordinator to what must be true after every command.
+// act performs one random action, and then checks the coordinator's invariants.
 func (w *world) act() error {
 	c := w.clients[w.random.IntN(len(w.clients))]
 	written, full := len(w.batches), !w.writable
@@ -89,7 +90,7 @@ func (w *world) check() error {
 	return nil
 }
 
-// work is what the coordinator does by itself. A job may stay out while other things happen.
+// work runs the coordinator's background work. An assignment job may remain unfinished while other actions happen.
 func (w *world) work() error {
 	w.now += 60
 	if w.job == nil {
@@ -130,7 +131,8 @@ func (w *world) checkTarget(before map[*member][]partition) error {
 	return nil
 }
 
-// wanted are the partitions of a subscription. The one pattern matches t-b, and t-secret, which nobody may describe.
+// wanted returns the partitions that a subscription should get. The only pattern matches t-b, and also t-secret,
+// which no client may describe.
 func (w *world) wanted(names []string, pattern string) (list []partition) {
 	if pattern != "" {
 		names = append(slices.Clone(names), "t-b")
@@ -149,13 +151,14 @@ func (w *world) deliver() error {
 	}
 	i := w.random.IntN(len(w.late))
 	request := w.late[i]
-	if w.random.IntN(4) == 0 { // otherwise a copy of it is still on its way
+	if w.random.IntN(4) == 0 { // otherwise a duplicate stays in flight
 		w.late = slices.Delete(w.late, i, i+1)
 	}
 	return request()
 }
 
-// compacted removes any records that have a successor, and any tombstones that nothing of their key comes before.
+// compacted simulates a partial compaction. It randomly removes superseded records, and tombstones with no earlier
+// record of their key left.
 func (w *world) compacted(records []effect.Record) (kept []effect.Record) {
 	last, stays := map[string]int{}, map[string]bool{}
 	for i, r := range records {
@@ -170,7 +173,8 @@ func (w *world) compacted(records []effect.Record) (kept []effect.Record) {
 	return kept
 }
 
-// failOver loses batches that no reply has waited for. The new coordinator has not heard of the topic t-b.
+// failOver may lose the batches that no response has waited for. The new coordinator's metadata lacks the topic
+// t-b.
 func (w *world) failOver() error {
 	keep := w.committed + w.random.IntN(len(w.batches)-w.committed+1)
 	live := w.g
@@ -190,7 +194,8 @@ func (w *world) failOver() error {
 	if dump(w.g) != dump(whole) {
 		return fmt.Errorf("a compaction changes the group:\n%s\n%s", dump(whole), dump(w.g))
 	}
-	if live != nil && planted != mutantNoPrincipal && dump(live) != dump(whole) { // that mutant must show in what clients get
+	// that mutant must be caught through the clients' assignments instead
+	if live != nil && planted != mutantNoPrincipal && dump(live) != dump(whole) {
 		return fmt.Errorf("the log does not say what the group was:\n%s\n%s", dump(live), dump(whole))
 	}
 	for _, c := range w.clients {
@@ -202,7 +207,8 @@ func (w *world) failOver() error {
 	return nil
 }
 
-// recover is `cluster recover`: committed batches are lost. The clients start again, and their requests may still arrive.
+// recover simulates `holdfast cluster recover`, which may lose committed batches. The clients restart, and their
+// old requests may still arrive.
 func (w *world) recover() error {
 	w.committed = w.random.IntN(w.committed + 1)
 	w.settings.EpochFloor += 1 << 24
@@ -229,7 +235,8 @@ func (w *world) changeTopics() error {
 	return nil
 }
 
-// pause lets more than a session go by. One client dies; the others go on sending heartbeats, and must stay members.
+// pause lets more than a session timeout pass. One client dies; the others keep sending heartbeats and must stay
+// members.
 func (w *world) pause(dead *client) error {
 	dead.stop()
 	for round := range 5 {
@@ -258,7 +265,7 @@ func (w *world) pause(dead *client) error {
 	return nil
 }
 
-// converge ends all faults. Then the clients must come to read exactly what they subscribe to.
+// converge stops all faults, and checks that the clients end up consuming exactly what they subscribe to.
 func (w *world) converge() error {
 	w.late = nil
 	for range 14 {
@@ -309,7 +316,8 @@ func TestModel_KeepsTheInvariants(t *testing.T) {
 	}
 }
 
-// ownersDuringReplay gives a member no partition that an earlier record has given to another.
+// ownersDuringReplay is a replay mutant that denies a member any partition that an earlier record assigned to
+// another member.
 func ownersDuringReplay(p *Replay, r effect.Record) error {
 	var before map[string]*currentAssignment
 	if g := p.groups["g"]; g != nil {
@@ -331,7 +339,7 @@ func TestModel_RefutesMutants(t *testing.T) {
 	defer func() { planted = 0 }()
 	for _, mutant := range []struct {
 		fault fault
-		seed  uint64 // where the search begins
+		seed  uint64 // the first seed to try
 		shows string
 	}{
 		{mutantGrantHeld, 0, "two holders"},
@@ -345,7 +353,7 @@ func TestModel_RefutesMutants(t *testing.T) {
 		{mutantNoRenewal, 0, "sends heartbeats is removed"},
 		{mutantFalseSuccess, 65, "in the end"},
 		{mutantTimeoutsWrite, 0, "while the log takes none"},
-		{0, 0, "a compaction changes the group"}, // ownersDuringReplay
+		{0, 0, "a compaction changes the group"}, // the ownersDuringReplay mutant
 	} {
 		apply := applyRecord
 		if planted = mutant.fault; planted == 0 {

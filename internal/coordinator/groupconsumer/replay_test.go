@@ -25,7 +25,8 @@ func TestRecords_AreWhatTheFormatSays(t *testing.T) {
 	}
 }
 
-// A log that has given up records is no compaction: what is left may contradict itself.
+// Unlike compaction, the loss of a batch can leave records that contradict each other. The group must still load
+// and converge.
 func TestReplay_AGroupRecoversFromTheLossOfAnyBatch(t *testing.T) {
 	c, members := crowd(t, 1, 4, true)
 	b := c.enter(t, joining("b", "t"))
@@ -45,7 +46,7 @@ func TestReplay_AGroupRecoversFromTheLossOfAnyBatch(t *testing.T) {
 	}
 }
 
-// FuzzReplay: no record makes a load fail later, and what was loaded can be written and read again.
+// A record that replay accepts causes no later failure, and the loaded group can be written and replayed again.
 func FuzzReplay(f *testing.F) {
 	w := newWorld(3, applyRecord)
 	for range 60 {
@@ -84,7 +85,7 @@ func FuzzReplay(f *testing.F) {
 	})
 }
 
-// FuzzEmbedded: the bytes of classic members.
+// Parsing a classic member's subscription or assignment bytes never yields a partition that does not exist.
 func FuzzEmbedded(f *testing.F) {
 	known := topics{"t": 2}
 	held := []partition{{TopicID: idOf("t"), Partition: 1}}

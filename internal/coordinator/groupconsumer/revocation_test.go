@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// slowMember sends every field with each report, and has not acknowledged the two partitions that it was given when b joins.
+// slowMember is a member that sends every field in each heartbeat. It has not yet acknowledged its two assigned
+// partitions when member b joins.
 type slowMember struct {
 	t           *testing.T
 	c           *shard
@@ -58,13 +59,14 @@ func TestRelease_OfWhatIsNeverAcknowledgedTakesASession(t *testing.T) {
 	for range session / 1000 {
 		a.reports(nil)
 	}
-	a.reports(a.first) // too late: it stays a member, and gains nothing
+	a.reports(a.first) // too late: a stays a member but does not get the partition back
 	if len(a.b.holds) != 1 || len(a.told) != 1 || a.c.commit("a", a.epoch, a.b.holds[0]) != kafka.ErrStaleMemberEpoch {
 		t.Fatalf("a is told %v, and b has %v", a.told, a.b.holds)
 	}
 }
 
-// A new coordinator does not know the member's last report, so it cannot tell a release from a repetition.
+// A new coordinator does not know the partitions that the member last reported, so it cannot tell a revocation from
+// a repeated report, and must wait.
 func TestRelease_WaitsAfterAFailOver(t *testing.T) {
 	a := newSlowMember(t)
 	a.c.reload(t)

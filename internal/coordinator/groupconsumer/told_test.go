@@ -2,8 +2,9 @@ package groupconsumer
 
 import "testing"
 
-// A member that still acknowledges an older assignment may report just what its newest one is. It has to hear of that one:
-// otherwise it takes up the one in between, whose partitions go to others.
+// A member that is acknowledging an older assignment may report partitions equal to its newest assignment. The
+// coordinator must still send the newest one. Otherwise the member would apply the assignment in between, whose
+// partitions go to other members.
 func TestHeartbeat_TellsANewAssignmentThatEqualsTheReport(t *testing.T) {
 	twin := newSlowMember(t)
 	a := &slowMember{t: t, c: newShard(topics{"t": 2})}

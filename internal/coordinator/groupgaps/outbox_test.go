@@ -32,7 +32,7 @@ func TestOutbox_FollowsACoordinatorThatMoves(t *testing.T) {
 	homes[1].Leader = 2
 	second, _ := o.begin(homes)
 	for _, x := range second {
-		if len(x.request.Removals) != int(x.to) { // broker 1 lacks one, and broker 2 both
+		if len(x.request.Removals) != int(x.to) { // broker 1 lacks one removal, and broker 2 lacks both
 			t.Errorf("broker %d is told %+v", x.to, x.request)
 		}
 		o.applyResponse(x, &wire.TellRemovalsResponse{Codes: []int32{0}})

@@ -80,7 +80,8 @@ func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 	})
 }
 
-// An offset that was stored without an id would pass for one of the next topic of that name.
+// An offset stored without a topic ID is removed as soon as its topic is deleted. Otherwise it would apply to the
+// next topic of that name.
 func TestDeleted_OffsetsWithoutAnIDGoAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, older, q := newDesk(t), group.New(group.Settings{}), offsetAt(7)

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// A broker that has led the partition before, and has not heard of its successor, may know a higher offset than that one.
+// A coordinator answers only requests for its own epoch, because a deposed coordinator may have a higher committed
+// offset than its successor.
 func TestPositions_OnlyTheEpochThatIsAskedAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := stepped(t)

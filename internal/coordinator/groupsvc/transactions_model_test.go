@@ -15,23 +15,24 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// How many eighths of its reserve the disk uses. Markers may use four.
+// Disk fill levels, in eighths of the reserved space used. Transaction markers may use up to four eighths.
 const (
 	roomy, full, overfull int64 = 0, 1, 5
 )
 
-// day is a seeded world around a desk, with the real host, partition and log. Commits and markers come late and again, the
-// disk fills up, and the coordinator changes.
+// txnModel is a seeded simulation around a fixture, with the real coordinator runtime, partition and log. Commits
+// and markers are delayed and duplicated, the disk fills up, and the coordinator fails over.
 type day struct {
 	*desk
 	dice *rand.Rand
 	used int64
 
-	epoch   kafka.ProducerEpoch // of the open transaction
-	results []bool              // of the earlier ones
+	epoch   kafka.ProducerEpoch // producer epoch of the open transaction
+	results []bool              // whether each earlier transaction committed
 	late    []verifiedCommit
 
-	// The offsets grow with each commit. pending is 0 if the open transaction has none that counts.
+	// Each commit uses a higher offset than the last. pending is 0 if the open transaction has no offset that would
+	// take effect.
 	last, committed, pending int64
 }
 
@@ -125,7 +126,7 @@ func (d *day) step() error {
 	return nil
 }
 
-// liveDays runs worlds until one breaks a rule in the way that shows says.
+// exploreTxnModel runs one simulation per seed, and returns the first error that contains `shows`.
 func liveDays(t *testing.T, seeds uint64, mutate func(*desk), shows string) error {
 	for seed := range seeds {
 		var err error
@@ -145,8 +146,8 @@ func liveDays(t *testing.T, seeds uint64, mutate func(*desk), shows string) erro
 	return nil
 }
 
-// TestTransactions_Model: the group is where its committed transactions have put it, no producer unloads it, and a full disk
-// keeps no transaction open.
+// The group's offset reflects exactly the committed transactions, no producer request unloads the shard, and a full
+// disk keeps no transaction open.
 func TestTransactions_Model(t *testing.T) {
 	if err := liveDays(t, sizetest.Pick[uint64](3, 200), func(*desk) {}, ""); err != nil {
 		t.Fatal(err)

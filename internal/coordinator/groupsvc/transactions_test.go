@@ -17,12 +17,13 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// desk is a coordinator of the group g, which reads the topic t. Producer 7 has a transaction of version 2 in each epoch.
+// fixture is the coordinator of group g, which consumes topic t. Producer 7 has one transaction (version 2) in each
+// producer epoch.
 type desk struct {
 	*Coordinator
 	b    *runtimetest.Broker
 	mark func(w *purgatory.Waiter, m producer.Marker) *Ticket
-	// admitted is the claim that a commit is checked with.
+	// admitted lets a mutant replace the verification with which a commit is checked.
 	admitted func(claim producer.Verification) producer.Verification
 }
 
@@ -49,10 +50,11 @@ func offsetAt(at int64) *wire.OffsetCommitRequest {
 	return &q
 }
 
-// verified is a commit up to where the transaction's coordinator has said yes. What it returns does the rest.
+// verified runs a transactional offset commit up to its verification by the transaction coordinator. The returned
+// function completes the commit.
 func (d *desk) verified(epoch kafka.ProducerEpoch) func(at int64) *Ticket {
 	by := effect.Producer{ID: 7, Epoch: epoch}
-	j, _ := d.BeginTransactional("g", "id", by) // a refusal shows in the ticket
+	j, _ := d.BeginTransactional("g", "id", by) // an error appears later, in the ticket
 	j.Claim.Txn = txnOf(epoch)
 	return func(at int64) *Ticket {
 		j.Claim = d.admitted(j.Claim)
@@ -65,7 +67,7 @@ func (d *desk) finish(epoch kafka.ProducerEpoch, commit bool) *Ticket {
 	return d.mark(nobody(), producer.Marker{Txn: txnOf(epoch), MarkerEpoch: epoch + 1, Commit: commit, LeaderEpoch: d.shardOf("g").Epoch()})
 }
 
-// outcome lets everything be committed first.
+// outcome commits the log and then returns the ticket's outcome.
 func (d *desk) outcome(t *Ticket) Outcome {
 	d.b.Commit(0)
 	d.steps()
@@ -95,7 +97,8 @@ func (d *desk) failOver() {
 	d.steps()
 }
 
-// checkTransactions has a producer commit, abort, and come late, with new coordinators in between.
+// checkTransactions runs a committed transaction, an aborted one and a late offset commit, with coordinator
+// failovers in between.
 func (d *desk) checkTransactions() (err error) {
 	want := func(what string, got, want any) {
 		if err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
@@ -136,7 +139,7 @@ func TestTransactions_EndWithTheirMarkers(t *testing.T) {
 	})
 }
 
-// TestResolve_EndsPendingOffsets: only those of a transaction in doubt.
+// Resolve ends the pending offsets of a transaction only if the transaction is in doubt.
 func TestResolve_EndsPendingOffsets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)
@@ -193,7 +196,8 @@ func TestTransactions_MutantsAreRefuted(t *testing.T) {
 	}
 }
 
-// TestClean_MeetsNoTransaction: the feature level rises past compaction to transactions while a pass is under way.
+// The feature level rises to allow transactions while the coordinator's own cleaning pass runs. The pass must stop
+// when it meets a transactional offset.
 func TestClean_MeetsNoTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDesk(t)

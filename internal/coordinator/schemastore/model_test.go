@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// site is a registry with its compacted log, and all that its ids have ever meant.
+// site is a schema registry with its compacted log, and the checksum of the schema that each ID has ever referred
+// to.
 type site struct {
 	*Machine
 	log   map[string][]byte
@@ -71,7 +72,7 @@ func (s *site) bundle() (b schema.Bundle) {
 	return b
 }
 
-// step makes any change, and returns its kind if it was taken.
+// step attempts a random change. It returns the kind of change, and an error if the change was rejected.
 func (s *site) step(r *rand.Rand, other *site) (kind int, err error) {
 	name := func() string { return string(rune('a' + r.IntN(3))) }
 	subject, x := name(), schemaOf(fmt.Sprint(r.IntN(3)))
@@ -114,7 +115,7 @@ func (s *site) step(r *rand.Rand, other *site) (kind int, err error) {
 	return kind, err
 }
 
-// check holds the invariants against what a client would fetch.
+// check verifies that no schema ID has changed its meaning, and that all references and versions resolve.
 func (s *site) check() error {
 	for id, sum := range s.meant {
 		if x := s.head.entry(id); x == nil || x.Sum != sum {
@@ -177,7 +178,7 @@ func TestRegister_ATakenIDLeadsToTheNextHash(t *testing.T) {
 	copy(second.Sum[:8], first.Sum[:])
 	a, errA := s.register(Registration{Subject: "b", Schema: first})
 	b, errB := s.register(Registration{Subject: "b", Schema: second})
-	// By the formula in the docs of the format.
+	// The expected IDs and GUID follow from the formula in the format documentation.
 	if errA != nil || errB != nil || a.ID != 499819919 || b.ID != 768325776 || first.Sum.GUID() != "cb235feb-e0e7-8b1b-84cd-99541461a08e" {
 		t.Error(a.ID, b.ID, first.Sum.GUID(), errA, errB)
 	}

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// topics has the number of partitions by name. A name is one letter, which is also the topic's id.
+// topics is fake metadata that maps topic names to partition counts. A name is one letter, which also serves as the
+// topic ID.
 type topics map[string]int
 
 func (m topics) Topic(name string) (kafka.TopicID, int) {
@@ -28,7 +29,7 @@ func (topics) Names() iter.Seq[string]                       { return nil }
 func (topics) Racks(string) [][]string                       { return nil }
 func (topics) MayDescribe(groupconsumer.Caller, string) bool { return true }
 
-// bench is a table with the group g, its surroundings and its log.
+// bench is a Table for the share group g, with its inputs and its log.
 type bench struct {
 	Table
 	around Step
@@ -65,7 +66,7 @@ func at(topic byte, partition int) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: kafka.TopicID{topic}, Partition: kafka.PartitionIndex(partition)}
 }
 
-// load proposes 50, for a log that starts at 10.
+// load loads a share-partition whose log starts at offset 10, proposing 50 as its start offset.
 func (b *bench) load(id kafka.TopicIDPartition) (answer wire.StoreQueuesResponseQueue) {
 	b.run(func(s *Step) {
 		answer = b.Store(s, &wire.StoreQueuesRequestQueue{Group: "g", TopicID: id.TopicID, Partition: int32(id.Partition), Token: 1,
@@ -88,7 +89,7 @@ func TestHeartbeat_EpochsFollowTheAssignment(t *testing.T) {
 		t.Fatalf("%+v, then %+v", first, same)
 	}
 	b.topics["b"] = 1
-	for range 2 { // the first answer may be lost
+	for range 2 { // a retry after a lost response gets the same answer
 		if grown := b.beat("m", 101); grown.MemberEpoch != 102 || len(grown.Assignment.TopicPartitions) != 2 {
 			t.Fatalf("%+v", grown)
 		}

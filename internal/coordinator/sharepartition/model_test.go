@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// mutant is a rule that the model's shell breaks.
+// mutant names a rule that the model deliberately breaks in the code around the share-partition.
 type mutant string
 
 const (
@@ -41,7 +41,7 @@ var (
 	limits  = sharepartition.Limits{Deliveries: 2, InFlight: 4, Lock: 1 << 40, Backoff: sharepartition.Backoff{First: 3, Max: 6}}
 )
 
-// oneTopic is the metadata.
+// oneTopic is fake metadata with one topic of one partition.
 type oneTopic struct{}
 
 func (oneTopic) Topic(string) (kafka.TopicID, int)             { return topicID, 1 }
@@ -50,33 +50,34 @@ func (oneTopic) Names() iter.Seq[string]                       { return nil }
 func (oneTopic) Racks(string) [][]string                       { return nil }
 func (oneTopic) MayDescribe(groupconsumer.Caller, string) bool { return true }
 
-// job is a record. An offset may get another one when the log has lost its tail.
+// modelRecord is a record in the model's log. After the log loses its tail, an offset may hold a different record.
 type job struct {
 	epoch kafka.LeaderEpoch
-	// What has become of it since the last reset.
+	// The record's outcomes since the last offset reset.
 	accepted, lettered, skipped, confirmed bool
-	// isGuilty: a worker has rejected it, or in its last attempt has released it or died with nothing else.
+	// isGuilty is true if a share consumer rejected the record, or on the last delivery released it or died while
+	// holding only this record.
 	isGuilty, wasLast bool
-	pausedTo          kafka.Timestamp // after a release that was confirmed
+	pausedTo          kafka.Timestamp // end of the backoff after a confirmed release
 }
 
 type leader struct {
 	epoch   kafka.LeaderEpoch
-	ahead   kafka.Timestamp // its clock is, of the model's
-	isSolo  bool            // its session has got a suspect, and nothing else
+	ahead   kafka.Timestamp // how far the leader's clock is ahead of the model's
+	isSolo  bool            // the session holds a suspect record and nothing else
 	log     []*job
 	lease   *sharepartition.Lease
-	session sharepartition.Holder // 0: none
+	session sharepartition.Holder // 0 if there is no session
 	ready   sharepartition.Revision
 	held    []kafka.Offset
 	pledges []pledge
-	mail    []sharepartition.Range // dead letters on their way, of stateFirst
+	mail    []sharepartition.Range // dead letters in flight; used by the stateFirst mutant
 }
 
 type pledge struct {
 	sharepartition.PendingAck
 	job      *job
-	pausedTo kafka.Timestamp // of a release
+	pausedTo kafka.Timestamp // end of the backoff, for a release
 }
 
 type message struct {
@@ -86,7 +87,8 @@ type message struct {
 	answer sharegroup.StoreResult
 }
 
-// model is one share-partition with its leader, the one before that, its coordinator and a network that loses, repeats and delays.
+// model is one share-partition with its current and previous leader, its coordinator, and a network that drops,
+// duplicates and delays messages.
 type model struct {
 	*rand.Rand
 	mutant     mutant
@@ -101,7 +103,7 @@ type model struct {
 	sessions   sharepartition.Holder
 	time       kafka.Timestamp
 	wasReset   bool
-	isCrashy   bool // its workers die instead of answering
+	isCrashy   bool // share consumers die instead of acknowledging
 	fault      error
 }
 
@@ -151,7 +153,7 @@ func (m *model) moment(l *leader) sharepartition.ClockReading {
 	return at
 }
 
-// replayed is the coordinator's table after a fail-over.
+// replayed returns the table that a new coordinator would load from the committed batches.
 func (m *model) replayed() *sharegroup.Table {
 	table := &sharegroup.Table{}
 	for _, r := range slices.Concat(m.batches[:m.committed]...) {
@@ -172,7 +174,7 @@ func (m *model) lease(l *leader) {
 	l.lease, l.ready, l.held, l.pledges = sharepartition.NewLease(l.epoch, m.Int64()|1), 1, nil, nil
 }
 
-// elect makes a new leader, whose log may lack a tail.
+// elect installs a new leader, whose log may have lost its tail.
 func (m *model) elect() {
 	log := slices.Clone(m.now.log)
 	if m.IntN(3) == 0 {
@@ -182,7 +184,7 @@ func (m *model) elect() {
 	m.lease(m.now)
 }
 
-// reset is an operator's: the workers stop, and start again with new sessions.
+// reset simulates an operator's offset reset. The share consumers stop, and restart with new sessions.
 func (m *model) reset() {
 	to := m.IntN(len(m.now.log) + 1)
 	m.wasReset = true
@@ -202,7 +204,8 @@ func (m *model) reset() {
 		}
 	}
 	for i, j := range m.now.log {
-		*j = job{epoch: j.epoch, skipped: i < to, isGuilty: j.isGuilty, wasLast: j.wasLast} // a leader may still write the letter
+		// a leader may still write the dead letter
+		*j = job{epoch: j.epoch, skipped: i < to, isGuilty: j.isGuilty, wasLast: j.wasLast}
 	}
 }
 
@@ -227,7 +230,7 @@ func (m *model) send(l *leader) {
 	}
 }
 
-// take picks a message, and sometimes leaves a copy.
+// take removes a random message from the list, but sometimes leaves a duplicate behind.
 func (m *model) take(list *[]message) (x message, ok bool) {
 	if len(*list) == 0 {
 		return x, false
@@ -265,7 +268,7 @@ func (l *leader) endOf(epoch kafka.LeaderEpoch) kafka.Offset {
 	return kafka.Offset(len(l.log))
 }
 
-// hear takes an answer, if it is to the call that is under way.
+// hear delivers a coordinator response to the leader, unless it is not for the call in flight.
 func (m *model) hear(x message) {
 	l, answer := x.from, x.answer.Value
 	if int(x.answer.After) > m.committed && m.mutant != earlyAnswer {
@@ -295,7 +298,8 @@ func (m *model) hear(x message) {
 	}
 }
 
-// begin proposes "latest". The jobs below the first arrival are no part of the queue.
+// begin proposes the start offset for "latest". Records below the high watermark that was first stored are not part
+// of the share-partition.
 func (m *model) begin(l *leader, stored []byte) {
 	a, err := sharepartition.DecodeInitPoint(stored)
 	if err != nil {
@@ -401,7 +405,7 @@ func (m *model) confirm(l *leader) {
 	})
 }
 
-// check holds what a new leader would load against what has become of each job.
+// check compares the state that a new leader would load with the actual outcome of each record.
 func (m *model) check() {
 	x, found := m.replayed().State("g", kafka.TopicIDPartition{TopicID: topicID})
 	s, _ := sharepartition.Decode(x.Stored)
@@ -465,7 +469,7 @@ func (m *model) act() {
 	m.confirm(l)
 }
 
-// storeAtOnce takes a tick.
+// storeAtOnce stores the leader's state without network faults, and advances time by one tick.
 func (m *model) storeAtOnce(l *leader) {
 	m.calls, m.answers = nil, nil
 	m.time++
@@ -476,7 +480,7 @@ func (m *model) storeAtOnce(l *leader) {
 	}
 }
 
-// drain ends the faults. Then every job must get done.
+// drain runs without faults, and checks that every record ends up accepted, dead-lettered or skipped.
 func (m *model) drain() {
 	l := m.now
 	for range 30 + 4*len(l.log) {
@@ -499,7 +503,7 @@ func explore(broken mutant, histories uint64) error {
 			m.act()
 		}
 		m.drain()
-		m.reset() // of a queue that has nothing left to deliver
+		m.reset() // a reset when nothing is left to deliver
 		if m.drain(); m.fault != nil {
 			return fmt.Errorf("history %d: %w", seed, m.fault)
 		}

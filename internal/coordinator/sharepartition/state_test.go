@@ -10,16 +10,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// cell is one offset of a plain copy of a queue.
+// cell is the state of one offset in a naive reference implementation of a share-partition.
 type cell struct {
 	hole, finished bool
 	holder         Holder
 	count          int16
 	isSuspect      bool
-	pausedTo       kafka.Timestamp // at least
+	pausedTo       kafka.Timestamp // the earliest time of redelivery
 }
 
-// twin is a queue beside that copy.
+// stateModel runs a State side by side with a naive reference implementation.
 type twin struct {
 	*testing.T
 	*rand.Rand
@@ -38,7 +38,7 @@ func (w *twin) fetch(h Holder) {
 		return
 	}
 	found := ReadResult{Range: Range{wanted.First, min(wanted.First+kafka.Offset(1+w.IntN(12)), kafka.Offset(len(w.log)))}}
-	for o := found.First - found.First%4; o < found.End; o++ { // batches of 4
+	for o := found.First - found.First%4; o < found.End; o++ { // batches of 4 offsets
 		switch n := len(found.Records); {
 		case w.log[o].hole:
 		case n > 0 && found.Records[n-1].End == o && o%4 != 0:
@@ -104,7 +104,7 @@ func (w *twin) acknowledge(h Holder) {
 	}
 }
 
-// tick lets time pass.
+// tick advances time and expires acquisition locks.
 func (w *twin) tick(b FailureKind) {
 	w.now += kafka.Timestamp(w.IntN(5))
 	w.q.Expire(w.now, w.limits, func(Holder, Range) FailureKind { return b })
@@ -240,7 +240,8 @@ func failed(count int16, ranges ...Range) (list []Unfinished) {
 	return list
 }
 
-// TestStored_BelowItsLevelHasVersion0: the previous release has to read what is written until the upgrade is finalised.
+// Until the upgrade is finalized, state is encoded in version 0, because the previous release must be able to read
+// it.
 func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
 	limits := Limits{Deliveries: 5, InFlight: 100}
 	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, ClockReading{})

@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A client may learn between its first batch and its commit that the cluster has version 2 of transactions.
-// It goes on with the epoch of the answer, and counts on a new one.
+// A client may discover transaction version 2 between its first batch and its commit. It then continues with the
+// epoch in the EndTxn response, and relies on that epoch being bumped.
 func TestEndTxn_Version5RaisesTheEpochOfATransactionOfVersion1(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")

@@ -7,12 +7,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// giveUpLast puts a gap in the place of the newest record, as `holdfast topic recover` does with a corrupt one.
+// loseLastRecord replaces the newest log record with a gap, as `holdfast topic recover` does with a corrupt record.
 func (d *desk) giveUpLast() {
 	d.log[len(d.log)-1] = effect.Stored{Kind: effect.Gap, LeaderEpoch: d.settings.Epoch}
 }
 
-// One partition may have the commit marker already. A timeout would abort the other.
+// If the commit record is lost, the transaction is in doubt and must not time out. One partition may already have
+// the commit marker, and a timeout would abort the other.
 func TestGap_ALostCommitIsNotAborted(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
@@ -27,7 +28,8 @@ func TestGap_ALostCommitIsNotAborted(t *testing.T) {
 	d.want("resolve", d.resolve("a", true), ok)
 }
 
-// The lost record has begun the next transaction of the same epoch, which the old commit marker would end.
+// The lost record began the next transaction in the same producer epoch. Resending the previous commit marker would
+// wrongly end that transaction.
 func TestGap_AMarkerOfVersion1IsNotRepeated(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
@@ -42,7 +44,8 @@ func TestGap_AMarkerOfVersion1IsNotRepeated(t *testing.T) {
 	}
 }
 
-// Partitions may know higher epochs than the log does. What is written behind the gap is trusted by every later load.
+// A transactional ID last written before a gap gets a new producer ID, because partitions may know higher epochs
+// than the log. Later loads trust records written after the gap.
 func TestGap_AnIDBeforeItGetsANewProducerID(t *testing.T) {
 	d := newDesk(t)
 	d.start("a")

@@ -13,14 +13,14 @@ var testSettings = Settings{MaxTimeout: 15 * time.Minute, IDExpiration: 7 * 24 *
 
 const (
 	minute    = 60_000
-	wallAhead = 1_800_000_000_000 // of the time of the calls
+	wallAhead = 1_800_000_000_000 // offset of the wall clock from the time passed to calls
 )
 
 func part(index int) Partition {
 	return Partition{Topic: "orders", ID: kafka.TopicID{1}, Index: kafka.PartitionIndex(index)}
 }
 
-// desk drives a machine whose records commit at once.
+// fixture drives a Machine whose records are committed immediately.
 type desk struct {
 	doubted  kafka.Timestamp
 	t        testing.TB
@@ -42,7 +42,7 @@ func newDesk(t testing.TB) *desk {
 	return d
 }
 
-// load is a change of coordinator.
+// load simulates a coordinator failover by replaying the log into a new Machine.
 func (d *desk) load() {
 	d.settings.Epoch++
 	d.m, d.markers = New(d.settings), nil
@@ -77,14 +77,14 @@ func (d *desk) take(e Effects) {
 	}
 }
 
-// call returns the response, or nil if the call is parked.
+// call runs f and returns the response, or nil if the response is deferred.
 func (d *desk) call(f func(m *Machine, id effect.CallID) Effects) any {
 	d.calls++
 	d.take(f(d.at(), d.calls))
 	return d.replies[d.calls].Response
 }
 
-// parked stands for a call without a reply.
+// parked is the pseudo error code of a call that has no response yet.
 const parked kafka.ErrorCode = -999
 
 func outcomeOf(response any) (Producer, kafka.ErrorCode) {
@@ -99,7 +99,7 @@ func outcomeOf(response any) (Producer, kafka.ErrorCode) {
 	return noProducer, parked
 }
 
-// ask makes a client's call, with a fresh producer id if the machine wants one.
+// ask makes a client call, and repeats it with a new producer ID if the Machine asks for one.
 func (d *desk) ask(version int16, f func(m *Machine, id effect.CallID, from Client) Effects) (Producer, kafka.ErrorCode) {
 	from := Client{Version: version}
 	try := func(m *Machine, id effect.CallID) Effects { return f(m, id, from) }
@@ -127,7 +127,7 @@ func (d *desk) initWith(version int16, q *wire.InitProducerIDRequest) (Producer,
 	return d.ask(version, func(m *Machine, id effect.CallID, from Client) Effects { return m.InitProducerID(d.now, id, from, q) })
 }
 
-// start gives a new producer the id, with a timeout of a minute.
+// start initializes a new producer for the transactional ID, with a transaction timeout of one minute.
 func (d *desk) start(id string) Producer {
 	d.t.Helper()
 	p, code := d.initWith(5, initOf(id, noProducer, minute))
@@ -165,7 +165,7 @@ func (d *desk) resolve(id string, commit bool) kafka.ErrorCode {
 
 func second(_ Producer, code kafka.ErrorCode) kafka.ErrorCode { return code }
 
-// deliver writes the markers that were given out, and returns them.
+// deliver reports all pending transaction markers as written, and returns them.
 func (d *desk) deliver() []Marker {
 	markers := d.markers
 	d.markers = nil
@@ -175,7 +175,7 @@ func (d *desk) deliver() []Marker {
 	return markers
 }
 
-// pass lets milliseconds pass.
+// pass advances time by `ms` milliseconds, running each tick that becomes due.
 func (d *desk) pass(ms kafka.Timestamp) {
 	end := d.now + ms
 	for at, ok := d.m.Next(); ok && at <= end; at, ok = d.m.Next() {
@@ -192,7 +192,7 @@ func (d *desk) want(what string, got, want kafka.ErrorCode) {
 	}
 }
 
-// must is for a step that only prepares a test.
+// must fails the test if a setup step returns an error code.
 func (d *desk) must(code kafka.ErrorCode) {
 	d.t.Helper()
 	d.want("a step that prepares the test", code, kafka.ErrNone)

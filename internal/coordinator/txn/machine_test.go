@@ -148,9 +148,9 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 	d := newDesk(t)
 	p := d.start("a")
 	d.must(d.verify("a", p, true, part(0)))
-	d.skew = 1000 * minute // a wall clock ends nothing
+	d.skew = 1000 * minute // a wall clock jump does not time the transaction out
 	d.pass(minute - 1)
-	d.must(d.verify("a", p, true, part(1))) // nor does activity prolong anything
+	d.must(d.verify("a", p, true, part(1))) // activity does not extend the timeout
 	d.wantState("a", Ongoing)
 	d.pass(1)
 	if k := d.deliver(); len(k) != 1 || k[0].Commit || k[0].Cause != ByTimeout {
@@ -257,7 +257,7 @@ func TestIdleIDs_TakeUnder1KBEach(t *testing.T) {
 	if s := d.m.Summary(); used/ids >= 1000 || used > s.Bytes {
 		t.Fatalf("%d ids take %d bytes, and count as %d", s.IDs, used, s.Bytes)
 	}
-	d.pass(millis(testSettings.IDExpiration) + minute) // in batches that the log takes
+	d.pass(millis(testSettings.IDExpiration) + minute) // expiry must use batches small enough for the log
 	if left := d.m.Summary().IDs; left != 0 {
 		t.Fatalf("%d have not expired", left)
 	}
@@ -324,7 +324,7 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 	d.settings.TruncatedAt = d.settings.Epoch + 1
 	d.load()
 	d.pass(0)
-	d.settings.TruncatedAt = 0 // the log remembers
+	d.settings.TruncatedAt = 0 // the in-doubt state must come from the log alone
 	d.load()
 	d.pass(2 * millis(testSettings.IDExpiration))
 	if s := d.m.Summary(); len(s.Unfinished) != 1 || !s.Unfinished[0].InDoubt ||
@@ -405,7 +405,8 @@ func TestErrors_DependOnTheVersion(t *testing.T) {
 	}
 }
 
-// What health asks for costs nothing for transactions that are well, and has a bound for each kind of the others.
+// ProblemSummary, which the health check uses, allocates nothing for healthy transactions, and limits each kind of
+// problem separately.
 func TestTroubled_IsBounded(t *testing.T) {
 	d := newDesk(t)
 	for _, id := range []string{"doubt 1", "doubt 2", "doubt 3", "lost"} {

@@ -9,26 +9,27 @@ type phase int
 
 const (
 	starting phase = iota
-	adding         // version 1
+	adding         // AddPartitionsToTxn, in transaction version 1 only
 	writing
 	ending
 	dead
 )
 
-// client is one instance of the producer. It has one request under way, and repeats it on a new connection.
+// client is one instance of the transactional producer. It has one request in flight, and retries on a new
+// connection.
 type client struct {
 	w          *model
 	version    int8
-	restores   bool // it ends transactions of version 2 with EndTxn 4, and then starts anew, as a restored Flink job does
+	restores   bool // ends version 2 transactions with EndTxn v4 and then reinitializes, like a restored Flink job
 	producer   Producer
 	phase      phase
-	next       int // the partition to add or write
+	next       int // index of the next partition to add or write
 	work       *work
 	commit     bool
 	connection uint64
 	asking     bool
-	turn       int // counts its answers: one to an earlier turn is not heard
-	changes    int // of the model, at the first answer to its EndTxn
+	turn       int // numbers the attempts; responses to earlier attempts are ignored
+	changes    int // model.changes at the first response to the client's EndTxn
 }
 
 func (w *model) addClient() {
@@ -43,7 +44,8 @@ func (c *client) connect() {
 	c.connection = c.w.connections
 }
 
-// act sends the next request, or repeats the last one: always if nothing else moves, and sometimes too early.
+// act sends the next request or retries the last one. It always retries if the model is idle (`quiet`), and
+// sometimes retries prematurely.
 func (c *client) act(quiet bool) {
 	if c.asking && !quiet && c.w.r.IntN(10) > 0 {
 		return
@@ -69,7 +71,7 @@ func (c *client) act(quiet bool) {
 	}
 }
 
-// hear returns what carries an answer to the client.
+// hear returns a function that sends a response code to the client over the model's network.
 func (c *client) hear(f func(kafka.ErrorCode)) func(kafka.ErrorCode) {
 	turn := c.turn
 	return func(code kafka.ErrorCode) {
@@ -128,7 +130,7 @@ func (c *client) begin() {
 	c.enter()
 }
 
-// enter turns to the next partition, or to the end.
+// enter proceeds to the next partition, or to ending the transaction.
 func (c *client) enter() {
 	switch {
 	case c.next == len(c.w.shelves), c.next > 0 && c.w.r.IntN(8) == 0:
@@ -149,7 +151,7 @@ func (c *client) add() {
 	})
 	w.send(func() {
 		p := s.partition()
-		w.changes++ // in version 1 a late one begins a transaction that nobody wants
+		w.changes++ // in version 1, a delayed AddPartitionsToTxn starts an unwanted transaction
 		w.serve(from, func(m *Machine, id effect.CallID, from Client) Effects {
 			return w.noteBegin(m.AddPartitions(w.now, id, from, AddRequest{theID, producer, []Partition{p}}))
 		}, func(_ Producer, code kafka.ErrorCode) {
@@ -159,7 +161,8 @@ func (c *client) add() {
 	})
 }
 
-// written goes on. After an error the batch may still arrive, so the client needs a new epoch.
+// written handles a Produce response. After an error the batch may still arrive, so the client must get a new
+// epoch.
 func (c *client) written(code kafka.ErrorCode) {
 	switch {
 	case code == ok:

@@ -12,33 +12,33 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// The model is one transactional id with a few instances of its producer, two partitions, and a coordinator whose log commits
-// late. Messages arrive in any order, or never, and requests are repeated. A seed draws what happens next. In some worlds logs
-// are cut, the coordinator's disk fills up, or topics are deleted and made again.
+// The model has one transactional ID with a few producer instances, two partitions, and a coordinator whose log
+// commits with a delay. Messages are reordered or lost, and requests are retried. A seed determines the events. In
+// some runs logs are truncated, the coordinator's disk fills up, or topics are deleted and recreated.
 
 const (
 	theID        = "id"
 	modelTimeout = 10 * minute
 )
 
-// work is what an application means by one transaction: a record in each partition.
+// work is one transaction as the application intends it: one record in each partition.
 type work struct {
 	number   int
-	wanted   bool      // its producer has asked to commit
-	told     step      // what its producer was told
-	answer   *Producer // the first answer to its EndTxn
-	promised bool      // a coordinator has told somebody that it commits
-	results  [2]step   // by partition
-	deleted  bool      // a topic went while it was open there
+	wanted   bool      // the producer has requested a commit
+	told     step      // the outcome reported to the producer
+	answer   *Producer // the first response to the transaction's EndTxn
+	promised bool      // a coordinator has revealed a commit decision, in a response or a marker
+	results  [2]step   // the outcome in each partition
+	deleted  bool      // a topic was deleted while the transaction was open in it
 }
 
-// shelf is a partition. It keeps the rules of partitions, so that only the coordinator can be at fault.
+// modelPartition is a partition that always behaves correctly, so that any failure is the coordinator's.
 type shelf struct {
 	index     int
 	topic     kafka.TopicID
 	producers map[kafka.ProducerID]*standing
 	stored    map[*work]bool
-	epoch     kafka.LeaderEpoch // rises with each forced recovery
+	epoch     kafka.LeaderEpoch // incremented by each forced recovery
 }
 
 func (s *shelf) partition() Partition {
@@ -49,8 +49,8 @@ func (s *shelf) partition() Partition {
 
 type standing struct {
 	epoch       kafka.ProducerEpoch
-	open, ended Transaction // Number 0: the partition does not know it
-	works       []*work     // of the open transaction
+	open, ended Transaction // Number is 0 if the partition does not know the transaction's number
+	works       []*work     // the records of the open transaction
 }
 
 type model struct {
@@ -64,12 +64,12 @@ type model struct {
 	m        *Machine
 	loadedAt kafka.Timestamp
 	log      []effect.Stored
-	pending  []Effects // whose records are not committed
+	pending  []Effects // effects whose records are not committed yet
 	done     effect.Seq
 	held     []held
 	waiting  map[effect.CallID]func(any)
 	calls    effect.CallID
-	sending  []*Marker // the shell repeats these
+	sending  []*Marker // markers that are resent until they are done
 
 	network     []func()
 	shelves     [2]*shelf
@@ -81,7 +81,7 @@ type model struct {
 	highest     map[kafka.ProducerID]kafka.ProducerEpoch
 	connections uint64
 	fresh       kafka.ProducerID
-	changes     int // counts what may rightly change the answer to a repeated EndTxn
+	changes     int // counts events that may legitimately change the response to a retried EndTxn
 	losses      bool
 	fills       bool
 	remakes     bool
@@ -110,7 +110,7 @@ func (w *model) at() *Machine {
 	return w.m
 }
 
-// load replaces the coordinator. Some of what was not committed survives.
+// load simulates a coordinator failover. A random prefix of the uncommitted records survives.
 func (w *model) load() {
 	for n := w.r.IntN(len(w.pending) + 1); n > 0; n-- {
 		w.store()
@@ -195,7 +195,7 @@ func (w *model) call(ask func(m *Machine, id effect.CallID) Effects, answer func
 	w.take(ask(w.at(), w.calls))
 }
 
-// serve is the shell's part in a client's request.
+// serve handles a client request as the service around the Machine would, allocating a producer ID if needed.
 func (w *model) serve(from Client, ask func(*Machine, effect.CallID, Client) Effects, answer func(Producer, kafka.ErrorCode)) {
 	from.Truncated = func(p Partition) bool { return p.LeaderEpoch < w.shelves[p.Index].epoch }
 	if w.request != nil {
@@ -242,7 +242,7 @@ func (w *model) repeat(k *Marker) {
 	for _, p := range k.Partitions {
 		w.send(func() {
 			if cut != w.settings.TruncatedAt {
-				return // a forced recovery outlasts any message
+				return // no message survives a forced recovery
 			}
 			if s := w.shelves[p.Index]; s.topic == p.ID {
 				s.mark(*k, w.numberless)
@@ -294,7 +294,8 @@ func (s *shelf) settle(p *standing, commits func(*work) bool) {
 	p.works, p.open = nil, Transaction{}
 }
 
-// produce is a leader's part in a Produce.
+// produce simulates a partition leader that handles a Produce request: it verifies the transaction and then
+// appends.
 func (w *model) produce(s *shelf, from Producer, each *work, version int8, answer func(kafka.ErrorCode)) {
 	partition := s.partition()
 	q := VerifyRequest{AddRequest{theID, from, []Partition{partition}}, version == 2, 100 * time.Millisecond}
@@ -314,7 +315,7 @@ func (w *model) produce(s *shelf, from Producer, each *work, version int8, answe
 	})
 }
 
-// noteBegin keeps a time that is not after the beginning of the open transaction.
+// noteBegin records a lower bound for the start time of the open transaction.
 func (w *model) noteBegin(effects Effects) Effects {
 	if e := w.m.entries[theID]; e != nil && e.state == Ongoing {
 		if _, known := w.began[e.txn]; !known {
@@ -350,7 +351,8 @@ func (w *model) append(s *shelf, t Transaction, each *work) kafka.ErrorCode {
 	return ok
 }
 
-// cutCoordinator is a forced recovery of the coordinator's log. The partitions' leaders change too, and forget the numbers.
+// truncateCoordinator simulates a forced recovery of the coordinator's log. The partition leaders change too, and
+// forget the transaction numbers.
 func (w *model) cutCoordinator() {
 	w.log = w.log[:max(len(w.log)-w.r.IntN(6), 1)]
 	w.pending, w.network = nil, nil
@@ -364,7 +366,7 @@ func (w *model) cutCoordinator() {
 	w.load()
 }
 
-// cutShelf is a forced recovery of a partition, which takes the batches of an undecided transaction.
+// truncatePartition simulates a forced recovery of a partition that loses the batches of an ongoing transaction.
 func (w *model) cutShelf(s *shelf) {
 	if e := w.m.entries[theID]; e.state == Ongoing && e.trust == intact && s.of(e.txn.ID).open == e.txn {
 		s.epoch++
@@ -372,7 +374,7 @@ func (w *model) cutShelf(s *shelf) {
 	}
 }
 
-// remake deletes the topic of a partition, and makes one of the same name.
+// remake deletes a partition's topic and recreates it under the same name.
 func (w *model) remake(s *shelf) {
 	for _, p := range s.producers {
 		for _, each := range p.works {
@@ -384,7 +386,8 @@ func (w *model) remake(s *shelf) {
 	clear(s.producers)
 }
 
-// resolve is an operator who knows what was promised. It ends what the coordinator does not know, or doubts.
+// resolve simulates an operator who knows the true outcomes, and ends transactions that are in doubt or unknown to
+// the coordinator.
 func (w *model) resolve() {
 	if w.settings.TruncatedAt == 0 {
 		return
@@ -422,7 +425,7 @@ func (w *model) pass(ms kafka.Timestamp) {
 	}
 }
 
-// deliver lets one message arrive: mostly the newest, so that the others grow late.
+// deliver delivers one message, usually the newest, so that older messages are delayed.
 func (w *model) deliver() {
 	i := len(w.network) - 1
 	if w.r.IntN(4) == 0 {
@@ -433,7 +436,7 @@ func (w *model) deliver() {
 	f()
 }
 
-// delay keeps a message back for long. Some never arrive.
+// delay holds a random message back for a long time. Some delayed messages never arrive.
 func (w *model) delay(late *[]func()) {
 	i := w.r.IntN(len(w.network))
 	*late = append(*late, w.network[i])
@@ -492,8 +495,8 @@ func (w *model) repeatAll() {
 	}
 }
 
-// peace lets everything arrive and time out, and judges the partitions. A disk that fills stays full: only the end of
-// a transaction lets retention free it.
+// settleAndCheck delivers all messages, lets transactions time out, and checks the outcome in the partitions. A
+// full disk stays full, because retention cannot free space until the transaction ends.
 func (w *model) peace() {
 	if w.fills {
 		w.room = effect.ReserveOnly

@@ -8,11 +8,11 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// mutant breaks one rule of the coordinator in the model. The zero value breaks none.
+// mutant is a set of hooks that break one coordinator rule in the model. The zero value breaks none.
 type mutant struct {
 	effects   func(*Effects)
-	request   func(*Client, *entry) // before a client's request
-	aborting  func(*entry)          // before an operator's
+	request   func(*Client, *entry) // called before a client's request
+	aborting  func(*entry)          // called before an operator's abort
 	replaying func(*Machine)
 	replayed  func(*entry)
 	loaded    func(*model, *entry)
@@ -21,10 +21,10 @@ type mutant struct {
 	verifying func(*entry, *Partition)
 
 	numberless    bool // markers do not say which transaction of an epoch they end
-	appendsByName bool // a leader looks the topic up again after the verification
+	appendsByName bool // the leader looks the topic up by name again after verification
 }
 
-// early lets replies of type T leave at once.
+// early releases replies of type T without waiting for their records to commit.
 func early[T any](e *Effects) {
 	for i, r := range e.Replies {
 		if _, is := r.Response.(T); is {

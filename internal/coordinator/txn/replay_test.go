@@ -14,7 +14,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// history is a random life of a few ids, with expiry and forced recoveries.
+// history runs random operations on a few transactional IDs, including expiry and forced recoveries.
 func history(t testing.TB, seed uint64) *desk {
 	r := rand.New(rand.NewPCG(seed, 1))
 	d := newDesk(t)
@@ -23,21 +23,22 @@ func history(t testing.TB, seed uint64) *desk {
 		p := d.m.Describe(id).Value.Producer
 		switch r.IntN(16) {
 		case 0, 1:
-			_, _ = d.initWith(5, initOf(id, noProducer, minute)) // it may be refused
+			_, _ = d.initWith(5, initOf(id, noProducer, minute)) // rejection is allowed
 		case 2:
-			_, _ = d.initWith(5, initOf(id, p, minute)) // it may be refused
+			_, _ = d.initWith(5, initOf(id, p, minute)) // rejection is allowed
 		case 3, 4:
-			_ = d.add(id, p, part(r.IntN(3)), Partition{Topic: "orders", ID: kafka.TopicID{2}, LeaderEpoch: 7}) // it may be refused
+			// rejection is allowed
+			_ = d.add(id, p, part(r.IntN(3)), Partition{Topic: "orders", ID: kafka.TopicID{2}, LeaderEpoch: 7})
 		case 5, 6:
-			_ = d.verify(id, p, true, part(r.IntN(3))) // it may be refused
+			_ = d.verify(id, p, true, part(r.IntN(3))) // rejection is allowed
 		case 7, 8, 9:
-			_, _ = d.end(int16(4+r.IntN(2)), id, p, r.IntN(2) == 0) // it may be refused
+			_, _ = d.end(int16(4+r.IntN(2)), id, p, r.IntN(2) == 0) // rejection is allowed
 		case 10, 11:
 			d.deliver()
 		case 12:
 			d.pass([]kafka.Timestamp{1000, minute, millis(testSettings.IDExpiration)}[r.IntN(3)])
 		case 13:
-			_ = d.resolve(id, r.IntN(2) == 0) // it may be refused
+			_ = d.resolve(id, r.IntN(2) == 0) // rejection is allowed
 		case 14:
 			d.load()
 		case 15:
@@ -50,7 +51,8 @@ func history(t testing.TB, seed uint64) *desk {
 	return d
 }
 
-// compacted drops some records that a later one of their key replaces, and some tombstones before which nothing is left.
+// compacted simulates a partial compaction. It randomly removes superseded records, and tombstones with no earlier
+// record of their key left.
 func compacted(r *rand.Rand, log []effect.Stored) []effect.Stored {
 	last := map[string]int{}
 	for i, each := range log {
@@ -82,7 +84,7 @@ func stateOf(t *testing.T, settings Settings, log []effect.Stored, replay func(*
 	return state
 }
 
-// firstDifference returns the first seed whose log replays to another state after a compaction.
+// firstDifference returns the first seed whose log replays to a different state after compaction.
 func firstDifference(t *testing.T, replay func(*Machine, effect.Stored) error) (seed uint64, found bool) {
 	for seed := range sizetest.Pick[uint64](100, 5000) {
 		d := history(t, seed)
@@ -103,7 +105,7 @@ func TestReplay_AnyCompactionGivesTheSameState(t *testing.T) {
 		t.Fatalf("seed %d", seed)
 	}
 	counting := func(m *Machine, r effect.Stored) error {
-		id, _, _ := decodeKey(r.Key) // Replay reports the error
+		id, _, _ := decodeKey(r.Key) // Replay reports any decoding error
 		before := m.entries[id]
 		err := m.Replay(r)
 		if e := m.entries[id]; e != nil && before != nil && e.state == Ongoing {
@@ -119,7 +121,7 @@ func TestReplay_AnyCompactionGivesTheSameState(t *testing.T) {
 func TestReplay_GivesWhatTheMachineHad(t *testing.T) {
 	for seed := range sizetest.Pick[uint64](100, 5000) {
 		d := history(t, seed)
-		d.pass(1000) // what nobody waits for is written
+		d.pass(1000) // lets deferred records be written
 		replayed := stateOf(t, d.settings, d.log, (*Machine).Replay)
 		for id, e := range d.m.entries {
 			if !reflect.DeepEqual(replayed[id], e.saved) {
@@ -132,7 +134,7 @@ func TestReplay_GivesWhatTheMachineHad(t *testing.T) {
 	}
 }
 
-// The bytes are written out from the description of the format.
+// The expected bytes are derived from the format documentation.
 func TestCodec_KeepsTheFormat(t *testing.T) {
 	old := Producer{ID: 7, Epoch: lastEpoch}
 	s := saved{
@@ -165,7 +167,7 @@ func TestCodec_KeepsTheFormat(t *testing.T) {
 	}
 }
 
-// FuzzReplay holds that a record is refused, or gives a machine that works and writes what it can read.
+// A record is either rejected by Replay, or yields a working Machine whose own records can be replayed.
 func FuzzReplay(f *testing.F) {
 	for _, r := range history(f, 1).log {
 		f.Add(r.Key, r.Value, false)
@@ -183,9 +185,9 @@ func FuzzReplay(f *testing.F) {
 		d.load()
 		for _, each := range d.m.List(Filter{}).Value {
 			each.Wire()
-			_ = d.resolve(each.TransactionalID, true)                              // it may be refused
-			_, _ = d.end(5, each.TransactionalID, each.Producer, false)            // it may be refused
-			_, _ = d.initWith(5, initOf(each.TransactionalID, noProducer, minute)) // it may be refused
+			_ = d.resolve(each.TransactionalID, true)                              // rejection is allowed
+			_, _ = d.end(5, each.TransactionalID, each.Producer, false)            // rejection is allowed
+			_, _ = d.initWith(5, initOf(each.TransactionalID, noProducer, minute)) // rejection is allowed
 		}
 		d.deliver()
 		d.pass(minute)

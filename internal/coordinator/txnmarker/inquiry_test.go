@@ -10,17 +10,18 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// situation is one transaction that is open in a partition, and what its coordinator has under the same producer.
+// situation describes a transaction that is open in a partition, and the coordinator's state for the same producer.
 type situation struct {
 	action  Action
-	outcome txn.Outcome // of the coordinator's newest transaction
-	// earlier: the partition's is an earlier one of the same epoch, whose result nobody knows.
+	outcome txn.Outcome // outcome of the coordinator's newest transaction
+	// earlier is true if the partition's transaction precedes the coordinator's in the same epoch, so that its
+	// outcome is unknown.
 	earlier, sole, numbered bool
 	listed, inDoubt         bool
-	silent                  bool // the coordinator does not answer
+	silent                  bool // the coordinator does not respond
 }
 
-// situations are all that can be.
+// situations returns every possible situation.
 func situations() (list []situation) {
 	for action := Query; action <= Commit; action++ {
 		for outcome := txn.Unknown; outcome <= txn.InDoubt; outcome++ {
@@ -30,7 +31,8 @@ func situations() (list []situation) {
 				complete := outcome == txn.Committed || outcome == txn.Aborted
 				switch {
 				case s.earlier && s.sole, complete && (s.listed || !s.sole):
-				case s.earlier && !s.inDoubt && !s.numbered: // only a cut log goes back to an earlier one unseen, and that is a doubt
+				// only truncation can reopen an earlier transaction unnoticed, and that puts it in doubt
+				case s.earlier && !s.inDoubt && !s.numbered:
 				default:
 					list = append(list, s)
 				}
@@ -40,7 +42,8 @@ func situations() (list []situation) {
 	return list
 }
 
-// play asks two coordinators, of which the first may know the transaction.
+// play runs an inquiry against two coordinators, of which only the first may know the transaction. `fault` names a
+// mutant, if any.
 func (s situation) play(fault string) (Answer, Step, Resolution) {
 	q := Question{Partition: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}, InDoubt: s.inDoubt}
 	f := txn.Finding{Outcome: s.outcome, TransactionalID: "id", Transaction: txn.Transaction{Number: 2}, Sole: s.sole}
@@ -77,7 +80,7 @@ func (s situation) play(fault string) (Answer, Step, Resolution) {
 	return in.Answer(0), step, move
 }
 
-// check says which rule is broken.
+// check returns the invariant that the inquiry's result violates, or "".
 func (s situation) check(answer Answer, step Step, move Resolution) string {
 	ends := move == CommitHere || move == AbortHere
 	commits := s.outcome == txn.Committing || s.outcome == txn.Committed
@@ -114,7 +117,8 @@ func judgeAll(fault string) (broken []string) {
 	return broken
 }
 
-// TestInquiry_Model: in no situation does a leader guess, or an operator end half of a transaction that a coordinator knows.
+// In no situation does a leader guess an outcome, or an operator end only part of a transaction that a coordinator
+// knows.
 func TestInquiry_Model(t *testing.T) {
 	for _, why := range judgeAll("") {
 		t.Error(why)
@@ -134,7 +138,8 @@ func TestInquiry_RefutesMutants(t *testing.T) {
 	}
 }
 
-// TestInquiry_WhatNobodyRemembers: what a loss has reopened, and no coordinator remembers, may have been committed.
+// A transaction reopened by data loss, and unknown to every coordinator, may have been committed. It must be marked
+// in doubt, not aborted.
 func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	in := NewInquiry(Query, []Question{{InDoubt: true}}, 1)
 	if move := in.Resolution(0); move != LeaveOpen {
@@ -146,7 +151,8 @@ func TestInquiry_WhatNobodyRemembers(t *testing.T) {
 	}
 }
 
-// A coordinator that has lost records, or has had several transactions in the epoch, has stored the commit of number 2.
+// The coordinator has lost records or has had several transactions in the epoch, but has stored the commit of
+// transaction number 2. That decision must not be overridden.
 func TestJudge_KeepsAStoredDecision(t *testing.T) {
 	for _, outcome := range []txn.Outcome{txn.InDoubt, txn.Unknown} {
 		for name, c := range map[string]struct {

@@ -13,7 +13,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// metadata is a View: the leaders of partition 0 of some topics. Every shard is here in epoch 0.
+// metadata is a fake View with the leader of partition 0 of each topic. This broker coordinates every shard in
+// epoch 0.
 type metadata map[kafka.TopicID]Leader
 
 func (m metadata) Leader(id kafka.TopicIDPartition) (Leader, bool) {
@@ -40,7 +41,7 @@ func TestOutbox_OneRequestForEachBroker(t *testing.T) {
 	view := metadata{{1}: {Broker: 1}, {2}: {Broker: 2}, {3}: {Broker: 1}}
 	o.Add(0, decision(1, kafka.TopicID{1}, kafka.TopicID{2}))
 	o.Add(1, decision(2, kafka.TopicID{3}))
-	o.Add(1, decision(2, kafka.TopicID{3})) // it counts once
+	o.Add(1, decision(2, kafka.TopicID{3})) // a duplicate is ignored
 	requests, _ := o.Take(0, view)
 	if len(requests) != 2 || len(requests[0].Body.Markers) != 2 || len(requests[1].Body.Markers) != 1 {
 		t.Fatalf("%+v", requests)
@@ -108,26 +109,27 @@ func TestOutbox_ForgetsTheMarkersOfAFormerCoordinator(t *testing.T) {
 	}
 }
 
-// post is a seeded world around an outbox: topics come and go, leaders move, the metadata here lags, and requests and
-// answers are late or lost.
+// outboxModel is a seeded simulation around an Outbox. Topics are created and deleted, leaders move, the local
+// metadata lags, and messages are delayed or lost.
 type post struct {
 	dice   *rand.Rand
 	now    kafka.Timestamp
 	outbox Outbox
-	// history has every version of the cluster's metadata, and seen is the one that the outbox's broker has.
+	// history has every version of the cluster's metadata. seen is the index of the version that the outbox's
+	// broker has.
 	history []metadata
 	seen    int
 	topics  byte
 
 	requests []*Request
 	confirm  *Confirmation
-	needs    int // the version that makes it current
+	needs    int // the metadata version needed to be current for `confirm`
 
 	owed, committed, waited map[target]bool
 	fault                   string
 }
 
-// target is a transaction in a topic.
+// target identifies one transaction's marker for one topic.
 type target struct {
 	topic  kafka.TopicID
 	number int64
@@ -165,7 +167,7 @@ func (p *post) disturb() {
 	}
 }
 
-// step sends what is due, and lets one request or the confirmation come to its end.
+// step sends the requests that are due, and completes one request or the pending metadata confirmation.
 func (p *post) step(calm bool) error {
 	p.now += 100
 	requests, confirm := p.outbox.Take(p.now, p.history[p.seen])
@@ -237,7 +239,7 @@ func (p *post) answer(r *Request, calm bool) *wire.WriteMarkersResponse {
 		x := target{m.TopicID, m.Number}
 		code := kafka.ErrNone
 		switch leader, exists := p.truth()[m.TopicID]; {
-		case !exists, !calm && p.dice.IntN(6) == 0: // a new leader may not have heard of the topic
+		case !exists, !calm && p.dice.IntN(6) == 0: // a new leader may not know the topic yet
 			code = kafka.ErrUnknownTopicID
 		case leader != Leader{Broker: r.Broker, Epoch: kafka.LeaderEpoch(m.LeaderEpoch)}:
 			code = kafka.ErrNotLeaderOrFollower
@@ -262,7 +264,7 @@ func (p *post) misread(code kafka.ErrorCode) kafka.ErrorCode {
 	return code
 }
 
-// runPost runs worlds until one breaks a rule.
+// exploreOutbox runs one simulation per seed, and returns the first invariant violation.
 func runPost(fault string) error {
 	for seed := range uint64(sizetest.Pick(40, 4000)) {
 		p := &post{dice: rand.New(rand.NewPCG(seed, 1)), history: []metadata{{}}, fault: fault,
@@ -287,7 +289,7 @@ func runPost(fault string) error {
 	return nil
 }
 
-// TestOutbox_Model: every marker is done in the end, and only when it is committed or its topic is gone.
+// Every marker is eventually reported as done, and only after it is committed or its topic is deleted.
 func TestOutbox_Model(t *testing.T) {
 	if err := runPost(""); err != nil {
 		t.Error(err)

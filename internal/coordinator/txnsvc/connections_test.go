@@ -1,9 +1,11 @@
 package txnsvc
 
-// Goal: no transaction waits for an unrelated one, although connections between brokers answer in order.
+// Goal: no transaction waits for an unrelated one, although a connection between brokers returns responses in
+// order.
 //
-// Method: two brokers under a fake clock. Each coordinates producers whose partitions the other one leads, so that markers and
-// verifications go both ways. A seed draws how late each request is. In some worlds one partition's follower is silent.
+// Method: two brokers run under a fake clock. Each coordinates producers whose partitions the other leads, so
+// markers and verifications flow both ways. A seed determines each request's delay. In some runs one partition's
+// follower is unresponsive.
 
 import (
 	"context"
@@ -26,18 +28,18 @@ import (
 )
 
 const (
-	// round is how long followers take for a commit.
+	// round is the time that followers take to replicate and commit a record.
 	round = 5 * time.Millisecond
-	// pairProducers is how many producers there are. Each has the partition of its number.
+	// pairProducers is the number of producers. Producer n writes to partition n.
 	pairProducers = 4
 )
 
 var pairTopic = kafka.TopicID{1}
 
-// wiring is what the brokers do wrong, if anything.
+// wiring selects deliberate faults in the brokers. The zero value has none.
 type wiring struct {
-	oneConnection bool // for every purpose
-	patientLeader bool // it answers when the markers are committed, however long that takes
+	oneConnection bool // all request types share one connection
+	patientLeader bool // the leader responds only when the markers are committed, with no timeout
 }
 
 type connection struct {
@@ -56,11 +58,11 @@ type pair struct {
 		sync.Mutex
 		dice    *rand.Rand
 		turns   map[connection]chan struct{}
-		slowest [pairProducers]time.Duration // of the transactions of each producer
+		slowest [pairProducers]time.Duration // each producer's longest transaction
 	}
 }
 
-// newPair makes two brokers, each of which takes the other one for broker 1, the leader of everything.
+// newPair creates two brokers. Each sees the other as broker 1, the leader of all partitions.
 func newPair(ctx context.Context, t *testing.T, seed uint64, w wiring) *pair {
 	p := &pair{wiring: w, ctx: ctx, offices: [2]*office{newOffice(t), newOffice(t)}, data: runtimetest.New(t, "t", pairProducers)}
 	p.mu.dice, p.mu.turns = rand.New(rand.NewPCG(seed, 3)), map[connection]chan struct{}{}
@@ -71,7 +73,8 @@ func newPair(ctx context.Context, t *testing.T, seed uint64, w wiring) *pair {
 	}
 	for i, o := range p.offices {
 		o.broker.Apply(records...)
-		o.o.Self, o.o.Flush, o.leader = 2, func() {}, leader{o: &o.o, partitions: p.data} // each round begins a flush
+		// no Flush is needed, since each round starts one
+		o.o.Self, o.o.Flush, o.leader = 2, func() {}, leader{o: &o.o, partitions: p.data}
 		o.o.Send = func(ctx context.Context, _ kafka.BrokerID, purpose peer.Purpose, q, out wire.Message) error {
 			return p.send(ctx, connection{p.offices[1-i], purpose}, q.(wire.Request), out)
 		}
@@ -80,7 +83,8 @@ func newPair(ctx context.Context, t *testing.T, seed uint64, w wiring) *pair {
 	return p
 }
 
-// send lets a request take its turn on a connection. It stays there when its sender gives up.
+// send queues a request on a connection that serves one request at a time. The request stays queued even if the
+// sender gives up.
 func (p *pair) send(ctx context.Context, c connection, q wire.Request, out wire.Message) error {
 	if p.oneConnection {
 		c.purpose = peer.Marker
@@ -122,7 +126,7 @@ func (p *pair) answer(o *office, q wire.Request) wire.Message {
 	}
 }
 
-// produce commits one transaction of version 2 after the other, until the world ends.
+// produce commits version 2 transactions one after another until the simulation ends.
 func (p *pair) produce(n int) error {
 	id, coordinator, leader := fmt.Sprint("id", n), p.offices[n%2], p.offices[1-n%2]
 	draw := func(context.Context) (kafka.ProducerID, error) { return kafka.ProducerID(n), nil }
@@ -149,7 +153,8 @@ func (p *pair) produce(n int) error {
 	return fmt.Errorf("producer %d gets %w", n, code)
 }
 
-// slowestOfPair is the longest transaction of a world. The first silent producers have a silent follower, and do not count.
+// slowestOfPair runs a simulation and returns its longest transaction. The first `silent` producers have an
+// unresponsive follower and are not counted.
 func slowestOfPair(t *testing.T, seed uint64, w wiring, silent int) (slowest time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -184,9 +189,10 @@ func TestConnections_Model(t *testing.T) {
 		limit  time.Duration
 		mutant wiring
 	}{
-		// Nobody has to wait for a "not yet".
+		// With all followers responding, no transaction waits for a handler timeout.
 		{0, handlerTimeout, wiring{oneConnection: true}},
-		// A transaction may meet the first attempt of the other one's marker, and that of its next verification.
+		// A transaction may be delayed by the stalled producer's first marker attempt, and by that producer's next
+		// verification.
 		{1, 4 * handlerTimeout, wiring{patientLeader: true}},
 	} {
 		for seed := range sizetest.Pick[uint64](1, 100) {

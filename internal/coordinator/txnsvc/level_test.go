@@ -12,15 +12,16 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// upgrade is a cluster of two brokers that an operator starts with either program, in any order. Every transaction needs the
-// internal topic, so an older program that runs beside that could serve aborted records.
+// upgrade models two brokers that an operator restarts with the old or the new version, in any order. Every
+// transaction needs __transaction_state, so an old broker that runs while that topic exists could serve aborted
+// records.
 type upgrade struct {
 	image *meta.Image
-	old   [2]bool // by broker: it runs a program that knows no transactions
+	old   [2]bool // whether each broker runs a version without transactions
 	steps []string
 }
 
-// decider is controller.Decide for the model, or a mutant of it.
+// decider is the model's controller.Decide, or a mutant of it.
 type decider func(*meta.Image, controller.Command) []meta.Record
 
 var defaults = config.Default()
@@ -31,7 +32,7 @@ func decide(image *meta.Image, command controller.Command) []meta.Record {
 		drawn++
 		return kafka.UUID{0x10, byte(image.Offset()), drawn}
 	}}
-	records, _, _ := controller.Decide(image, in, command) // a refusal has no records
+	records, _, _ := controller.Decide(image, in, command) // a rejected command yields no records
 	return records
 }
 
@@ -51,7 +52,7 @@ func (u upgrade) do(t *testing.T, d decider, step string, command controller.Com
 	return u
 }
 
-// start restarts a broker. One that is refused does not run.
+// start restarts a broker with the old or the new version. A broker whose registration is rejected does not run.
 func (u upgrade) start(t *testing.T, d decider, i int, old bool) upgrade {
 	id, starts := kafka.BrokerID(i+1), len(u.steps)+1
 	r := controller.RegisterBroker{ID: id, Incarnation: kafka.UUID{byte(id), byte(starts)}, Starts: uint64(starts), PreviousEpoch: -1,
@@ -68,7 +69,8 @@ func (u upgrade) start(t *testing.T, d decider, i int, old bool) upgrade {
 	return u.do(t, d, "and is live", controller.Heartbeat{Broker: id, Epoch: b.Epoch, Applied: u.image.Offset()})
 }
 
-// explore tries every sequence of so many steps. It returns the first one that breaks the rule, and counts those with a topic.
+// explore tries every sequence of `depth` steps, and returns the first in which an old broker runs while
+// __transaction_state exists. It counts the states with that topic in *topics.
 func (u upgrade) explore(t *testing.T, d decider, depth int, topics *int) []string {
 	if u.image.TopicByName(kafka.TransactionsTopic) != nil {
 		if *topics++; u.old != [2]bool{} {
@@ -90,7 +92,7 @@ func (u upgrade) explore(t *testing.T, d decider, depth int, topics *int) []stri
 	return nil
 }
 
-// TestLevel_Model: no program that is older than transactions runs in a cluster that has had one.
+// No broker version without transaction support can run in a cluster that has had a transaction.
 func TestLevel_Model(t *testing.T) {
 	explore := func(d decider) (steps []string, topics int) {
 		u := upgrade{image: applied(t, meta.Empty(), controller.Found(kafka.ClusterID{1}, meta.LevelTransactions-1)...)}

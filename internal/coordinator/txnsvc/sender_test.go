@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// office is a coordinator of one shard without its goroutines: the test carries the markers.
+// fixture is a coordinator with one shard and no background goroutines. The test delivers the markers itself.
 type office struct {
 	*Coordinator
 	t      *testing.T
@@ -43,7 +43,7 @@ func (o *office) settle() {
 	}
 }
 
-// reload replaces the shard in the same leader epoch.
+// reload reloads the shard in the same leader epoch.
 func (o *office) reload() {
 	o.host.Close()
 	o.host.Reconciled()
@@ -59,10 +59,10 @@ func (o *office) must(ask coordruntime.CallFunc[*txn.Machine, txn.Marker]) {
 	}
 }
 
-// commit decides a transaction of version 1 with one partition.
+// commit runs a version 1 transaction on one partition, up to the commit decision.
 func (o *office) commit() {
 	producer := txn.Producer{ID: 7}
-	p, _ := PartitionIn(o.o.Image().TopicByName(kafka.TransactionsTopic), 0) // any that has a leader
+	p, _ := PartitionIn(o.o.Image().TopicByName(kafka.TransactionsTopic), 0) // any partition that has a leader will do
 	o.must(func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
 		return m.InitProducerID(now, id, txn.Client{Fresh: &producer.ID},
 			&wire.InitProducerIDRequest{TransactionalID: new("a"), TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1})
@@ -76,7 +76,7 @@ func (o *office) commit() {
 	})
 }
 
-// deliver has what is due answered with success, and returns what is to be reported.
+// deliver answers all due marker requests with success, and returns the markers to report as done.
 func (o *office) deliver() (done []txnmarker.Marker) {
 	requests, _, _ := o.sender.take()
 	for _, r := range requests {
@@ -91,7 +91,8 @@ func (o *office) state() (state txn.State) {
 	return state
 }
 
-// If the report counted, the next transaction could begin while the outbox has the marker, which would end it in version 1.
+// A marker completion from an earlier load of the shard is ignored. Otherwise the next transaction could begin
+// while the outbox still has the marker, which in version 1 would end that transaction.
 func TestSender_AReportCountsOnlyForItsLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)
@@ -109,7 +110,8 @@ func TestSender_AReportCountsOnlyForItsLoad(t *testing.T) {
 	})
 }
 
-// A shard acts outside its lock, so the markers of one that is replaced may come at any time.
+// A shard emits markers outside its lock, so those of a replaced shard may arrive at any time. They must not be
+// sent.
 func TestSender_SendsNoMarkerOfAnEarlierLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t)

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// onlyTopic knows the topic with the id 1, which has the longest name.
+// onlyTopic returns a topic lookup that knows only topic ID 1, whose name has the maximum length.
 func onlyTopic() func(kafka.TopicID) *meta.Topic {
 	topic := &meta.Topic{ID: kafka.TopicID{1}, Name: strings.Repeat("n", 249)}
 	return func(id kafka.TopicID) *meta.Topic {
@@ -25,7 +25,8 @@ func claimOn(topic byte, index int, id kafka.ProducerID, epoch kafka.ProducerEpo
 		ProducerID: id, ProducerEpoch: epoch}
 }
 
-// TestGather_RefusesWhatItDoesNotAsk: the coordinator's yes is about one producer, and must reach no other claim.
+// A verification request covers one producer ID and epoch. Claims that it omits must be rejected, so that the
+// coordinator's approval cannot apply to them.
 func TestGather_RefusesWhatItDoesNotAsk(t *testing.T) {
 	q, verdicts := buildVerifyRequest([]Claim{claimOn(2, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 7, 1), claimOn(1, 0, 8, 1),
 		claimOn(1, 0, 7, 2)}, onlyTopic())
@@ -40,7 +41,8 @@ func TestGather_RefusesWhatItDoesNotAsk(t *testing.T) {
 	}
 }
 
-// TestGather_FitsAFrame: a Produce names its topics by id, so a verification could be several times as large as the request.
+// A verification request must fit the frame limit. Produce identifies topics by ID, so a verification with topic
+// names could be several times larger than the Produce request.
 func TestGather_FitsAFrame(t *testing.T) {
 	var claims []Claim
 	for i := range 100_000 {

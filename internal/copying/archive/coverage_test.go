@@ -10,7 +10,8 @@ import (
 )
 
 func TestCover_Of(t *testing.T) {
-	// The point has noted [20, 200), when version 5 had [10, 100). Version 6 has [10, 200).
+	// The restore point needs offsets [20, 200), noted when manifest version 5 had [10, 100). Version 6 has [10,
+	// 200).
 	type sight struct {
 		archive.Coverage
 		m      *meta.Manifest

@@ -17,9 +17,10 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// The targets give their input the right checksum, or nothing behind that would ever run.
+// The fuzz targets give their input a valid checksum, because otherwise the code after the checksum test would
+// never run.
 
-// FuzzParseFooter: the blocks that are taken lie one behind the other, within the chunk and its offsets.
+// The blocks of an accepted footer are contiguous, and lie within the chunk's size and offset range.
 func FuzzParseFooter(f *testing.F) {
 	const size = record.HeaderSize
 	chunk, e := archive.Seal(make([]byte, 2*size), []archive.Block{{From: 5, Size: size}, {From: 7, Position: size, Size: size}}, 9)
@@ -54,7 +55,7 @@ func parseListing(content []byte) (archive.ChunkList, error) {
 	return archive.ParseChunkList(content, archive.Object{Size: len(content), Sum: archive.Sum(content)})
 }
 
-// FuzzParseListing: what is taken has every offset once, and names nothing outside its directory.
+// An accepted chunk list covers each offset exactly once, and names no object outside its directory.
 func FuzzParseListing(f *testing.F) {
 	good, _ := archive.ChunkList{Start: 3, Pages: []archive.Entry{entry(archive.KindPage, 0, 10)},
 		Chunks: []archive.Entry{entry(archive.KindChunk, 10, 20), entry(archive.KindChunk, 20, 21)}}.Encode()
@@ -113,7 +114,7 @@ func TestPoint_ComesBackWithItsSums(t *testing.T) {
 	}
 }
 
-// FuzzParseHead: the body of a head that is taken lies behind it, and has a size that a reader can hold.
+// For an accepted restore point header, the body starts after the header line and its size is within the limit.
 func FuzzParseHead(f *testing.F) {
 	for _, line := range []string{`{"format":1,"point":"1-1-000000000001","body_size":20}`, `{"format":2}`, `{"body_size":-1}`,
 		`{"body_size":9999999999}`, `null`, "\n", ""} {
@@ -129,7 +130,8 @@ func FuzzParseHead(f *testing.F) {
 	})
 }
 
-// FuzzParseBody: a partition that is taken has a manifest for its offsets, within its directory.
+// In an accepted restore point body, every non-empty partition has a manifest, whose name stays within the
+// partition's directory.
 func FuzzParseBody(f *testing.F) {
 	good, err := json.Marshal(samplePoint().Body)
 	if err != nil {
@@ -161,7 +163,7 @@ func FuzzParseBody(f *testing.F) {
 	})
 }
 
-// FuzzNames: each name that is taken has one spelling, and no path.
+// Every accepted name or ID has exactly one spelling, and contains no path separator.
 func FuzzNames(f *testing.F) {
 	for _, name := range []string{archive.Name(meta.VersionsPerGeneration+1, 1<<48-1, archive.KindPage), "1-000000000001.chunk.tmp",
 		"9999999999999999999-000000000001.chunk", "01-000000000001.chunk", "1-000000000001.chunk\n", "1-42-9f3a1c07b2e4",

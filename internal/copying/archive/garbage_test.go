@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/copying/archive"
 )
 
-// Rules that only show between two clusters are in the model test of package archivestore.
+// Deletion rules that involve two clusters are covered by the model test in package archivestore.
 
 func TestGarbage(t *testing.T) {
 	const first = 2*meta.VersionsPerGeneration + 1

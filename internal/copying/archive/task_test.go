@@ -11,7 +11,8 @@ import (
 
 const week = 7 * 24 * 3600 * 1000
 
-// leader is all that NextTask goes by: a manifest of [10, 100), and a log of [20, 210) that is stable up to 200.
+// leader holds all inputs of NextTask. By default the manifest has offsets [10, 100), and the log has [20, 210)
+// with LSO 200.
 type leader struct {
 	m       *meta.Manifest
 	l       archive.LogState

@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// shelf is a store that never fails.
+// memStore is an in-memory object store that never fails.
 type shelf map[string][]byte
 
 func (s shelf) Put(_ context.Context, name string, content []byte) error {
@@ -57,7 +57,8 @@ func (s shelf) DeleteAll(ctx context.Context, allowed permit.Objects, names []st
 	return objects.DeleteEach(ctx, s, allowed, names)
 }
 
-// sample is a point with one partition: three chunks of two blocks, of which a page lists the first two.
+// sample is a restore point with one partition of three chunks, each of two blocks. A manifest page lists the first
+// two chunks.
 type sample struct {
 	archivestore.Archive
 	shelf     shelf
@@ -120,7 +121,7 @@ func (s *sample) listing(l archive.ChunkList, kind string) archive.Object {
 	return o
 }
 
-// read returns what it has got before an error, too.
+// read reads the whole partition. On error it also returns the batches read so far.
 func (s *sample) read(maxBytes int) (batches []byte, _ error) {
 	point, err := s.Point(ctx, s.id)
 	if err != nil {
@@ -137,7 +138,8 @@ func (s *sample) read(maxBytes int) (batches []byte, _ error) {
 	return batches, nil
 }
 
-// eachDamage alters each byte of an object, cuts it at each, lengthens it, and takes it away.
+// eachDamage calls `look` after each way of damaging an object: changing any byte, truncating at any byte,
+// extending it, and deleting it.
 func (s *sample) eachDamage(name string, look func(how string)) {
 	good := s.shelf[name]
 	for i := range good {
@@ -195,7 +197,8 @@ func TestCursor_BeginsAtAnyOffset(t *testing.T) {
 	}
 }
 
-// With a wrong prefix every object is missing, and damage would have everything uploaded anew.
+// Without the archive's marker object, missing objects are not damage. With a wrong prefix every object is missing,
+// and reporting damage would upload everything again.
 func TestArchive_NothingIsDamagedWithoutTheMarker(t *testing.T) {
 	s := newSample(t)
 	clear(s.shelf)

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// refusing answers the reads of some objects with a cause, until a time.
+// refusing is a store that fails reads of objects whose names end in `suffix` with the given cause, until the time
+// `until`.
 type refusing struct {
 	objects.Store
 	suffix string

@@ -17,17 +17,17 @@ import (
 
 var defaults = config.Default()
 
-// cluster is metadata, and what the judge knows of its past.
+// cluster is one cluster in the model: its metadata, and the history that the judge needs.
 type cluster struct {
 	name     string
 	image    *meta.Image
 	history  int64
 	settings *config.Broker
 	isLost   bool
-	isCopy   bool // it is recovered, and has not claimed the archive
+	isCopy   bool // the cluster was recovered from a copy, and has not claimed the archive
 	recorded map[meta.PointID]bool
 	storedAt map[meta.PointID]int64
-	failed   map[kafka.TopicID]chunk // see reuseFailed
+	failed   map[kafka.TopicID]chunk // chunks of failed uploads, for the reuseFailed mutant
 	leaders  map[leadership]*leader
 	found    []found
 }
@@ -82,7 +82,8 @@ func (m *model) setHistory(c *cluster) {
 	c.settings = defaults.InForce(c.image.Config(meta.ClusterResource()), nil)
 }
 
-// fork starts a second cluster from the disks of the first. It may get another history.
+// fork starts a second cluster from the disks of the first. The second cluster may keep restore points for a
+// different time.
 func (m *model) fork(isRecovered bool) {
 	a := m.clusters[0]
 	b := &cluster{name: "B", image: a.image, recorded: maps.Clone(a.recorded), storedAt: maps.Clone(a.storedAt),
@@ -98,7 +99,7 @@ func (m *model) fork(isRecovered bool) {
 	if err != nil {
 		panic(err)
 	}
-	for _, r := range plan.Records { // the others are about brokers and partitions
+	for _, r := range plan.Records { // only the archive record matters; the others concern brokers and partitions
 		if r.Kind() == meta.KindArchive && m.mutant != drillOwns {
 			b.apply(r)
 		}
@@ -109,7 +110,7 @@ func (e *errand) random() uint64 { return archive.Random(e.r.Uint64()) }
 
 func (e *errand) claimed() controller.Claim { return controller.ClaimOf(e.image.Archive()) }
 
-// claim is `archive init` or `archive claim`.
+// claim simulates `archive init` or `archive claim`.
 func (e *errand) claim() {
 	take := controller.TakeArchive{Random: e.random()}
 	if e.image.Archive() != nil {
@@ -126,7 +127,8 @@ func (e *errand) claim() {
 	}
 }
 
-// owns lists the points, and gives the archive up where they say so.
+// owns lists the store's restore points and reports whether the cluster still owns the archive. If not, it releases
+// the archive.
 func (e *errand) owns() (roll archive.Inventory, ok bool) {
 	roll, err := e.store().Inventory(ctx)
 	if err != nil || !e.image.Archive().IsOwned() {
@@ -154,7 +156,8 @@ func (e *errand) upload() {
 	e.uploadOf(topics[e.r.IntN(len(topics))], e.chance(4))
 }
 
-// uploadOf adds a chunk of one offset to a manifest, which drops some of its first chunks or all.
+// uploadOf uploads a one-offset chunk and a new manifest for topic t. The manifest may drop its first chunk, or
+// drops all old chunks if `renews` is true.
 func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	a, id := e.image.Archive(), partitionOf(t)
 	if !a.IsOwned() {
@@ -172,7 +175,8 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	needs := contents{}
 	if old != nil {
 		had := e.manifests[manifestKey{dir, archive.ObjectOf(old)}]
-		l, _ = archive.ParseChunkList([]byte(had[dir+archive.ObjectOf(old).Name]), archive.ObjectOf(old)) // it was encoded below
+		// cannot fail: this function encoded the list
+		l, _ = archive.ParseChunkList([]byte(had[dir+archive.ObjectOf(old).Name]), archive.ObjectOf(old))
 		if l = l.From(l.Start + kafka.Offset(e.r.IntN(2))); renews {
 			l = l.From(l.End())
 		}
@@ -208,7 +212,7 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	}
 }
 
-// point takes its number and its manifests from one image.
+// point creates a restore point, taking its number and its manifests from the same metadata image.
 func (e *errand) point() {
 	a, point, needs := e.image.Archive(), &archive.Point{}, contents{}
 	for _, t := range e.image.Topics() {
@@ -255,7 +259,7 @@ func (e *errand) confirm(note controller.NotePoint) {
 	}
 }
 
-// sweeper is nil where nothing may be deleted.
+// sweeper returns a Sweep, or nil if deletion is blocked.
 func (e *errand) sweeper() *archivestore.Sweep {
 	confirmed, err := permit.Confirm(kafka.Timestamp(e.now), 0, 0)
 	if err != nil || controller.ExpiryBlocker(e.image, e.settings) != "" {
@@ -280,14 +284,14 @@ func (e *errand) expire() {
 		}
 	}
 	if e.mutant == expireBlindly {
-		roll, _ = e.store().Inventory(ctx) // an empty one deletes nothing
+		roll, _ = e.store().Inventory(ctx) // on error the inventory is empty, and nothing is deleted
 	}
 	if s := e.sweeper(); s != nil {
-		_ = s.Points(ctx, roll) // the next expiry goes on
+		_ = s.Points(ctx, roll) // the next expiry retries
 	}
 }
 
-// moveHorizon is the controller's own decision, unless a mutant takes another.
+// moveHorizon advances the expiry horizon through the controller, unless a mutant replaces that decision.
 func (e *errand) moveHorizon(command controller.ExpirePoints) bool {
 	if e.mutant != ownTime && e.mutant != ignoreRestores {
 		return command.Horizon > e.image.Archive().Horizon && e.submit(command)
@@ -304,7 +308,7 @@ func (e *errand) moveHorizon(command controller.ExpirePoints) bool {
 	return true
 }
 
-// sweep is that of the leaders.
+// sweep simulates the partition leaders deleting objects that no retained restore point needs.
 func (e *errand) sweep() {
 	s := e.sweeper()
 	if s == nil {
@@ -329,7 +333,7 @@ func (e *errand) sweep() {
 		default:
 			part, lingering := kept.Partitions(partitionOf(t))
 			e.counts["swept beside an expired point"] += len(lingering)
-			_ = s.Partition(ctx, partitionOf(t), part, lingering...) // the next sweep goes on
+			_ = s.Partition(ctx, partitionOf(t), part, lingering...) // the next sweep retries
 		}
 	}
 }
@@ -342,7 +346,7 @@ func (e *errand) kept(s *archivestore.Sweep, roll archive.Inventory, oldest meta
 	return s.ReadRetained(ctx, roll, oldest, lingering)
 }
 
-// empty reports whether all of a retired topic is gone.
+// empty deletes a retired topic's objects if no restore point needs them, and reports whether all are gone.
 func (e *errand) empty(s *archivestore.Sweep, roll archive.Inventory, oldest *meta.Point, id kafka.TopicID) bool {
 	if oldest != nil {
 		if kept, err := e.kept(s, roll, oldest.ID); err != nil || kept.ExpiredHasTopic(id) {
@@ -365,7 +369,8 @@ func (e *errand) sweepUnnamed(t *meta.Topic) {
 	}
 }
 
-// retire notes the topics that only the store has, and empties those that no kept point has.
+// retire records topics that exist only in the store as retired, and empties retired topics that no retained
+// restore point contains.
 func (e *errand) retire() {
 	roll, ok := e.owns()
 	s, retired := e.sweeper(), slices.Collect(e.image.Retired())
@@ -379,7 +384,7 @@ func (e *errand) retire() {
 			e.counts["emptied"]++
 		}
 	}
-	command.Found, _ = s.Topics(ctx) // else the next time
+	command.Found, _ = s.Topics(ctx) // on error, the next run finds them
 	for _, id := range command.Found {
 		if e.mutant == retireEarly && e.image.TopicByID(id) == nil && !e.image.IsRetired(id) {
 			e.apply(&meta.Retired{ID: id, Since: e.image.Archive().NextPoint})
@@ -394,9 +399,10 @@ func (e *errand) purge() {
 	e.create(e.cluster, t.Name)
 }
 
-// restore begins one, or ends it. Only its hold on a point matters here, so it has no topics.
+// restore ends the running restore, or may begin one. The restore has no topics, because only its hold on a restore
+// point matters here.
 func (e *errand) restore() {
-	roll, _ := e.store().Inventory(ctx) // an empty one has nothing to choose
+	roll, _ := e.store().Inventory(ctx) // on error the inventory is empty, and no restore begins
 	if e.endRestore() || len(roll.Points) == 0 || !e.chance(3) {
 		return
 	}

@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/copying/archive"
 )
 
-// judge sees both clusters, and asks none of the rules that are under test.
+// judge is the test oracle. It sees both clusters, and uses none of the code under test.
 type judge struct {
 	points map[meta.PointID]*judged
 	order  []meta.PointID
-	// manifests has what each needs, by its path and checksum.
+	// manifests has the objects that each manifest needs, by the manifest's path and checksum.
 	manifests map[manifestKey]contents
-	// disputed are the generations in which a cluster has met a point of another, and could have said so.
+	// disputed has the generations in which a cluster found another cluster's restore point and could have recorded
+	// the conflict.
 	disputed map[int64]bool
 }
 
-// contents are objects by their paths.
+// contents maps object paths to their contents.
 type contents map[string]string
 
 type manifestKey struct {
@@ -27,12 +28,13 @@ type manifestKey struct {
 	archive.Object
 }
 
-// judged is a point. It is kept until the history of a rightful owner has ended it: from when it has a name, or with two clusters
-// from when one has called it stored. Two may put theirs at the same moment, and at most one of them is believed.
+// judged is the oracle's view of a restore point. The point must be kept until a rightful owner expires it: from
+// when it is named, or, with two clusters, from when one confirms it as stored. Two clusters may store points at
+// the same moment, and at most one of those is trusted.
 type judged struct {
 	needs             contents
 	isStored, isEnded bool
-	isCommon          bool // it was named before there were two clusters
+	isCommon          bool // the point was named before there were two clusters
 }
 
 func (p *judged) isKept() bool { return (p.isStored || p.isCommon) && !p.isEnded }
@@ -41,7 +43,8 @@ func newJudge() judge {
 	return judge{points: map[meta.PointID]*judged{}, manifests: map[manifestKey]contents{}, disputed: map[int64]bool{}}
 }
 
-// isRightful: it has made the last claim, and nobody else has stored a point since. Until one has, a clone is as good as its original.
+// isRightful reports whether c made the latest claim and no other cluster has stored a restore point since. Until
+// one has, a clone counts as much as its original.
 func (m *model) isRightful(c *cluster) bool {
 	a := c.image.Archive()
 	for name := range m.objects {
@@ -56,7 +59,7 @@ func (m *model) isRightful(c *cluster) bool {
 	return !c.isCopy && !m.disputed[a.Generation] && !slices.ContainsFunc(m.order, isForeign)
 }
 
-// endPoints is told that a rightful owner lets points expire.
+// endPoints marks the restore points that c, a rightful owner, is allowed to expire now.
 func (m *model) endPoints(c *cluster) {
 	for _, id := range m.order {
 		isRead := func(r *meta.Restore) bool { return r.IsRunning() && r.Point == id }

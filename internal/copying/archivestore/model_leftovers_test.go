@@ -10,12 +10,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// mishap is what a script makes happen to an upload.
+// uploadFault is a failure that a test script injects into an upload.
 type mishap int
 
 const (
 	noMishap mishap = iota
-	putFails        // of its manifest
+	putFails        // storing the manifest fails
 	offerIsLate
 )
 
@@ -24,12 +24,12 @@ type leadership struct {
 	epoch kafka.LeaderEpoch
 }
 
-// leader is what one process remembers of a partition in one epoch.
+// leader is what one broker process remembers about a partition during one leader epoch.
 type leader struct {
 	uploads  int
 	draft    chunk
 	offered  int64
-	accepted *meta.Manifest // the first of its own
+	accepted *meta.Manifest // the first of this leader's manifests that the controller accepted
 }
 
 type found struct {
@@ -48,7 +48,7 @@ func (c *cluster) leaderOf(t *meta.Topic) *leader {
 	return c.leaders[key]
 }
 
-// takeDraft returns the chunk of a failed attempt at the same version, or none.
+// takeDraft returns the chunk left by a failed attempt at the same manifest version, or the zero chunk.
 func (l *leader) takeDraft(version int64) (draft chunk) {
 	if made, _ := archive.VersionOf(l.draft.name); made == version {
 		draft = l.draft
@@ -71,7 +71,8 @@ func (e *errand) offer(self *leader, command controller.OfferManifests) {
 	}
 }
 
-// elect begins another leadership of every partition, by a restart. The uploads of the former one go on.
+// elect restarts the broker, which starts a new leader epoch in every partition. The former leader's uploads
+// continue.
 func (e *errand) elect() {
 	b, before := e.image.Broker(1), e.leaderOf(e.image.Topics()[0])
 	e.decide(e.cluster, controller.RegisterBroker{ID: 1, Incarnation: kafka.UUID{1, byte(b.Starts)}, Starts: b.Starts + 1,
@@ -81,7 +82,7 @@ func (e *errand) elect() {
 	}
 }
 
-// tidy looks for leftovers, and deletes those that may go. The model's store is never full.
+// tidy searches for orphaned objects and deletes those that are eligible. The model's store is never full.
 func (e *errand) tidy() {
 	for _, t := range e.image.Topics() {
 		e.search(t)
@@ -135,7 +136,8 @@ func (e *errand) search(t *meta.Topic) {
 	}
 }
 
-// No point expires here. The next leader stays idle, or passes the version before it looks.
+// Orphans of a failed upload are deleted although no restore point expires. The next leader either stays idle, or
+// uploads past that version before it searches.
 func TestModel_LeftoversGo(t *testing.T) {
 	for _, script := range []string{"A fail, A elect", "A lose-answer, A elect, late", "A fail, A elect, A upload, A upload"} {
 		m := newModel(1, "", nil)

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// race is too narrow for a walk to meet. One errand stands still, at each of its steps in turn, while others run to their ends.
-// Errands are written as "A point"; "time" lets the history pass, and "late" lets late calls arrive.
+// race is an interleaving too rare for random runs to hit. The `slow` task is paused at each of its steps in turn,
+// while the `meanwhile` tasks run to completion. A task is written as cluster and action ("A point"). "time" lets
+// the archive's retention pass, and "late" delivers delayed calls.
 type race struct{ before, slow, meanwhile, after string }
 
 const (
@@ -70,7 +71,8 @@ func (m *model) play(script string) {
 	}
 }
 
-// runRaces returns the first finding. The seeds decide which of two points with one number is listed first.
+// runRaces returns the first race that violates an invariant, and the violation. The seeds decide which of two
+// restore points with the same number is listed first.
 func runRaces(races []race, x mutant) (race, string) {
 	for _, r := range races {
 		for seed := range uint64(3) {

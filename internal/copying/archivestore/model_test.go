@@ -20,9 +20,10 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// The model is two clusters on one store. The second is a clone of the first's machines or is recovered from them, and either may
-// be lost. Their errands (model_errands_test.go) take turns at every call of the store and every command, and some stand still for
-// long, as a deposed controller does. model_judge_test.go says what may be deleted.
+// The model has two clusters that share one object store. The second is a clone of the first's machines or is
+// recovered from them, and either may be lost. Their tasks (model_errands_test.go) interleave at every store call
+// and controller command, and some stall for a long time, like a deposed controller. model_judge_test.go decides
+// what may be deleted.
 
 var walks = flag.Uint64("walks", sizetest.Pick[uint64](100, 3000), "walks of TestModel")
 
@@ -30,7 +31,7 @@ const archiveID = "00000000000000a1"
 
 var ctx = context.Background()
 
-// mutant is a rule that is broken on purpose.
+// mutant names a rule that is broken on purpose.
 type mutant string
 
 const (
@@ -76,7 +77,7 @@ func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
 	}
 }
 
-// TestModel_RefutesMutants begins each search at the seed that has refuted the mutant last.
+// The model must catch every mutant. Each search starts at the seed that last caught the mutant.
 func TestModel_RefutesMutants(t *testing.T) {
 	for _, x := range []struct {
 		mutant
@@ -114,15 +115,15 @@ type model struct {
 	mutant   mutant
 	now      int64
 	objects  map[string]string
-	late     []func() // puts and offers that have failed, and are still to arrive
+	late     []func() // puts and manifest offers that reported failure but will still arrive
 	clusters []*cluster
 	errands  []*errand
-	isCalm   bool // the store does not fail
+	isCalm   bool // disables store failures
 	judge
 
 	counts  map[string]int
-	begun   int                  // errands
-	tell    func(string, ...any) // nil: nobody wants a trace
+	begun   int                  // number of tasks started
+	tell    func(string, ...any) // logs a trace; nil for none
 	finding string
 }
 
@@ -140,13 +141,14 @@ func (m *model) find(format string, args ...any) {
 
 func (m *model) chance(n int) bool { return m.r.IntN(n) == 0 }
 
-// errand is something that a cluster does, step by step. It is that cluster's way to the store, too.
+// task is an activity of one cluster, run step by step as a coroutine. It also serves as that cluster's object
+// store client.
 type errand struct {
 	*model
 	*cluster
 	name   string
 	mishap mishap
-	speed  int // one of so many turns is taken
+	speed  int // the task runs on one in this many of its turns
 	resume func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
@@ -169,7 +171,7 @@ func (m *model) begin(c *cluster, name string, do func(*errand)) *errand {
 	return e
 }
 
-// pause lets anything else happen.
+// pause yields to the scheduler, so that other tasks can run.
 func (e *errand) pause() {
 	if !e.yield(struct{}{}) {
 		panic(stopped{})
@@ -263,7 +265,8 @@ func (m *model) lose(c *cluster) {
 	})
 }
 
-// settle leaves one cluster in peace. Then the store has nothing but what its last ones need.
+// settle runs one remaining cluster without faults, and checks that the store then holds only what the newest
+// restore point needs.
 func (m *model) settle() {
 	m.isCalm = true
 	for _, put := range m.late {
@@ -276,7 +279,8 @@ func (m *model) settle() {
 		m.do(c, "claims", (*errand).claim)
 	}
 	for _, t := range c.image.Topics() {
-		for m.hasNewerThanManifest(c, partitionOf(t)) { // what an attempt has left, or the other cluster, goes when its version is passed
+		// objects of failed attempts or of the other cluster are deleted only once their version is passed
+		for m.hasNewerThanManifest(c, partitionOf(t)) {
 			m.do(c, "uploads", func(e *errand) { e.uploadOf(t, true) })
 		}
 	}

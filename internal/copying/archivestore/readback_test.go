@@ -25,7 +25,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// watched is a shelf that counts the reads of each chunk, and fails some puts.
+// watched is a memStore that counts the reads of each chunk, and fails some puts.
 type watched struct {
 	shelf
 	mu      sync.Mutex
@@ -59,7 +59,8 @@ func (r plainReplica) Read(q partition.ReadRequest) (result partition.ReadResult
 	return result
 }
 
-// life is the drawn history of one partition, uploaded by the real code, with a point for some of its manifests.
+// partitionHistory is a random history of one partition, uploaded by the real code, with restore points for some of
+// its manifests.
 type life struct {
 	t *testing.T
 	archivestore.Archive
@@ -71,7 +72,7 @@ type life struct {
 	m      *meta.Manifest
 	points []meta.PointID
 	parts  []archive.Partition
-	lists  []map[string]archive.Entry // what each point lists, by the test's own reading
+	lists  []map[string]archive.Entry // the objects that each restore point lists, parsed independently by the test
 }
 
 func newLife(t *testing.T, seed uint64) *life {
@@ -112,7 +113,8 @@ func (l *life) write() {
 	}
 }
 
-// upload may replace drawn objects, or all, and goes on after each failed put.
+// upload uploads the log, retrying after each failed put. Sometimes it treats some or all objects as damaged, and
+// checks that they are replaced.
 func (l *life) upload() {
 	state := archive.LogState{Start: l.start, Stable: l.log.End(), End: l.log.End(), Matches: true}
 	var flaws []*meta.DamagedObject
@@ -191,7 +193,7 @@ func (l *life) makePoint() {
 	}
 }
 
-// wantOfLog compares the last record of a piece.
+// wantOfLog checks that the last record of a piece matches the log.
 func (l *life) wantOfLog(piece archivestore.Piece) {
 	rng, err := l.log.Read(piece.End-1, piece.End, 1, true)
 	must(l.t, err)

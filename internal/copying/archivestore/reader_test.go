@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// distant is a store in which each read takes a while. It still lists the objects that it has lost.
+// slowStore is a store that delays every read. Objects in `lost` cannot be read but are still listed.
 type distant struct {
 	shelf
 	delay time.Duration
@@ -37,7 +37,7 @@ func (d *distant) Get(ctx context.Context, name string, from int64, most int) ([
 	return d.shelf.Get(ctx, name, from, most)
 }
 
-// shelved is an archive whose point number n was finished at the time n.
+// pointsFixture is an archive in which restore point n finished at time n.
 type shelved struct {
 	*sample
 	store  *distant
@@ -50,7 +50,8 @@ func numberedPath(n int) string {
 	return archiveID + "/" + archive.PointName(pointID(n), archive.KindPoint)
 }
 
-// shelve makes so many points. Each of their topics has the records of the sample.
+// withPoints creates an archive with the given number of restore points. Each of their topics has the sample's
+// records.
 func shelve(t *testing.T, points int, topicsIn func(n int) map[byte]string) shelved {
 	s := newSample(t)
 	must(t, s.PutOwnership(ctx, archive.KindClaim, 1, 7, kafka.ClusterID{1}))

@@ -21,13 +21,14 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// madeUp is a store in which all partitions have the same objects, so that 40 million need not exist. Each partition has got a chunk
-// for each point. It only counts deletions, and counts requests as S3 does.
+// syntheticStore is a store in which all partitions share the same objects, so that 40 million objects need not
+// exist. Each partition has one chunk per restore point. Deletions are only counted, and requests are counted as S3
+// would count them.
 type madeUp struct {
 	*sample
 	partitions  int
 	directory   []objects.Entry
-	manifests   []archive.Partition // of each point
+	manifests   []archive.Partition // the manifest of each restore point
 	points      []meta.PointID
 	calls, size atomic.Int64
 }
@@ -110,7 +111,8 @@ func (s *madeUp) putPoint(t *testing.T, n int) {
 	must(t, s.PutPoint(ctx, s.points[n], &archive.Point{Body: archive.Body{Topics: []archive.Topic{topic}}}))
 }
 
-// point is what the controller and the readers do for the newest one. The uploads are left out: each reads and writes one manifest.
+// point does the work of the controller and the readers for the newest restore point. It omits the uploads, each of
+// which reads and writes one manifest.
 func (s *madeUp) point(t *testing.T) {
 	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]archive.Object{}, []archivecall.ReadTask{}
 	s.each(func(id kafka.TopicIDPartition) {
@@ -129,7 +131,8 @@ func (s *madeUp) point(t *testing.T) {
 	}
 }
 
-// sweep is the audit, and the deletion of what a third of the points had, as after a day.
+// sweep audits every partition and deletes the objects of the oldest third of the restore points, as would happen
+// after a day.
 func (s *madeUp) sweep(t *testing.T) {
 	oldest, newest := len(s.points)/3, s.manifests[len(s.points)-1]
 	s.putPoint(t, oldest)
@@ -167,7 +170,7 @@ func (s *madeUp) verify(t *testing.T) {
 	s.wantAll(t, records)
 }
 
-// restore reads what one does.
+// restore reads everything that a restore of the newest point would read.
 func (s *madeUp) restore(t *testing.T) {
 	point, err := s.Point(ctx, s.points[len(s.points)-1])
 	must(t, err)
@@ -190,7 +193,8 @@ func (s *madeUp) wantAll(t *testing.T, records int64) {
 	}
 }
 
-// costOf is requests, bytes of the store, and bytes of memory that were allocated.
+// costOf runs `work` and returns the number of store requests, the store bytes transferred, and the bytes of memory
+// allocated.
 func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
 	now := func() [3]int64 {
 		var stats runtime.MemStats
@@ -208,7 +212,8 @@ func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
 	return c
 }
 
-// TestCosts_GrowLinearly has both sizes at once, which TestArchive_CostsGrowLinearly cannot have with real brokers.
+// Costs grow linearly with both the partition count and the restore point count. TestArchive_CostsGrowLinearly
+// cannot make both large at once with real brokers.
 func TestCosts_GrowLinearly(t *testing.T) {
 	sizetest.SkipSweep(t)
 	partitions, points := sizetest.Pick(20, 10_000), 2000

@@ -16,7 +16,7 @@ import (
 
 const producer = 7
 
-// memory is a log that answers with one batch at a time.
+// memory is an in-memory log whose fetches return one batch at a time.
 type memory struct {
 	t       *testing.T
 	batches [][]byte
@@ -37,7 +37,7 @@ func (m *memory) append(batch []byte) {
 	m.batches, m.end = append(m.batches, batch), m.header(batch).End()
 }
 
-// write appends a batch with a record for each letter.
+// write appends a batch with one record for each character of `letters`.
 func (m *memory) write(by *record.Producer, letters string) *memory {
 	b := record.NewBuilder(record.Options{Producer: by})
 	for _, letter := range letters {
@@ -76,7 +76,7 @@ func (m *memory) letters() (all string) {
 	return all
 }
 
-// take is the rule of a Kafka broker for an idempotent producer.
+// take appends a batch after checking its sequence number, as a Kafka broker does for an idempotent producer.
 func (m *memory) take(b failback.Batch) error {
 	h, next := m.header(b.Bytes), kafka.Sequence(0)
 	for _, batch := range m.batches {
@@ -97,7 +97,8 @@ func partitionOf(here, there *memory) failback.Partition {
 	return failback.Partition{Base: 2, First: 2, Here: here.side(), There: there.side(), Producer: producer}
 }
 
-// A killed run has sent batches, of which any may arrive at any time, and again. Their sizes are not those of the next run.
+// Batches from a killed failback run may arrive at any time, repeatedly, and are sized differently from the next
+// run's. The source must still get each record once.
 func TestSend_LateWritesChangeNothing(t *testing.T) {
 	here := copied(t).write(nil, "abc").write(nil, "defg")
 	var late []failback.Batch
@@ -110,7 +111,7 @@ func TestSend_LateWritesChangeNothing(t *testing.T) {
 		there, left := copied(t), order
 		arrive := func() {
 			if which := left % (len(late) + 1); which > 0 {
-				_ = there.take(late[which-1]) // nobody hears the answer
+				_ = there.take(late[which-1]) // the killed run never sees the response
 			}
 			left /= len(late) + 1
 		}
@@ -202,7 +203,8 @@ func TestEnd_Judge(t *testing.T) {
 	}
 }
 
-// A source refuses a new epoch that does not begin at sequence number 0.
+// Send continues with the producer epoch that an earlier version used, because the source rejects a new epoch that
+// does not start at sequence number 0.
 func TestSend_KeepsTheEpochOfAnEarlierVersion(t *testing.T) {
 	p := partitionOf(copied(t).write(nil, "abcd"), copied(t).write(&record.Producer{ID: producer}, "ab"))
 	place, err := p.Send(p.Beginning(), failback.Limits{BatchBytes: 1000}, func(b failback.Batch) error {
@@ -216,7 +218,8 @@ func TestSend_KeepsTheEpochOfAnEarlierVersion(t *testing.T) {
 	}
 }
 
-// Digests and marks are in the metadata: other ones would report losses, and set groups back, after an upgrade.
+// Record and group digests are stored in the metadata and must not change. Otherwise an upgrade would report false
+// losses and reset groups to older offsets.
 func TestStoredDigests_KeepTheirForm(t *testing.T) {
 	sum := mirror.SumOf(record.Record{Timestamp: 5, Key: []byte("k"), Headers: []record.KeyValue{{Key: "h", Value: []byte("v")}}})
 	g := failback.Groups{Here: []mirrorsource.Group{{Name: "g", Commits: []mirrorsource.Commit{{Topic: "in", Partition: 1, Offset: 3}}}},

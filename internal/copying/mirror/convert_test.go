@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// batch has one record for each letter. A producer other than 0 writes it in a transaction.
+// batch builds a batch with one record for each character of `letters`. The batch is transactional unless
+// `producer` is 0.
 func batch(base kafka.Offset, letters string, producer kafka.ProducerID) []byte {
 	b := record.NewBuilder(record.Options{BaseOffset: base, Compression: record.Compression{Codec: record.Zstd},
 		Transactional: producer > 0,
@@ -43,7 +44,8 @@ func aborting(f mirrorsource.Fetched, producer kafka.ProducerID, first kafka.Off
 	return f
 }
 
-// picture is "0a 1b" for records and "2-5" for a filler. It demands whole batches without a hole and without a producer.
+// formatBatches formats records as "0a 1b" (offset and value) and an empty filler batch as "2-5". It fails unless
+// the batches are valid, contiguous and without a producer ID.
 func picture(t *testing.T, from kafka.Offset, c mirror.AppendBuffer) string {
 	t.Helper()
 	var parts []string
@@ -57,7 +59,8 @@ func picture(t *testing.T, from kafka.Offset, c mirror.AppendBuffer) string {
 		if h.IsEmpty() {
 			parts = append(parts, fmt.Sprintf("%d-%d", from, h.End()))
 		}
-		_ = record.Iterate(b, record.LengthMax, func(r record.Record) error { // the picture shows what is missing
+		// an error shows up as missing records in the result
+		_ = record.Iterate(b, record.LengthMax, func(r record.Record) error {
 			parts = append(parts, fmt.Sprintf("%d%s", r.Offset, r.Value))
 			return nil
 		})
@@ -105,7 +108,8 @@ func TestCopy_KeepsOffsetsAndOnlyCommittedRecords(t *testing.T) {
 	}
 }
 
-// FuzzCopy: whatever a source sends, the copy is a log that can be appended, and has the records that a comparison sees.
+// Whatever the source sends, the converted batches can be appended to a log, and their record digests match the
+// source's.
 func FuzzCopy(f *testing.F) {
 	for _, test := range copyings() {
 		f.Add(test.f.Batches, uint16(test.from), int64(5), int64(0))
@@ -125,7 +129,8 @@ func FuzzCopy(f *testing.F) {
 
 var noon = time.Unix(1_800_000_000, 0)
 
-// check begins a course whose log has the records "ab" at 8 and 9, and fillers up to 12.
+// check returns a CopyState that is checking a local log with the records "ab" at offsets 8 and 9 and fillers up to
+// 12, and a function that feeds it a fetch response.
 func check(cleaned kafka.Offset, identified bool) (*mirror.CopyState, func(time.Duration, mirrorsource.Fetched) mirror.Outcome) {
 	c := new(mirror.CopyState)
 	c.Begin(mirror.Tail{Start: 5, End: 12, Last: 9, Cleaned: cleaned}, identified)
@@ -169,7 +174,7 @@ func TestCourse_BelievesAShorterSourceAfterAMinute(t *testing.T) {
 		"it has no ids, and starts earlier": {answer(12, batch(8, "ab", 0), marker(11, 5, false)), false},
 	} {
 		_, take := check(0, test.identified)
-		take(-time.Hour, test.f) // a deposed leader, long ago
+		take(-time.Hour, test.f) // a response from a deposed leader, an hour earlier
 		for at := time.Duration(0); at <= time.Minute; at += 5 * time.Second {
 			if got := take(at, test.f); (got.Diverged != nil) != (at == time.Minute) || got == (mirror.Outcome{}) {
 				t.Errorf("%s, for %v: %+v", name, at, got)
@@ -185,7 +190,7 @@ func TestCourse_ALowerHighWatermarkOnlyDelaysTheCheck(t *testing.T) {
 			t.Fatalf("after %v: %+v", at, got)
 		}
 	}
-	take(5*time.Minute, answer(12)) // to the fetch at our end
+	take(5*time.Minute, answer(12)) // the response to the fetch at the local log end
 	if take(5*time.Minute, answer(12, batch(8, "ab", 0), marker(11, 5, false))); c.IsChecking() {
 		t.Error("the check does not pass")
 	}

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// history has a record at each offset from start to end, but in its holes. Those from parted on are its own.
+// history is a log with a record at each offset from `start` to `end`, except in `holes`. From offset `parted` on,
+// its records differ from the other log's.
 type history struct {
 	start, parted, end kafka.Offset
 	own                uint64
@@ -30,7 +31,8 @@ func (h history) side(from, to kafka.Offset, most int) mirror.DigestRange {
 	return s
 }
 
-// The search misses no record of the source that differs, and without compaction it names no other.
+// The search never reports a divergence later than the first differing source record. Without compaction it finds
+// exactly that record.
 func TestParting_FindsWhereTheHistoriesPart(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))

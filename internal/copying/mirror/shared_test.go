@@ -10,7 +10,7 @@ import (
 func TestParting_SharesUpToTheFirstRecordBehindTheMatch(t *testing.T) {
 	holes := strings.Repeat(".", 2*spanFirst)
 	for _, c := range []struct {
-		here, there         string // a letter is a record, and a dot none
+		here, there         string // one character per offset: a letter is a record, a dot is no record
 		wantHere, wantThere kafka.Offset
 		found               bool
 	}{

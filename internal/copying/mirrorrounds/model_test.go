@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// mutant is a rule that the model's controller breaks.
+// mutant names a rule that the model's controller breaks on purpose.
 type mutant string
 
 const (
@@ -26,19 +26,21 @@ const (
 var topics = []mirrorrounds.Topic{{Name: "input", ID: kafka.TopicID{1}, Partitions: 1},
 	{Name: "results", ID: kafka.TopicID{2}, Partitions: 1}}
 
-// model is a job at the source that writes one result for each input, commits, and purges what it has read.
+// model is a mirrored stream processing job. At the source it writes one result per input record, commits, and
+// deletes the input that it has read.
 type model struct {
 	mutant mutant
 	now    time.Time
 
-	input, results, committed, purged kafka.Offset // at the source
+	input, results, committed, purged kafka.Offset // offsets at the source
 	copied                            [2]kafka.Offset
-	position, start                   kafka.Offset // here
+	position, start                   kafka.Offset // the committed offset and the input's log start offset on the mirror
 
-	round          mirrorrounds.Round
-	trim           mirrorrounds.Trim
-	ended          int64
-	began, vouched kafka.Offset // the results that the source had when this round began, and the last that has ended
+	round mirrorrounds.Round
+	trim  mirrorrounds.Trim
+	ended int64
+	// the source's results end offset at the start of the current round, and of the last completed round
+	began, vouched kafka.Offset
 }
 
 func (m *model) groups() []mirrorsource.Group {
@@ -91,7 +93,8 @@ func (m *model) followStart() {
 	}
 }
 
-// run returns what a fail-over after some step would have lost.
+// run simulates random steps. It returns the number of completed rounds, and a description of any data that a
+// failover would have lost.
 func run(seed uint64, broken mutant) (ended int64, finding string) {
 	m, r := &model{mutant: broken}, rand.New(rand.NewPCG(seed, 54))
 	steps := []func(){m.control, m.control, m.followStart,

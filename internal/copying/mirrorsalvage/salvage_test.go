@@ -32,7 +32,7 @@ func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed 
 	return p
 }
 
-// save appends a piece to the log here.
+// save appends the chunk's unsaved records to the local log `here`, and returns the new log.
 func save(t *testing.T, p *mirrorsalvage.Chunk, here []record.Record) []record.Record {
 	for _, r := range here {
 		p.Observe(r)
@@ -60,7 +60,8 @@ func tableOf(records []record.Record) map[string]string {
 	return table
 }
 
-// Pieces are saved, some of them twice, between the writes of clients here.
+// Chunks of late source records are saved, some twice, between local client writes. Each record is saved once, and
+// none overrides a newer local value for its key.
 func TestPiece_SavesOnceAndLetsNoOlderValueWin(t *testing.T) {
 	for seed := range uint64(500) {
 		random, isKeyed := rand.New(rand.NewPCG(seed, 0)), seed%2 == 0
@@ -77,14 +78,16 @@ func TestPiece_SavesOnceAndLetsNoOlderValueWin(t *testing.T) {
 		}
 		for from := kafka.Offset(promoted); from < promoted+20; {
 			if r := draw("own"); random.IntN(2) == 0 {
-				if r.Offset = promoted + kafka.Offset(len(here)); isKeyed && len(here) > 0 { // it writes a record back with its headers
+				// a client writes back a record that it read, with its headers
+				if r.Offset = promoted + kafka.Offset(len(here)); isKeyed && len(here) > 0 {
 					read := here[random.IntN(len(here))]
 					r.Key, r.Headers = read.Key, read.Headers
 				}
 				own, here = append(own, r), append(here, r)
 			}
 			p := pieceOf(t, late, from, from+1+kafka.Offset(random.IntN(6)), isKeyed)
-			if here = save(t, p, here); random.IntN(3) > 0 { // or the entry that says so is lost
+			// otherwise the progress entry is lost, and the chunk is saved again
+			if here = save(t, p, here); random.IntN(3) > 0 {
 				from = p.To
 			}
 		}
@@ -98,7 +101,7 @@ func TestPiece_SavesOnceAndLetsNoOlderValueWin(t *testing.T) {
 	}
 }
 
-// FuzzHeader: only its own mark makes a late record count as saved.
+// A late record counts as already saved only if the salvage header has exactly its topic, partition and offset.
 func FuzzHeader(f *testing.F) {
 	for _, mark := range []string{"prices-0@100", "prices-1@100", "prices-0@", "prices-0@-9223372036854775808", "@100", ""} {
 		f.Add(mark)
@@ -113,7 +116,8 @@ func FuzzHeader(f *testing.F) {
 	})
 }
 
-// The source has lost the second record of a way back, and has given its producer id to a client.
+// The source lost the second record of a failback, and gave the failback's producer ID to a client. That client's
+// record must still be saved.
 func TestPiece_AProducerIDIsNoProof(t *testing.T) {
 	returner := kafka.ProducerID(7)
 	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: returner}})

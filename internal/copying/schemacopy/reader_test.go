@@ -15,10 +15,10 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// routes is a registry with an answer for each path. An empty one fails.
+// routes is a fake schema registry with a response body for each path. An empty body yields HTTP 500.
 type routes struct {
 	bodies map[string]string
-	texts  atomic.Int64 // how many schemas it has sent
+	texts  atomic.Int64 // number of schema texts sent
 }
 
 func (r *routes) ask(_ context.Context, call schema.Call) (schema.Answer, error) {
@@ -91,9 +91,9 @@ func TestReader_ParsesOnlyWhatHasChanged(t *testing.T) {
 	if wantReading(t, reader, schemacopy.Thorough, "3 ids a=1 a=2 a=3") != first || r.texts.Load() != 3 {
 		t.Errorf("an unchanged registry was parsed again, or asked for %d schemas", r.texts.Load())
 	}
-	r.set("a", 20, 30, 40) // deleted permanently, and begun anew
+	r.set("a", 20, 30, 40) // the subject was permanently deleted and recreated
 	wantReading(t, reader, schemacopy.Thorough, "6 ids a=20 a=30 a=40")
-	r.set("a", 50, 30, 40) // with the same last version
+	r.set("a", 50, 30, 40) // recreated again, with the same last version
 	wantReading(t, reader, schemacopy.Thorough, "6 ids a=50 a=30 a=40")
 }
 
@@ -131,7 +131,7 @@ func TestReader_TakesEveryPage(t *testing.T) {
 		var list []any
 		if json.Unmarshal(a.Body, &list) == nil {
 			_, digits, _ := strings.Cut(call.Target, "offset=")
-			from, _ := strconv.Atoi(digits) // or 0
+			from, _ := strconv.Atoi(digits) // 0 if there is no offset parameter
 			a.Body, err = json.Marshal(list[from:min(from+10, len(list))])
 		}
 		return a, err

@@ -15,7 +15,7 @@ var (
 	names = []string{"topic", "topic-id", "list", "codec", "reader-property"}
 )
 
-// spelt is a line with full names, and with each value behind "=".
+// spelt returns a parsed command line in canonical form: full option names, with each value after "=".
 func spelt(line options.Line) (args []string) {
 	for _, name := range names {
 		for _, value := range line.Values(name) {
@@ -65,7 +65,7 @@ func TestParse_SpellingsAndMistakes(t *testing.T) {
 	}
 }
 
-// FuzzParse wants a line to mean the same when it is spelt out.
+// Parsing the canonical form of a command line gives the same result as parsing the original.
 func FuzzParse(f *testing.F) {
 	for args := range lines {
 		f.Add(args)

@@ -14,7 +14,7 @@ const ms = time.Millisecond
 
 var fast, sick = slowbroker.Report{Disk: ms}, slowbroker.Report{Disk: 200 * ms}
 
-// court is a judge of five brokers whose commands are carried out.
+// fixture is a Detector for five brokers, whose commands are applied to the metadata image.
 type court struct {
 	t *testing.T
 	slowbroker.Detector
@@ -37,7 +37,8 @@ func (c *court) apply(records ...meta.Record) {
 	}
 }
 
-// pass lets seconds go by in which the first brokers report that, and wants broker 1 demoted after them, or not.
+// pass advances time while brokers 1, 2, ... send the given reports each second. It then checks whether broker 1 is
+// demoted.
 func (c *court) pass(seconds int, demoted bool, reports ...slowbroker.Report) {
 	c.t.Helper()
 	for range seconds {
@@ -100,7 +101,7 @@ func TestJudge_Probation(t *testing.T) {
 	}
 	c.pass(8, true, sick, fast, fast)
 	c.pass(500, true, slowbroker.Report{Disk: 30 * ms}, fast, fast)
-	c.pass(500, true) // silence proves nothing
+	c.pass(500, true) // missing reports do not end a demotion
 	c.Limit = 0
 	c.pass(20, false, sick, fast, fast)
 }

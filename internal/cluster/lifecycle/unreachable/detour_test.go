@@ -13,14 +13,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// court is a judge on broker 1 of four, of which three vote. Its notes are carried out.
+// fixture is an Evaluator on broker 1 of four brokers, three of them voters. Its commands are applied to the
+// metadata image.
 type court struct {
 	t *testing.T
 	unreachable.Evaluator
 	unreachable.Input
 	links map[kafka.BrokerID][]reach.Link
 	heirs []kafka.BrokerID
-	// frozen sends no heartbeat; 0: all do.
+	// frozen is the broker that sends no heartbeats, or 0 for none.
 	frozen kafka.BrokerID
 }
 
@@ -121,7 +122,8 @@ func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsDown(t *testing.T) {
 	c.wantNoted(0)
 }
 
-// With a long session, a frozen broker is not fenced for a while. Each new controller would give it a fresh one.
+// With a long session timeout, a frozen broker stays unfenced for a while. That must not cause a controller
+// handover, because each new controller restarts the session.
 func TestJudge_AFrozenBrokerBreaksNoLink(t *testing.T) {
 	c := newCourt(t)
 	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4), 2: links(2, reach.NoConnection, 4)}
@@ -169,7 +171,8 @@ func TestJudge_Heirs(t *testing.T) {
 	}
 }
 
-// TestYields_OnlyWhatWasYieldedMoves, and a leader that holds on to its first partitions is asked about the others.
+// Only leaderships that the leader has yielded move. A leader that refuses to yield its first partitions is still
+// asked about the rest.
 func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	const partitions, held = 3 * unreachable.MaxYieldRequests, unreachable.MaxYieldRequests + 1
 	c := newCourt(t)
@@ -184,7 +187,8 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 		var answers []unreachable.YieldReply
 		for _, l := range c.Yields.NextRequests(4) {
 			answers = append(answers, unreachable.YieldReply{Leadership: l, Refused: l.ID.Partition < held})
-			c.Yields.RecordReplies(c.Image, 2, []unreachable.YieldReply{{Leadership: l}}) // another broker cannot speak for it
+			// a reply from another broker must be ignored
+			c.Yields.RecordReplies(c.Image, 2, []unreachable.YieldReply{{Leadership: l}})
 		}
 		c.Yields.RecordReplies(c.Image, 4, answers)
 		if move := c.Yields.MoveCommand(c.Image); move != nil {
@@ -202,7 +206,8 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	}
 }
 
-// A voter that has just started knows of no broken link, and the controller needs some seconds to learn that one works again.
+// The controller role does not move as soon as a frozen broker returns. A newly started voter knows of no broken
+// peer link, and the controller needs a few seconds to see that its own link works again.
 func TestJudge_ABrokerThatReturnsCostsTheControllerNothing(t *testing.T) {
 	c := newCourt(t)
 	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4)}

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// Only a lost broker keeps everything. What the survivor's file says does not take over.
+// Only a lost broker had unlimited retention. After recovery, the shorter retention in the survivor's configuration
+// file must not take effect.
 func TestDecide_KeepsTheDefaultsOfLostBrokers(t *testing.T) {
 	keeps := func(ms string) policy.Values { return policy.Values{config.RetentionMsKey: ms} }
 	for name, more := range map[string][]meta.Record{

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestDecide_DeletedTopicsStayAndMovesEnd, in the cluster that goes on and in a copy of it.
+// Recovery keeps soft-deleted topics and ends all reassignments, both in the recovered cluster and in a copy of it.
 func TestDecide_DeletedTopicsStayAndMovesEnd(t *testing.T) {
 	old, again := kafka.TopicID{9}, kafka.TopicID{10}
 	image := cluster(t, 4, meta.PartitionRecord{Replicas: ids(1, 2, 4, 3), ISR: ids(1, 2, 3), Adding: ids(4), Removing: ids(3)})

@@ -12,8 +12,8 @@ import (
 func TestDecide_OneEntryInTheLossLedger(t *testing.T) {
 	image := cluster(t, 3,
 		meta.PartitionRecord{Replicas: ids(1, 2, 3), ISR: ids(2, 1)},
-		meta.PartitionRecord{Replicas: ids(2, 1, 3), ISR: ids(2, 3)}, // not in sync here
-		meta.PartitionRecord{Replicas: ids(2, 3), ISR: ids(2, 3)},    // it does not go on
+		meta.PartitionRecord{Replicas: ids(2, 1, 3), ISR: ids(2, 3)}, // the survivor is not in the ISR
+		meta.PartitionRecord{Replicas: ids(2, 3), ISR: ids(2, 3)},    // the survivor has no replica
 	)
 	o := survivor.Options{High: func(kafka.TopicIDPartition) kafka.Offset { return 77 }}
 	if _, next := decide(t, image, o); next.LastIncident() != 0 {
