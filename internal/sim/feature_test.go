@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/sim"
 )
 
-// TestWorld_FeaturesDoWhatTheyAreAbout runs worlds until all that the checkers of some features look at has happened.
+// For each set of features, runs simulations until every event that the features' checkers examine has occurred.
 func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 	for features, counts := range map[string]string{
 		"transactions,kill,delay": "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
@@ -43,7 +43,8 @@ func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 	}
 }
 
-// TestResult_WhatIsOnlyChosenHasNotHappened: no fault comes in the first second.
+// A fault that is enabled but never injected must not be reported as having happened. No fault is injected in the
+// first second.
 func TestResult_WhatIsOnlyChosenHasNotHappened(t *testing.T) {
 	r := sim.Run(sim.Options{Steps: 1, Faults: []string{"kill", "operator", "racks"}})
 	if r.Finding != "" || !slices.Equal(r.Happened, []string{"racks"}) {

@@ -14,7 +14,8 @@ import (
 
 var progresses = flag.Uint64("progresses", sizetest.Pick[uint64](3, 120), "worlds of TestWorld_Progress")
 
-// progressWorld has a third of the other kinds of faults before its trials, and every other one has transactions.
+// progressWorld returns options for a simulation with progress trials and about a third of the other fault kinds.
+// Odd seeds also have transactions.
 func progressWorld(seed uint64) sim.Options {
 	r := rand.New(rand.NewPCG(seed, 0))
 	return sim.Options{Seed: seed, Faults: slices.DeleteFunc(sim.Faults(), func(kind string) bool {
@@ -25,7 +26,8 @@ func progressWorld(seed uint64) sim.Options {
 	})}
 }
 
-// TestWorld_Progress holds that nothing stalls in such worlds, that they have every trial, and that their seeds decide them.
+// Simulations with progress trials must never stall, must cover every kind of trial, and must be deterministic for
+// a seed.
 func TestWorld_Progress(t *testing.T) {
 	var total sim.Total
 	for seed := *from; seed < *from+*progresses; seed++ {

@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// TestOperator_TheProofIsForOneConnection: whoever knows the secret is let in, and nobody else by
-// what was said on that connection.
+// A client that proves knowledge of the broker secret is admitted. Replaying that exchange on another connection
+// must admit no one.
 func TestOperator_TheProofIsForOneConnection(t *testing.T) {
 	var seen HTTPCaller
 	look := func() View { return View{} }
@@ -52,7 +52,7 @@ func TestOperator_TheProofIsForOneConnection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = io.Copy(io.Discard, got.Body) // else the next request has another connection
+		_, _ = io.Copy(io.Discard, got.Body) // drain the body, so that the connection is reused
 		_ = got.Body.Close()
 		return got
 	}

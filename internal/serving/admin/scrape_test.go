@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// leading has so many partitions of ten bytes, in the topics t0 and t1.
+// leading returns a view of a broker that leads `partitions` partitions of ten bytes each, in topics t0 and t1.
 func leading(partitions int) (v View) {
 	both := []kafka.BrokerID{1, 2}
 	for i := range partitions {

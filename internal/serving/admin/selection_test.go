@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 )
 
-// selectAmong is Options.Select for a view that has everything.
+// selectAmong implements Options.Select by filtering the complete view that `look` returns.
 func selectAmong(look func() View) func(Selection) View {
 	return func(s Selection) View {
 		v := look()
@@ -97,7 +97,7 @@ func FuzzSelection(f *testing.F) {
 		f.Fatalf("a good seed is read as %+v: %v", got, err)
 	}
 	f.Fuzz(func(t *testing.T, text string, partitions uint16) {
-		query, _ := url.ParseQuery(text) // as net/http does, it keeps the pairs that it could read
+		query, _ := url.ParseQuery(text) // Like net/http, keep the pairs that could be parsed.
 		if list, _ := parseSelections(query); len(list) > topicsMax || slices.Contains(list, Selection{}) {
 			t.Errorf("%q selects %+v", text, list)
 		}

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 )
 
-// However many transactions clients open, the report is bounded and keeps what is in doubt, and no series is added.
+// However many transactions clients open, the report must stay bounded and include those in doubt, and no metric
+// series may be added per transaction.
 func TestTransactions_AreBounded(t *testing.T) {
 	all := &healthcheck.Transactions{MaxTimeoutMs: 900_000}
 	for range transactionsShown + 2 {

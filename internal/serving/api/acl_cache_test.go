@@ -10,8 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestRights_CountForTheNextRequest: a connection remembers what it was allowed, and not for longer
-// than the rules stay as they are.
+// A connection caches authorization decisions, but an ACL change must take effect on its very next request.
 func TestRights_CountForTheNextRequest(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)
@@ -48,8 +47,8 @@ func TestRights_CountForTheNextRequest(t *testing.T) {
 	})
 }
 
-// TestRights_WhereNoRuleNamesATopic: it is open with allow.everyone.if.no.acl.found, and closed without.
-// A rule for somebody else closes it in either case, but for super users.
+// A topic without ACLs is accessible only with allow.everyone.if.no.acl.found=true. An ACL for another principal
+// denies access in either case, except to super users.
 func TestRights_WhereNoRuleNamesATopic(t *testing.T) {
 	for _, open := range []string{"true", "false"} {
 		bubble(t, func(t *testing.T) {
@@ -77,8 +76,7 @@ func TestRights_WhereNoRuleNamesATopic(t *testing.T) {
 	}
 }
 
-// BenchmarkFetch_ManyPartitions is a consumer that asks for a thousand partitions, with access rules
-// and without.
+// Measures a consumer's Fetch of 1,000 partitions, with and without ACL enforcement.
 func BenchmarkFetch_ManyPartitions(b *testing.B) {
 	for _, mode := range []string{"off", "enforce"} {
 		b.Run(mode, func(b *testing.B) {

@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestDeleteACLs_HasNoLimit: what was created, however much, can be deleted by one filter
-// or by as many filters as there are rules.
+// Any number of ACLs can be deleted, either with one filter or with one filter per ACL.
 func TestDeleteACLs_HasNoLimit(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, everybodyMay)
@@ -31,7 +30,7 @@ func TestDeleteACLs_HasNoLimit(t *testing.T) {
 		}
 		all := kmsg.NewPtrDeleteACLsRequest()
 		all.Version = 3
-		for range 25 { // more than one command takes
+		for range 25 { // more filters than fit in one controller command
 			all.Filters = append(all.Filters, kmsg.DeleteACLsRequestFilter{
 				ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1,
 			})
@@ -52,7 +51,7 @@ func TestDeleteACLs_HasNoLimit(t *testing.T) {
 			}
 			want := many
 			if name == "all at once" {
-				want *= 10 // each filter of the first command has found them
+				want *= 10 // every filter of the first command matches all ACLs
 			}
 			if removed != want || len(p.Results) != len(remove.Filters) {
 				t.Errorf("%s: %d rules removed by %d filters, want %d", name, removed, len(p.Results), want)

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/security/audit"
 )
 
-// changes is an audit log that remembers what was changed.
+// changes is a fake audit log that records change events.
 type changes struct {
 	audit.NopLog
 	mu   sync.Mutex
@@ -24,7 +24,7 @@ func (c *changes) Changed(x audit.Change) {
 	c.list = append(c.list, x)
 }
 
-// take returns what was heard since the last call, one change a line.
+// take returns the changes recorded since the last call, one per line.
 func (c *changes) take() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -39,8 +39,8 @@ func (c *changes) take() string {
 	return strings.Join(lines, "\n")
 }
 
-// TestAudit_HearsOfChanges: what a client changes, or fails to change, is told with who it was.
-// The values of settings that are or may be secret are not.
+// Successful and failed changes must be audited with the caller's identity. Values of settings that may be secret
+// must be hidden.
 func TestAudit_HearsOfChanges(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)
@@ -54,7 +54,7 @@ func TestAudit_HearsOfChanges(t *testing.T) {
 		c.createTopic("t", 2)
 		expect(`create topic "t" (partitions=2 replicas=1): NONE`)
 		ask[*kmsg.AlterConfigsResponse](c, alterAll(true, alter(topicResource, "t", text("retention.ms"), text("1"))))
-		expect("") // only validated
+		expect("") // validate-only requests are not audited
 		ask[*kmsg.AlterConfigsResponse](c, alterAll(false, alter(topicResource, "t", text("retention.ms"), text("1"))))
 		expect(`alter setting "topic/t" ((all others reset) retention.ms=1): NONE`)
 		for _, key := range []string{"sasl.jaas.config", "sasl.jaas.confog"} {

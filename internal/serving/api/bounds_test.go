@@ -29,7 +29,8 @@ func TestProduce_UnknownAcksStoreNothing(t *testing.T) {
 	})
 }
 
-// The rights that a connection remembers are bounded by their number, which bounds memory only if their names are short.
+// A connection's authorization cache is limited by entry count, so it must not keep names that are too long to be
+// topic names.
 func TestClearances_KeepNoNameThatNoTopicCanHave(t *testing.T) {
 	heap := func() int64 {
 		var m runtime.MemStats

@@ -15,7 +15,7 @@ import (
 	"holdfast/tests/harness/logtest"
 )
 
-// A client that leaves while the controller decides for it is no fault of the cluster.
+// A client that disconnects while the controller is processing its request must not cause a warning in the log.
 func TestLog_NoWarningWhenAClientLeaves(t *testing.T) {
 	uses := at(kmsg.NewPtrMetadataRequest(), 4)
 	uses.Topics, uses.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: text("new")}}, true

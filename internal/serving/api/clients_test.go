@@ -15,7 +15,7 @@ import (
 	"holdfast/tests/harness/logtest"
 )
 
-// TestReplicaID_IsAnsweredAsAConsumer: and shows nothing that a consumer does not see.
+// A client that sets a replica id must be treated as a consumer, and must not see offsets above the high watermark.
 func TestReplicaID_IsAnsweredAsAConsumer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := startCluster(t)
@@ -39,15 +39,16 @@ func TestReplicaID_IsAnsweredAsAConsumer(t *testing.T) {
 	})
 }
 
-// TestFetch_CutShortDoesNotWait: only the last reply waits for fetch.min.bytes.
+// A fetch that is cut short at a segment boundary must return at once. Only the fetch that reaches the log end
+// waits for fetch.min.bytes.
 func TestFetch_CutShortDoesNotWait(t *testing.T) {
-	for _, epoch := range []int32{-1, 0} { // without and with a session
+	for _, epoch := range []int32{-1, 0} { // without and with a fetch session
 		bubble(t, func(t *testing.T) {
 			l := startLive(t)
 			defer l.stop()
 			c := l.dial()
 			c.createTopic("t", 1, "segment.ms", "1000")
-			for range 4 { // a segment each
+			for range 4 { // each batch gets its own segment
 				c.pipeline(produceTo(9, -1, "t", one("value")))
 				<-time.After(2 * time.Second)
 			}
@@ -86,7 +87,8 @@ func TestClosed_TheLogSaysWhy(t *testing.T) {
 	})
 }
 
-// TestRefusedBatch_HoldsBackTheNextOfAForgottenProducer: the partition would take any sequence of it.
+// After a producer's first batch is rejected, its next batch must be rejected too. The partition would otherwise
+// accept any sequence, because the producer's state may have expired.
 func TestRefusedBatch_HoldsBackTheNextOfAForgottenProducer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, config.Setting{Key: "producer.id.expiration.ms", Value: "1000"},
@@ -98,7 +100,7 @@ func TestRefusedBatch_HoldsBackTheNextOfAForgottenProducer(t *testing.T) {
 		if code := younger.send("t", 0, 0); code != kafka.ErrNone {
 			t.Fatal(code)
 		}
-		<-time.After(5 * time.Second) // it expires, and any id below it may have
+		<-time.After(5 * time.Second) // The younger producer expires, so any lower producer id may have expired too.
 		got := []kafka.ErrorCode{p.send("t", 0, 1), p.send("t", 0, 0), p.send("t", 0, 1)}
 		if want := []kafka.ErrorCode{refused, kafka.ErrNone, kafka.ErrNone}; !slices.Equal(got, want) {
 			t.Errorf("sequences 1, 0, 1 are answered with %v, want %v", got, want)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Whatever a message says, it makes nobody a broker or an operator.
+// No console message may yield a broker or operator principal.
 func FuzzParseGuest(f *testing.F) {
 	for _, seed := range []string{"", "192.0.2.1:5 User:CN=a b", "[::1]:5 User:a", "127.0.0.1:5 Operator:local", "127.0.0.1:5 Broker:1",
 		"console User:a", "127.0.0.1:5"} {

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Otherwise whoever may alter a group could have its records copied to a topic that they can read.
+// Changing a group's dead letter topic requires Alter on the cluster. Otherwise anyone who may alter the group
+// could have its records copied to a topic that they can read.
 func TestDeadLetterTopic_NeedsAlterOnTheCluster(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)

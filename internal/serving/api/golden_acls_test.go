@@ -2,8 +2,8 @@ package api_test
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// aclQuestions are asked of an Apache Kafka with authorizer.class.name set to its
-// StandardAuthorizer and super.users=User:ANONYMOUS. They build on each other.
+// aclQuestions returns the ACL requests whose responses are recorded from an Apache Kafka with the
+// StandardAuthorizer and super.users=User:ANONYMOUS. Later requests depend on earlier ones.
 func aclQuestions() []question {
 	const (
 		topic, group, cluster   = kmsg.ACLResourceTypeTopic, kmsg.ACLResourceTypeGroup, kmsg.ACLResourceTypeCluster

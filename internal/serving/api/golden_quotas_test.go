@@ -12,7 +12,8 @@ type (
 	quotaOp    = kmsg.AlterClientQuotasRequestEntryOp
 )
 
-// quotaOf is a change of one entity, written as "user=a client-id=". No value is the default.
+// quotaOf returns a quota change for an entity written as "user=a client-id=". An empty name means the default
+// entity.
 func quotaOf(entity string, ops ...quotaOp) (e quotaEntry) {
 	for part := range strings.FieldsSeq(entity) {
 		kind, name, _ := strings.Cut(part, "=")
@@ -38,7 +39,8 @@ func alterQuotas(entries ...quotaEntry) *kmsg.AlterClientQuotasRequest {
 	return q
 }
 
-// quotasOf asks for quotas. A component is "user=a", "user=" for the default or "user" for any.
+// quotasOf builds a DescribeClientQuotas request. A component is "user=a" for an exact match, "user=" for the
+// default, or "user" for any.
 func quotasOf(strict bool, components ...string) *kmsg.DescribeClientQuotasRequest {
 	q := kmsg.NewPtrDescribeClientQuotasRequest()
 	q.Version, q.Strict = 1, strict
@@ -55,7 +57,7 @@ func quotasOf(strict bool, components ...string) *kmsg.DescribeClientQuotasReque
 	return q
 }
 
-// quotaQuestions are about the quotas of users, client ids and addresses.
+// quotaQuestions returns requests about the quotas of users, client ids and IP addresses.
 func quotaQuestions() []question {
 	const produce, consume, percent = "producer_byte_rate", "consumer_byte_rate", "request_percentage"
 	const connections, mutations = "connection_creation_rate", "controller_mutation_rate"
@@ -130,7 +132,7 @@ func quotaQuestions() []question {
 	return append(list, question{name: "values that were taken", q: quotasOf(false, "user=values")})
 }
 
-// quotaDifferences are where quotas are not changed as Kafka does it.
+// quotaDifferences lists the quota responses that deliberately differ from Kafka's.
 func quotaDifferences() []difference {
 	const file = "49_quotas"
 	var out []difference

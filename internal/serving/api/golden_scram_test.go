@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// scramQuestions are about users who log in with SCRAM.
+// scramQuestions returns requests that alter and describe SCRAM credentials.
 func scramQuestions() []question {
 	type deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion
 	type upsertion = kmsg.AlterUserSCRAMCredentialsRequestUpsertion

@@ -21,16 +21,16 @@ func (l *live) deleteUser(name string) {
 	}
 }
 
-func (c *conn) hangUpNow() { _ = c.c.Close() } // the broker may have been first
+func (c *conn) hangUpNow() { _ = c.c.Close() } // the broker may have closed it already
 
-// plainly logs in with PLAIN, and tells the answer.
+// plainly connects, logs in with SASL/PLAIN, and returns the connection and a summary of the response.
 func (l *live) plainly(user, password string) (*conn, string) {
 	x := l.dialAt(loginAddress)
 	x.say(handshake(1, "PLAIN"))
 	return x, x.say(authenticate(1, "\x00"+user+"\x00"+password))
 }
 
-// scramUpToProof logs in with SCRAM, but for the last request.
+// scramUpToProof starts a SCRAM login, and returns the connection and the final request, which is not sent yet.
 func (l *live) scramUpToProof(user, password string) (*conn, kmsg.Request) {
 	l.t.Helper()
 	client, err := scram.SHA256.NewClient(user, password, "")
@@ -50,8 +50,8 @@ func (l *live) scramUpToProof(user, password string) (*conn, kmsg.Request) {
 	return x, authenticate(1, final)
 }
 
-// TestLogin_EndsWithItsUser: also where a fetch waits, or the login is half done. A new password
-// ends no connection, and nor does the deletion of a user whose password is in the broker's file.
+// Deleting a user closes the user's connections, even during a waiting fetch or a half-finished login. Changing a
+// password closes none, and neither does deleting a user whose password is also in the broker's configuration file.
 func TestLogin_EndsWithItsUser(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t, everybodyMay)
@@ -92,8 +92,8 @@ func TestLogin_EndsWithItsUser(t *testing.T) {
 	})
 }
 
-// TestLogin_AnOldPasswordLocksNobodyOut: a client tries its old password on three connections, as
-// fast as it is answered. It gets no more tries than a guesser.
+// A client retries an outdated password on three connections as fast as it can. It must be rate-limited like a
+// password guesser, while logins with the right password still succeed promptly.
 func TestLogin_AnOldPasswordLocksNobodyOut(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
@@ -126,7 +126,7 @@ func TestLogin_AnOldPasswordLocksNobodyOut(t *testing.T) {
 	})
 }
 
-// TestACL_ForANetwork: the broker obeys what the controller accepts.
+// An ACL with a CIDR host that the controller accepts must be enforced by the broker.
 func TestACL_ForANetwork(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)

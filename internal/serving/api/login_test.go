@@ -22,7 +22,7 @@ import (
 	"holdfast/tests/harness/logtest"
 )
 
-// Listeners that want a login: on one of them it is valid for three seconds.
+// Addresses of two SASL listeners. On shortAddress, a session expires after three seconds.
 const (
 	loginAddress = "broker:9192"
 	shortAddress = "broker:9292"
@@ -48,7 +48,8 @@ func (l *live) dialAt(address string) *conn {
 	return &conn{t: l.t, c: c, client: "test", again: func() *conn { return l.dialAt(address) }}
 }
 
-// say sends a request and tells the answer in short: "closed", or its code with what matters.
+// say sends a request and returns a summary of the response: "closed", "answered", or a SASL response's error code
+// and details.
 func (c *conn) say(q kmsg.Request) string {
 	c.send(q)
 	p, err := c.answer(q)
@@ -91,7 +92,7 @@ func metadataRequest() kmsg.Request {
 	return q
 }
 
-// bareMessage sends a message without a request around it.
+// bareMessage sends a raw SASL token without a Kafka request header, as clients do after SaslHandshake v0.
 func (c *conn) bareMessage(message string) string {
 	_, _ = c.c.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(message))), message...))
 	_ = c.c.SetReadDeadline(time.Now().Add(time.Minute))
@@ -107,8 +108,7 @@ const (
 	asBob   = "\x00bob\x00bob-secret"
 )
 
-// TestLogin_AnswersAreKafkas: Apache Kafka 4.3 answers the same to the same, but for what the
-// comments say.
+// The SASL responses must match those of Apache Kafka 4.3, except where a comment notes a difference.
 func TestLogin_AnswersAreKafkas(t *testing.T) {
 	apiVersions := func(version int16) kmsg.Request {
 		q := kmsg.NewPtrApiVersionsRequest()
@@ -139,7 +139,7 @@ func TestLogin_AnswersAreKafkas(t *testing.T) {
 		{"unknown mechanism", loginAddress, []kmsg.Request{handshake(1, "GSSAPI"), plain}, []string{"33 [PLAIN SCRAM-SHA-256]", "closed"}},
 		{"without a login", loginAddress, []kmsg.Request{metadataRequest()}, []string{"closed"}},
 		{"without a handshake", loginAddress, []kmsg.Request{authenticate(1, asAlice)}, []string{"closed"}},
-		// Kafka answers with nothing before it closes
+		// Kafka sends an empty response before it closes the connection.
 		{"in the middle", loginAddress, []kmsg.Request{plain, metadataRequest()}, []string{offered, "closed"}},
 		{"twice", loginAddress, []kmsg.Request{plain, plain, plain}, []string{offered, "34 []", "closed"}},
 		{"nonsense", loginAddress, []kmsg.Request{handshake(1, "SCRAM-SHA-256"), authenticate(1, "hello")}, []string{offered, generic}},
@@ -147,12 +147,13 @@ func TestLogin_AnswersAreKafkas(t *testing.T) {
 			[]string{"34 []", tooLate, "answered"}},
 		{"as somebody else", shortAddress, []kmsg.Request{plain, authenticate(1, asAlice), plain, authenticate(1, asBob),
 			metadataRequest()},
-			// Kafka writes User.alice
+			// Kafka's message spells the principal as User.alice.
 			[]string{offered, "0 valid for 3000 ms", offered,
 				"58 Cannot change principals during re-authentication from User:alice: User:bob", "closed"}},
 		{"with another mechanism", shortAddress, []kmsg.Request{plain, authenticate(1, asAlice), handshake(1, "SCRAM-SHA-256"),
 			metadataRequest()},
-			[]string{offered, "0 valid for 3000 ms", "33 [PLAIN SCRAM-SHA-256]", "closed"}}, // Kafka closes one answer later
+			// Kafka closes the connection one response later.
+			[]string{offered, "0 valid for 3000 ms", "33 [PLAIN SCRAM-SHA-256]", "closed"}},
 		{"again and again", shortAddress, []kmsg.Request{plain, authenticate(1, asAlice), plain, authenticate(1, asAlice), plain,
 			metadataRequest()},
 			[]string{offered, "0 valid for 3000 ms", offered, "0 valid for 3000 ms", "34 []", "answered"}},
@@ -176,7 +177,7 @@ func TestLogin_AnswersAreKafkas(t *testing.T) {
 	}
 }
 
-// TestLogin_WithoutRequests: old clients send the messages of a login as they are.
+// Old clients send raw SASL tokens instead of SaslAuthenticate requests, and must be able to log in.
 func TestLogin_WithoutRequests(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
@@ -201,7 +202,7 @@ func TestLogin_WithoutRequests(t *testing.T) {
 	})
 }
 
-// TestLogin_StopsNoWrite: a login that ends, or is renewed, leaves the writes before it alone.
+// Session expiry and re-authentication must not affect produce requests that are already in flight.
 func TestLogin_StopsNoWrite(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
@@ -215,7 +216,7 @@ func TestLogin_StopsNoWrite(t *testing.T) {
 		write := produceTo(9, -1, "t", one("a"))
 		again := []kmsg.Request{handshake(1, "PLAIN"), authenticate(1, asAlice)}
 		x.send(write)
-		for _, q := range again { // while the write is under way
+		for _, q := range again { // re-authenticate while the write is in flight
 			x.send(q)
 		}
 		for i, q := range append([]kmsg.Request{write}, again...) {
@@ -223,13 +224,14 @@ func TestLogin_StopsNoWrite(t *testing.T) {
 				t.Fatalf("answer %d: %v", i, err)
 			}
 		}
-		// That login was read before the write was done or after it. This one ends at a known time.
+		// That re-authentication may have been processed before or after the write finished. Re-authenticate again,
+		// so that the session expires at a known time.
 		<-time.After(2 * time.Second)
 		for _, q := range again {
 			x.say(q)
 		}
 		<-time.After(2500 * time.Millisecond)
-		x.send(write) // the login ends before this is answered
+		x.send(write) // the session expires before the response
 		<-time.After(1100 * time.Millisecond)
 		x.send(metadataRequest())
 		if p, err := x.answer(write); err != nil || p.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0 {
@@ -238,7 +240,7 @@ func TestLogin_StopsNoWrite(t *testing.T) {
 		if _, err := x.answer(metadataRequest()); !errors.Is(err, errClosed) {
 			t.Errorf("a request after the end of the login: %v", err)
 		}
-		y := x.again() // who is late may still log in again
+		y := x.again() // A client may still re-authenticate after its session has expired.
 		defer y.c.Close()
 		y.say(handshake(1, "PLAIN"))
 		y.say(authenticate(1, asAlice))
@@ -250,8 +252,8 @@ func TestLogin_StopsNoWrite(t *testing.T) {
 	})
 }
 
-// TestLogin_Guessing: who tries many passwords gets no answer for a while, nobody else is kept out,
-// and the right password is not looked at either.
+// After many wrong passwords, further attempts for that user are dropped for a while, even with the right password.
+// Other users are not affected.
 func TestLogin_Guessing(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
@@ -262,7 +264,7 @@ func TestLogin_Guessing(t *testing.T) {
 			x.say(handshake(1, "PLAIN"))
 			return x.say(authenticate(1, message))
 		}
-		var guessers sync.WaitGroup // none waits for the answer of another
+		var guessers sync.WaitGroup // the guesses run concurrently
 		defer guessers.Wait()
 		for i := range 10 {
 			guessers.Go(func() {
@@ -282,7 +284,7 @@ func TestLogin_Guessing(t *testing.T) {
 	})
 }
 
-// createUser gives somebody a password for SCRAM-SHA-256 and PLAIN.
+// createUser creates a SCRAM-SHA-256 credential, which also works for PLAIN.
 func (l *live) createUser(name, password string) {
 	l.t.Helper()
 	admin := l.dial()
@@ -300,12 +302,12 @@ func (l *live) createUser(name, password string) {
 	}
 }
 
-// TestLogin_StrangersCostLittle: who has not logged in may send small frames only, and not for long.
+// An unauthenticated client may send only small frames, and is disconnected if it does not log in soon.
 func TestLogin_StrangersCostLittle(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
 		defer l.stop()
-		for _, head := range [][]byte{{0, 1, 0, 1}, {0, 0x10, 0, 0}} { // 64 KiB and a byte, 1 MiB
+		for _, head := range [][]byte{{0, 1, 0, 1}, {0, 0x10, 0, 0}} { // frame sizes of 64 KiB + 1 and 1 MiB
 			x := l.dialAt(loginAddress)
 			_, _ = x.c.Write(append(head, 0, byte(kafka.APIKey(36)), 0, 1, 0, 0, 0, 1))
 			if _, _, err := x.read(); !errors.Is(err, errClosed) {
@@ -329,13 +331,13 @@ func TestLogin_StrangersCostLittle(t *testing.T) {
 	})
 }
 
-// TestLogin_StrangersPayForWhatTheySend: a frame takes memory as it arrives. Many who announce large ones
-// and send a part leave room for who logs in.
+// A frame takes memory only as its bytes arrive. Many unauthenticated clients that announce large frames and send
+// only a part must not block other logins.
 func TestLogin_StrangersPayForWhatTheySend(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
 		defer l.stop()
-		const strangers, announced = 700, 60_000 // more than the memory of all strangers
+		const strangers, announced = 700, 60_000 // In total, more than the memory pool for unauthenticated clients.
 		head := append(binary.BigEndian.AppendUint32(nil, announced), 0, byte(kafka.APIKey(36)), 0, 1, 0, 0, 0, 1)
 		for range strangers {
 			x := l.dialAt(loginAddress)
@@ -352,7 +354,8 @@ func TestLogin_StrangersPayForWhatTheySend(t *testing.T) {
 	})
 }
 
-// TestLogin_ARefusedTokenIsNoted: also where the client hangs up as soon as it hears of it, as some do.
+// A rejected OAuth token must be logged even if the client disconnects right after the error challenge, as some
+// clients do.
 func TestLogin_ARefusedTokenIsNoted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		said := new(logtest.Buffer)
@@ -377,7 +380,7 @@ func TestLogin_ARefusedTokenIsNoted(t *testing.T) {
 				}
 			}
 			_ = x.c.Close()
-			<-time.After(2 * time.Minute) // each client is complained of once a minute
+			<-time.After(2 * time.Minute) // Rejections are logged once a minute per client.
 			synctest.Wait()
 			if n := strings.Count(said.String(), "not a signed token"); n != i+1 {
 				t.Errorf("hears the end %v: the log tells of %d refusals by then:\n%s", hears, n, said.String())
@@ -386,7 +389,7 @@ func TestLogin_ARefusedTokenIsNoted(t *testing.T) {
 	})
 }
 
-// TestLogin_OfUsers: whoever was created logs in with each of their mechanisms, and with PLAIN.
+// A user created with SCRAM credentials can log in with SCRAM and with PLAIN.
 func TestLogin_OfUsers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t, everybodyMay)
@@ -420,8 +423,8 @@ func TestLogin_OfUsers(t *testing.T) {
 	})
 }
 
-// TestLogin_StrangersMakeRoom: clients that stop in the middle of a login keep nobody out, and
-// those that have logged in stay.
+// At the connection limit, clients that stall during login must be evicted for new ones, and authenticated clients
+// must stay connected.
 func TestLogin_StrangersMakeRoom(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t, config.Setting{Key: "max.connections", Value: "5"})

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// byIDs asks for topics by their ids, with a name beside each. Java's is the empty one.
+// byIDs builds a Metadata request for topic ids, with `name` set beside each id. The Java client sends the empty
+// name.
 func byIDs(name string, ids ...kafka.TopicID) *kmsg.MetadataRequest {
 	q := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: true}
 	for _, id := range ids {

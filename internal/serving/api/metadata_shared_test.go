@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// largeTopic has its partitions on the brokers 1 and 2.
+// largeTopic returns a topic with many partitions, replicated on brokers 1 and 2.
 func largeTopic(name string) *meta.Topic {
 	t := &meta.Topic{Name: name, ID: kafka.TopicID{1}}
 	for i := range 10 * ownPartitionsMax {
@@ -23,7 +23,7 @@ func largeTopic(name string) *meta.Topic {
 	return t
 }
 
-// askListing is the reply about a topic while broker 2 is away.
+// askListing returns the Metadata response for a topic while broker 2 is offline.
 func askListing(s *sharedListings, c *Conn, version int16, t *meta.Topic) *Reply {
 	r := &Request{Conn: c, Header: wire.RequestHeader{Key: wire.KeyMetadata, Version: version}}
 	return s.respond(r, func() metadataAnswer {
@@ -95,7 +95,8 @@ func TestSharedListing_WaitsForMemoryAndEndsWhoDoesNotRead(t *testing.T) {
 		if second.Dropped() || time.Since(began) != sharedHoldTimeout {
 			t.Fatalf("the second listing came after %v", time.Since(began))
 		}
-		if third := askListing(s, &Conn{}, 12, largeTopic("c")); !third.Dropped() { // the second is never released
+		// the second listing's memory is never released
+		if third := askListing(s, &Conn{}, 12, largeTopic("c")); !third.Dropped() {
 			t.Error("a listing was built without memory")
 		}
 	})

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// access is what the admin listener tells about access rules, less that somebody asked there.
+// access returns the admin endpoint's ACL status, without the denials of requests to the admin endpoint itself.
 func (l *live) access() (s admin.AccessStatus) {
 	l.t.Helper()
 	c, err := l.ground.Net.Dial("broker:9644", time.Second)
@@ -37,7 +37,8 @@ func (l *live) access() (s admin.AccessStatus) {
 	return s
 }
 
-// TestObserving_LetsPassAndTells: data access goes on, and only administrators change the rules.
+// With security.mode=observe, data access that ACLs would deny succeeds and is reported. Only administrators may
+// change security settings.
 func TestObserving_LetsPassAndTells(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t, config.Setting{Key: "admin.listen", Value: "broker:9644"})

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A limit on connections can keep every administrator out. An operator may remove it, and nothing else with it.
+// A connection limit can lock out every administrator. An operator may therefore remove such limits, but may change
+// no other setting in the same request.
 func TestOperator_RemovesLimitsOnConnections(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)

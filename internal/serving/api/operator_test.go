@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// operate logs in with the broker's secret.
+// operate logs in as the operator, with the broker secret.
 func (c *conn) operate(secret auth.Secret) {
 	c.t.Helper()
 	hello := kmsg.NewPtrSASLHandshakeRequest()
@@ -33,8 +33,7 @@ func (c *conn) operate(secret auth.Secret) {
 	}
 }
 
-// TestOperator_SeesTheClusterAndNoData: an operator finds out how topics and brokers are, also
-// those of other machines, and reads, writes and deletes nothing.
+// An operator may describe topics and brokers, including other brokers, but may not read, write or delete data.
 func TestOperator_SeesTheClusterAndNoData(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// TestOperator_ChecksAnUpgradeAndAcceptsLosses, but neither finalises nor forces an election: those cannot be undone.
+// An operator may validate a feature upgrade and accept losses, but may neither finalize an upgrade nor force an
+// election, because those cannot be undone.
 func TestOperator_ChecksAnUpgradeAndAcceptsLosses(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// TestOrder_EveryAPIStatesIt: and what needs a right to change something runs alone.
+// Every API must declare its ordering, and an API that needs a permission to change something must have the order
+// Alone.
 func TestOrder_EveryAPIStatesIt(t *testing.T) {
 	changing := []access.Operation{access.Create, access.Delete, access.Alter, access.AlterConfigs}
 	for _, h := range served() {
@@ -16,8 +17,9 @@ func TestOrder_EveryAPIStatesIt(t *testing.T) {
 			t.Errorf("%s has no order in the table of APIs: see order.go", wire.Name(h.key))
 		}
 		for _, x := range permissionsByAPI[h.key] {
-			// A topic that is created in passing takes nothing away, and producers ask on the connection that they write on.
-			// Only our own commands call about links. They wait for each answer before a change, and compare side by side.
+			// There are two exceptions. Auto-creating a topic destroys nothing, and producers request it on the
+			// connection on which they write. DescribeCluster carries mirror link calls, which only Holdfast's own
+			// commands send; they wait for each response before a change, and run comparisons concurrently.
 			if slices.Contains(changing, x.op) && x.field != "AllowAutoTopicCreation" && h.key != wire.KeyDescribeCluster &&
 				h.order != Alone {
 				t.Errorf("%s needs the right %s, and its order is not Alone", wire.Name(h.key), x.op)

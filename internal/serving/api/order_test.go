@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// pipeline sends all requests before it reads an answer.
+// pipeline sends all requests before it reads any response.
 func (c *conn) pipeline(requests ...kmsg.Request) (answers []kmsg.Response) {
 	c.t.Helper()
 	for _, q := range requests {
@@ -62,7 +62,8 @@ func TestOrder_DeleteCreateWriteTrim(t *testing.T) {
 	})
 }
 
-// TestOrder_AChangeWhoseTimeIsUpIsNotMade: its client is told so, and may go on otherwise.
+// A change that times out while queued behind another request must return REQUEST_TIMED_OUT and must not be applied
+// later, because the client may act on that error.
 func TestOrder_AChangeWhoseTimeIsUpIsNotMade(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := startCluster(t)

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// backToBack has requests that a client sends without waiting, while the markers of its last commit are written.
-// The last one ends whatever the others began.
+// backToBack holds request sequences that a client pipelines while the markers of its previous commit are being
+// written. The last request of each sequence ends the transaction that the others began.
 var backToBack = map[string]func(d dialogue, p producer) []kmsg.Request{
 	"partitions, abort": func(d dialogue, p producer) []kmsg.Request {
 		return []kmsg.Request{addPartitions(3, d.id, p, "paid"), endTxn(3, d.id, p, false)}
@@ -71,7 +71,7 @@ func TestOrder_RequestsOfATransaction(t *testing.T) {
 		c := l.dialUntilEnd()
 		c.createTopic("paid", 1)
 		ask[kmsg.Response](c, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"})
-		<-time.After(time.Second) // for the group's coordinator
+		<-time.After(time.Second) // wait for the group coordinator to load
 		l.slowSyncs(5 * time.Millisecond)
 		for name, requests := range backToBack {
 			d, p := dialogue{id: name}, c.firstEpoch(name)
@@ -93,7 +93,8 @@ func TestOrder_RequestsOfATransaction(t *testing.T) {
 	})
 }
 
-// The first request for an id is repeated with a fresh producer id.
+// Two pipelined InitProducerId requests for a new transactional id must get epochs 0 and 1, although the broker
+// retries the first one internally with a fresh producer id.
 func TestOrder_TwoProducersTakeANewID(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, fewCoordinators)

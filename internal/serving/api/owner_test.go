@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestProducer_NobodyElseWritesInItsEpoch: a stranger who may write to the topic cannot write in
-// the name of another producer, and goes on with a new epoch.
+// Another principal with Write on the topic must not be able to write with a producer's id and epoch. It can
+// continue only with a new epoch.
 func TestProducer_NobodyElseWritesInItsEpoch(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)

@@ -8,16 +8,16 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// Need is a row of the table of rights, for tests that ask as clients do.
+// Need is a row of the permission table, exported for black-box tests.
 type Need struct {
 	API       kafka.APIKey
 	Field     string
 	Operation access.Operation
 	Resource  access.Resource
-	AsGood    *Need // does as well; nil: nothing does
+	AsGood    *Need // an alternative that also suffices, or nil
 }
 
-// Needs are the rows of requests that not everybody may send.
+// Needs returns the rows of the permission table that require a permission.
 func Needs() (list []Need) {
 	for _, x := range permissions {
 		n := Need{API: x.api, Field: x.field, Operation: x.op, Resource: x.resource}
@@ -34,7 +34,7 @@ func Needs() (list []Need) {
 	return list
 }
 
-// Every API that is served has its row, if only to say that everybody may use it.
+// Every served API must have a row in the permission table, even if it needs no permission.
 func TestRights_EveryAPIHasARow(t *testing.T) {
 	for _, h := range served() {
 		if len(permissionsByAPI[h.key]) == 0 {
@@ -51,8 +51,8 @@ func TestRights_EveryAPIHasARow(t *testing.T) {
 	}
 }
 
-// TestOperator_HasNoDataAndNoBrokersRights: whoever can read the broker's secret manages users, rules
-// and what protects the cluster, and may look at its state. What is not listed here is refused.
+// An operator, who can read the broker secret, may manage users, ACLs and security settings, and may inspect the
+// cluster's state. Every permission not listed here must be denied.
 func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 	may := map[string]bool{
 		"DescribeAcls": true, "CreateAcls": true, "DeleteAcls": true,
@@ -61,13 +61,14 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		"DescribeClientQuotas": true, "AlterClientQuotas": true,
 		"Metadata IncludeClusterAuthorizedOperations": true, "DescribeCluster": true, "DescribeConfigs": true,
 		"DescribeLogDirs": true, "ListPartitionReassignments": true, "DescribeQuorum": true, "ListConfigResources": true,
-		"DescribeCluster Archive": true, "DescribeCluster Link": true, // as for users and ACLs
-		// How topics are, for cluster health; what is in them is not among it.
+		"DescribeCluster Archive": true, "DescribeCluster Link": true, // allowed, like users and ACLs
+		// Topic metadata, which `cluster health` needs. Topic contents are excluded.
 		"Metadata Topics": true, "DescribeTopicPartitions Topics": true, "DescribeConfigs Topics": true,
 		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
 		"DescribeTransactions Topics": true, "ConsumerGroupHeartbeat Topics": true, "ConsumerGroupDescribe Topics": true,
 		"ShareGroupHeartbeat Topics": true, "ShareGroupDescribe Topics": true, "DescribeShareGroupOffsets Topics": true,
-		"CreateTopics Configs": true, "DeleteTopics Names": true, // of answers that are refused anyway
+		// These only affect responses to requests that are denied anyway.
+		"CreateTopics Configs": true, "DeleteTopics Names": true,
 	}
 	operator := &Conn{Principal: kafka.Operator}
 	for i := range permissions {

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// transactor is a transactional producer that does only what a test says, in the topic "t".
+// transactor is a hand-driven transactional producer for topic "t".
 type transactor struct {
 	*conn
 	id       string
@@ -20,7 +20,8 @@ type transactor struct {
 	epoch    kafka.ProducerEpoch
 }
 
-// startTransactor starts a broker with four partitions of "t", until the end of the test.
+// startTransactor starts a broker with a four-partition topic "t", and initialises a transactional producer. The
+// broker stops when the test ends.
 func startTransactor(t *testing.T) (*live, *transactor) {
 	l := startLive(t, config.Setting{Key: "transaction.state.log.num.partitions", Value: "1"})
 	t.Cleanup(l.stop)
@@ -35,7 +36,7 @@ func startTransactor(t *testing.T) (*live, *transactor) {
 
 func (l *live) dialUntilEnd() *conn {
 	c := l.dial()
-	l.t.Cleanup(func() { _ = c.c.Close() }) // it may be closed already
+	l.t.Cleanup(func() { _ = c.c.Close() }) // the connection may be closed already
 	return c
 }
 
@@ -53,12 +54,12 @@ func (x *transactor) init() {
 	x.t.Fatal("no producer id")
 }
 
-// request has one record for a partition.
+// request returns a transactional Produce request with one record.
 func (x *transactor) request(version int16, partition int32, sequence kafka.Sequence) *kmsg.ProduceRequest {
 	b := record.NewBuilder(record.Options{Transactional: true,
 		Producer: &record.Producer{ID: x.producer, Epoch: x.epoch, BaseSequence: sequence}})
 	b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte("value"))
-	records, _ := b.Build(nil) // without a codec nothing can fail
+	records, _ := b.Build(nil) // cannot fail without compression
 	q := produceTo(version, -1, "t", map[int32][]byte{partition: records})
 	q.TransactionID = &x.id
 	return q
@@ -71,7 +72,7 @@ func (x *transactor) want(what string, q *kmsg.ProduceRequest, want kafka.ErrorC
 	}
 }
 
-// finish ends the transaction in version 2.
+// finish commits or aborts the transaction, using transaction version 2.
 func (x *transactor) finish(commit bool) {
 	x.t.Helper()
 	q := &kmsg.EndTxnRequest{Version: 5, TransactionalID: x.id, ProducerID: int64(x.producer), ProducerEpoch: int16(x.epoch),
@@ -103,11 +104,11 @@ func TestProduce_TransactionalRefusals(t *testing.T) {
 
 		late := x.request(12, 0, 1)
 		x.finish(true)
-		<-time.After(time.Second) // for the marker
+		<-time.After(time.Second) // wait for the marker to be written
 		x.want("a batch of the last transaction", late, kafka.ErrInvalidProducerEpoch)
 		b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: x.producer, Epoch: 32767}})
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, nil)
-		plain, _ := b.Build(nil) // without a codec nothing can fail
+		plain, _ := b.Build(nil) // cannot fail without compression
 		x.want("a plain batch where the producer is unknown", produceTo(12, -1, "t", map[int32][]byte{1: plain}), kafka.ErrNone)
 		x.want("the transaction behind it", x.request(12, 1, 0), kafka.ErrNone)
 		x.want("a plain batch between transactions", produceTo(12, -1, "t", map[int32][]byte{0: plain}), kafka.ErrInvalidTxnState)
@@ -117,7 +118,8 @@ func TestProduce_TransactionalRefusals(t *testing.T) {
 	})
 }
 
-// The first batches of a transaction come in requests of their own, behind each other on one connection.
+// The first batches of a transaction are pipelined as separate requests on one connection. They must keep their
+// order while they wait for verification.
 func TestProduce_BatchesKeepTheirOrderBehindAVerification(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l, x := startTransactor(t)
@@ -152,12 +154,12 @@ func TestProduce_BatchesKeepTheirOrderBehindAVerification(t *testing.T) {
 
 func TestProduce_AVerificationWithoutAnAnswerHoldsUpNobodyElse(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		l := startLive(t) // it has no coordinator: nobody has looked for one
+		l := startLive(t) // No transaction coordinator exists, because no client has called FindCoordinator.
 		t.Cleanup(l.stop)
 		x, other := &transactor{conn: l.dialUntilEnd(), id: "shop"}, l.dialUntilEnd()
 		x.createTopic("t", 1)
 		began, q := time.Now(), x.request(11, 0, 0)
-		for range 3 { // they wait side by side
+		for range 3 { // the verifications wait concurrently
 			x.send(q)
 		}
 		if got := codes(ask[*kmsg.ProduceResponse](other, produceTo(12, -1, "t", one("v")))); got[0] != 0 || time.Since(began) > 0 {
@@ -170,11 +172,12 @@ func TestProduce_AVerificationWithoutAnAnswerHoldsUpNobodyElse(t *testing.T) {
 			}
 		}
 		x.want("without a coordinator", x.request(12, 0, 0), kafka.ErrConcurrentTransactions)
-		x.send(q) // the broker stops while this one waits
+		x.send(q) // the broker stops while this request waits
 	})
 }
 
-// The marker would go to the old topic, and nothing would ever end the transaction in the new one.
+// A batch verified for a deleted topic must not be written to a new topic of the same name. The marker would go to
+// the old topic, so the transaction would never end in the new one.
 func TestProduce_AVerifiedBatchStaysOutOfANewTopicOfTheSameName(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l, x := startTransactor(t)
@@ -191,7 +194,7 @@ func TestProduce_AVerifiedBatchStaysOutOfANewTopicOfTheSameName(t *testing.T) {
 	})
 }
 
-// offsetOf asks ListOffsets about partition 0.
+// offsetOf sends ListOffsets for partition 0 of "t" and returns the offset.
 func (c *conn) offsetOf(timestamp kafka.Timestamp, isolation int8) int64 {
 	in := kmsg.NewListOffsetsRequestTopicPartition()
 	in.Timestamp = int64(timestamp)
@@ -200,7 +203,8 @@ func (c *conn) offsetOf(timestamp kafka.Timestamp, isolation int8) int64 {
 	return ask[*kmsg.ListOffsetsResponse](c, q).Topics[0].Partitions[0].Offset
 }
 
-// holdBack writes a plain record, a second later one in a transaction, and another second later a plain one.
+// holdBack writes a plain record, a transactional record and another plain record, one second apart. The
+// transaction stays open.
 func (x *transactor) holdBack() {
 	x.want("before", produceTo(12, -1, "t", one("before")), kafka.ErrNone)
 	<-time.After(time.Second)
@@ -228,7 +232,7 @@ func TestFetch_ReadCommittedWaitsForTheMarker(t *testing.T) {
 			requests[i].IsolationLevel = 1
 			readers[i].send(requests[i])
 		}
-		<-time.After(time.Second) // no time would pass while a fetch spins
+		<-time.After(time.Second) // fake time would not advance if a fetch busy-looped
 		x.want("more", x.request(12, 0, 1), kafka.ErrNone)
 		<-time.After(time.Second)
 		x.finish(false)

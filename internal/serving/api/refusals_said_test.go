@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// saidLines is a log that a test reads while the broker runs.
+// saidLines collects log output, and can be read while the broker is running.
 type saidLines struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -39,7 +39,7 @@ func TestComplaints_OfHeartbeatsAndTransactionalBatches(t *testing.T) {
 		c.createTopic("paid", 1)
 		p := c.firstEpoch("shop")
 		ask[kmsg.Response](c, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"})
-		<-time.After(time.Second) // for the group's coordinator
+		<-time.After(time.Second) // wait for the group coordinator to load
 		join := func(member, pattern string) kmsg.Request {
 			return &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "g", MemberID: member, InstanceID: text("i"),
 				RebalanceTimeoutMillis: 1000, SubscribedTopicRegex: &pattern, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}

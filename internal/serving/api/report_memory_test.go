@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// TestReport_RepliesThatStandInLineAreCountedAndBounded: as behind a parked fetch, nobody takes them.
+// Report responses that are queued and not yet sent, for example behind a parked fetch, must be counted and their
+// memory bounded.
 func TestReport_RepliesThatStandInLineAreCountedAndBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20

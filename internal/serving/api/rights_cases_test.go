@@ -7,22 +7,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// right is an access rule that lets one client in.
+// aclGrant is an Allow ACL for one client.
 type right struct {
 	op   kmsg.ACLOperation
 	kind kmsg.ACLResourceType
 	name string
 }
 
-// entitled is a request that is asked in each version, twice: by a client that has
-// exactly the rights given, and by one that has none.
+// aclCase is a request that is sent twice in every version: by a client with exactly the given permissions, and by
+// a client with none.
 type entitled struct {
-	name   string // of the file, after the number of the API
+	name   string // golden file name; starts with the API key
 	rights []right
 	q      func(*groundwork) kmsg.Request
 }
 
-// groundwork is what the requests are about: the topics t and u, and the groups g and h.
+// aclFixture holds the ids of topics t and u. The requests refer to these topics and to the groups g and h.
 type groundwork struct{ t, u [16]byte }
 
 const (
@@ -52,7 +52,7 @@ func onTransaction(op kmsg.ACLOperation, name string) right {
 	return right{op, kmsg.ACLResourceTypeTransactionalId, name}
 }
 
-// theTopics are a topic that the client may use, one that it may not, and one that does not exist.
+// theTopics holds a topic that the client may use, one that it may not use, and one that does not exist.
 var theTopics = []string{"t", "u", "nothing"}
 
 func rights() []entitled {
@@ -149,7 +149,8 @@ func dataRights() []entitled {
 
 func initProducer(*groundwork) kmsg.Request { return kmsg.NewPtrInitProducerIDRequest() }
 
-// metadataOf asks for topics, or for all of them, and for what may be done.
+// metadataOf builds a Metadata request, including authorized operations, for the named topics, or for all topics if
+// none are named.
 func metadataOf(names ...string) func(*groundwork) kmsg.Request {
 	return func(*groundwork) kmsg.Request {
 		q := kmsg.NewPtrMetadataRequest()
@@ -187,7 +188,8 @@ func groupRights() []entitled {
 		}},
 		{"11_join_group", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrJoinGroupRequest()
-			q.Group, q.SessionTimeoutMillis, q.ProtocolType = "g", 1, "consumer" // refused for its timeout at the latest
+			// If authorized, the join still fails for its invalid timeout.
+			q.Group, q.SessionTimeoutMillis, q.ProtocolType = "g", 1, "consumer"
 			q.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
 			return q
 		}},
@@ -259,7 +261,7 @@ func commitTo(group string) func(*groundwork) kmsg.Request {
 	}
 }
 
-// txnCommitTo is a commit of a producer that was never initialised.
+// txnCommitTo builds a TxnOffsetCommit request from a producer that was never initialised.
 func txnCommitTo(group string) func(*groundwork) kmsg.Request {
 	return func(*groundwork) kmsg.Request {
 		q := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -428,7 +430,8 @@ func createOf(names ...string) func(*groundwork) kmsg.Request {
 	}
 }
 
-// deleteOf names topics that the client may not delete, and one that does not exist.
+// deleteOf builds a DeleteTopics request for topics that the client may not delete, and for one that does not
+// exist.
 func deleteOf(w *groundwork) kmsg.Request {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.TimeoutMillis, q.TopicNames = 5000, theTopics

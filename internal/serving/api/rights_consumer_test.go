@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// liveGroupCase begins the names of the cases about the group "live", whose one member reads the topic t.
+// liveGroupCase is the name prefix of the cases about the group "live", whose only member consumes topic t.
 const liveGroupCase = "69_consumer_group_describe_"
 
-// liveGroupRights come after all that lists groups.
+// liveGroupACLCases returns the cases about the group "live". They must run after all cases that list groups.
 func liveGroupRights() []entitled {
 	describe := func(*groundwork) kmsg.Request { return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"live"}} }
 	return []entitled{
@@ -19,7 +19,8 @@ func liveGroupRights() []entitled {
 	}
 }
 
-// prepareCase makes what would not last from the first case to this one.
+// prepareCase joins the group "live" just before a case that needs it, because the membership would expire if it
+// were set up at the start.
 func (c *conn) prepareCase(x entitled) {
 	if !strings.HasPrefix(x.name, liveGroupCase) {
 		return

@@ -25,9 +25,9 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// recordRights is the second listener of the Apache Kafka that -kafka names. It is
-// SASL_PLAINTEXT with the mechanism PLAIN and the users c0 to c99, whose password is x.
-// Kafka's StandardAuthorizer is on, and User:ANONYMOUS is a super user.
+// recordRights is the address of a second listener of the Apache Kafka that -kafka names. The listener must use
+// SASL_PLAINTEXT with PLAIN, and have the users c0 to c99 with password x. Kafka must run the StandardAuthorizer,
+// with User:ANONYMOUS as a super user.
 var recordRights = flag.String("kafka.sasl", "",
 	"HOST:PORT of the SASL listener of -kafka: record its answers to clients with and without rights")
 
@@ -35,8 +35,8 @@ func rightsPath(name string) string {
 	return filepath.Join("testdata", "kafka", "rights", name+".txt")
 }
 
-// kafkasVersions are the versions that Kafka answers, by API; those that it does not
-// advertise are answered in version 0.
+// kafkasVersions returns the version range that Kafka advertises for each API key. APIs that Kafka does not
+// advertise get version 0.
 func kafkasVersions(t *testing.T) map[int16][2]int16 {
 	t.Helper()
 	list, err := os.ReadFile(goldenPath("18_api_versions"))
@@ -54,7 +54,7 @@ func kafkasVersions(t *testing.T) map[int16][2]int16 {
 	return out
 }
 
-// TestRecordRights writes down what Apache Kafka answers to clients with and without rights.
+// Records Apache Kafka's responses to clients with and without permissions as golden files.
 func TestRecordRights(t *testing.T) {
 	if *recordRights == "" {
 		t.Skip("it needs an Apache Kafka: see -kafka.sasl")
@@ -71,7 +71,7 @@ func TestRecordRights(t *testing.T) {
 	for i, x := range rights() {
 		grant(admin, fmt.Sprintf("User:c%d", i), "*", x.rights)
 	}
-	<-time.After(time.Second) // Kafka answers before its brokers have heard of it
+	<-time.After(time.Second) // Kafka responds before its brokers have applied the ACLs.
 	versions := kafkasVersions(t)
 	for i, x := range rights() {
 		if *recordOnly != "" && *recordOnly != x.name {
@@ -89,7 +89,7 @@ func TestRecordRights(t *testing.T) {
 	}
 }
 
-// login says who the client is, by SASL PLAIN.
+// login authenticates as `user` with SASL/PLAIN.
 func (c *conn) login(user string) {
 	c.t.Helper()
 	h := kmsg.NewPtrSASLHandshakeRequest()
@@ -104,7 +104,7 @@ func (c *conn) login(user string) {
 	}
 }
 
-// prepareRights makes the topics and groups that the requests are about.
+// prepareACLFixture creates the topics and groups that the ACL cases refer to.
 func prepareRights(c *conn) *groundwork {
 	prepareGolden(c)
 	q := kmsg.NewPtrMetadataRequest()
@@ -115,7 +115,7 @@ func prepareRights(c *conn) *groundwork {
 		*map[string]*[16]byte{"t": &w.t, "u": &w.u}[*x.Topic] = x.TopicID
 	}
 	for _, group := range []string{"g", "h"} {
-		for c.commit(group, w) != 0 { // its coordinator is being made
+		for c.commit(group, w) != 0 { // retry until the group coordinator is ready
 			find := kmsg.NewPtrFindCoordinatorRequest()
 			find.CoordinatorKey = group
 			ask[*kmsg.FindCoordinatorResponse](c, find)
@@ -135,7 +135,7 @@ func (c *conn) commit(group string, w *groundwork) int16 {
 	return -1
 }
 
-// grant lets a principal in from a host.
+// grant creates Allow ACLs for a principal and host.
 func grant(c *conn, principal, host string, list []right) {
 	c.t.Helper()
 	q := kmsg.NewPtrCreateACLsRequest()
@@ -152,8 +152,8 @@ func grant(c *conn, principal, host string, list []right) {
 	}
 }
 
-// rightsFacts asks one request in all versions with and without the rights. Versions
-// with the same answer have one entry.
+// aclFacts sends one case's request in every version, with and without the permissions, and formats the responses.
+// Consecutive versions with the same response share one entry.
 func rightsFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
 	var out bytes.Buffer
 	for _, with := range []bool{false, true} {
@@ -183,10 +183,10 @@ func rightsFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]
 
 const closed = "(closed)\n"
 
-// telling are the facts that show what a client may do and see.
+// aclRelevantFact matches the response fields that show what a client may do and see.
 var telling = regexp.MustCompile(`(ErrorCode|Operations|\.Topic|\.TopicID|\.Group|Topics|Groups|Name|\.Key) = `)
 
-// factsAbout is what an answer says about rights, one fact a line.
+// factsAbout sends a request and returns the response's authorization-related fields, one per line.
 func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
 	c.send(q)
 	p, err := c.answer(q)
@@ -206,7 +206,7 @@ func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
 	return strings.Join(append(lines, ""), "\n")
 }
 
-// unlike are questions that are answered otherwise than by Apache Kafka, and why.
+// permissionDifferences lists the responses that deliberately differ from Apache Kafka's, with the reasons.
 var unlike = []difference{
 	{"00_produce_unnamed_transaction", "without", "Topics[t].Partitions", "the right on the topic comes first"},
 	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = UNKNOWN_TOPIC_OR_PARTITION", inTheAnswer},
@@ -237,13 +237,12 @@ const (
 	inTheAnswer  = "the answer waits for the topic, and has it"
 )
 
-// TestRights_EveryAPIIsAsked: an API that is added needs a question here, and so does every right that
-// one of its requests needs.
+// Every served API, and every permission that a request needs, must have a case that is compared with Apache Kafka.
 func TestRights_EveryAPIIsAsked(t *testing.T) {
 	asked := map[int16]bool{
-		// Everybody may ask these.
+		// These APIs need no permission.
 		int16(kmsg.ApiVersions): true, int16(kmsg.SASLHandshake): true, int16(kmsg.SASLAuthenticate): true,
-		// Delegation tokens are refused for everybody.
+		// Delegation token APIs are rejected for all clients.
 		int16(kmsg.CreateDelegationToken): true, int16(kmsg.RenewDelegationToken): true,
 		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
 	}
@@ -251,8 +250,9 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
-		// Kafka has no such settings, no undelete, no retention that waits, no gaps to accept, no links and no archive.
-		// It lets whoever may alter a group choose its dead letter topic.
+		// Skip permissions for features that Kafka lacks: security settings, undelete, retention.groups, accepting
+		// gaps, mirror links and archives. Also skip dead letter topics, which Kafka lets anyone choose who may
+		// alter the group.
 		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted", "Link", "Promote", "Archive", "DeadLetters"}
 		if slices.Contains(ours, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
 			continue
@@ -278,7 +278,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 	})
 }
 
-// tries reports whether the question is asked with and without what the request needs.
+// tries reports whether the case is for the API of n, and grants the permission that n requires.
 func (x entitled) tries(n *api.Need) bool {
 	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.rights, func(r right) bool {
 		rules := access.None().With(access.Rule{Resource: access.Resource(r.kind), Pattern: access.Literal, Name: r.name,
@@ -287,7 +287,7 @@ func (x entitled) tries(n *api.Need) bool {
 	})
 }
 
-// TestRightsAreKafkas asks what Apache Kafka was asked, with and without the right, and compares.
+// Replays the requests recorded from Apache Kafka, with and without permissions, and compares the responses.
 func TestRightsAreKafkas(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t, config.Setting{Key: "auto.create.topics.enable", Value: "true"}, fewCoordinators)
@@ -308,7 +308,8 @@ func TestRightsAreKafkas(t *testing.T) {
 			admin.prepareCase(x)
 			got := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
 				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("10.0.0.%d", i), false: "10.0.1.0"}[entitled])
-				ask[*kmsg.ApiVersionsResponse](c, apiVersions()) // librdkafka, which says nothing, has errors of its own
+				// A client that skips ApiVersions is treated as librdkafka, which gets different error codes.
+				ask[*kmsg.ApiVersionsResponse](c, apiVersions())
 				return c
 			})
 			compareRights(t, x.name, used, string(want), got)
@@ -321,7 +322,7 @@ func TestRightsAreKafkas(t *testing.T) {
 	})
 }
 
-// dialFrom connects from another machine, whose clients access rules can tell from others.
+// dialFrom connects from the given host, so that host-based ACLs can distinguish the client.
 func (l *live) dialFrom(host string) *conn {
 	l.t.Helper()
 	c, err := l.ground.Network.Host(host).Dial(address, time.Second)
@@ -339,7 +340,8 @@ func (c *conn) setSecurity(mode string) {
 	}
 }
 
-// compareRights compares version by version: ranges with the same answer may differ.
+// compareACLFacts compares responses version by version, because the ranges of versions with equal responses may
+// differ.
 func compareRights(t *testing.T, file string, used []bool, want, got string) {
 	t.Helper()
 	w, g := byVersion(want), byVersion(got)
@@ -371,7 +373,7 @@ func isUnlike(file, question, line string, used []bool) bool {
 	return false
 }
 
-// byVersion has the facts of each version: "version 3, without".
+// byVersion splits recorded facts by version, under keys such as "version 3, without".
 func byVersion(text string) map[string][]string {
 	out := map[string][]string{}
 	var names []string

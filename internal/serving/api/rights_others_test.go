@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// otherRights are about transactions and the settings of groups, and about rights that
-// bring others along. They come last: Kafka makes topics for some of them.
+// otherACLCases returns cases for transactions, group settings and implied permissions. They run late, because
+// Kafka creates topics for some of them.
 func otherRights() []entitled {
 	return []entitled{
 		{"00_produce_transaction", []right{onTopic(mayWrite, "t"), onTransaction(mayWrite, "x")}, transactional(text("x"))},
@@ -49,7 +49,7 @@ const (
 	groupResource = kmsg.ConfigResourceType(32)
 )
 
-// transactional writes a batch that says that it belongs to a transaction.
+// transactional builds a Produce request whose batch has the transactional flag set.
 func transactional(id *string) func(*groundwork) kmsg.Request {
 	return func(w *groundwork) kmsg.Request {
 		b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: 1 << 40}, Transactional: true})

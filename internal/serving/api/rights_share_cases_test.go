@@ -2,7 +2,8 @@ package api_test
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// shareRights are about the share group s, which the first of them joins, and r, which stays empty.
+// shareACLCases returns cases for the share group s, which the first case joins, and the share group r, which stays
+// empty.
 func shareRights() []entitled {
 	join := func(topics ...string) func(*groundwork) kmsg.Request {
 		return func(*groundwork) kmsg.Request {

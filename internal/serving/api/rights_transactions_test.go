@@ -6,10 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// strangeProducer is a producer id that no transactional id has.
+// strangeProducer is a producer id that belongs to no transactional id.
 const strangeProducer = 1 << 40
 
-// transactionRights are about the transactional ids x, which is idle, and open, which has written to t and u.
+// transactionACLCases returns cases for the transactional ids "x", which is idle, and "open", whose transaction
+// includes topics t and u.
 func transactionRights() []entitled {
 	writesX := onTransaction(mayWrite, "x")
 	add := func(topics ...string) func(*groundwork) kmsg.Request {
@@ -50,7 +51,7 @@ type producer struct {
 	epoch int16
 }
 
-// firstEpoch takes a transactional id, as soon as it has a coordinator.
+// firstEpoch calls InitProducerId for a transactional id, retrying until the coordinator is available.
 func (c *conn) firstEpoch(id string) producer {
 	c.t.Helper()
 	for range 1000 {

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// TestSCRAMKeys_OfRFC7677 follows the example of RFC 7677, 3: with what is kept of the password
-// "pencil", the client's proof is right and the server's signature is the one there.
+// Uses the example in section 3 of RFC 7677. The keys stored for the password "pencil" must verify the client's
+// proof and yield the RFC's server signature.
 func TestSCRAMKeys_OfRFC7677(t *testing.T) {
 	const (
 		saltText  = "W22ZaJ0SNY7soEsUEjb6gQ=="

@@ -10,8 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestSCRAM_OutlivesThePower: who was told that a password is set can log in with it after a
-// power cut, and a deleted one does not come back.
+// An acknowledged SCRAM credential must survive a power loss, and a deleted credential must not come back.
 func TestSCRAM_OutlivesThePower(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, everybodyMay)

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// limit sets a quota for everybody who calls themselves so.
+// limit sets one quota for an entity, written as for quotaOf.
 func (c *conn) limit(entity, key string, value float64) {
 	c.t.Helper()
 	p := ask[*kmsg.AlterClientQuotasResponse](c, alterQuotas(quotaOf(entity, quotaSet(key, value))))
@@ -21,8 +21,8 @@ func (c *conn) limit(entity, key string, value float64) {
 	}
 }
 
-// TestQuota_Produce: answers come at once, and what is sent too early waits in the client's own
-// connection. The rate holds for all connections together, and others do not notice.
+// A throttled client gets its response at once, and requests sent before the throttle time ends wait in its own
+// connection. The rate applies across all its connections, and other clients are not slowed.
 func TestQuota_Produce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -77,8 +77,8 @@ func write(t *testing.T, c *conn, records map[int32][]byte) time.Duration {
 	return time.Since(sent)
 }
 
-// TestQuota_NothingIsDropped: writes that are under way when their client has to wait are
-// answered, and one whose client goes away meanwhile is kept.
+// Produce requests that are in flight when throttling begins must still get responses, and must stay stored if the
+// client disconnects.
 func TestQuota_NothingIsDropped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -107,7 +107,7 @@ func TestQuota_NothingIsDropped(t *testing.T) {
 	})
 }
 
-// TestQuota_Consume: a client reads at its rate, however much it asks for at once.
+// A consumer must be held to its byte rate, however much it requests per fetch.
 func TestQuota_Consume(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -135,7 +135,8 @@ func TestQuota_Consume(t *testing.T) {
 	})
 }
 
-// TestQuota_Mutations: clients that know the error get it, and others wait.
+// When the mutation quota is exceeded, clients that support THROTTLING_QUOTA_EXCEEDED get that error, and older
+// clients are only throttled.
 func TestQuota_Mutations(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -156,7 +157,7 @@ func TestQuota_Mutations(t *testing.T) {
 		if code, wait := create("b", 7); code != kafka.ErrThrottlingQuotaExceeded || wait < 4*time.Second || wait > 5*time.Second {
 			t.Errorf("at once: %s, wait %s", code, wait)
 		}
-		if code, _ := create("b", 7); code != kafka.ErrNone { // the connection has waited
+		if code, _ := create("b", 7); code != kafka.ErrNone { // the connection was muted for the throttle time
 			t.Errorf("after the wait: %s", code)
 		}
 		if code, wait := create("c", 5); code != kafka.ErrNone || wait < 9*time.Second {
@@ -165,8 +166,8 @@ func TestQuota_Mutations(t *testing.T) {
 	})
 }
 
-// TestQuota_RequestTime: a client that keeps the broker busy has to wait, for a second at a time. What a write
-// waits for its disk is not its fault.
+// A client that exceeds request_percentage is throttled for at most one second at a time. Time spent waiting for
+// fsync does not count against the quota.
 func TestQuota_RequestTime(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -181,7 +182,7 @@ func TestQuota_RequestTime(t *testing.T) {
 		}
 		l.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, _ string, _ int) time.Duration {
 			if op == vfs.OpRead {
-				return 100 * time.Millisecond // ten units each, and ten were saved
+				return 100 * time.Millisecond // each read costs ten units, the whole burst allowance
 			}
 			return 0
 		})
@@ -196,7 +197,7 @@ func TestQuota_RequestTime(t *testing.T) {
 	})
 }
 
-// TestQuota_Connections: an address that connects too often is let in again when its quota allows.
+// An address that exceeds connection_creation_rate is rejected until its quota has refilled.
 func TestQuota_Connections(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
@@ -215,7 +216,7 @@ func TestQuota_Connections(t *testing.T) {
 			}
 			return in
 		}
-		if in := tries(20); in < 10 || in > 12 { // what was saved in ten seconds
+		if in := tries(20); in < 10 || in > 12 { // the burst allowance of ten seconds
 			t.Errorf("%d of 20 connections were let in", in)
 		}
 		<-time.After(3 * time.Second)

@@ -15,10 +15,11 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// fewCoordinators keeps the internal topic of transactions small.
+// fewCoordinators gives __transaction_state only two partitions.
 var fewCoordinators = config.Setting{Key: "transaction.state.log.num.partitions", Value: "2"}
 
-// TestTransactionsAreKafkas leads two producers through the same steps as on Apache Kafka 4.3, and compares the answers.
+// Runs two transactional producers through a script, and compares the responses with those recorded from Apache
+// Kafka 4.3.
 func TestTransactionsAreKafkas(t *testing.T) {
 	path := goldenPath("26_transactions")
 	if *recordFrom != "" {
@@ -52,7 +53,7 @@ func TestTransactionsAreKafkas(t *testing.T) {
 	})
 }
 
-// dialogue notes the answers to one transactional id's requests.
+// dialogue records the responses to the requests of one transactional id.
 type dialogue struct {
 	c   *conn
 	id  string
@@ -61,7 +62,7 @@ type dialogue struct {
 
 func converse(c *conn) string {
 	c.createTopic("paid", 1)
-	for !c.knows("paid") { // Kafka answers before its brokers have heard of it
+	for !c.knows("paid") { // Kafka responds before its brokers know the topic.
 	}
 	out := new(strings.Builder)
 	dialogue{c, "one", out}.inVersion1()
@@ -131,14 +132,14 @@ func (d dialogue) write(version int16, p producer, sequence int32) kmsg.Request 
 	by := record.Producer{ID: kafka.ProducerID(p.id), Epoch: kafka.ProducerEpoch(p.epoch), BaseSequence: kafka.Sequence(sequence)}
 	b := record.NewBuilder(record.Options{Transactional: true, Producer: &by})
 	b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte("x"))
-	records, _ := b.Build(nil) // without a codec nothing fails
+	records, _ := b.Build(nil) // cannot fail without compression
 	q := produceTo(version, -1, "paid", map[int32][]byte{0: records})
 	q.TransactionID = &d.id
 	return q
 }
 
 func (d dialogue) step(name string, q kmsg.Request) {
-	<-time.After(300 * time.Millisecond) // Kafka answers before its markers are written
+	<-time.After(300 * time.Millisecond) // Kafka responds to EndTxn before the markers are written.
 	var answer string
 	switch p := ask[kmsg.Response](d.c, q).(type) {
 	case *kmsg.InitProducerIDResponse:

@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/serving/loginsvc"
 )
 
-// slowExchange computes for a while, and counts how many do.
+// slowExchange is a SASL exchange whose step takes a millisecond. It tracks the peak number of concurrent steps.
 type slowExchange struct {
 	login.Exchange
 	now, most *atomic.Int64
@@ -33,9 +33,9 @@ func (s slowExchange) Step([]byte) ([]byte, bool, error) {
 	return nil, false, errors.New("wrong")
 }
 
-// TestLogins_TakeTurns: when all clients come back at once, their passwords take a quarter of the
-// processors. What is looked at counts as a wrong try, so there are never as many at once as an
-// address may send for one user: the programs of one machine often log in as one.
+// When all clients reconnect at once, password checks may use only a quarter of the CPUs. A check in progress
+// counts as a failed attempt, so concurrency must stay within the attempt limit per address and user: applications
+// on one machine often share a user.
 func TestLogins_TakeTurns(t *testing.T) {
 	for _, c := range []struct{ processors, passwords int64 }{{1, 1}, {2, 1}, {8, 2}, {64, 4}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -56,7 +56,8 @@ func TestLogins_TakeTurns(t *testing.T) {
 				if most.Load() != x.want {
 					t.Errorf("%d processors: %d logins by %s compute at once, want %d", c.processors, most.Load(), x.mechanism, x.want)
 				}
-				if x.mechanism != kafka.OAuthBearer && x.mechanism != kafka.ScramSHA512 { // both kinds of SCRAM take the same turns
+				// both SCRAM mechanisms share the same slots
+				if x.mechanism != kafka.OAuthBearer && x.mechanism != kafka.ScramSHA512 {
 					tries += most.Load()
 				}
 			}

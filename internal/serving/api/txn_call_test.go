@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestEndTxn_OnAnOlderConnection: a commit is delayed, its retry on a new connection succeeds, and the next transaction
-// begins. When the first request arrives it commits nothing.
+// An EndTxn request is delayed, its retry on a new connection succeeds, and the next transaction begins. The
+// delayed request must not commit the new transaction.
 func TestEndTxn_OnAnOlderConnection(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, fewCoordinators)
@@ -43,7 +43,8 @@ func TestEndTxn_OnAnOlderConnection(t *testing.T) {
 	})
 }
 
-// TestTransactions_CountAgainstQuotas: their batches do, and a producer that has used its quota up can still commit.
+// Transactional batches count against the produce quota, but a producer that has exhausted its quota can still
+// commit.
 func TestTransactions_CountAgainstQuotas(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t, fewCoordinators, everybodyMay)
@@ -70,7 +71,7 @@ func TestTransactions_CountAgainstQuotas(t *testing.T) {
 	})
 }
 
-// TestAudit_HearsOfAnOperatorsMarker: also of one that is refused.
+// A WriteTxnMarkers request from an administrator must be audited, even if it is rejected.
 func TestAudit_HearsOfAnOperatorsMarker(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)
@@ -85,8 +86,8 @@ func TestAudit_HearsOfAnOperatorsMarker(t *testing.T) {
 	})
 }
 
-// TestTransactions_AreTheirOwners: bob may write to the topic and has a transactional id of his own. He can neither join,
-// end nor see ann's transaction, though he knows her producer id.
+// bob may write to the topic and has his own transactional id. Although he knows ann's producer id, he must not be
+// able to write to, end or list her transaction.
 func TestTransactions_AreTheirOwners(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t, fewCoordinators)

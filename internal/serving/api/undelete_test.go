@@ -46,7 +46,7 @@ func wantCode(t *testing.T, what string, got, want kafka.ErrorCode) {
 	}
 }
 
-// TestDeletedTopic_IsInNoList: answers about all topics have the one that is there, and not the deleted one.
+// Responses that list all topics must include the existing topic and omit the deleted one.
 func TestDeletedTopic_IsInNoList(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := threeBrokers(t)
@@ -74,7 +74,7 @@ func TestDeletedTopic_IsInNoList(t *testing.T) {
 	})
 }
 
-// TestDeletedTopic_IsNotFound: not by its id, not by the name that it had, and not by the one that it has in the metadata.
+// A deleted topic must not be found by its id, by its former name, or by its internal name in the metadata.
 func TestDeletedTopic_IsNotFound(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := threeBrokers(t)
@@ -105,7 +105,7 @@ func TestDeletedTopic_IsNotFound(t *testing.T) {
 	})
 }
 
-// codesByName asks about the first partition of a topic in many ways.
+// codesByName sends many kinds of request for partition 0 of a topic, and returns the error code of each.
 func codesByName(c *conn, name string) map[string]int16 {
 	read := fetchFrom(0, func(q *kmsg.FetchRequest) { q.Topics[0].Topic = name })
 	offsets := &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{
@@ -132,8 +132,8 @@ func codesByName(c *conn, name string) map[string]int16 {
 	}
 }
 
-// TestDeletedTopic_EndsWaitsButNotCopying: a write that waits for a follower, and readers with and without a session, are
-// answered when the topic is deleted. The follower still gets the record.
+// Deleting a topic must complete a produce request that waits for a follower, and waiting fetches with and without
+// a session. The follower must still be able to replicate the record.
 func TestDeletedTopic_EndsWaitsButNotCopying(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := threeBrokers(t)
@@ -171,7 +171,7 @@ func TestDeletedTopic_EndsWaitsButNotCopying(t *testing.T) {
 	})
 }
 
-// TestUndelete_TagsAndTheAuditLog goes through what can become of a deleted topic.
+// Runs through delete, undelete and purge, and checks the error codes and the audit log.
 func TestUndelete_TagsAndTheAuditLog(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		cluster := startCluster(t)
@@ -214,7 +214,7 @@ func TestUndelete_TagsAndTheAuditLog(t *testing.T) {
 	})
 }
 
-// TestUndelete_NeedsEveryRight: whoever lacks one of four is refused.
+// Undelete must be denied if any one of its four permissions is missing.
 func TestUndelete_NeedsEveryRight(t *testing.T) {
 	all := []right{onCluster(mayAlter), onTopic(mayDelete, "old"), onTopic(mayRead, "old"), onTopic(mayCreate, "new")}
 	for lacks := range all {
@@ -237,7 +237,7 @@ func TestUndelete_NeedsEveryRight(t *testing.T) {
 	}
 }
 
-// TestPurge_NeedsDeleteOnTheOldName, and does not tell that name to who may not see it.
+// A purge requires Delete on the topic's former name, and must not reveal that name to an unauthorized client.
 func TestPurge_NeedsDeleteOnTheOldName(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)

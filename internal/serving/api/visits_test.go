@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// idle makes a topic of so many partitions on brokers 1 and 2.
+// idle creates the topic "idle" with the given number of partitions, replicated on brokers 1 and 2.
 func (c *cluster) idle(partitions int) kafka.TopicID {
 	t := controller.NewTopic{Name: "idle", Partitions: controller.Default, ReplicationFactor: controller.Default}
 	for i := range partitions {
@@ -20,7 +20,7 @@ func (c *cluster) idle(partitions int) kafka.TopicID {
 	return c.decide(controller.CreateTopics{Topics: []controller.NewTopic{t}}).Topics[0].ID
 }
 
-// reads is how often a partition was read here.
+// reads returns the total number of partition reads on this broker.
 func (c *cluster) reads() (n int64) {
 	for _, p := range c.broker.Partitions() {
 		n += p.Counts().Reads
@@ -28,7 +28,7 @@ func (c *cluster) reads() (n int64) {
 	return n
 }
 
-// everything asks for the busy partition and so many idle ones, in a new session.
+// everything builds a Fetch request that opens a session for the busy partition and `partitions` idle ones.
 func everything(busy, idle kafka.TopicID, partitions int) wire.FetchRequest {
 	q := wire.NewFetchRequest()
 	q.MaxWaitMillis, q.MinBytes, q.SessionEpoch = 0, 1, 0
@@ -44,9 +44,8 @@ func everything(busy, idle kafka.TopicID, partitions int) wire.FetchRequest {
 	return q
 }
 
-// TestFetch_CostsWhatHasChanged: records of one partition pass through a follower and a consumer
-// whose sessions have others as well. How often partitions are read for that does not depend on
-// how many there are.
+// A follower and a consumer fetch one busy partition in sessions that also hold idle partitions. The number of
+// partition reads must not depend on the number of idle partitions.
 func TestFetch_CostsWhatHasChanged(t *testing.T) {
 	counts := map[int]int64{}
 	for _, partitions := range []int{10, 1000} {
@@ -99,13 +98,13 @@ func TestFetch_CostsWhatHasChanged(t *testing.T) {
 		})
 	}
 	t.Logf("reads for 10 records: %v", counts)
-	if counts[1000] > counts[10]+10 { // a fetch that waits may be woken once or twice for one record
+	if counts[1000] > counts[10]+10 { // A waiting fetch may be woken once or twice per record.
 		t.Errorf("reads for 10 records, by the number of idle partitions: %v", counts)
 	}
 }
 
-// TestFetch_FindsWhatNobodyTold: a log begins later, and by a fault nobody is told. The session of a
-// consumer finds out by itself, and the broker says that there is a fault.
+// The log start offset advances without a notification, as a bug might cause. The consumer's fetch session must
+// discover the change on its own, and the broker must count the missed notification.
 func TestFetch_FindsWhatNobodyTold(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := threeBrokers(t)
@@ -113,7 +112,7 @@ func TestFetch_FindsWhatNobodyTold(t *testing.T) {
 		consumer := follower{visitor: c.visit(), id: -1, epoch: -1, leader: -1}
 		ask[*kmsg.ProduceResponse](c.client(), produceTo(9, -1, "t", one("a")))
 		consumer.fetch(id, 0)
-		consumer.fetch(id, 1) // it waits for 10 s
+		consumer.fetch(id, 1) // this fetch waits for 10 s
 		if err := c.broker.Partitions()[0].Log().SetStart(1); err != nil {
 			t.Fatal(err)
 		}
@@ -130,8 +129,8 @@ func TestFetch_FindsWhatNobodyTold(t *testing.T) {
 	})
 }
 
-// TestFetch_AnIdleSessionHearsOfChanges: nothing is written, and there is something to say all the
-// same. The next fetch of the session says it, once more if it is an error, and else once.
+// An idle fetch session must report changes other than new records in its next response. An error is repeated in
+// the following response; other changes are reported once.
 func TestFetch_AnIdleSessionHearsOfChanges(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		l := startRuled(t)
@@ -176,8 +175,8 @@ func TestFetch_AnIdleSessionHearsOfChanges(t *testing.T) {
 	})
 }
 
-// TestFetch_ComesBackToWhatFoundNoRoom: of two partitions with a record each, a reply has room for
-// one. The client names only that one again, and gets the other.
+// Two partitions have one record each, and a response has room for only one. The next incremental fetch updates
+// only the first partition, and must return the other's record.
 func TestFetch_ComesBackToWhatFoundNoRoom(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := threeBrokers(t)

@@ -15,13 +15,13 @@ import (
 var (
 	began  = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	stream = Stream{TopicID: kafka.TopicID{1}, Producer: 7}
-	// nothingCame is a leader that takes writes.
+	// nothingCame is the state on a leader that accepts writes and has committed no batch of the producer.
 	nothingCame = ProducerState{Knowledge: Remembered, Committed: kafka.NoSequence, LeaderEpoch: 3, Open: true}
 )
 
 const forNow = kafka.ErrNotEnoughReplicas
 
-// batch has ten records of an idempotent producer.
+// batch returns a batch of ten records from an idempotent producer.
 func batch(sequence kafka.Sequence, code kafka.ErrorCode, changes ...func(*Batch)) *Batch {
 	x := &Batch{Writer: Writer{Topic: "orders", User: "User:ann", ClientID: "shop"}, Stream: stream, Sequence: sequence, Records: 10,
 		Client: Client{Host: "a", Software: "librdkafka", Delivery: Idempotent}, Stamp: kafka.Timestamp(sequence), At: began, Code: code,
@@ -131,8 +131,9 @@ func TestBook_Traces(t *testing.T) {
 	}
 }
 
-// TestBook_Model tries every short life of a producer with two batches under way, beside two brokers. In the end exactly those
-// records are given up that were refused and are not stored. Each mutant hides something from the books, and must be noticed.
+// Enumerates all short histories of a producer with up to two batches in flight and two brokers. Exactly the
+// records that were rejected and never stored must be reported as dropped. Each mutant withholds information from
+// the trackers, and must be detected.
 func TestBook_Model(t *testing.T) {
 	const steps, choices = 4, 10
 	for _, mutant := range []string{"", "leaders are not asked", "nothing is stored", "books are not merged"} {

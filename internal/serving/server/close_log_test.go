@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestClosings_EachIsSaidOrCounted: also where the handler gives no reason, and no client fills the log.
+// Every closed connection must be logged or counted, even if the handler gives no reason. The log lines are
+// rate-limited.
 func TestClosings_EachIsSaidOrCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, nil)

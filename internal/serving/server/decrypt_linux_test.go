@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// encryptedPair is both ends of a real connection with TLS: only a socket tells what has come.
+// encryptedPair returns both ends of a TLS connection over a real socket, because only a socket can report pending
+// input.
 func encryptedPair(t *testing.T) (*conn, *tls.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -51,13 +52,13 @@ func encryptedPair(t *testing.T) (*conn, *tls.Conn) {
 	return c, client
 }
 
-// Wherever decrypting ahead begins and ends, the reader gets the client's bytes in order, and then their end.
+// Wherever decrypting ahead starts and stops, the reader must get the client's bytes in order, followed by EOF.
 func TestDecrypter_KeepsTheStream(t *testing.T) {
 	c, client := encryptedPair(t)
 	sent := make([]byte, 3*decryptedMax)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(sent)
 	go func() {
-		_, _ = client.Write(sent) // what is missing shows
+		_, _ = client.Write(sent) // a failed write shows up as missing bytes
 		_ = client.CloseWrite()
 	}()
 	for !c.hasInput() {
@@ -73,7 +74,7 @@ func TestDecrypter_KeepsTheStream(t *testing.T) {
 				t.Fatal("the connection is called quiet while it is being decrypted")
 			}
 			if round%2 == 0 {
-				<-d.done // it does not wait for the client
+				<-d.done // the decrypter must not block on the client
 			}
 			d.end()
 			ahead += len(d.plain)

@@ -11,20 +11,21 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// TestServer_LastAnswersArrive: a connection that ends behind its last answer, as with an expired
-// login, ends without a reset although the client sends on: a reset would take answers with it.
+// When the server closes a connection after its last response, as on session expiry, it must not send a TCP reset
+// even if the client keeps writing. A reset would discard unread responses.
 func TestServer_LastAnswersArrive(t *testing.T) {
 	for _, encrypted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			w := startTLS(t, tls.NoClientCert, func(l *server.Limits) { l.Parked = 3 }) // it reads no more
+			// the server stops reading at this limit
+			w := startTLS(t, tls.NoClientCert, func(l *server.Limits) { l.Parked = 3 })
 			defer w.stop()
 			c := w.dial(t)
 			if encrypted {
 				c = w.client(t)
 			}
 			defer c.Close()
-			all := append(request(3, 1, 0), request(1, 2, 0)...) // the second one waits
-			all = append(all, request(2, 3, 0)...)               // and the third ends the connection
+			all := append(request(3, 1, 0), request(1, 2, 0)...) // the second request is held
+			all = append(all, request(2, 3, 0)...)               // the third request closes the connection
 			_, _ = c.Write(all)
 			sent := make(chan struct{})
 			go func() {
@@ -36,7 +37,7 @@ func TestServer_LastAnswersArrive(t *testing.T) {
 			}()
 			<-time.After(50 * time.Millisecond)
 			w.echo.release(0)
-			<-time.After(50 * time.Millisecond) // the client is busy
+			<-time.After(50 * time.Millisecond) // the client is not reading yet
 			if got := correlations(t, c, 3); got[0] != 1 || got[2] != 3 {
 				t.Errorf("encrypted %v: replies %v", encrypted, got)
 			}
@@ -49,7 +50,7 @@ func TestServer_LastAnswersArrive(t *testing.T) {
 	}
 }
 
-// TestServer_WhoNeverLeavesIsLeft: a client that does not notice the end is not waited for.
+// The server must not wait long for a client that never closes its side of the connection.
 func TestServer_WhoNeverLeavesIsLeft(t *testing.T) {
 	for _, stop := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -75,8 +76,8 @@ func TestServer_WhoNeverLeavesIsLeft(t *testing.T) {
 	}
 }
 
-// TestServer_StopResetsNobody: a server that stops drops the requests that it has not begun, and no
-// answer. Only the system's own network knows what it has not read.
+// A stopping server drops the requests that it has not started, but must not reset the connection and lose
+// responses. The test uses real TCP, because only the OS resets on unread data.
 func TestServer_StopResetsNobody(t *testing.T) {
 	w := start(t, nil)
 	w.echo.patience = 100 * time.Millisecond
@@ -93,7 +94,7 @@ func TestServer_StopResetsNobody(t *testing.T) {
 	_, _ = c.Write(request(3, 1, 0))
 	correlations(t, c, 1)
 	stopped := make(chan struct{})
-	go func() { // more than the server reads: it has no place for them
+	go func() { // Send more requests than the server has room to read.
 		defer close(stopped)
 		for i := range 400 {
 			if _, err := c.Write(request(1, int32(i), 1000)); err != nil {

@@ -6,7 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// Who has answered goes first, then who came last, and who has gone costs no turn.
+// Handshake slots go first to clients that have already replied, then to the newest client. A client that has
+// disconnected takes no slot.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := &handshakeSlots{free: 1}
@@ -41,7 +42,7 @@ func TestTurns(t *testing.T) {
 	})
 }
 
-// A turn that comes together with the end of its connection goes to the next one.
+// A slot that is granted just as its connection closes must not leak.
 func TestTurns_GoneWithItsTurn(t *testing.T) {
 	for range 2000 {
 		all, gone, over := &handshakeSlots{free: 1}, make(chan struct{}), make(chan bool)

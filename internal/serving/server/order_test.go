@@ -19,7 +19,7 @@ import (
 var orderOfKey = map[kafka.APIKey]api.Order{wire.KeyFetch: api.Parks, wire.KeyProduce: api.Overlaps, wire.KeyMetadata: api.Follows,
 	wire.KeyDeleteTopics: api.Alone}
 
-// ordered is a request with a key that has this order for echo.
+// ordered returns a request frame with an API key for which the echo handler reports the given order.
 func ordered(order api.Order, version int16, correlation int32, padding int) []byte {
 	frame := request(version, correlation, padding)
 	for key, o := range orderOfKey {
@@ -46,8 +46,8 @@ func sendAll(t *testing.T, c net.Conn, frames ...[]byte) {
 	synctest.Wait()
 }
 
-// TestOrder_EachPair: who waits for whom, also where the earlier answer stands behind a parked
-// fetch, and the later request begins the moment it may.
+// For each pair of request orders, checks whether the second request waits for the first, and that it starts as
+// soon as it may. The first response is queued behind a parked fetch.
 func TestOrder_EachPair(t *testing.T) {
 	all := []api.Order{api.Parks, api.Overlaps, api.Follows, api.Alone}
 	waiting := map[api.Order][]api.Order{api.Overlaps: {api.Follows, api.Alone}, api.Follows: {api.Follows, api.Alone}, api.Alone: all}
@@ -77,8 +77,8 @@ func TestOrder_EachPair(t *testing.T) {
 	}
 }
 
-// TestOrder_TimeRunsFromArrival: a wait is no slow request, ends with the time of what is waited for,
-// and counts against every change that came with it.
+// Waiting for an earlier request must not trip the frame timeout, and ends at that request's deadline. The wait
+// counts against the timeout of every change that arrived at the same time.
 func TestOrder_TimeRunsFromArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, func(l *server.Limits) { l.Frame = 5 * time.Second })
@@ -96,11 +96,12 @@ func TestOrder_TimeRunsFromArrival(t *testing.T) {
 	})
 }
 
-// TestOrder_NoChangeAfterItsClientHasLeft: the end is seen behind unread requests.
+// A queued change must not run after its client has disconnected. The server must detect the disconnect even behind
+// unread requests.
 func TestOrder_NoChangeAfterItsClientHasLeft(t *testing.T) {
 	for name, x := range map[string]struct {
 		orders []api.Order
-		begun  int64 // of those behind the first
+		begun  int64 // how many of the later requests may start
 	}{
 		"a change behind a write":    {[]api.Order{api.Overlaps, api.Alone, api.Overlaps}, 0},
 		"a write behind a change":    {[]api.Order{api.Alone, api.Overlaps, api.Alone}, 0},

@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// A limit that is lowered leaves more connections open than it allows. They do not use up the reserve.
+// After a connection limit is lowered, more connections are open than it allows. They must not use up the
+// connections reserved for brokers.
 func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
 	for _, lowered := range []string{"max.connections", "max.connections.per.ip"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -40,7 +41,7 @@ func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
 				t.Cleanup(func() { _ = c.Close() })
 				f := request(0, 1, 1)
 				binary.BigEndian.PutUint16(f[4:], uint16(key))
-				_, _ = c.Write(f) // the read shows a refusal
+				_, _ = c.Write(f) // a rejection shows up in the read
 				if _, err := io.ReadFull(c, make([]byte, 8)); (err == nil) != answered {
 					t.Errorf("%s, %s: %v", lowered, what, err)
 				}
@@ -55,7 +56,7 @@ func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
 			first := want(wire.KeyBrokerHello, true, "the first of the reserve")
 			want(wire.KeyBrokerHello, true, "the second")
 			want(wire.KeyBrokerHello, false, "one more")
-			_ = first.Close() // the next line shows whether it worked
+			_ = first.Close() // the next connection checks the effect
 			synctest.Wait()
 			want(wire.KeyBrokerHello, true, "one in the place of the first")
 		})
@@ -74,7 +75,7 @@ func TestServer_ASilentOneMakesRoomWhileOthersSitInTheReserve(t *testing.T) {
 		clock.Real{}.Sleep(server.DefaultLimits().Proof - time.Second)
 		c := w.dial(t)
 		defer c.Close()
-		_, _ = c.Write(request(0, 1, 0)) // the read shows a refusal
+		_, _ = c.Write(request(0, 1, 0)) // a rejection shows up in the read
 		correlations(t, c, 1)
 	})
 }
@@ -96,7 +97,7 @@ func TestServer_TheReserveGrowsWithTheCluster(t *testing.T) {
 			t.Cleanup(func() { _ = c.Close() })
 			f := request(0, 1, 1)
 			binary.BigEndian.PutUint16(f[4:], uint16(wire.KeyBrokerHello))
-			_, _ = c.Write(f) // the read shows a refusal
+			_, _ = c.Write(f) // a rejection shows up in the read
 			if _, err := io.ReadFull(c, make([]byte, 8)); (err == nil) != (n <= 400) {
 				t.Fatalf("connection %d: %v", n, err)
 			}

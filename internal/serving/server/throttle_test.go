@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// TestServer_SitsOutWhatWasTooMuch: the answer comes at once, the next request waits, and a
-// client that goes away meanwhile is forgotten. A stop waits for nobody's silence.
+// A throttled connection gets its response at once, and its next request waits. A client that disconnects meanwhile
+// is released, and stopping the server does not wait for the throttle time.
 func TestServer_SitsOutWhatWasTooMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, nil)

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// A client that will log in needs no name in its certificate, and is nobody until then.
+// On a SASL_SSL listener, the client certificate needs no subject name, and the client is anonymous until it logs
+// in.
 func TestTLS_LoginNeedsNoName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startTLS(t, tls.RequireAndVerifyClientCert, nil)

@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/serving/server"
 )
 
-// secured is a world with a listener that clients reach by TLS.
+// secured is a test server with a TLS listener.
 type secured struct {
 	*world
 	authority *certstest.Authority
@@ -64,7 +64,7 @@ func (w *secured) client(t *testing.T, shows ...tls.Certificate) *tls.Conn {
 	return tls.Client(w.raw(t), &tls.Config{RootCAs: w.authority.Pool(), ServerName: "broker", Certificates: shows})
 }
 
-// send writes to a connection that the other side may close.
+// send writes to a connection and ignores errors, because the server may have closed it.
 func send(c net.Conn, b []byte) { _, _ = c.Write(b) }
 
 func TestTLS_RequestsAndLongReplies(t *testing.T) {
@@ -91,7 +91,8 @@ func TestTLS_RequestsAndLongReplies(t *testing.T) {
 	})
 }
 
-// TestTLS_WhoElseComes: what speaks without TLS is told apart, and each is said once.
+// Peers that do not complete a TLS handshake must be disconnected, with a log message that identifies the kind of
+// peer.
 func TestTLS_WhoElseComes(t *testing.T) {
 	hello := request(0, 7, 1)
 	binary.BigEndian.PutUint16(hello[4:], uint16(wire.KeyBrokerHello))
@@ -131,7 +132,7 @@ func TestTLS_WhoElseComes(t *testing.T) {
 
 const firstOfHandshake = 0x16
 
-// alertsInClear is a client that, like OpenSSL, does not encrypt the alert with which it ends a handshake.
+// alertsInClear wraps a client connection so that, like OpenSSL, it aborts a handshake with an unencrypted alert.
 type alertsInClear struct{ net.Conn }
 
 func (c alertsInClear) Write(b []byte) (int, error) {
@@ -164,7 +165,7 @@ func TestTLS_AClientDistrustsTheCertificate(t *testing.T) {
 	}
 }
 
-// A broker's hello passes without TLS, and is answered so.
+// A broker's hello is accepted on a TLS listener without TLS, and gets a plaintext response.
 func TestTLS_BrokersPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startTLS(t, tls.RequireAndVerifyClientCert, nil)
@@ -177,7 +178,7 @@ func TestTLS_BrokersPass(t *testing.T) {
 		if got := correlations(t, c, 1); got[0] != 7 {
 			t.Errorf("reply %v", got)
 		}
-		send(c, request(0, 8, 0)) // it has proved nothing
+		send(c, request(0, 8, 0)) // the peer has not authenticated yet
 		if n, _ := io.Copy(io.Discard, c); n != 0 {
 			t.Errorf("%d bytes for who has only said hello", n)
 		}
@@ -194,7 +195,7 @@ func TestTLS_WhoTheCertificateNames(t *testing.T) {
 		}
 		for _, tc := range []struct {
 			shows []tls.Certificate
-			who   kafka.Principal // empty: refused
+			who   kafka.Principal // empty if the client is rejected
 			says  string
 		}{
 			{nil, kafka.Anonymous, ""},
@@ -217,13 +218,13 @@ func TestTLS_WhoTheCertificateNames(t *testing.T) {
 	})
 }
 
-// What a client sends for its handshake is kept outside every pool, and so it is bounded.
+// The size of a client's handshake must be limited, because it is buffered outside all memory pools.
 func TestTLS_LongHandshakes(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
 		auth         tls.ClientAuthType
-		hello, chain int    // bytes
-		says         string // empty: it is let in
+		hello, chain int    // sizes in bytes
+		says         string // expected log text; empty if accepted
 	}{
 		{"a hello of 10 KiB", tls.NoClientCert, 10 << 10, 0, ""},
 		{"a hello of 20 KiB", tls.NoClientCert, 20 << 10, 0, "more than 16 KiB"},
@@ -252,8 +253,8 @@ func TestTLS_LongHandshakes(t *testing.T) {
 	}
 }
 
-// When all clients come back at once, their handshakes take half of the processors, and the others
-// are left to those who work.
+// When all clients reconnect at once, TLS handshakes may use only half of the CPUs, which leaves the rest for
+// established connections.
 func TestTLS_HandshakesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startTLS(t, tls.NoClientCert, nil)
@@ -264,7 +265,7 @@ func TestTLS_HandshakesTakeTurns(t *testing.T) {
 			for seen := most.Load(); n > seen && !most.CompareAndSwap(seen, n); {
 				seen = most.Load()
 			}
-			<-time.After(time.Millisecond) // of calculations
+			<-time.After(time.Millisecond) // simulates CPU work
 			now.Add(-1)
 			return nil, nil
 		}
@@ -286,7 +287,7 @@ func TestTLS_HandshakesTakeTurns(t *testing.T) {
 	})
 }
 
-// Clients that stop in the middle of a handshake keep nobody out: the oldest makes room.
+// Clients that stall during a handshake must not lock others out: the oldest stalled connections are closed.
 func TestTLS_StalledHandshakesMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startTLS(t, tls.NoClientCert, func(l *server.Limits) { l.Handshakes = 10 })
@@ -318,7 +319,7 @@ func TestTLS_StalledHandshakesMakeRoom(t *testing.T) {
 	})
 }
 
-// A client with TLS on a listener without it is told so in the log.
+// A TLS client on a plaintext listener must cause a log message that explains the mismatch.
 func TestTLS_OnAListenerWithoutIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, nil)
@@ -333,8 +334,8 @@ func TestTLS_OnAListenerWithoutIt(t *testing.T) {
 	})
 }
 
-// TestTLS_QuietKnowsWhatHasCome: a request that came along with another one is not missed, wherever
-// it waits: in the same record, in the next one, or behind more than the buffer holds.
+// Quiet must return false if another request has already arrived, whether it is in the same TLS record, in the next
+// one, or beyond the read buffer.
 func TestTLS_QuietKnowsWhatHasCome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startTLS(t, tls.NoClientCert, nil)
@@ -345,14 +346,14 @@ func TestTLS_QuietKnowsWhatHasCome(t *testing.T) {
 		defer c.Close()
 		small, large := request(0, 1, 0), request(0, 1, 30_000)
 		for _, tc := range []struct {
-			send []byte // in one record, if it fits
+			send []byte // sent in one TLS record, if it fits
 			want []bool
 		}{
 			{small, []bool{true}},
 			{large, []bool{true}},
 			{slices.Concat(small, small), []bool{false, true}},
 			{slices.Concat(large, small, large), []bool{false, false, true}},
-			{request(0, 1, 4096-14), []bool{false}}, // it fills the buffer: nobody can look behind it
+			{request(0, 1, 4096-14), []bool{false}}, // fills the buffer, so more input cannot be ruled out
 			{request(0, 1, 4095-14), []bool{true}},
 			{slices.Concat(request(0, 1, 4096-14), small), []bool{false, true}},
 		} {

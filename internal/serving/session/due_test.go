@@ -10,37 +10,37 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Goal: prove that no partition is forgotten. After every step a look at everything has nothing
-// to say that the client does not know, except of partitions that the next look comes to. And
-// prove that this check can fail: a mutant for each rule is refuted.
+// Goal: prove that a fetch session never misses a partition's change. After every step, any partition with
+// something new for the client must be scheduled for the next scan. A mutant for each rule shows that the check can
+// fail.
 //
-// Method: random steps of a log that grows, commits, loses its start and fails, of those who tell
-// of that a little later, and of a client that takes its time.
+// Method: random steps of logs that grow, commit, advance their start and fail, of notifications that arrive with a
+// delay, and of a slow client.
 
 const dueVersion = 18
 
-// rule is what a mutant breaks; the zero value breaks nothing.
+// rule selects the rule that a mutant breaks. The zero value breaks none.
 type rule int
 
 const (
 	ruleless      rule = iota
-	readFirst          // a partition leaves the list after it was read
-	forgetRecords      // one that was answered with records leaves the list
-	forgetErrors       // so does one that was answered with an error
-	forgetFull         // so does one that found no room
-	forgetNamed        // what a client names is not on the list
-	forgetNew          // a new session begins with half of its partitions
-	forgetChange       // a change is not told
+	readFirst          // notifications during a scan are discarded
+	forgetRecords      // a partition that returned records leaves the due list
+	forgetErrors       // a partition that returned an error leaves the due list
+	forgetFull         // a partition that did not fit leaves the due list
+	forgetNamed        // partitions in the request are not made due
+	forgetNew          // a new session makes only half its partitions due
+	forgetChange       // some changes are not notified
 	rules
 )
 
-// shelf is a partition as its leader has it.
+// modelPartition is a partition's state on its leader.
 type shelf struct {
 	start, high, end kafka.Offset
 	fails            bool
 }
 
-// dueWorld is one session, its partitions, and its client.
+// dueWorld models one fetch session, its partitions and its client.
 type dueWorld struct {
 	r        *rand.Rand
 	broken   rule
@@ -48,10 +48,10 @@ type dueWorld struct {
 	shelves  []shelf
 	s        *Session
 	mail     Mailbox
-	untold   []int // partitions that have changed, which nobody was told yet
+	untold   []int // changed partitions whose notification is pending
 	epoch    int32
-	names    map[int]kafka.Offset // what the client will name
-	at       map[int]kafka.Offset // where the client is
+	names    map[int]kafka.Offset // fetch offsets for the client's next request
+	at       map[int]kafka.Offset // the client's position in each partition
 }
 
 func newDueWorld(seed uint64, partitions int) *dueWorld {
@@ -74,7 +74,7 @@ func (w *dueWorld) request() *wire.FetchRequest {
 	return &q
 }
 
-// begin opens a session for everything.
+// begin opens a new session with all partitions.
 func (w *dueWorld) begin() {
 	for i := range w.shelves {
 		w.names[i] = w.at[i]
@@ -87,7 +87,7 @@ func (w *dueWorld) begin() {
 	}
 }
 
-// leave takes partitions off the list.
+// leave removes the matching partitions from the due list.
 func (w *dueWorld) leave(which func(*Partition) bool) {
 	w.s.due = slices.DeleteFunc(w.s.due, func(p *Partition) bool {
 		if !which(p) {
@@ -98,7 +98,7 @@ func (w *dueWorld) leave(which func(*Partition) bool) {
 	})
 }
 
-// answer is what there is to say of a partition, in a reply with so much room.
+// answer returns the result of reading a partition into a response with `room` bytes left.
 func (w *dueWorld) answer(p *Partition, room int) Answer {
 	x := &w.shelves[p.Want.Key.ID.Partition]
 	if x.fails {
@@ -115,7 +115,7 @@ func (w *dueWorld) answer(p *Partition, room int) Answer {
 		More: bound > p.Want.From || w.follower && x.high < x.end}
 }
 
-// change has something happen to a partition.
+// change applies a random change to a random partition.
 func (w *dueWorld) change() {
 	i := w.r.IntN(len(w.shelves))
 	x := &w.shelves[i]
@@ -132,7 +132,7 @@ func (w *dueWorld) change() {
 	w.untold = append(w.untold, i)
 }
 
-// tell puts what has changed into the mailbox.
+// notify puts the oldest pending notification into the session's mailbox.
 func (w *dueWorld) tell() {
 	if len(w.untold) == 0 {
 		return
@@ -149,7 +149,7 @@ func (w *dueWorld) partition(i int) *Partition {
 	return w.s.index[KeyOf(dueVersion, "", kafka.TopicID{}, int32(i))]
 }
 
-// look reads what is due, while things go on, and perhaps answers.
+// scan reads the due partitions while further changes happen, and usually sends a response.
 func (w *dueWorld) look() {
 	room, answered := w.r.IntN(6), w.r.IntN(4) > 0
 	var seen []ReadResult
@@ -180,7 +180,7 @@ func (w *dueWorld) look() {
 	for _, x := range seen {
 		i := int(x.Partition.Want.Key.ID.Partition)
 		switch {
-		case !x.Included || w.r.IntN(5) == 0: // it has not used them, and will get them again
+		case !x.Included || w.r.IntN(5) == 0: // the client ignores the result and will get it again
 		case x.Answer.Code == kafka.ErrOffsetOutOfRange:
 			w.at[i] = w.shelves[i].start
 			w.names[i] = w.at[i]
@@ -191,7 +191,7 @@ func (w *dueWorld) look() {
 	}
 }
 
-// ask has the client send its next request. Sometimes it wants to read something again.
+// ask sends the client's next incremental fetch. Sometimes the client seeks back first.
 func (w *dueWorld) ask() error {
 	if i := w.r.IntN(len(w.shelves)); w.r.IntN(3) == 0 {
 		w.at[i] = kafka.Offset(w.r.IntN(int(w.at[i]) + 1))
@@ -208,7 +208,7 @@ func (w *dueWorld) ask() error {
 	return nil
 }
 
-// check looks at everything.
+// check reads every partition, and returns an error if a change would be missed or the lists are inconsistent.
 func (w *dueWorld) check() error {
 	for i := range w.shelves {
 		p := w.partition(i)
@@ -226,7 +226,7 @@ func (w *dueWorld) check() error {
 	return nil
 }
 
-// play returns what was found within so many steps.
+// play runs `steps` random steps and returns the first violation.
 func (w *dueWorld) play(steps int) (err error) {
 	w.begin()
 	for n := range steps {
@@ -278,13 +278,13 @@ func TestDue_NothingIsForgotten(t *testing.T) {
 	}
 }
 
-// A reply that is full does not starve those behind, however much the first ones have.
+// Full responses must not starve later partitions, however many records the first partitions have.
 func TestDue_EverybodyHasATurn(t *testing.T) {
 	w := newDueWorld(1, 4)
 	w.begin()
 	served := map[kafka.PartitionIndex]int{}
 	for range 40 {
-		for i := range w.shelves[:3] { // the last one has one record, the others always another one
+		for i := range w.shelves[:3] { // The first three partitions keep growing. The last has one record.
 			w.shelves[i].high += 5
 			w.mail.Put(w.partition(i), Urgent)
 		}
@@ -308,7 +308,8 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 	}
 }
 
-// A fetch that waits is woken by what it waits for, and not at all if that has come already.
+// A waiting fetch is woken once, and only by the kinds of change that it waits for. It must not wait if such a
+// change has already arrived.
 func TestMailbox_Await(t *testing.T) {
 	var m Mailbox
 	a, b := &Partition{}, &Partition{}
@@ -326,7 +327,7 @@ func TestMailbox_Await(t *testing.T) {
 	}
 }
 
-// A fetch looks at what has changed, however many partitions there are.
+// A fetch must read only the partitions that have changed, however many the session has.
 func TestDue_CostsWhatHasChanged(t *testing.T) {
 	var looks [2][]int
 	for i, partitions := range []int{10, 10_000} {
@@ -341,7 +342,7 @@ func TestDue_CostsWhatHasChanged(t *testing.T) {
 			}
 			var seen []ReadResult
 			for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
-				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // it has everything
+				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // the follower is caught up
 				seen = append(seen, ReadResult{Partition: p, Answer: w.answer(p, 0), Included: true})
 			}
 			if w.s.EndScan(seen, true); step > 0 {

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Every partition is looked at in turn, also one that nobody tells of; a few at a time, and none
-// twice because a client asks often.
+// Sampling must reach every partition in turn, even without notifications. It takes a few at a time, and frequent
+// fetches must not make it faster.
 func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
 	for _, partitions := range []int{1, 10, 5000} {
 		w := newDueWorld(1, partitions)
@@ -43,7 +43,8 @@ func TestSample_EveryPartitionHasItsTurn(t *testing.T) {
 	}
 }
 
-// A change that was on its way when a sample found it is none that nobody tells of.
+// A change that a sample finds while its notification is still in flight must not be reported as a missed
+// notification.
 func TestSample_Unheard(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		w := newDueWorld(1, 3)

@@ -9,18 +9,18 @@ import (
 	"holdfast/internal/serving/session"
 )
 
-// TestWait: a follower's fetch waits for records for some milliseconds before a moved high
-// watermark is worth an answer. Where none can move, it waits for records to the end.
+// A follower's fetch waits a few milliseconds for records before it returns only a new high watermark. If the high
+// watermark cannot advance, the fetch waits for its full timeout.
 func TestWait(t *testing.T) {
 	began := time.Unix(1000, 0)
 	for _, c := range []struct {
 		name     string
 		follower bool
-		open     bool         // there are records that are not committed
-		high     kafka.Offset // the client knows 5
+		open     bool         // the log has uncommitted records
+		high     kafka.Offset // the client last saw 5
 		bytes    int
 		enough   bool
-		until    time.Duration // when it is looked at again
+		until    time.Duration // when the fetch is evaluated again
 	}{
 		{"records", true, true, 5, 100, true, 0},
 		{"nothing, and a high watermark may move", true, true, 5, 0, false, 5 * time.Millisecond},

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The push is of Java's producer 4.4.0. Two records were above its own limit, and the broker refused five.
+// The telemetry push was captured from the Java producer 4.4.0. Two records exceeded the producer's own size limit,
+// and the broker rejected five.
 func TestFailed_ReadsARealPushOfJava(t *testing.T) {
 	push, err := os.ReadFile("testdata/java.bin")
 	if err != nil {

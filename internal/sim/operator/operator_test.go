@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A new setting with a number, a switch or a choice of words is drawn without anybody adding it here.
+// Every numeric, boolean or enum setting must be drawn, so that new settings are covered automatically.
 func TestDraw_ReachesEverySetting(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for level, menu := range Menus() {

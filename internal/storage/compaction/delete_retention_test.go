@@ -17,7 +17,7 @@ func TestLedger_RipeAndWanted(t *testing.T) {
 		{Ledger{}, 0, 9999, 0, 0},
 		{Ledger{}, 7, 9999, 7, 0},
 		{Ledger{Cleaned: 50, Reaped: 20}, 0, 0, 50, 20},
-		{Ledger{Reaped: 20}, 0, 0, 0, 0}, // a new copy
+		{Ledger{Reaped: 20}, 0, 0, 0, 0}, // a newly replicated log
 		{two, 0, 1099, 10, 40},
 		{two, 25, 1099, 30, 40},
 		{two, 0, 1100, 30, 40},
@@ -32,7 +32,8 @@ func TestLedger_RipeAndWanted(t *testing.T) {
 	}
 }
 
-// A follower whose ratio asks for nothing compacts for its leader's tombstones, in one round.
+// A follower below its dirty ratio must still compact, in one round, when its leader needs that to remove
+// tombstones.
 func TestDecide_WantedByTheLeader(t *testing.T) {
 	segments := []Segment{{End: 100, Size: 1000}, {Base: 100, End: 110, Size: 10}, {Base: 110, End: 120, Size: 10}}
 	settings := Settings{MaxLag: int64(Never), SegmentAge: int64(Never), Ratio: 0.5}

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// TestSample_MoreKeysThanRoom: it is near the truth with room for few of the keys, and finds no duplicate where none is.
+// With room for only a few of the keys, the estimate must be close, and must report no duplicates if there are
+// none.
 func TestSample_MoreKeysThanRoom(t *testing.T) {
 	const records = 60_000
 	for name, c := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// mutant leaves one rule out. Each must be found.
+// mutant disables one rule of tombstone removal. The tests must detect each mutant.
 type mutant string
 
 const (
@@ -22,21 +22,21 @@ const (
 	alwaysCounted mutant = "who began in this leadership never begins anew"
 )
 
-// entry is a record; value 0 is a tombstone.
+// entry is a record. Value 0 is a tombstone.
 type entry struct{ key, value int }
 
-// replica is one copy of the partition.
+// replica models one replica of the partition.
 type replica struct {
 	compaction.FollowerLog
 	ledger   compaction.Ledger
 	reapings int32
 	log      map[kafka.Offset]entry
-	told     kafka.Offset // everywhere, as a leader has told it
+	told     kafka.Offset // offset that all replicas have reached, per the leader
 	up       bool
-	away     int // steps since it went away
+	away     int // steps since the replica went down
 }
 
-// partition is a world of replicas that append, clean, fail and lead in any order.
+// partition models replicas that append, compact, fail and become leader in any order.
 type partition struct {
 	r      *rand.Rand
 	mutant mutant
@@ -44,11 +44,11 @@ type partition struct {
 	inSync map[int]bool
 	leader int
 	epoch  kafka.LeaderEpoch
-	known  map[int]kafka.Offset // ends that the leader was told in this leadership
-	left   map[int]bool         // whom it has not waited for, or who has lost what it had told
-	truth  map[int]int          // by key, without those that were deleted
+	known  map[int]kafka.Offset // followers' log ends, as reported in this leader epoch
+	left   map[int]bool         // replicas that the leader stopped waiting for, or that lost their log
+	truth  map[int]int          // expected value of each key that is not deleted
 	wrong  error
-	stride int // a fetch copies at most so many offsets
+	stride int // maximum offsets copied per fetch
 }
 
 func newPartition(seed uint64, m mutant) *partition {
@@ -66,7 +66,7 @@ func (p *partition) elect(leader int) {
 	p.leader, p.epoch, p.known = leader, p.epoch+1, map[int]kafka.Offset{}
 }
 
-// longAway is when the leader does not count with a replica any more.
+// longAway is the number of steps after which the leader stops waiting for a replica that is down.
 const longAway = 6
 
 func (p *partition) step() {
@@ -92,16 +92,16 @@ func (p *partition) step() {
 	}
 }
 
-// replaceDisk has a follower begin with nothing.
+// replaceDisk gives a follower an empty log.
 func (p *partition) replaceDisk(i int) {
 	x := p.all[i]
 	*x = replica{log: map[kafka.Offset]entry{}, up: x.up}
 	delete(p.known, i)
 	delete(p.inSync, i)
-	p.left[i] = true // others may still believe what it has told
+	p.left[i] = true // other replicas may still rely on its earlier reports
 }
 
-// append commits a record: the replicas in sync are up, and have it at once.
+// append commits a record by adding it to all in-sync replicas at once.
 func (p *partition) append(e entry) {
 	at := p.all[p.leader].End
 	for i := range p.inSync {
@@ -115,12 +115,12 @@ func (p *partition) append(e entry) {
 
 func (p *partition) stop(i int) {
 	if len(p.inSync) == 1 && p.inSync[i] {
-		return // nobody else could lead
+		return // no other replica could become leader
 	}
 	p.all[i].up = false
 	delete(p.inSync, i)
 	if i == p.leader {
-		for next := range p.all { // the first, so that a seed tells one story
+		for next := range p.all { // Pick the first in-sync replica, to keep runs deterministic.
 			if p.inSync[next] {
 				p.elect(next)
 				break
@@ -129,7 +129,8 @@ func (p *partition) stop(i int) {
 	}
 }
 
-// fetch copies a little from the leader, which hears where the replica ends and tells what all have.
+// fetch copies a few records from the leader. The leader learns the follower's log end, and returns the offset that
+// all replicas have reached.
 func (p *partition) fetch(i int) {
 	x, l := p.all[i], p.all[p.leader]
 	if !x.up || i == p.leader {
@@ -175,7 +176,7 @@ func (p *partition) fetch(i int) {
 	l.told, x.told = everywhere, everywhere
 }
 
-// clean removes what is superseded, and reaps.
+// clean removes superseded records, and tombstones that every replica has.
 func (p *partition) clean(x *replica) {
 	latest := map[int]kafka.Offset{}
 	for at, e := range x.log {
@@ -192,7 +193,7 @@ func (p *partition) clean(x *replica) {
 	}
 }
 
-// values are what a reader of the log ends with.
+// values returns the final value of each key, as a consumer of the whole log would see it.
 func (x *replica) values() map[int]int {
 	out, last := map[int]int{}, map[int]kafka.Offset{}
 	for at, e := range x.log {
@@ -204,7 +205,7 @@ func (x *replica) values() map[int]int {
 	return out
 }
 
-// settle lets everybody catch up, and returns what went wrong.
+// settle lets all replicas catch up, and returns the first violation.
 func (p *partition) settle() error {
 	for i, x := range p.all {
 		for x.up = true; !p.inSync[i]; {
@@ -214,8 +215,8 @@ func (p *partition) settle() error {
 	return p.wrong
 }
 
-// TestReap_Worlds: whatever fails and whoever leads, each replica comes into sync with the last value
-// of each key, and a deleted key stays deleted.
+// For random failures and elections, every replica that joins the ISR must have the latest value of each key, and a
+// deleted key must stay deleted.
 func TestReap_Worlds(t *testing.T) {
 	for seed := range uint64(2000) {
 		p := newPartition(seed, none)
@@ -228,17 +229,17 @@ func TestReap_Worlds(t *testing.T) {
 	}
 }
 
-// TestReap_Traces are the shortest ways to bring a deleted key back or to throw a copy away, each of which one rule bars.
-// Replicas are A, B and C, and A leads.
+// Each trace is a shortest sequence that resurrects a deleted key or needlessly discards a log when one rule is
+// disabled. The replicas are A, B and C, and A leads at first.
 func TestReap_Traces(t *testing.T) {
 	for trace, m := range map[string]mutant{
-		// C is away for a moment. It gets no deleted key back, but has to copy everything again.
+		// C is down briefly. No deleted key comes back, but C has to re-replicate everything.
 		"write, stop C, delete, clean A, start C, fetch C": ownHorizon,
-		// C is away for so long that nobody waits for it.
+		// C is down so long that the leader stops waiting for it.
 		"write, stop C, delete, wait, fetch B, clean A, clean B, start C, fetch C": withoutReaped,
-		// B has never seen the tombstone, and leads when C comes back.
+		// B has never seen the tombstone, and is the leader when C returns.
 		"write, stop C, delete, wait, fetch B, clean A, new B, fetch B, fetch B, stop A, start C, fetch C": notInherited,
-		// C began in this leadership, and was away since.
+		// C started replicating in this leader epoch, and then went down.
 		"write, write, new C, fetch C, stop C, delete, wait, fetch B, clean A, start C, fetch C": alwaysCounted,
 	} {
 		for _, now := range []mutant{none, m} {

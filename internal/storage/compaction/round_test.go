@@ -12,9 +12,10 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Whole logs are cleaned by the tests of package compactionsvc.
+// Compaction of whole logs is tested in package compactionsvc.
 
-// batch makes one at an offset, with a record for each KEY=VALUE, KEY (a tombstone) or =VALUE (no key).
+// batch builds a batch at offset `base`, with one record per argument: "KEY=VALUE", "KEY" for a tombstone, or
+// "=VALUE" for a record without a key.
 func batch(o record.Options, base kafka.Offset, pairs ...string) []byte {
 	o.BaseOffset = base
 	b := record.NewBuilder(o)
@@ -82,7 +83,7 @@ func (l list) transactions() (t compaction.Transactions) {
 	return t
 }
 
-// TestRound_Fates names the reason for each case.
+// Checks the reason that a round gives for keeping or removing each kind of record.
 func TestRound_Fates(t *testing.T) {
 	log := list{plain(0, "c=1", "a=1", "b=1", "=1", "a", "d", "c=2"), inTransaction(7, "b=2"), marker(8, false)}
 	r := compaction.NewRound(compaction.Params{Keys: 3, ReapBelow: 5, Transactions: log.transactions()})
@@ -99,7 +100,7 @@ func TestRound_Fates(t *testing.T) {
 	}
 }
 
-// TestRound_KeysUpToTheLimit: the table takes exactly as many keys as it may, of any number.
+// The key table must accept exactly as many keys as its limit, for any limit.
 func TestRound_KeysUpToTheLimit(t *testing.T) {
 	h := &record.Header{}
 	for _, most := range []int{1, 2, 9, 255, 256, 513, 5000} {
@@ -118,7 +119,7 @@ func TestRound_KeysUpToTheLimit(t *testing.T) {
 	}
 }
 
-// TestReceipt: each way in which written files can be wrong is refused, for its own reason.
+// The receipt check must reject each kind of wrong compaction output, with the matching reason.
 func TestReceipt(t *testing.T) {
 	retried := batch(record.Options{Producer: &record.Producer{ID: 3}}, 9, "a=2")
 	log := list{plain(0, "a=1"), plain(1, "b=1"), plain(2, "=1"), plain(3, "c=1"), plain(4, "c"), inTransaction(5, "d=1"), marker(6, true),
@@ -129,12 +130,12 @@ func TestReceipt(t *testing.T) {
 	for want, wrong := range map[string]map[int][]byte{
 		"":                           {},
 		"10: the newest value":       {9: nil},
-		"7: the newest value":        {7: nil}, // only an aborted record follows
+		"7: the newest value":        {7: nil}, // only an aborted record has the same key later
 		"2: a record without a key":  {2: nil},
 		"11: a tombstone is missing": {10: nil},
-		"4: a tombstone is missing":  {3: log[3]}, // its value stays
-		"6: a control record":        {6: nil},    // a batch of its transaction stays
-		"13: a control record":       {12: nil},   // it is young
+		"4: a tombstone is missing":  {3: log[3]}, // the tombstone's value is still in the output
+		"6: a control record":        {6: nil},    // a batch of the marker's transaction remains
+		"13: a control record":       {12: nil},   // the marker is too recent to be removed
 		"9: a batch is missing":      {8: nil},
 		"8: the record has changed":  {7: plain(7, "e=1", "f=2")},
 		"7: the header":              {7: otherEpoch},
@@ -166,7 +167,7 @@ func TestReceipt(t *testing.T) {
 	}
 }
 
-// TestLimit names what holds cleaning up.
+// Limit must return the lowest bound on compaction, and name its cause.
 func TestLimit(t *testing.T) {
 	m := compaction.Bounds{HighWatermark: 9, LastStable: 7, Active: 8, Young: 9}
 	if at, why := m.Limit(); at != 7 || why != "a transaction that is open" {
@@ -174,7 +175,8 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// TestLedger_WaitsAreBounded: when they are merged, no tombstone counts as older than it is.
+// The ledger keeps a bounded number of tombstone ranges. Merging ranges must never make a tombstone appear older
+// than it is.
 func TestLedger_WaitsAreBounded(t *testing.T) {
 	var l compaction.Ledger
 	since := func(at kafka.Offset) kafka.Timestamp { return kafka.Timestamp(1 + at*at) }

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// comesBack crashes, and fails unless an empty log is made for partition i.
+// comesBack crashes and restarts, and checks that partition i can be created again as an empty log.
 func (f *fixture) comesBack(i int) {
 	f.t.Helper()
 	f.reopen(5)
@@ -24,8 +24,8 @@ func (f *fixture) comesBack(i int) {
 	}
 }
 
-// TestRemove_WhileThePointsAreStored: until the stored points lack a removed log, its fence is
-// all that says that it is not missing. A checkpoint that runs beside it keeps the fence.
+// Until the recovery points are stored without a removed log, only its journal fence shows that the log was removed
+// rather than lost. A concurrent checkpoint must keep the fence.
 func TestRemove_WhileThePointsAreStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -43,14 +43,14 @@ func TestRemove_WhileThePointsAreStored(t *testing.T) {
 		<-time.After(time.Second / 2)
 		f.must(f.d.RemoveLog(t.Context(), f.logs[0]))
 		f.must(<-done)
-		f.append(1, 1, 800) // its round tells where the journal begins now
+		f.append(1, 1, 800) // this flush round records the journal's new start
 		f.barrier()
 		f.comesBack(0)
 	})
 }
 
-// TestRemove_NothingFollowsTheFence: a removal by name finds the log still open, with a high
-// watermark that waits for a round.
+// A log is removed by name while it is still open and its high watermark awaits a flush round. That high watermark
+// must not be written after the removal's journal fence.
 func TestRemove_NothingFollowsTheFence(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()
@@ -62,7 +62,7 @@ func TestRemove_NothingFollowsTheFence(t *testing.T) {
 	f.comesBack(0)
 }
 
-// loseDirectory starts anew without the directory of log 0, which held a record.
+// loseDirectory restarts the data directory after deleting the directory of log 0, which held a record.
 func (f *fixture) loseDirectory(checkpointed bool) {
 	f.t.Helper()
 	f.append(0, 1, 800)
@@ -80,7 +80,8 @@ func (f *fixture) loseDirectory(checkpointed bool) {
 	f.d.Settle()
 }
 
-// TestRemove_OfADirectoryThatWasLost: once the partition has moved away, nothing misses it.
+// Once a partition whose directory was lost has been removed from the broker, it must not be reported as missing
+// again.
 func TestRemove_OfADirectoryThatWasLost(t *testing.T) {
 	for _, checkpointed := range []bool{false, true} {
 		t.Run(fmt.Sprintf("checkpointed: %v", checkpointed), func(t *testing.T) {
@@ -94,8 +95,8 @@ func TestRemove_OfADirectoryThatWasLost(t *testing.T) {
 	}
 }
 
-// TestRemove_WhatWasPutAsideStaysDead: a crash comes between the fence and the new file of
-// entries that were put aside. The fence stays until that file lacks them.
+// A crash comes after the removal's journal fence, but before the file of set-aside journal entries is rewritten.
+// The fence must stay until that file is free of the log's entries.
 func TestRemove_WhatWasPutAsideStaysDead(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()

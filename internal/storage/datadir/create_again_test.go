@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestCreate_AgainAfterAStartThatSyncedEverything: the one sync of a start vouches for the
-// directories that were there, and for no later one.
+// The single file-system sync at startup covers only directories that existed then. A log directory whose creation
+// is interrupted and retried later must still be synced.
 func TestCreate_AgainAfterAStartThatSyncedEverything(t *testing.T) {
 	for _, dir := range []string{"/data", "/data/new-0"} {
 		for seed := range uint64(6) {
@@ -37,7 +37,7 @@ func TestCreate_AgainAfterAStartThatSyncedEverything(t *testing.T) {
 	}
 }
 
-// TestOpen_AgainAfterItsParentWasNotSynced: the same for the data directory itself.
+// If Open is interrupted before it syncs the data directory's parent, the next Open must sync the parent.
 func TestOpen_AgainAfterItsParentWasNotSynced(t *testing.T) {
 	for seed := range uint64(6) {
 		f := &fixture{t: t, ground: env.NewTest(1)}

@@ -1,4 +1,4 @@
 package datadir
 
-// WasClean reports whether the last process stopped in order.
+// WasClean reports whether the previous process shut down cleanly.
 func (d *Dir) WasClean() bool { return d.clean }

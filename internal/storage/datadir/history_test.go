@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// TestCrashDoesNotCostTheProducersOfClosedSegments: the table of producers is stored before retention
-// removes what it was made of, also where a crash came between the roll and the checkpoint.
+// Producer state must be stored before retention removes the segments that it came from, even after a crash between
+// the roll and the checkpoint.
 func TestCrashDoesNotCostTheProducersOfClosedSegments(t *testing.T) {
 	var answers [2]error
 	for i := range answers {
@@ -45,7 +45,8 @@ func TestCrashDoesNotCostTheProducersOfClosedSegments(t *testing.T) {
 	}
 }
 
-// TestSurrenderBelowWhatSupersededGivesUpAll: the records that would stay lack the keys of those that go.
+// A truncation below records that superseded others in compaction must drop the whole log, because the remaining
+// records would lack those keys.
 func TestSurrenderBelowWhatSupersededGivesUpAll(t *testing.T) {
 	for _, c := range []struct{ before, during, want kafka.Offset }{{2, 2, 2}, {3, 3, 0}, {1, 3, 0}} {
 		f := newFixture(t)

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// idleFixture has so many logs that nobody uses, and no goroutines.
+// idleFixture returns a data directory with `logs` idle logs and no background goroutines.
 func idleFixture(t *testing.T, logs int) *fixture {
 	f := newFixture(t)
 	f.must(f.d.Close())
@@ -23,8 +23,8 @@ func idleFixture(t *testing.T, logs int) *fixture {
 	return f
 }
 
-// TestCheckpoint_CostsWhatChanged: with one log written, a checkpoint has as many file operations,
-// and allocates as many objects, beside 10,000 idle logs as beside 10; with none, it has none.
+// With one log written, a checkpoint must cost as many file operations and allocations beside 10,000 idle logs as
+// beside 10. With no log written, it must perform no file operations.
 func TestCheckpoint_CostsWhatChanged(t *testing.T) {
 	cost := func(idle int) (operations int64, objects uint64) {
 		f := idleFixture(t, idle)
@@ -48,15 +48,14 @@ func TestCheckpoint_CostsWhatChanged(t *testing.T) {
 	}
 	fewOperations, fewObjects := cost(10)
 	operations, objects := cost(10_000)
-	// The disk in memory has objects for each page of the files that name every log.
+	// Allow some slack: the in-memory disk allocates for each page of the files that list every log.
 	if operations != fewOperations || objects > fewObjects+1000 {
 		t.Errorf("%d operations and %d objects beside 10,000 idle logs, %d and %d beside 10",
 			operations, objects, fewOperations, fewObjects)
 	}
 }
 
-// TestPoints_FilesFollowTheLogs: the files are made from the lines of the time before and what has
-// changed, and say what they would if every log were asked.
+// The checkpoint files are updated incrementally. After each kind of change they must match the state of every log.
 func TestPoints_FilesFollowTheLogs(t *testing.T) {
 	f := idleFixture(t, 0)
 	defer func() { _ = f.d.Close() }()
@@ -86,8 +85,8 @@ func TestPoints_FilesFollowTheLogs(t *testing.T) {
 	}
 }
 
-// TestCheckpoint_NothingForLogsThatAreOnlyMade: also where they are led. Their first record brings
-// everything to the disk.
+// A checkpoint must do no I/O for logs that were only created, even if they have a leader epoch. The first record
+// makes a log's state durable.
 func TestCheckpoint_NothingForLogsThatAreOnlyMade(t *testing.T) {
 	f := idleFixture(t, 0)
 	defer func() { _ = f.d.Close() }()

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// coldFS has nothing in its page cache, and counts the bytes that are dropped from it.
+// coldFS reports an empty page cache, and counts the bytes that are dropped from the cache.
 type coldFS struct {
 	vfs.FS
 	dropped atomic.Int64

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestOpen_BelowAReadOnlyRoot: a volume may be mounted in a file system that cannot be synced.
+// Open must succeed on a volume whose mount point is in a file system that does not support fsync.
 func TestOpen_BelowAReadOnlyRoot(t *testing.T) {
 	f, ground := &fixture{t: t}, env.NewTest(1)
 	f.must(ground.Disk.MkdirAll("/mnt/data"))

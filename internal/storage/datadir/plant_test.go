@@ -1,4 +1,4 @@
 package datadir
 
-// Plants hides that of plant.None: the tests of this package have its planted faults.
+// Plants overrides the method of plant.None, so that planted faults are enabled in this package's tests.
 func (o *Options) Plants(m mutant) bool { return o.mutant == m }

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// killedWithLaggingNotes leaves six acknowledged records in each log, and a bad byte between the
-// first log's note and its recovery point.
+// killedWithLaggingNotes kills a broker that has six acknowledged records in each log. It then corrupts a byte of
+// the first log, between the high watermark in the journal and the recovery point.
 func killedWithLaggingNotes(t *testing.T) *fixture {
 	f := newFixture(t)
 	f.o.syncAllAbove = 1
@@ -44,8 +44,8 @@ func (f *fixture) wantFirstDamaged() {
 	}
 }
 
-// TestRecoveryWithoutPointsCutsNothingAcknowledged: with the points gone, that byte is damage and not a
-// torn write, however often the broker starts. The other logs get their points back.
+// If the recovery points are lost, a corrupt byte among acknowledged records must be treated as corruption, not as
+// a torn write, on every restart. The other logs get new recovery points.
 func TestRecoveryWithoutPointsCutsNothingAcknowledged(t *testing.T) {
 	f := killedWithLaggingNotes(t)
 	f.must(f.o.Env.FS.Remove("/data/" + pointsName))
@@ -74,7 +74,7 @@ func TestRecoveryWithoutPointsCutsNothingAcknowledged(t *testing.T) {
 	}
 }
 
-// TestSettle_KeepsThePointOfALogThatCannotBeRead: nobody knows that it is gone.
+// A log that cannot be read may still exist, so its recovery point must be kept.
 func TestSettle_KeepsThePointOfALogThatCannotBeRead(t *testing.T) {
 	f := killedWithLaggingNotes(t)
 	var err error
@@ -87,8 +87,8 @@ func TestSettle_KeepsThePointOfALogThatCannotBeRead(t *testing.T) {
 	_ = f.d.Close()
 }
 
-// TestPointsThatNeverWereAreNotLost: the journal gives the fence of a deleted topic back before any log
-// has a point. A torn write is still one afterwards.
+// The journal releases a deleted topic's fence before any log has a recovery point. The absent points must not
+// count as lost, so a later torn write is still treated as one.
 func TestPointsThatNeverWereAreNotLost(t *testing.T) {
 	f := &fixture{t: t}
 	for seed := range uint64(20) {
@@ -105,7 +105,7 @@ func TestPointsThatNeverWereAreNotLost(t *testing.T) {
 		l, _, err = d.OpenLog(topic, id, smallConfig())
 		f.must(err)
 		f.must(errors.Join(appendTo(d, l, &reported{}, 1, 800), d.Barrier(t.Context())))
-		f.must(appendTo(d, l, &reported{}, 2, 100<<10)) // never acknowledged
+		f.must(appendTo(d, l, &reported{}, 2, 100<<10)) // this batch is never acknowledged
 		o.Env = ground.Crash(seed).Env
 		_ = d.Close()
 		d, err = Open(o)

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// cutBelowItsPoint leaves log 0 cut to 3, with a stored recovery point of 9.
+// cutBelowItsPoint truncates log 0 to offset 3 while its stored recovery point is 9.
 func (f *fixture) cutBelowItsPoint() {
 	f.t.Helper()
 	for n := range 9 {
@@ -19,8 +19,8 @@ func (f *fixture) cutBelowItsPoint() {
 	f.told[0].forget(3)
 }
 
-// TestCut_OpensWhateverFollows: the stored recovery point lies above a cut until the next one is
-// stored. Whatever happens to the log meanwhile, no crash has it believed.
+// After a truncation, the stored recovery point is above the log end until the next one is stored. Whatever happens
+// meanwhile, recovery must not trust the stale point.
 func TestCut_OpensWhateverFollows(t *testing.T) {
 	for name, then := range map[string]func(f *fixture){
 		"it begins anew below the old end": func(f *fixture) {
@@ -63,8 +63,7 @@ func TestCut_OpensWhateverFollows(t *testing.T) {
 	}
 }
 
-// TestCut_IsForgottenInTheEnd: a log that remembered its cut for ever would be on the list of
-// every checkpoint.
+// A log must eventually forget its truncation, or every checkpoint would have to process it.
 func TestCut_IsForgottenInTheEnd(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// storedScrubMark is the file as its first version has it.
+// storedScrubMark is a scrub progress file in format version 1.
 const storedScrubMark = "version=1\nstage=1\nbegan=2000\nproven=1000\n\"orders\" 3 4096 17\n\"a.b\" 0 0 2\nchecksum=da4e49c4\n"
 
 func TestScrubMark_IsReadWholeOrNotAtAll(t *testing.T) {

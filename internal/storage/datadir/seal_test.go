@@ -11,7 +11,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// rolledFixture has logs with so many closed segments each, which no checkpoint has seen.
+// rolledFixture returns logs with the given numbers of closed segments, none of which is checkpointed yet.
 func rolledFixture(t *testing.T, syncAllAbove int, segments ...int) *fixture {
 	f := newFixture(t)
 	f.must(f.d.Close())
@@ -27,7 +27,7 @@ func rolledFixture(t *testing.T, syncAllAbove int, segments ...int) *fixture {
 	return f
 }
 
-// faults is what `holdfast log check` finds in the logs of a fixture.
+// faults returns the faults that `holdfast log check` finds in the fixture's logs.
 func (f *fixture) faults(fsys vfs.FS) (all error) {
 	for _, l := range f.logs {
 		f.must(logcheck.Check(fsys, l.Dir(), func(x logcheck.Finding) {
@@ -39,7 +39,8 @@ func (f *fixture) faults(fsys vfs.FS) (all error) {
 	return all
 }
 
-// TestSeal_StopSyncsNoSegmentByItself: however many segments are new, in few logs or in many.
+// The number of fsyncs at shutdown must not grow with the number of new segments, whether they are in few logs or
+// in many.
 func TestSeal_StopSyncsNoSegmentByItself(t *testing.T) {
 	for _, above := range []int{1, 5} {
 		syncs := func(segments int) int64 {
@@ -54,8 +55,8 @@ func TestSeal_StopSyncsNoSegmentByItself(t *testing.T) {
 	}
 }
 
-// TestSeal_CrashAtEveryWriteOfAStop: no record is lost, and behind the mark of a clean stop every
-// segment is sealed and has whole indexes.
+// A crash at any point of a shutdown must lose no record. If the shutdown completed, every closed segment must be
+// sealed and have complete indexes.
 func TestSeal_CrashAtEveryWriteOfAStop(t *testing.T) {
 	for k, crashed := 0, true; crashed; k += sizetest.Pick(2, 1) {
 		f := rolledFixture(t, 1, 3, 1, 1)
@@ -71,7 +72,8 @@ func TestSeal_CrashAtEveryWriteOfAStop(t *testing.T) {
 	}
 }
 
-// checkSealed: no sidecar speaks of what is not there. After a clean stop, each closed segment has one.
+// checkSealed checks that every sidecar is readable and that its segment's time index exists. If `clean` is true,
+// each closed segment must have a sidecar.
 func (f *fixture) checkSealed(fsys vfs.FS, clean bool) error {
 	for _, name := range []string{"topic0-0/%020d", "topic1-0/%020d", "topic2-0/%020d"} {
 		name = "/data/" + fmt.Sprintf(name, 0)

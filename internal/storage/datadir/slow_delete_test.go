@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// swept is a directory on a real disk with one log.
+// deleteFixture is a data directory on a real disk, with one log.
 type swept struct {
 	*fixture
 	removal Removal
@@ -32,7 +32,7 @@ func newSwept(t *testing.T) swept {
 	return s
 }
 
-// plant puts a sparse file into the log's directory, and keeps it open.
+// addSparseFile creates a sparse file in the log's directory and returns it open.
 func (s swept) plant(name string, size int64) *os.File {
 	f := must(os.Create(filepath.Join(s.removal.Log.Dir(), name)))
 	s.t.Cleanup(func() { _ = f.Close() })
@@ -72,7 +72,7 @@ func TestSweep_NobodyWaitsForIt(t *testing.T) {
 	}
 }
 
-// The room of a purged topic is needed now, and its erasure is promised.
+// A purged topic must be deleted immediately, because its space is needed and its erasure has been promised.
 func TestSweep_ADeletedTopicGoesAtOnce(t *testing.T) {
 	s := newSwept(t)
 	s.plant("hours", 1<<40)
@@ -82,7 +82,7 @@ func TestSweep_ADeletedTopicGoesAtOnce(t *testing.T) {
 	}
 }
 
-// On a full disk, writes wait for the room.
+// On a full disk a removed log must be deleted immediately, because writes are waiting for the space.
 func TestSweep_AFullDiskGetsItsRoomAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)

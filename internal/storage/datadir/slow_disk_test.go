@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// slowDown has a write of the journal take one request, and a sync three, as on ext4.
+// slowDown makes a journal write take one disk request, and an fsync three, as on ext4.
 func slowDown(disk *vfs.Mem, request time.Duration) {
 	disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 		switch {
@@ -30,7 +30,7 @@ func slowDown(disk *vfs.Mem, request time.Duration) {
 	})
 }
 
-// onSlowDisk is a directory that has noticed that a request takes 200 ms.
+// onSlowDisk returns a data directory that has already detected that a disk request takes 200 ms.
 func onSlowDisk(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t)
@@ -73,7 +73,7 @@ func TestRouter_Limits(t *testing.T) {
 	}
 }
 
-// The ring is new, and has to grow twice.
+// On a slow disk, a light load must need only journal writes, even though the new journal has to grow twice.
 func TestSlowDisk_ALightLoadWaitsForRoundsOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := onSlowDisk(t)
@@ -93,7 +93,8 @@ func TestSlowDisk_ALightLoadWaitsForRoundsOnly(t *testing.T) {
 	})
 }
 
-// throughTheLane has log 0 enter the bulk lane while the disk seems fast, and never pause.
+// throughTheLane slows the disk down and writes continuously, so that log 0 enters the bulk lane (direct segment
+// fsyncs) before the slowness is detected.
 func throughTheLane(f *fixture) error {
 	slowDown(f.ground.Disk, 200*time.Millisecond)
 	for n := range 24 {
@@ -126,7 +127,7 @@ func TestSlowDisk_CrashAtEveryWrite(t *testing.T) {
 			f := newFixture(t)
 			f.ground.Disk.CrashAfter(k)
 			if throughTheLane(f) == nil && f.d.Barrier(f.d.ctx) == nil {
-				_ = cutAndGoOn(f.d, f.logs[0], f.told[0]) // the disk may be gone
+				_ = cutAndGoOn(f.d, f.logs[0], f.told[0]) // the disk may have crashed
 			}
 			_ = f.d.Close()
 			crashed = f.ground.Disk.Crashed()
@@ -139,7 +140,8 @@ func TestSlowDisk_CrashAtEveryWrite(t *testing.T) {
 	}
 }
 
-// Copies say nothing of bytes before them that were never submitted, or of a fence behind them.
+// Copying an append to the journal does not cover earlier bytes that were never submitted, nor a later fence. A log
+// with either must stay in the bulk lane.
 func TestSlowDisk_GapsAndFencesStayInTheLane(t *testing.T) {
 	for name, behind := range map[string]func(*fixture){
 		"gap": func(f *fixture) {
@@ -157,7 +159,7 @@ func TestSlowDisk_GapsAndFencesStayInTheLane(t *testing.T) {
 			f := onSlowDisk(t)
 			defer func() { f.must(f.d.Close()) }()
 			f.d.Cover(f.told[0], f.logs[0], f.logs[0].End())
-			time.Sleep(100 * time.Millisecond) // its syncs have begun
+			time.Sleep(100 * time.Millisecond) // until the segment's fsyncs have begun
 			f.append(0, 3, 800)
 			behind(f)
 			time.Sleep(10 * time.Second)
@@ -170,7 +172,7 @@ func TestSlowDisk_GapsAndFencesStayInTheLane(t *testing.T) {
 	}
 }
 
-// openLogs opens a directory with so many logs, whose segments are large.
+// openLogs opens a data directory with n logs that have large segments.
 func openLogs(t *testing.T, e env.Env, n int) (*Dir, []*log.Log) {
 	t.Helper()
 	d, err := Open(Options{Env: e, Dir: "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)})
@@ -182,13 +184,13 @@ func openLogs(t *testing.T, e env.Env, n int) (*Dir, []*log.Log) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = d.Close() }) // the disk may be gone
+	t.Cleanup(func() { _ = d.Close() }) // the disk may have crashed
 	return d, logs
 }
 
 func TestBulk_ManyLogsAreSyncedInTurns(t *testing.T) {
 	const many = 60
-	seen := map[int]bool{} // how many logs were durable at a crash
+	seen := map[int]bool{} // numbers of durable logs seen at the crashes
 	for _, wait := range []time.Duration{0, 10, 14, 17, 100} {
 		synctest.Test(t, func(t *testing.T) {
 			ground := env.NewTest(1)
@@ -223,7 +225,7 @@ func TestBulk_ManyLogsAreSyncedInTurns(t *testing.T) {
 	}
 }
 
-// piecesFS notes the most bytes that one call has the disk write of its only segment.
+// piecesFS tracks the dirty bytes of the only segment, and the largest single writeback.
 type piecesFS struct {
 	*vfs.Mem
 	dirty, most atomic.Int64
@@ -266,7 +268,7 @@ func TestCheckpoint_WritesOutInPieces(t *testing.T) {
 			d, logs := openLogs(t, ground.Env, 1)
 			d.o.syncAllAbove = c.syncAllAbove
 			f := &fixture{t: t, logs: [crashLogs]*log.Log{logs[0]}}
-			for n := range 20 { // as in page-cache mode
+			for n := range 20 { // write without syncing, as in page-cache mode
 				f.spanFor(0, n, 1<<20)
 			}
 			err := d.Checkpoint(d.ctx)

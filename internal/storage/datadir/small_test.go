@@ -5,7 +5,8 @@ import (
 	"testing/synctest"
 )
 
-// stepped is a directory in which a round has all that was appended since the last one.
+// stepped returns a data directory that flushes only on request, so that each flush round holds everything appended
+// since the last one.
 func stepped(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t)
@@ -43,7 +44,8 @@ func TestSubmit_SmallBatchesStayInTheJournal(t *testing.T) {
 	}
 }
 
-// The zeroes of a ring that grows take the disk from the first writes of a new broker.
+// A journal that keeps up with the load must grow slowly, because zero-filling it competes with a new broker's
+// first writes.
 func TestUpkeep_ARingThatKeepsUpGrowsSlowly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := stepped(t)

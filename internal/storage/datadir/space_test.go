@@ -8,8 +8,7 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestFullDiskLeavesRoomForCompaction: neither appends nor the blocks that logs reserve ahead of them use
-// up the reserve, also where many logs reserve at the same moment.
+// Neither appends nor preallocated blocks may use up the disk reserve, even if many logs preallocate at once.
 func TestFullDiskLeavesRoomForCompaction(t *testing.T) {
 	for _, c := range []struct{ logs, mib int }{{1, 48}, {1, 80}, {100, 64}, {100, 96}} {
 		ground := env.NewTest(1)

@@ -1,7 +1,7 @@
 package datadir
 
-// Goal: a start costs few operations for each log and waits for no disk, and what it leaves
-// unsynced is as safe as it was before the crash.
+// Goal: startup needs few file operations per log and waits for no fsync, and data that it leaves unsynced is as
+// safe as before the crash.
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// count counts the operations of some kinds on the fixture's disk, from now on.
+// count returns a counter of all future disk operations of the given kinds.
 func (f *fixture) count(kinds vfs.Op) *atomic.Int64 {
 	n := new(atomic.Int64)
 	f.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, _ string, _ int) time.Duration {
@@ -27,7 +27,7 @@ func (f *fixture) count(kinds vfs.Op) *atomic.Int64 {
 
 const changes = vfs.OpWrite | vfs.OpSync | vfs.OpSyncDir | vfs.OpCreate | vfs.OpRemove | vfs.OpRename | vfs.OpTruncate
 
-// written makes logs with a record each, which is in the journal only.
+// written creates n logs, each with one record that is durable only in the journal.
 func (f *fixture) written(n int) []NewLog {
 	f.t.Helper()
 	list := newLogs(n)
@@ -54,8 +54,8 @@ func TestStart_SyncsNoLogWhoseTailIsInTheJournal(t *testing.T) {
 	}
 }
 
-// TestStart_TheJournalKeepsWhatIsNotSynced: whatever gives space back after such a start, the
-// next power cut takes nothing.
+// After a start that did not sync the segments, nothing may release journal space in a way that lets the next power
+// loss take records.
 func TestStart_TheJournalKeepsWhatIsNotSynced(t *testing.T) {
 	for name, then := range map[string]func(f *fixture){
 		"space is given back without a checkpoint": func(f *fixture) { f.d.release() },
@@ -75,7 +75,7 @@ func TestStart_TheJournalKeepsWhatIsNotSynced(t *testing.T) {
 				f.crash(1)
 				f.d.Settle()
 				then(f)
-				f.append(2, 1, 800) // its round tells where the journal begins now
+				f.append(2, 1, 800) // this flush round records the journal's new start
 				f.barrier()
 				f.ground.Disk = f.ground.Disk.CrashWith(vfs.CrashOptions{Kind: vfs.CrashDrop})
 				f.ground.FS = f.ground.Disk
@@ -92,8 +92,8 @@ func TestStart_TheJournalKeepsWhatIsNotSynced(t *testing.T) {
 	}
 }
 
-// TestStart_SyncsWhatTheJournalLacks: a tail that was never acknowledged counts as durable once
-// the log is open.
+// An unacknowledged tail counts as durable once the log is open, so startup must sync it if the journal does not
+// have it.
 func TestStart_SyncsWhatTheJournalLacks(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()
@@ -115,8 +115,7 @@ func TestStart_SyncsWhatTheJournalLacks(t *testing.T) {
 	}
 }
 
-// TestStart_IdleLogsAreReadAndLeftAlone: neither their opening nor the first checkpoint writes
-// anything for them.
+// Neither opening an idle log nor the first checkpoint may write anything for it.
 func TestStart_IdleLogsAreReadAndLeftAlone(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()
@@ -131,11 +130,12 @@ func TestStart_IdleLogsAreReadAndLeftAlone(t *testing.T) {
 		f.openNew(n)
 	}
 	f.d.Settle()
-	// Identity, note, epochs and segment are opened and read; the directory and the segment are looked at.
+	// For each log, the identity, note, leader epoch and segment files are opened and read, and the directory and
+	// the segment are inspected.
 	if each := all.Load() / int64(len(list)); each > 10 {
 		t.Errorf("%d operations for each log", each)
 	}
-	f.must(f.d.Checkpoint(t.Context())) // of the fixture's own logs
+	f.must(f.d.Checkpoint(t.Context())) // flushes the fixture's own logs
 	f.reopen(2)
 	written := f.count(changes)
 	for _, n := range list {

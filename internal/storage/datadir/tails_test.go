@@ -30,7 +30,8 @@ func openWithLog(t *testing.T, ground *env.Test) (*Dir, *log.Log) {
 	return d, l
 }
 
-// The disk is below its reserve. Whenever the power fails, the records are in the log, or whole in a tail that waits for the ledger.
+// A log's tail is set aside while free space is below the reserve. After a power loss at any write, the records
+// must be either in the log or complete in a saved tail that awaits reporting to the loss ledger.
 func TestTails_CrashAtEveryWrite(t *testing.T) {
 	for writes, done := 0, false; !done; writes++ {
 		ground := env.NewTest(1)
@@ -50,7 +51,7 @@ func TestTails_CrashAtEveryWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		ground = ground.Crash(uint64(writes))
-		_ = d.Close() // its disk is gone
+		_ = d.Close() // the disk has crashed
 		d, l = openWithLog(t, ground)
 		tails := d.UnreportedTails()
 		if l.End() != end && len(tails) != 1 {

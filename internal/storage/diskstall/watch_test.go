@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/storage/diskstall"
 )
 
-// phase changes the sample before each tick of some time. hangs is the verdict at its end.
+// phase is a period in which `each` updates the sample before every tick. `hangs` is the expected result at the end
+// of the period.
 type phase struct {
 	lasts time.Duration
 	each  func(*diskstall.Sample)

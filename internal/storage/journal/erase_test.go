@@ -25,7 +25,8 @@ func (f *fixture) must(err error) {
 	}
 }
 
-// wantRounds demands that, of the first 40 rounds, the file has the payloads of just [from, to] after a power cut.
+// wantRounds checks that after a power loss the journal file holds the payloads of exactly the rounds [from, to],
+// out of the first 40.
 func (f *fixture) wantRounds(from, to int) {
 	f.t.Helper()
 	b, err := vfs.ReadFile(f.disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashDrop}), ringName, 2<<20)
@@ -38,11 +39,11 @@ func (f *fixture) wantRounds(from, to int) {
 }
 
 func TestErase_TakesWhatIsReleasedAndNothingElse(t *testing.T) {
-	f := newFixture(t) // with room for 8 rounds
+	f := newFixture(t) // the journal has room for 8 rounds
 	j, _ := f.mustOpen()
 	f.commit(j, 7, 5000)
 	f.must(j.Release(5))
-	f.commit(j, 3, 5000) // two of them where released ones were
+	f.commit(j, 3, 5000) // two of these overwrite released rounds
 	f.must(eraseAll(j))
 	f.wantRounds(6, 10)
 	before := f.disk.Ops()
@@ -74,7 +75,7 @@ func TestErase_FullDiskIsTriedAgain(t *testing.T) {
 	f.wantRounds(3, 4)
 }
 
-// slowZeroes is a file in which zeroes are longer on their way than a round.
+// slowZeroes is a file on which writing zeroes takes longer than writing a round.
 type slowZeroes struct{ vfs.File }
 
 func (f slowZeroes) WriteAt(b []byte, at int64) (int, error) {
@@ -86,7 +87,7 @@ func (f slowZeroes) WriteAt(b []byte, at int64) (int, error) {
 	return f.File.WriteAt(b, at)
 }
 
-// A round and the zeroes go to the same place at once.
+// A round and an erasure target the same region concurrently. The zeroes must never overwrite the round.
 func TestErase_NeverOvertakesARound(t *testing.T) {
 	for _, erasureFirst := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// commitsFS counts the writes that are synchronous.
+// commitsFS counts synchronous writes.
 type commitsFS struct {
 	vfs.FS
 	writes int

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// The date that recovery gives is that of the start, and later starts find it stored like a true one.
+// After a crash, recovery estimates the last append time. Later restarts must keep that estimate as if it were a
+// real append time.
 func TestLastAppend_OutlastsStartsAfterACrash(t *testing.T) {
 	const appended, ran = 1_000_000, 1_010_000
 	m := newMem(1)
@@ -42,7 +43,7 @@ func TestLastAppend_OutlastsStartsAfterACrash(t *testing.T) {
 
 	appendBatch(t, l, 1, 10, appended)
 	must(t, l.Sync())
-	crash(4*ran, 2) // a light checkpoint has stored the point alone
+	crash(4*ran, 2) // a light checkpoint stored only the recovery point
 	want(4*ran - 60_000)
 	l.Discard()
 }

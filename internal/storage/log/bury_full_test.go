@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// unburied is a log that starts at 3, and whose retention could rename only so many files of the segments below.
+// partlyDeletedLog returns a log that starts at offset 3, and whose retention hit a full disk after renaming
+// `renamed` of the expired segment files.
 func unburied(t *testing.T, renamed int) (*log.Log, log.Options, *vfs.Mem) {
 	m := newMem(1)
 	o := testOptions(m)
@@ -30,7 +31,7 @@ func unburied(t *testing.T, renamed int) (*log.Log, log.Options, *vfs.Mem) {
 	return l, o, m
 }
 
-// segmentFiles are the files with records, also those that are renamed.
+// segmentFiles returns the names of all segment files, including those renamed for deletion.
 func segmentFiles(t *testing.T, m *vfs.Mem, dir string) (names []string) {
 	entries, err := m.ReadDir(dir)
 	must(t, err)

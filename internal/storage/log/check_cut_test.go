@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/storage/logcheck"
 )
 
-// TestCheck_AfterAnInterruptedCut: whichever step of a cut fails, what is missing above the cut is no loss.
+// Whichever step of a truncation fails, `log check` must not report the data above the truncation offset as lost.
 func TestCheck_AfterAnInterruptedCut(t *testing.T) {
 	for step, done := 0, false; !done; step++ {
 		m := vfs.NewMem(1)

@@ -12,15 +12,14 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// cleaning is a replacement that may have happened or not: of [from, to) kept is left, and the
-// other offsets are taken by empty batches.
+// cleaning is a segment replacement that may or may not have taken effect. If it has, only the batches `kept`
+// remain in [from, to), and empty batches cover the other offsets.
 type cleaning struct {
 	from, to kafka.Offset
 	kept     []appended
 }
 
-// clean replaces closed segments by smaller ones. Other things happen while the new ones are
-// written.
+// clean replaces closed segments by compacted ones, while other operations run in between.
 func (w *world) clean() error {
 	if err := w.checkpoint(); err != nil {
 		return err
@@ -33,7 +32,7 @@ func (w *world) clean() error {
 	last := min(len(closed)-1, first+w.r.IntN(3))
 	c := &cleaning{from: closed[first].Base, to: closed[last].End}
 	r, err := w.l.Rewrite(c.from, c.to)
-	if errors.Is(err, log.ErrOpen) { // the checkpoint had begun before the last one was closed
+	if errors.Is(err, log.ErrOpen) { // The last segment was closed after the checkpoint began.
 		return nil
 	}
 	if err != nil {
@@ -73,7 +72,7 @@ func (w *world) clean() error {
 	return w.settleCleaning()
 }
 
-// between is what may happen while segments are rewritten.
+// between runs one random operation while segments are being rewritten.
 func (w *world) between() error {
 	switch w.r.IntN(8) {
 	case 0:
@@ -90,8 +89,8 @@ func (w *world) between() error {
 	return w.append()
 }
 
-// settleCleaning finds out whether the log has the old side of a replacement or the new one. It
-// must have one of them, whole.
+// settleCleaning determines whether the log has the old or the new segments of a replacement. It must have one of
+// the two sets completely.
 func (w *world) settleCleaning() error {
 	c := w.cleaning
 	w.cleaning = nil
@@ -106,7 +105,7 @@ func (w *world) settleCleaning() error {
 		return slices.ContainsFunc(list, func(x appended) bool { return x.base == b.base && bytes.Equal(x.data, b.data) })
 	}
 	if !slices.ContainsFunc(got, func(b appended) bool { return !same(w.batches, b) }) {
-		return nil // the old side, or what it was as well
+		return nil // the old segments, or new ones with the same content
 	}
 	for _, b := range c.kept {
 		if b.end > w.l.Start() && !same(got, b) {
@@ -124,7 +123,7 @@ func (w *world) settleCleaning() error {
 	return nil
 }
 
-// readBatches reads the batches that hold [from, to).
+// readBatches reads the batches that cover the offsets [from, to).
 func (w *world) readBatches(from, to kafka.Offset) (got []appended, err error) {
 	for from < min(to, w.l.End()) {
 		r, err := w.l.Read(from, w.l.End(), 1<<20, true)

@@ -12,18 +12,19 @@ import (
 
 const (
 	mib = 1 << 20
-	// The log of these tests has a batch of a little less than 1 MiB at each offset.
+	// In these tests, each offset holds one batch of slightly less than 1 MiB.
 	historyBatches, tailBatches = 160, 64
-	// headroom is what history leaves free of a small memory.
+	// headroom is the memory, in MiB, that reads of old data leave free on a small machine.
 	headroom = 64
 )
 
-// cacheFS knows which MiB of which file is in the page cache, and counts calls.
+// cacheFS simulates the page cache in units of 1 MiB, and counts calls.
 type cacheFS struct {
 	vfs.FS
 	held                   map[piece]bool
 	probes, drops, fetched int
-	// memory is the machine's in MiB, and others what is used besides held. 0: it is not told.
+	// `memory` is the machine's memory in MiB, or 0 if /proc/meminfo is unavailable. `others` is the memory in use
+	// apart from `held`.
 	memory, others int
 }
 
@@ -63,7 +64,7 @@ func (f cacheFile) DropCache(off, n int64) {
 	}
 }
 
-// read has a reader get two batches, and the system read a little ahead.
+// read reads two batches, simulates the kernel's readahead, and reports whether the read was cold.
 func (c *cacheFS) read(t *testing.T, l *log.Log, from *kafka.Offset) (cold bool) {
 	t.Helper()
 	r, err := l.Read(*from, l.End(), 2*mib, true)
@@ -90,7 +91,7 @@ func TestHistory(t *testing.T) {
 	for range historyBatches + tailBatches {
 		appendBatch(t, l, 1, mib-100, 1)
 	}
-	// pass reads from an offset to the end, and says how many reads were cold.
+	// pass reads from an offset to the log end, and returns the number of cold reads.
 	pass := func(t *testing.T, from kafka.Offset) (cold int) {
 		for from < l.End() {
 			if c.read(t, l, &from) {
@@ -104,7 +105,7 @@ func TestHistory(t *testing.T) {
 		l.ForgetReaders()
 		t.Run(name, test)
 	}
-	const all, edges = historyBatches + tailBatches, 10 // the pieces at the ends of segments stay, or count twice
+	const all, edges = historyBatches + tailBatches, 10 // Pieces at segment boundaries may stay cached or be counted twice.
 
 	run("what was read once is dropped, and the tail stays", func(t *testing.T) {
 		if cold := pass(t, 0); cold < historyBatches/2-1 || cold > historyBatches/2+1 {

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// TestWound_HoldsNoIntactBatch: all of a wound is given up where no replica fills it.
+// A corrupt range must contain no intact batch, because the whole range is dropped if no replica can repair it.
 func TestWound_HoldsNoIntactBatch(t *testing.T) {
 	const body, base, length = 90, 7, 10
 	cases := []map[int]int{{2: body, 3: body}, {1: length, 3: body, 4: body}, {1: base, 2: base, 4: length},
@@ -48,7 +48,8 @@ func TestWound_HoldsNoIntactBatch(t *testing.T) {
 	}
 }
 
-// TestWound_NoIntactBatchIsGivenUp: every other batch is destroyed, more of them than readers tell apart.
+// Every other batch is destroyed, which makes more corrupt ranges than the read path tracks separately. Still, no
+// intact batch may be dropped.
 func TestWound_NoIntactBatchIsGivenUp(t *testing.T) {
 	const batches = 2201
 	for _, spared := range []int{0, record.HeaderSize} {
@@ -85,7 +86,8 @@ func TestWound_NoIntactBatchIsGivenUp(t *testing.T) {
 	}
 }
 
-// TestWound_TwoErrorsThatCancel: one header counts an offset more, and the next one less. A wrong border leaves a marker no room.
+// One corrupt header claims one offset too many, and the next one too few. The corrupt range must still end at the
+// right offset, or a replacement marker might not fit.
 func TestWound_TwoErrorsThatCancel(t *testing.T) {
 	const lastOffsetDelta = 26
 	m, o, all := mendable(t)

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestRecover_EpochsOfTheOpenSegment: where an older segment has lost its sidecar and is read
-// again, the epochs that begin in the open one before the last checkpoint are still known.
+// An older segment has lost its sidecar and is rescanned. Leader epochs that began in the active segment before the
+// last checkpoint must still be known.
 func TestRecover_EpochsOfTheOpenSegment(t *testing.T) {
 	m := newMem(1)
 	o, l := segmented(t, m, 2)
@@ -22,8 +22,8 @@ func TestRecover_EpochsOfTheOpenSegment(t *testing.T) {
 	readAll(t, l, 0)
 }
 
-// TestRecover_TwoSidecars: where one is missing, the leader epochs are needed that the next one has.
-// It is damaged behind its head, and only helps: its segment is read instead.
+// One sidecar is missing, so recovery wants the leader epochs from the next one, which is corrupt after its header.
+// Recovery must scan that segment instead.
 func TestRecover_TwoSidecars(t *testing.T) {
 	m := newMem(1)
 	o, l := segmented(t, m, 3)
@@ -46,5 +46,5 @@ func TestRecover_TwoSidecars(t *testing.T) {
 	if e, at := l.EpochEnd(1); e != epoch || at != end {
 		t.Errorf("without the file of leader epochs, epoch %d ends at %d, before at %d", e, at, end)
 	}
-	must(t, m.FlipBit(segmentFile(15, ".sidecar"), 120)) // back, for the check at the end
+	must(t, m.FlipBit(segmentFile(15, ".sidecar"), 120)) // undo, for the final check
 }

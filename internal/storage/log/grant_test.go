@@ -27,7 +27,8 @@ func contentOf(t *testing.T, fsys vfs.FS, dir string) string {
 	return string(all)
 }
 
-// The next topic of the same name has the same paths, down to those of compacted segments.
+// A recreated topic uses the same file paths, even for compacted segments. A leftover compaction round of the old
+// log must not touch the new log's files.
 func TestLateRound_LeavesTheNextLogAlone(t *testing.T) {
 	write := func(r *log.Rewrite) error {
 		_, err := r.Written()
@@ -65,7 +66,8 @@ func TestLateRound_LeavesTheNextLogAlone(t *testing.T) {
 	}
 }
 
-// A log that fails stops its whole data directory.
+// A compaction round on a closed log must not be reported as a log failure, which would stop the whole data
+// directory.
 func TestLateRound_IsNoFailureOfTheDisk(t *testing.T) {
 	m := newMem(1)
 	o, l := segmented(t, m, 3)
@@ -81,7 +83,7 @@ func TestLateRound_IsNoFailureOfTheDisk(t *testing.T) {
 }
 
 func TestPermits_EachRemovalIsALine(t *testing.T) {
-	o, l := segmented(t, newMem(1), 6) // of 15 records each
+	o, l := segmented(t, newMem(1), 6) // 15 records per segment
 	must(t, l.Close())
 	var said strings.Builder
 	o.Log = slog.New(slog.NewTextHandler(&said, nil))

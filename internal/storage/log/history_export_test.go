@@ -1,6 +1,6 @@
 package log
 
-// ForgetReaders returns how many readers of history there were.
+// ForgetReaders clears the tracked readers of old data, and returns how many there were.
 func (l *Log) ForgetReaders() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

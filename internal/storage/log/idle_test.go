@@ -6,9 +6,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestIdle_TellsOnceAndGivesBack: a log that is written to asks for a checkpoint once, and for
-// another one that finds it idle. Then it keeps no buffers, asks for nothing, and goes on when
-// somebody writes again.
+// A log that is written to requests one checkpoint, and then a second one that finds it idle. After that it holds
+// no buffers and requests nothing until the next write.
 func TestIdle_TellsOnceAndGivesBack(t *testing.T) {
 	o := testOptions(newMem(1))
 	o.Config.Journaled = true

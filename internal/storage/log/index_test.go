@@ -15,13 +15,14 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// indexedLog is a log in which every batch has one record and an index entry, and what its lookups have to say.
+// indexedLog is a log in which every batch has one record and an index entry, together with the expected lookup
+// results.
 type indexedLog struct {
 	t      *testing.T
 	o      log.Options
 	l      *log.Log
 	random *rand.Rand
-	newest []kafka.Timestamp // by offset: the largest timestamp up to there
+	newest []kafka.Timestamp // the largest timestamp up to each offset
 }
 
 func newIndexedLog(t *testing.T, fsys vfs.FS, dir string, seed uint64) *indexedLog {
@@ -62,7 +63,7 @@ func (x *indexedLog) emptyCache() {
 	x.o.Cache.Age()
 }
 
-// ask reads at an offset, and looks its time up.
+// ask checks a read at offset `at`, and the timestamp lookups for that offset.
 func (x *indexedLog) ask(at int) {
 	x.t.Helper()
 	from, size := kafka.Offset(at), len(batchOf(0, 0, 1, 1, 0, nil))
@@ -83,7 +84,8 @@ func (x *indexedLog) ask(at int) {
 	}
 }
 
-// TestIndex_AnswersFromFilesAndMemoryAlike: whatever checkpoints, rolls, cuts and restarts do to where the entries are.
+// Lookups must give the same results wherever checkpoints, rolls, truncations and restarts have left the index
+// entries.
 func TestIndex_AnswersFromFilesAndMemoryAlike(t *testing.T) {
 	for seed := range uint64(6) {
 		m := newMem(seed)
@@ -114,7 +116,8 @@ func TestIndex_AnswersFromFilesAndMemoryAlike(t *testing.T) {
 	}
 }
 
-// TestIndex_IsNotBelievedWithoutItsChecksum: also a page that goes bad after the file was verified, and in an open segment.
+// A corrupt or missing index must never be trusted, even if it goes bad after verification or belongs to the active
+// segment.
 func TestIndex_IsNotBelievedWithoutItsChecksum(t *testing.T) {
 	const batches, entry = 3000, 1200
 	spoils := map[string]func(m *vfs.Mem) error{
@@ -153,7 +156,7 @@ func TestIndex_IsNotBelievedWithoutItsChecksum(t *testing.T) {
 	}
 }
 
-// TestIndex_ReadersAtTheTailOpenNoFile: a checkpoint between an append and its reader changes nothing for the reader.
+// A checkpoint between an append and a read at the tail must not make the read load the index file.
 func TestIndex_ReadersAtTheTailOpenNoFile(t *testing.T) {
 	x := newIndexedLog(t, newMem(1), testDir, 1)
 	x.append(2000)
@@ -166,13 +169,14 @@ func TestIndex_ReadersAtTheTailOpenNoFile(t *testing.T) {
 
 func liveHeap() int64 {
 	runtime.GC()
-	runtime.GC() // pools
+	runtime.GC() // a second cycle empties sync.Pools
 	var s runtime.MemStats
 	runtime.ReadMemStats(&s)
 	return int64(s.HeapAlloc)
 }
 
-// TestIndex_StoredEntriesCostNoHeap: not after they were written, not after a start, and not after a reader has gone.
+// Index entries that are stored on disk must use no heap after writing, after a restart, or after readers have
+// finished.
 func TestIndex_StoredEntriesCostNoHeap(t *testing.T) {
 	const batches = 50_000
 	x := newIndexedLog(t, vfs.OS{}, filepath.Join(t.TempDir(), "t-0"), 1)
@@ -180,7 +184,7 @@ func TestIndex_StoredEntriesCostNoHeap(t *testing.T) {
 	before := liveHeap()
 	flat := func(when string) {
 		x.emptyCache()
-		if more := liveHeap() - before; more > 2*batches { // an entry of both indexes has 24 bytes
+		if more := liveHeap() - before; more > 2*batches { // in memory, each batch would take 24 bytes
 			t.Errorf("%s: %d bytes more", when, more)
 		}
 	}
@@ -197,7 +201,8 @@ func TestIndex_StoredEntriesCostNoHeap(t *testing.T) {
 	flat("read")
 }
 
-// TestParkedSums_EndInTheSidecar: all blocks get their checksums, whatever becomes of the file in which those wait.
+// Every block's checksum must reach the sidecar, whatever happens to the temporary file that holds checksums until
+// the segment is sealed.
 func TestParkedSums_EndInTheSidecar(t *testing.T) {
 	parked := segmentFile(0, ".sums.tmp")
 	for name, meanwhile := range map[string]func(*vfs.Mem, *log.Log) error{
@@ -211,7 +216,7 @@ func TestParkedSums_EndInTheSidecar(t *testing.T) {
 			m := newMem(1)
 			o := testOptions(m)
 			o.Config.SegmentBytes = 1 << 30
-			l := mustCreate(t, o) // which compares the sidecar with the blocks at the end
+			l := mustCreate(t, o) // Its cleanup checks the sidecar against the blocks.
 			write := func(batches int) {
 				for range batches {
 					appendBatch(t, l, 1, 1<<20, 1)

@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// decided is a world with random transactions, all of which have ended, in sealed segments.
+// decided returns a log with random transactions, all of them ended and in sealed segments.
 func decided(t *testing.T, seed uint64, mutant uint8) *txnWorld {
 	w := newTxnWorld(seed, mutant)
 	w.damaged = true
@@ -28,7 +28,7 @@ func decided(t *testing.T, seed uint64, mutant uint8) *txnWorld {
 	return w
 }
 
-// damage flips a bit in a random batch, and returns the file.
+// damage flips a bit in a random batch, and returns the segment's file name.
 func (w *txnWorld) damage() string {
 	h := w.story[w.dice.IntN(len(w.story))]
 	rng, err := w.l.Read(h.BaseOffset, h.End(), 0, true)
@@ -38,7 +38,7 @@ func (w *txnWorld) damage() string {
 	return rng.Source.Name()
 }
 
-// giveUp puts gaps in the place of all that is damaged.
+// dropCorrupt replaces every corrupt range with a gap.
 func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
 	for _, rot := range scrubAll(t, w.l) {
 		_, err := w.l.Wound(rot)
@@ -56,7 +56,7 @@ func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
 	return err
 }
 
-// verifyRebuilt is verify, also after a start that has nothing but the batches.
+// verifyRebuilt runs verify, and runs it again after a restart without producer snapshots and transaction indexes.
 func (w *txnWorld) verifyRebuilt() error {
 	if err := w.verify(); err != nil {
 		return err
@@ -67,8 +67,8 @@ func (w *txnWorld) verifyRebuilt() error {
 	return w.verify()
 }
 
-// TestGap_KeepsMarkers: whichever batches are given up, in a log that is open or in one that does not open, the records that are
-// left keep their outcome.
+// Whichever batches are dropped, from an open log or from one that fails to open, the remaining records must keep
+// their commit or abort outcome.
 func TestGap_KeepsMarkers(t *testing.T) {
 	for name, lose := range map[string]func(w *txnWorld){
 		"damaged batches": func(w *txnWorld) {
@@ -108,8 +108,8 @@ func TestGap_KeepsMarkers(t *testing.T) {
 	}
 }
 
-// TestGap_MarkersShareTheRoom: the markers at 5 and 8 are lost. The index says only that the first transaction was
-// committed, so its marker could go into either; the abort marker has no choice.
+// The markers at offsets 5 and 8 are lost. The index says only that the first transaction was committed, so its
+// marker fits either gap. The abort marker fits only one, and both must be placed.
 func TestGap_MarkersShareTheRoom(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	w.damaged = true
@@ -125,7 +125,7 @@ func TestGap_MarkersShareTheRoom(t *testing.T) {
 	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
 }
 
-// TestGap_AfterAnotherGap: a transaction loses its last batch in one segment, and then its marker in the next.
+// A transaction loses its last batch in one segment, and then its marker in the next.
 func TestGap_AfterAnotherGap(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	w.damaged = true
@@ -134,7 +134,8 @@ func TestGap_AfterAnotherGap(t *testing.T) {
 	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
 }
 
-// TestGap_OperatorDecides: the marker at 2 is lost together with the index. Nothing is changed until somebody says what it was.
+// The marker at offset 2 is lost together with the transaction index. Nothing may change until an operator chooses
+// commit or abort.
 func TestGap_OperatorDecides(t *testing.T) {
 	for _, commit := range []bool{false, true} {
 		for _, opens := range []bool{false, true} {
@@ -165,8 +166,8 @@ func TestGap_OperatorDecides(t *testing.T) {
 	}
 }
 
-// TestSalvage_LastTransactionStaysOpen: the newest segment is gone with its index and a marker. The transaction is left to its
-// coordinator, though a stored producer table has seen it end.
+// The newest segment is lost, with its index and a marker. The transaction must stay open for its coordinator to
+// end, even though a producer snapshot shows it as ended.
 func TestSalvage_LastTransactionStaysOpen(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(0), w.write(1), w.seal(), w.mark(1, false), w.seal(), w.l.Close()))

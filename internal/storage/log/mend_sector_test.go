@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestHeal_ACopyThatEndsInTheBadSector: the other replica's segment may end there. A write of a part of the sector would fail,
-// and that stops the broker.
+// The data from another replica may end inside the bad sector, where its segment ends. The repair must not write
+// part of that sector, because the write would fail and stop the broker.
 func TestHeal_ACopyThatEndsInTheBadSector(t *testing.T) {
 	m, o, all := mendable(t)
 	must(t, m.Spoil(segmentFile(0, ".log"), 9000))

@@ -1,7 +1,7 @@
 package log
 
-// Plants hides that of plant.None: the tests of this package have its planted faults.
+// Plants overrides the method of plant.None, so that planted faults are enabled in this package's tests.
 func (v *survey) Plants(m mutant) bool { return v.mutant == m }
 
-// Plants hides that of plant.None.
+// Plants overrides the method of plant.None, so that planted faults are enabled in this package's tests.
 func (t *Transactions) Plants(m mutant) bool { return t.mutant == m }

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// written is a log of 100 batches of 10 KB, all on the disk and in memory, which has been read once.
+// written is a log of 100 batches of 10 KB that is synced, is in the page cache, and has been read once.
 type written struct {
 	t     *testing.T
 	m     *vfs.Mem
@@ -22,7 +22,7 @@ type written struct {
 	data  [][]byte
 }
 
-// eachWritten runs a test on each kind of segment that a reader meets.
+// eachWritten runs a test once for each state that a segment can be in.
 func eachWritten(t *testing.T, test func(*written)) {
 	reopen := func(w *written) {
 		must(w.t, w.l.Close())
@@ -63,7 +63,7 @@ func eachWritten(t *testing.T, test func(*written)) {
 	}
 }
 
-// evict takes the segment out of memory, a moment after it was used.
+// evict waits briefly and then drops the segment from the page cache.
 func (w *written) evict() {
 	<-time.After(50 * time.Millisecond)
 	must(w.t, w.m.Evict(segmentFile(0, ".log")))
@@ -74,7 +74,8 @@ func (w *written) alter(batch int) {
 	must(w.t, w.m.FlipBit(segmentFile(0, ".log"), w.spans[batch].Position+w.spans[batch].Length-5))
 }
 
-// wantAllBut reads batch after batch. Only the altered one is refused, and all others are what was written.
+// wantAllBut reads every batch. Only the batch `altered` may fail as corrupt, and all others must match what was
+// written.
 func (w *written) wantAllBut(altered int) {
 	w.t.Helper()
 	for i, want := range w.data {
@@ -92,7 +93,8 @@ func (w *written) wantAllBut(altered int) {
 	}
 }
 
-// The reader of batch 49 has the system read batch 50 ahead, which is in memory then.
+// Data that comes from the disk must be verified each time, even if readahead for batch 49 has already brought
+// batch 50 into the page cache.
 func TestRead_WhatComesFromTheDiskIsVerifiedEachTime(t *testing.T) {
 	eachWritten(t, func(w *written) {
 		w.evict()

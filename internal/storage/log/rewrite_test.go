@@ -20,8 +20,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// segmented makes a log of closed segments with ten batches each, and an open one. Every second
-// batch has two records, and each segment begins a leader epoch in its middle.
+// segmented creates a log with `closed` closed segments and an active one, of ten batches each. Every second batch
+// has two records, and a new leader epoch starts in the middle of each segment.
 func segmented(t testing.TB, m *vfs.Mem, closed int) (log.Options, *log.Log) {
 	t.Helper()
 	o := testOptions(m)
@@ -43,7 +43,7 @@ func segmented(t testing.TB, m *vfs.Mem, closed int) (log.Options, *log.Log) {
 	return o, l
 }
 
-// thin replaces the closed segments of [from, to) and leaves every third batch.
+// thin rewrites the closed segments in [from, to), keeping every third batch.
 func thin(l *log.Log, from, to kafka.Offset) error {
 	r, err := l.Rewrite(from, to)
 	if err != nil {
@@ -70,7 +70,8 @@ func thin(l *log.Log, from, to kafka.Offset) error {
 	return r.Replace()
 }
 
-// offsetsOf lists the batches of a log: "12" one with records, "(3)" one without, by offsets.
+// offsetsOf describes a log by the number of offsets in each batch: "12" is batches of one and two offsets, and
+// "(3)" is an empty batch of three.
 func offsetsOf(t testing.TB, l *log.Log) string {
 	t.Helper()
 	var out strings.Builder
@@ -98,8 +99,8 @@ func filesOf(t testing.TB, m *vfs.Mem, suffix string) (names []string) {
 	return names
 }
 
-// TestReplace_OffsetsGoOn: what is left out becomes one empty batch for each leader epoch, three
-// segments become one, and the log opens so.
+// A rewrite must merge three segments into one and cover removed offsets with one empty batch per leader epoch. The
+// log must reopen unchanged.
 func TestReplace_OffsetsGoOn(t *testing.T) {
 	m := newMem(1)
 	o, l := segmented(t, m, 3)
@@ -127,8 +128,8 @@ func TestReplace_OffsetsGoOn(t *testing.T) {
 	}
 }
 
-// TestReplace_CrashAtEveryWrite: whatever the disk was doing when the power went, the log has what
-// it had before or what it has afterwards, and goes on.
+// After a power loss at any write of a replacement, the log must have either the old or the new segments, and must
+// stay writable.
 func TestReplace_CrashAtEveryWrite(t *testing.T) {
 	for _, kind := range []vfs.CrashKind{vfs.CrashDrop, vfs.CrashRandom, vfs.CrashKeep} {
 		for name, before := range map[string]func(*log.Log) error{
@@ -168,8 +169,7 @@ func TestReplace_CrashAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestReplace_ReadersGoOn: who reads while segments are replaced gets every record that is left,
-// and no error.
+// Concurrent readers must get every remaining record, without errors, while segments are replaced.
 func TestReplace_ReadersGoOn(t *testing.T) {
 	m := newMem(1)
 	_, l := segmented(t, m, 6)
@@ -226,7 +226,7 @@ func TestReplace_ReadersGoOn(t *testing.T) {
 	mustCheck(t, m, testDir)
 }
 
-// TestReplace_GivesUp where a segment is not what it was when the rewriting began.
+// Replace must fail with ErrChanged if a segment has changed since the rewrite began.
 func TestReplace_GivesUp(t *testing.T) {
 	for what, change := range map[string]func(*log.Log) error{
 		"cut":        func(l *log.Log) error { return l.TruncateSuffix(40) },
@@ -248,7 +248,7 @@ func TestReplace_GivesUp(t *testing.T) {
 	}
 }
 
-// TestReplace_FullDisk: the old segments stay, and nothing is left of the new ones.
+// If the disk fills during a rewrite, the old segments must stay and the new files must be removed.
 func TestReplace_FullDisk(t *testing.T) {
 	for k := 0; ; k++ {
 		m := newMem(1)
@@ -263,7 +263,7 @@ func TestReplace_FullDisk(t *testing.T) {
 		if !errors.Is(err, vfs.ErrNoSpace) || l.Err() != nil || offsetsOf(t, l) != want {
 			t.Fatalf("write %d: %v, the log has %s and is offline with %v", k, err, offsetsOf(t, l), l.Err())
 		}
-		if now := filesOf(t, m, ""); len(now) > files+2 { // the manifest, and a half of one
+		if now := filesOf(t, m, ""); len(now) > files+2 { // the manifest and a partial copy of it may remain
 			t.Errorf("write %d leaves %q", k, now)
 		}
 		must(t, thin(l, 0, 45))
@@ -272,9 +272,8 @@ func TestReplace_FullDisk(t *testing.T) {
 	}
 }
 
-// TestManifest_Lost: the list of replaced segments is made anew where the files leave no doubt.
-// Where a file is missing or could count instead of another, the log does not open, and nothing
-// is changed.
+// A lost manifest, which lists the replaced segments, is rebuilt if the files are unambiguous. If a segment is
+// missing or two files overlap, the log must refuse to open and change nothing.
 func TestManifest_Lost(t *testing.T) {
 	const manifest = testDir + "/holdfast.manifest"
 	remove := func(m *vfs.Mem) error { return m.Remove(manifest) }
@@ -291,7 +290,7 @@ func TestManifest_Lost(t *testing.T) {
 			return errors.Join(remove(m), vfs.WriteFile(m, segmentFile(15, ".log"), []byte("old")))
 		}, false},
 		"a segment": {func(m *vfs.Mem) error { return m.Remove(segmentFile(0, ".1.log")) }, false},
-		"its header": {func(m *vfs.Mem) error { // without the sidecar, else who reads it finds out
+		"its header": {func(m *vfs.Mem) error { // Remove the sidecar too, or only a later read would notice.
 			return errors.Join(m.FlipBit(segmentFile(0, ".1.log"), 3), m.Remove(segmentFile(0, ".1.sidecar")))
 		}, false},
 	} {
@@ -325,8 +324,7 @@ func TestManifest_Lost(t *testing.T) {
 	}
 }
 
-// TestManifest_OnlyAfterReplace: everything else leaves the files as programs know them that
-// cannot replace segments.
+// Until the first segment replacement, the files must stay in the format that older broker versions can read.
 func TestManifest_OnlyAfterReplace(t *testing.T) {
 	m := newMem(1)
 	o, l := segmented(t, m, 4)
@@ -360,7 +358,7 @@ func TestManifest_OnlyAfterReplace(t *testing.T) {
 	}
 }
 
-// TestReplaced_CutAtEveryWrite cuts a log inside of a segment that took the place of others.
+// Truncates a log inside a segment that replaced others, with a power loss at every write.
 func TestReplaced_CutAtEveryWrite(t *testing.T) {
 	sizetest.SkipSweep(t)
 	for _, kind := range []vfs.CrashKind{vfs.CrashDrop, vfs.CrashRandom, vfs.CrashKeep} {
@@ -403,8 +401,8 @@ func TestReplaced_CutAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestReplaced_Salvage goes on without records that a replaced segment lacks, whenever the power
-// goes meanwhile, and loses no other.
+// Salvage must drop only the records that are missing from a rewritten segment, even if the power fails at any
+// point of the salvage.
 func TestReplaced_Salvage(t *testing.T) {
 	for what, spoil := range map[string]func(*vfs.Mem) error{
 		"a file":      func(m *vfs.Mem) error { return m.Remove(segmentFile(30, ".2.log")) },
@@ -420,7 +418,7 @@ func TestReplaced_Salvage(t *testing.T) {
 			below = below[:len(below)-len(readAll(t, l, 30))]
 			must(t, l.Close())
 			must(t, spoil(m))
-			for _, suffix := range []string{".sidecar", ".index", ".timeindex"} { // so that a start looks
+			for _, suffix := range []string{".sidecar", ".index", ".timeindex"} { // forces a scan of the segment at startup
 				must(t, m.Remove(segmentFile(30, ".2"+suffix)))
 			}
 			must(t, m.SyncDir(testDir))
@@ -449,8 +447,8 @@ func TestReplaced_Salvage(t *testing.T) {
 	}
 }
 
-// TestRemake_NeedsEveryOffset: what another replica has left out in its answer is not taken for
-// something that was cleaned.
+// When a segment is rebuilt from another replica, offsets missing from that replica's response must be an error,
+// not be mistaken for compacted ones.
 func TestRemake_NeedsEveryOffset(t *testing.T) {
 	m, o, all := mendable(t)
 	must(t, m.FlipBit(segmentFile(0, ".log"), int64(behind(all, 150)+70)))
@@ -472,7 +470,7 @@ func TestRemake_NeedsEveryOffset(t *testing.T) {
 	}
 	r, err := l.Remake(w, compaction.PeerState{})
 	must(t, err)
-	must(t, r.AddCopy(all, compaction.PeerState{})) // more than what belongs there does no harm
+	must(t, r.AddCopy(all, compaction.PeerState{})) // batches beyond the segment are ignored
 	must(t, r.Replace())
 	if got := readAll(t, l, 0); !bytes.Equal(got, all) {
 		t.Error("the log is not what it was")

@@ -24,7 +24,7 @@ func TestShedProducers_TheCountFollowsTheLog(t *testing.T) {
 			t.Fatalf("%s: %d bytes, want those of %d producers", when, got, producers)
 		}
 	}
-	for id := range kafka.ProducerID(40) { // two segments of 20 producers, written at 1000 and 2000
+	for id := range kafka.ProducerID(40) { // Two segments of 20 producers each, written at times 1000 and 2000.
 		if now = 1000 + kafka.Timestamp(id/20*1000); id == 20 {
 			must(t, l.Roll())
 		}

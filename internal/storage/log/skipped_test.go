@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// hollow counts by the story. Behind the stable offset only markers count.
+// skippedCount returns, from the write history, how many offsets in [from, to) the reader r skips: markers, and for
+// read_committed also aborted records below the LSO.
 func (w *txnWorld) hollow(from, to kafka.Offset, r log.Reader) (n int64) {
 	commits := map[kafka.ProducerID]bool{}
 	for i := len(w.story) - 1; i >= 0; i-- {
@@ -24,7 +25,8 @@ func (w *txnWorld) hollow(from, to kafka.Offset, r log.Reader) (n int64) {
 	return n
 }
 
-// mix has three producers write, commit and abort beside a plain one, and ends their transactions.
+// mix writes random transactions of three producers between non-transactional batches, and finally aborts those
+// still open.
 func (w *txnWorld) mix(t *testing.T, steps int) {
 	open := map[kafka.ProducerID]bool{}
 	for range steps {
@@ -51,7 +53,7 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	for round := range 3 {
 		w.mix(t, 900)
-		if round == 2 { // a marker behind an open transaction
+		if round == 2 { // Add a marker after the start of an open transaction.
 			must(t, errors.Join(w.write(1), w.write(2), w.mark(2, false)))
 		}
 		for range 40 {
@@ -101,7 +103,7 @@ func TestHollows_OfWhatIsGone(t *testing.T) {
 	end := w.l.End()
 	for _, start := range []kafka.Offset{7, 1500, end - 1} {
 		w.l.SkippedOffsets().BeforeRemoval(start)
-		w.l.SkippedOffsets().BeforeRemoval(start) // the removal has failed, and is repeated
+		w.l.SkippedOffsets().BeforeRemoval(start) // as if the removal had failed and were retried
 		must(t, w.l.SetStart(start))
 		for from := range start {
 			r := w.reader(from%2 == 0)

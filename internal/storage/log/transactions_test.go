@@ -15,8 +15,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// TestTransactions_Model: whatever is appended, cut, cleaned, deleted or lost in a restart, a read_committed client gets exactly
-// the committed records, and the last stable offset is where the markers say.
+// After any appends, truncations, compactions, deletions and restarts, a read_committed consumer must get exactly
+// the committed records, and the LSO must agree with the markers.
 func TestTransactions_Model(t *testing.T) {
 	for seed := range sizetest.Pick[uint64](25, 1500) {
 		w := newTxnWorld(seed, 0)
@@ -33,7 +33,7 @@ func TestTransactions_Model(t *testing.T) {
 	}
 }
 
-// TestTransactions_CrashAtEveryWrite: it is so, too, when the power fails or the process is killed at any change of the disk.
+// The transaction model's invariants must also hold after a power loss or a process kill at any disk operation.
 func TestTransactions_CrashAtEveryWrite(t *testing.T) {
 	sizetest.SkipSweep(t)
 	for seed := range sizetest.Pick[uint64](1, 15) {
@@ -54,7 +54,7 @@ func TestTransactions_CrashAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestTransactions_Mutants: without one of the rules it is not so.
+// The transaction model must fail whenever one of the rules is disabled.
 func TestTransactions_Mutants(t *testing.T) {
 	sizetest.SkipSweep(t)
 	for name, m := range map[string]struct {
@@ -86,8 +86,8 @@ func (w *txnWorld) seal() error {
 	return errors.Join(err, checkpointErr)
 }
 
-// TestTransactions_OldTableAfterCleaning: a stored table has a transaction open. The cleaner removes its records and its marker,
-// and a cut makes that table the newest.
+// A producer snapshot shows a transaction as open. Compaction removes the transaction's records and marker, and
+// that snapshot then becomes the newest. The LSO must not get stuck.
 func TestTransactions_OldTableAfterCleaning(t *testing.T) {
 	play := func(mutant uint8) error {
 		w := newTxnWorld(1, mutant)
@@ -105,8 +105,9 @@ func TestTransactions_OldTableAfterCleaning(t *testing.T) {
 	}
 }
 
-// damagedMarker has plain records at 0 and 7, an aborted transaction at 2 whose marker at 4 is damaged, and a committed one of the
-// same producer at 9. It has started without its producer tables. sound are the bytes of the marker.
+// damagedMarker returns a log with plain records at offsets 0 and 7, an aborted transaction at 2 whose marker at 4
+// is corrupt, and a committed transaction of the same producer at 9. The log was reopened without producer
+// snapshots. `sound` is the marker's intact bytes.
 func damagedMarker(t *testing.T, mutant uint8, without ...string) (w *txnWorld, sound []byte) {
 	w = newTxnWorld(1, mutant)
 	must(t, errors.Join(w.write(0), w.write(1), w.mark(1, false), w.write(0), w.write(0), w.seal()))
@@ -123,7 +124,7 @@ func damagedMarker(t *testing.T, mutant uint8, without ...string) (w *txnWorld, 
 func TestTransactions_DamageHoldsTheStableOffsetUntilRepair(t *testing.T) {
 	w, sound := damagedMarker(t, 0, ".transactions")
 	txns := w.l.Transactions()
-	for range 2 { // the second time after a checkpoint and a restart
+	for range 2 { // The second iteration follows a checkpoint and a restart.
 		if stable := txns.LastStable(w.high); stable != 2 || txns.Damage() == nil {
 			t.Fatalf("the last stable offset is %d, damage %v; the transaction at 2 may be open", stable, txns.Damage())
 		}
@@ -154,7 +155,7 @@ func TestTransactions_DamageHoldsTheStableOffsetUntilRepair(t *testing.T) {
 func TestTransactions_DamageDoesNotStopRetention(t *testing.T) {
 	retain := func(mutant uint8) *txnWorld {
 		w, _ := damagedMarker(t, mutant)
-		must(t, errors.Join(w.l.Sync(), w.l.TruncateSuffix(9))) // now no marker follows the damaged one
+		must(t, errors.Join(w.l.Sync(), w.l.TruncateSuffix(9))) // so that no marker follows the corrupt one
 		w.forgetCut()
 		w.high, w.committed, w.o.Config.RetentionBytes = 9, 9, 0
 		w.l.SetConfig(w.o.Config)
@@ -173,8 +174,8 @@ func TestTransactions_DamageDoesNotStopRetention(t *testing.T) {
 	}
 }
 
-// TestTransactions_PlainLog: a log without transactions has no file or version that an older program lacks, and no flipped bit
-// holds its readers back, not even the one that says "transactional".
+// A log without transactions must use no file or format version that older broker versions lack. No flipped bit may
+// hold back its LSO, not even the transactional flag.
 func TestTransactions_PlainLog(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(0), w.write(0), w.seal(), w.write(0), w.commit(w.l.End()), w.l.Close()))
@@ -195,7 +196,8 @@ func TestTransactions_PlainLog(t *testing.T) {
 	}
 }
 
-// TestTransactions_LookupOpensNoLaterIndex: the cost of a reply does not grow with the log.
+// Looking up aborted transactions must not open the indexes of unrelated later segments, so that a fetch's cost
+// does not grow with the log.
 func TestTransactions_LookupOpensNoLaterIndex(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(1), w.seal()))
@@ -213,7 +215,7 @@ func TestTransactions_LookupOpensNoLaterIndex(t *testing.T) {
 	}
 }
 
-// TestTransactions_ReadersLeaveNoIndexBehind: those of sealed segments are in the cache, or nowhere.
+// After a read, the transaction indexes of sealed segments may stay only in the shared cache, not on the segments.
 func TestTransactions_ReadersLeaveNoIndexBehind(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	for range 5 {
@@ -240,11 +242,11 @@ func TestTransactions_IndexIsBounded(t *testing.T) {
 	}
 }
 
-// TestTransactions_DamagedIndex: log check finds it, no reader believes it, and the scrub replaces it.
+// A corrupt transaction index must be reported by `log check`, ignored by readers, and rebuilt by the scrub.
 func TestTransactions_DamagedIndex(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(1), w.mark(1, false), w.write(1), w.mark(1, true), w.seal(), w.l.Close()))
-	must(t, w.disk.FlipBit(segmentFile(0, ".transactions"), 78)) // "aborted" becomes "committed"
+	must(t, w.disk.FlipBit(segmentFile(0, ".transactions"), 78)) // turns "aborted" into "committed"
 	if found := w.findings(); !strings.Contains(found, "fault: transaction index") {
 		t.Errorf("log check says %q", found)
 	}
@@ -256,8 +258,8 @@ func TestTransactions_DamagedIndex(t *testing.T) {
 	}
 }
 
-// TestTransactions_BelowTheStart: the cleaner does not see what is below the log start. It leaves the batch at 0 where it is and
-// removes its marker, or it drops a marker at 2 as deleted. Neither leaves a transaction open.
+// Compaction ignores data below the log start offset. It may leave the batch at offset 0 but remove its marker, or
+// drop a marker at offset 2 as already deleted. Neither may leave a transaction open.
 func TestTransactions_BelowTheStart(t *testing.T) {
 	for name, story := range map[string]func(w *txnWorld) (from, to, reaped kafka.Offset){
 		"the records": func(w *txnWorld) (from, to, reaped kafka.Offset) {
@@ -284,7 +286,8 @@ func TestTransactions_BelowTheStart(t *testing.T) {
 	}
 }
 
-// TestTransactions_SequencesOutliveATrim: the producer's only batch is below the log start, and the table is rebuilt.
+// A producer's only batch is below the log start offset, and the producer state is rebuilt. Its next sequence must
+// still be accepted.
 func TestTransactions_SequencesOutliveATrim(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(1), w.mark(1, true), w.write(0), w.commit(w.l.End()), w.l.SetStart(3)))
@@ -296,8 +299,8 @@ func TestTransactions_SequencesOutliveATrim(t *testing.T) {
 	}
 }
 
-// TestTransactions_CleaningSyncsItsMarkers: a round removes the record at 0, which a transaction has replaced whose commit marker is
-// in the page cache only. Then the power fails.
+// Compaction removes the record at offset 0, superseded by a transaction whose commit marker is only in the page
+// cache. The marker must survive a power loss right afterwards.
 func TestTransactions_CleaningSyncsItsMarkers(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(0), w.seal(), w.write(1), w.seal(), w.mark(1, true)))

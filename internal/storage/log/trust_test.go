@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// The model has a time for each byte. Trust may end earlier than there, and never later.
+// The model keeps an expiry time for each byte. The real structure may stop treating a byte as verified earlier
+// than the model, but never later.
 func TestTrust_NeverOutlastsItsReason(t *testing.T) {
 	const size = 200
 	dice := rand.New(rand.NewPCG(1, 2))
@@ -26,7 +27,7 @@ func TestTrust_NeverOutlastsItsReason(t *testing.T) {
 			x.noteVerified(from, to, now, revocations)
 		default:
 			x.revoke(from, to)
-			x.noteVerified(from, to, now, revocations) // it has read the bytes of before
+			x.noteVerified(from, to, now, revocations) // a verification that began before the revocation
 			end = 0
 		}
 		for at := from; at < to; at++ {

@@ -12,14 +12,15 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// flipped is a world whose producer table was rebuilt over one flipped bit, anywhere in a closed segment.
+// flipped is a log whose producer state was rebuilt after one random bit was flipped in a closed segment.
 type flipped struct {
 	*txnWorld
 	plain bool
-	sound map[kafka.Offset][]byte // every batch as it was
+	sound map[kafka.Offset][]byte // the original bytes of every batch
 }
 
-// newFlipped writes random transactions, some of which stay open. Every third log has none.
+// newFlipped writes random transactions, some of which stay open, and flips a bit. Every third seed writes no
+// transactions.
 func newFlipped(t *testing.T, seed uint64, mutant uint8) *flipped {
 	w := &flipped{txnWorld: newTxnWorld(seed, mutant), plain: seed%3 == 2, sound: map[kafka.Offset][]byte{}}
 	for range 20 {
@@ -62,7 +63,8 @@ func (w *flipped) oldestOpen() kafka.ProducerID {
 	return 0
 }
 
-// checkReaders: they may have to wait for the repair, but only where there are transactions.
+// checkReaders checks that the LSO never passes an open transaction, and that corruption holds it back only in a
+// log with transactions.
 func (w *flipped) checkReaders() error {
 	switch stable, most := w.l.Transactions().LastStable(w.high), w.stable(w.high); {
 	case stable > most:
@@ -73,7 +75,7 @@ func (w *flipped) checkReaders() error {
 	return nil
 }
 
-// repair takes the damaged batches from another replica. Then all is as if nothing had happened.
+// repair restores the corrupt batches as another replica would, and verifies that the log has fully recovered.
 func (w *flipped) repair(t *testing.T) error {
 	for _, rot := range scrubAll(t, w.l) {
 		_, err := w.l.Wound(rot)
@@ -92,7 +94,7 @@ func (w *flipped) repair(t *testing.T) error {
 	return w.verify()
 }
 
-// expire has no other replica. Retention must get as far as the oldest transaction that is really open.
+// expire runs retention without a repair. Retention must advance up to the oldest transaction that is really open.
 func (w *flipped) expire() error {
 	w.o.Config.RetentionBytes = 0
 	w.l.SetConfig(w.o.Config)
@@ -111,7 +113,7 @@ func (w *flipped) expire() error {
 	return nil
 }
 
-// exploreRot runs worlds until one breaks a rule.
+// exploreCorruption runs a range of seeds and returns the first violation.
 func exploreRot(t *testing.T, first, seeds uint64, mutant uint8) error {
 	for seed := first; seed < first+seeds; seed++ {
 		w := newFlipped(t, seed, mutant)
@@ -130,15 +132,15 @@ func exploreRot(t *testing.T, first, seeds uint64, mutant uint8) error {
 	return nil
 }
 
-// TestTransactions_DamageModel: a flipped bit hides no open transaction, holds back no reader of a plain log, and does not
-// stop retention.
+// A flipped bit must not hide an open transaction, hold back readers of a log without transactions, or stop
+// retention.
 func TestTransactions_DamageModel(t *testing.T) {
 	if err := exploreRot(t, 0, sizetest.Pick[uint64](48, 5000), 0); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []struct {
 		mutant uint8
-		first  uint64 // where the search begins
+		first  uint64 // first seed to try
 		shows  string
 	}{
 		{log.PassHole, 85, "behind the open transaction"},

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// txnWorld is a log with transactions, and everything that was written to it.
+// txnWorld is a log with transactions, together with the history of everything written to it.
 type txnWorld struct {
 	dice *rand.Rand
 	disk *vfs.Mem
@@ -24,18 +24,19 @@ type txnWorld struct {
 	l    *log.Log
 
 	story []record.Header
-	ends  map[kafka.Offset]record.EndTxn // the markers in story
-	// high is the high watermark that the replica knows; a restart may take it back. committed is the highest that it ever was.
+	ends  map[kafka.Offset]record.EndTxn // the markers in `history`, by offset
+	// `high` is the replica's high watermark, which a restart may move back. `committed` is the highest value that
+	// it has ever had.
 	high, committed kafka.Offset
 	coordinator     int32
-	damaged         bool // markers may be lost, and their coordinators with them
+	damaged         bool // markers and their coordinator epochs may be lost
 	mutant          uint8
 }
 
-// Planted faults that the world plays itself.
+// Planted faults that the test itself implements.
 const (
-	keepIndexes    uint8 = 100 + iota // a cleaned segment has the transaction index of the one that it replaces
-	suspectMarkers                    // damage holds readers back in a log without transactions, too
+	keepIndexes    uint8 = 100 + iota // a compacted segment keeps the old transaction index
+	suspectMarkers                    // corruption holds back the LSO even without transactions
 )
 
 func newTxnWorld(seed uint64, mutant uint8) *txnWorld {
@@ -55,7 +56,7 @@ func (w *txnWorld) append(b []byte) error {
 	return err
 }
 
-// write appends two records, in a transaction unless the producer is 0.
+// write appends a batch of two records, which is transactional unless the producer id is 0.
 func (w *txnWorld) write(id kafka.ProducerID) error {
 	o := record.Options{}
 	if id != 0 {
@@ -76,7 +77,8 @@ func (w *txnWorld) mark(id kafka.ProducerID, commit bool) error {
 	return w.append(record.AppendEndTxn(nil, id, 0, 1000, marker))
 }
 
-// markerOf is the offset of the marker that ends the transaction of a batch, NoOffset while there is none.
+// markerOf returns the offset of the marker that ends a batch's transaction, or NoOffset if the transaction is
+// open.
 func (w *txnWorld) markerOf(h record.Header) kafka.Offset {
 	for _, m := range w.story {
 		if m.BaseOffset > h.BaseOffset && m.ProducerID == h.ProducerID && m.Attributes.Control() {
@@ -94,7 +96,7 @@ func (w *txnWorld) isVisible(h record.Header) bool {
 	return !h.Attributes.Control() && (!inTransaction(h) || w.ends[w.markerOf(h)].Commit)
 }
 
-// stable is the true last stable offset at a high watermark.
+// stable returns the expected LSO for the high watermark `high`.
 func (w *txnWorld) stable(high kafka.Offset) kafka.Offset {
 	for _, h := range w.story {
 		if m := w.markerOf(h); h.BaseOffset < high && inTransaction(h) && (m == kafka.NoOffset || m >= high) {
@@ -104,7 +106,7 @@ func (w *txnWorld) stable(high kafka.Offset) kafka.Offset {
 	return high
 }
 
-// boundary draws the beginning of a batch in [from, to], or to.
+// boundary returns a random batch boundary: the base offset of a batch in [from, to), or `to`.
 func (w *txnWorld) boundary(from, to kafka.Offset) kafka.Offset {
 	list := []kafka.Offset{to}
 	for _, h := range w.story {
@@ -127,7 +129,7 @@ func (w *txnWorld) forgetCut() {
 	w.story = slices.DeleteFunc(w.story, func(h record.Header) bool { return h.BaseOffset >= w.l.End() })
 }
 
-// reopen opens the log on a disk, without the files that have one of some suffixes.
+// reopen opens the log on `disk`, after deleting the files whose suffix is in `without`.
 func (w *txnWorld) reopen(disk *vfs.Mem, without ...string) (err error) {
 	w.disk, w.o.FS = disk, disk
 	entries, err := disk.ReadDir(testDir)
@@ -153,7 +155,7 @@ func (w *txnWorld) restart() error {
 	}
 	lost := [][]string{nil, nil, {".transactions"}, {".window"}, {".transactions", ".window", ".sidecar"}}
 	without := lost[w.dice.IntN(len(lost))]
-	if w.disk.Crashed() { // a cut may be under way, which takes sidecars for granted
+	if w.disk.Crashed() { // An interrupted truncation relies on the sidecars, so delete nothing.
 		without = nil
 	}
 	err := w.reopen(disk(), without...)
@@ -177,7 +179,7 @@ func (w *txnWorld) step() error {
 			return err
 		}
 		err := w.l.TruncateSuffix(w.boundary(w.committed, w.l.End()))
-		if err == nil { // after a crash the next start says whether it was cut
+		if err == nil { // After a crash, the restart shows whether the truncation happened.
 			w.forgetCut()
 		}
 		return err
@@ -193,7 +195,8 @@ func (w *txnWorld) step() error {
 	return w.restart()
 }
 
-// clean removes aborted records and markers without records, segment by segment, while a reader holds what it has read before.
+// clean compacts segment by segment, removing aborted records and markers whose records are gone. Meanwhile a
+// reader holds a range that it read earlier.
 func (w *txnWorld) clean() error {
 	stable := w.l.Transactions().LastStable(w.high)
 	rng, err := w.l.Read(w.boundary(w.l.Start(), stable), stable, 1000, true)
@@ -272,7 +275,8 @@ func batchesOf(rng log.Range) (batches [][]byte, err error) {
 	return batches, nil
 }
 
-// deliver does with a range what a read_committed client does with a reply, and compares the result with the story.
+// deliver filters a range as a read_committed consumer filters a fetch response, and compares the result with the
+// history.
 func (w *txnWorld) deliver(rng log.Range) error {
 	list, err := w.l.Transactions().Aborted(rng)
 	if err != nil {
@@ -299,7 +303,7 @@ func (w *txnWorld) deliver(rng log.Range) error {
 	return err
 }
 
-// verify reads all that is stable, in replies of any size.
+// verify checks the LSO, and reads everything below it in responses of random size.
 func (w *txnWorld) verify() error {
 	start, stable := w.l.Start(), w.l.Transactions().LastStable(w.high)
 	switch most := w.stable(w.committed); {
@@ -332,7 +336,7 @@ func (w *txnWorld) verify() error {
 	return nil
 }
 
-// findings is what `holdfast log check` says of the transaction indexes, and every fault.
+// findings returns all faults and all transaction index findings of `holdfast log check`.
 func (w *txnWorld) findings() string {
 	var lines []string
 	check(logcheck.Check(w.disk, testDir, func(f logcheck.Finding) {
@@ -343,7 +347,7 @@ func (w *txnWorld) findings() string {
 	return strings.Join(lines, "\n")
 }
 
-// play takes steps, and starts again after a crash.
+// play runs random steps, verifies the log after each, and restarts it after a crash.
 func (w *txnWorld) play(steps int) error {
 	for i := range steps {
 		err := w.step()

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// TestPutBack: the files of all segments are deleted while the log is open. What the system
-// still has goes into new files, whoever reads meanwhile; the rest is named, segment by segment.
+// All segment files are deleted while the log is open. Segments that are still open must be copied to new files
+// without disturbing readers, and each of the others must be reported as lost.
 func TestPutBack(t *testing.T) {
 	m := newMem(4)
 	o := testOptions(m)
@@ -20,7 +20,7 @@ func TestPutBack(t *testing.T) {
 		for n := range 50 {
 			_, b := appendBatch(t, l, 1, 3000+n, 1000)
 			all = append(all, b...)
-			if s == 1 && n < 3 { // the first one is sealed, and closed because nobody reads it
+			if s == 1 && n < 3 { // Checkpoints seal the first segment and close its idle file.
 				_, err := l.Checkpoint()
 				must(t, err)
 			}
@@ -57,7 +57,7 @@ func TestPutBack(t *testing.T) {
 	if err != nil || w == nil || w.From != 0 || w.To != 50 {
 		t.Errorf("to be mended: %+v, %v", w, err)
 	}
-	must(t, l.Heal(w, all)) // another replica's copy
+	must(t, l.Heal(w, all)) // repair with another replica's data
 	must(t, l.Close())
 	l, _ = mustOpen(t, o, log.Replay{Clean: true, RecoveryPoint: 150})
 	if got := readAll(t, l, 0); !bytes.Equal(got, all) {

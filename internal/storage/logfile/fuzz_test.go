@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// Every decoder: no panic, and what is accepted is what would be written.
+// The fuzz tests in this file check that no decoder panics, and that accepted input is exactly what the encoder
+// would write.
 
 func FuzzIndex(f *testing.F) {
 	f.Add([]byte{})
@@ -57,7 +58,7 @@ func FuzzEpochs(f *testing.F) {
 	})
 }
 
-// resealed gives b a right checksum, so that the fuzzer gets behind it.
+// resealed gives b a valid checksum, so that the fuzzer reaches the parser after the checksum check.
 func resealed(b []byte) []byte {
 	if len(b) < sealSize {
 		return b

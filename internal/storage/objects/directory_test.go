@@ -68,7 +68,7 @@ func TestDirectory_CrashInPutLeavesAllOrNothing(t *testing.T) {
 }
 
 func TestDirectory_MissingMount(t *testing.T) {
-	for _, gone := range []string{root, root + "/" + objectstest.Archive} { // without its mount point, and with an empty one
+	for _, gone := range []string{root, root + "/" + objectstest.Archive} { // The mount point is missing, or is empty.
 		disk, d := mounted(t)
 		objectstest.Begin(t, d)
 		objectstest.Put(t, d, chunk, []byte("records"))
@@ -117,7 +117,7 @@ func TestDirectory_FailingDiskIsNoMissingObject(t *testing.T) {
 	}
 }
 
-// stubborn counts syncs of directories, and can neither remove one file nor look at it.
+// lockedFileFS counts directory syncs, and denies Remove and Stat for one file.
 type stubborn struct {
 	vfs.FS
 	locked string

@@ -36,7 +36,7 @@ func TestGuard_ASlowDirectoryGetsThrough(t *testing.T) {
 	})
 }
 
-// patchy is a store whose puts take an hour and move all the time. Its gets hang for names that end in "lost".
+// patchy is a store whose puts take an hour but report progress throughout. Gets hang for names that end in "lost".
 type patchy struct {
 	objects.Store
 	back chan struct{}

@@ -12,7 +12,7 @@ import (
 	"holdfast/tests/harness/objectstest"
 )
 
-// deadMount is a store whose puts wait, whatever their context says.
+// deadMount is a store whose puts block and ignore their context, like a dead network mount.
 type deadMount struct {
 	objects.Store
 	back  chan struct{}

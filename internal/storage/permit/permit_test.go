@@ -36,7 +36,7 @@ func TestPermit_EndsWithItsScope(t *testing.T) {
 	}
 }
 
-// hanging is a disk on which a removal takes until it is let go.
+// hanging is a file system whose Remove blocks until the test releases it.
 type hanging struct {
 	vfs.FS
 	letGo chan struct{}
@@ -51,7 +51,7 @@ func TestScope_EndWaitsForWhatIsUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := hanging{letGo: make(chan struct{})}
 		scope := permit.NewScope(disk, nil)
-		go func() { _ = scope.Remove("a") }() // it cannot fail
+		go func() { _ = scope.Remove("a") }() // never fails
 		synctest.Wait()
 		var ended atomic.Int32
 		for range 2 {
@@ -90,7 +90,7 @@ func TestScope_EndWaitsForTheLastOfSeveralCalls(t *testing.T) {
 		disk := hanging{letGo: make(chan struct{})}
 		scope := permit.NewScope(disk, nil)
 		for range 2 {
-			go func() { _ = scope.Remove("a") }() // it cannot fail
+			go func() { _ = scope.Remove("a") }() // never fails
 		}
 		synctest.Wait()
 		var ended atomic.Bool

@@ -17,7 +17,7 @@ func heapBytes() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// The count covers what producers really take, and forgetting them gives it back.
+// Bytes must not underestimate the heap that producer state uses, and evicting producers must free that memory.
 func TestBytes_CoverTheHeap(t *testing.T) {
 	const tables = 10
 	for batches, most := range map[int]int64{1: 136, 5: 232} {
@@ -46,7 +46,8 @@ func TestBytes_CoverTheHeap(t *testing.T) {
 }
 
 func TestShed_WhoStays(t *testing.T) {
-	// Producer n writes at offset n and time 100+n. 1 stays in its transaction, and 2 ends it at offset 5.
+	// Producer n writes at offset n and time 100+n. Producer 1 leaves its transaction open, and producer 2 ends its
+	// transaction at offset 5.
 	table := producer.New()
 	for id := range kafka.ProducerID(5) {
 		h := data(id, 0, 0, 1)

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// An epoch belongs to the first who writes in it, until somebody else leads or a new one begins.
+// A producer epoch belongs to the first principal that writes in it, until the partition's leader changes or a new
+// epoch begins.
 func TestOwner_TheFirstWriterOwnsTheEpoch(t *testing.T) {
 	alice, bob := OwnerOf("User:alice"), OwnerOf("User:bob")
 	batch := func(epoch kafka.ProducerEpoch, sequence kafka.Sequence) record.Header {
@@ -37,7 +38,7 @@ func TestOwner_TheFirstWriterOwnsTheEpoch(t *testing.T) {
 	}
 	h := batch(1, 1)
 	h.BaseOffset = table.End()
-	table.Apply(h, 0) // from another leader
+	table.Apply(h, 0) // a batch replicated from another leader
 	if !write(batch(1, 2), alice) || write(batch(1, 3), bob) {
 		t.Error("after a fail-over the first writer does not count")
 	}

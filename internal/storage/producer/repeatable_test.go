@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// TestRepeatable names the fifth last batch of each producer, however few there are.
+// Repeatable must return the offset of each producer's fifth-last batch, for any number of producers.
 func TestRepeatable(t *testing.T) {
 	table := producer.New()
 	for id := range kafka.ProducerID(4) {

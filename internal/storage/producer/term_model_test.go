@@ -1,18 +1,18 @@
 package producer
 
 // Bounds of the model: one partition with two replicas, one producer id with two transactions, and its coordinator.
-// Every batch and every marker that was ever sent may arrive at any later moment, again and again. A budget says how often
-// the leader and the coordinator change, and whether the log is cut. The coordinator's metadata may be one leader epoch
-// ahead. Within these every interleaving is visited, with the real Table and LeaderTxns in the loop.
+// Every batch and marker that was ever sent may arrive at any later moment, any number of times. A budget limits
+// leader and coordinator changes, and says whether the log is truncated. The coordinator's metadata may be one
+// leader epoch ahead. Within these bounds the model visits every interleaving, using the real Table and LeaderTxns.
 //
-// What must hold, in the log of whoever leads:
+// Invariants of the current leader's log, by the names under which violations are reported:
 //
-//	own marker     the first marker behind a batch is that of the batch's transaction
-//	nothing open   a complete transaction has no batch without a marker behind it, unless the log was cut
-//	true answer    a batch that is answered with success is stored in the transaction that it was verified for
-//	no gap         in version 2 a transaction's batches are stored in order, from the first on
-//	no stranger    nothing is stored without the transactional id
-//	not blocked    the present transaction's batches and markers are refused only for what a cut has left
+//	own marker    the first marker after a batch belongs to that batch's transaction
+//	nothing open  every batch of a completed transaction is followed by a marker, unless the log was truncated
+//	true answer   an acknowledged batch is stored in the transaction for which it was verified
+//	no gap        in version 2, a transaction's batches are stored in order, starting with the first
+//	no stranger   nothing is stored without the right transactional id
+//	not blocked   the current transaction's batches and markers are rejected only after a truncation
 
 import (
 	"fmt"
@@ -26,13 +26,14 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// Plants hides that of plant.None: the tests of this package have its planted faults.
+// Plants overrides the method of plant.None, so that planted faults are enabled in this package's tests.
 func (p planted) Plants(m mutant) bool { return p.broken == m }
 
-// Mutants of those who use a LeaderTxns, which the model plays itself.
+// Mutants of the callers of LeaderTxns, which the model itself implements.
 const (
-	mutantAnswersEarly   mutant = 100 + iota // the leader answers before the marker is committed
-	mutantTakesOldAnswer                     // the coordinator takes the answer of a leader epoch before the one that it asked last
+	mutantAnswersEarly mutant = 100 + iota // the leader replies before the marker is committed
+	// The coordinator accepts a reply from an earlier leader epoch than that of its latest request.
+	mutantTakesOldAnswer
 )
 
 const (
@@ -45,16 +46,18 @@ type loss uint8
 
 const (
 	noLoss     loss = iota
-	forcedLoss      // the leader knows where the log was cut
-	silentLoss      // it does not
+	forcedLoss      // the leader knows where the log was truncated
+	silentLoss      // the leader does not know of the truncation
 )
 
 type termBudget struct {
 	version                 int8
-	batches                 uint8 // of each transaction
+	batches                 uint8 // per transaction
 	failOvers, coordinators uint8
 	loss                    loss
-	fences, strangers       bool // version 1 may raise the epoch between transactions; somebody else uses the producer id
+	// `fences` lets version 1 bump the epoch between transactions. `strangers` lets another client use the producer
+	// id.
+	fences, strangers bool
 }
 
 type storedKind uint8
@@ -77,7 +80,7 @@ type replicaLog struct {
 	n  uint8
 }
 
-// verification is a batch that waits at a replica with the coordinator's answer.
+// verification is a batch that the coordinator has verified and that waits at a replica to be appended.
 type verification struct {
 	waits                               bool
 	replica, leaderEpoch, sent, b, into uint8
@@ -86,17 +89,18 @@ type verification struct {
 type termWorld struct {
 	left termBudget
 
-	logs                    [2]replicaLog
-	leader, leaderEpoch     uint8
-	high, cutBelow          uint8
-	cut                     bool
-	known                   txnState
-	verification            verification
-	txn, coordinator, asked uint8 // the present transaction; the leader epoch that its marker was sent for last
+	logs                [2]replicaLog
+	leader, leaderEpoch uint8
+	high, cutBelow      uint8
+	cut                 bool
+	known               txnState
+	verification        verification
+	// `txn` is the current transaction. `asked` is the leader epoch for which its marker was last sent.
+	txn, coordinator, asked uint8
 	decided                 bool
 	epochs, markerEpochs    [termTxns]kafka.ProducerEpoch
 	sequences, acked        [termTxns]uint8
-	markers                 uint32 // under way, see markerBit
+	markers                 uint32 // markers in flight; see markerBit
 }
 
 func markerBit(txn, coordinator, leaderEpoch uint8) uint32 {
@@ -114,7 +118,7 @@ func (s stored) header(at uint8) record.Header {
 	return h
 }
 
-// termStep is one step at the leader: its table and term, made from the world.
+// termStep is one step on the leader, with a Table and LeaderTxns rebuilt from the model's state.
 type termStep struct {
 	termWorld
 	table *Table
@@ -152,7 +156,8 @@ func (s *termStep) batch(sent, b uint8) stored {
 	return stored{kind: storedData, txn: sent, epoch: s.epochs[sent], sequence: s.sequences[sent] + b}
 }
 
-// produce lets batch b of a transaction arrive. In version 1 the coordinator cannot tell it from one of the next transaction.
+// produce delivers batch b of the transaction `sent`. In version 1, the coordinator cannot distinguish it from a
+// batch of the next transaction.
 func (s *termStep) produce(sent, b uint8) {
 	claim, verify := s.term.Begin(s.table, "id", termProducer, s.epochs[sent])
 	switch {
@@ -198,7 +203,8 @@ func (s *termStep) append(c Verification, sent, b uint8) {
 	}
 }
 
-// stranger writes with the producer id: a plain batch in the last epoch, or the next batch under another transactional id.
+// stranger writes with the producer id as another client: a non-transactional batch with the maximum epoch, and a
+// batch under another transactional id.
 func (s *termStep) stranger() {
 	plain := stored{kind: storedPlain, epoch: math.MaxInt16}
 	if v, err := s.table.Check(plain.header(0), 0); err == nil && !v.Duplicate {
@@ -209,7 +215,7 @@ func (s *termStep) stranger() {
 	}
 }
 
-// mark lets a marker arrive, and the answer with it if there is one yet.
+// mark delivers a marker to the leader, and completes the transaction if the leader can already reply.
 func (s *termStep) mark(txn, coordinator, leaderEpoch uint8) {
 	k := Marker{Txn: s.name(txn), MarkerEpoch: s.markerEpochs[txn], CoordinatorEpoch: int32(coordinator),
 		LeaderEpoch: kafka.LeaderEpoch(leaderEpoch)}
@@ -230,7 +236,7 @@ func (s *termStep) mark(txn, coordinator, leaderEpoch uint8) {
 	}
 }
 
-// complete begins the next transaction. A client of version 1 uses the sequences again that were not acknowledged.
+// complete starts the next transaction. A version 1 client reuses the sequences that were not acknowledged.
 func (w *termWorld) complete() {
 	last := w.txn
 	w.txn, w.decided, w.asked = last+1, false, 0
@@ -246,7 +252,7 @@ func (w *termWorld) elect(leader uint8) {
 	w.leader, w.leaderEpoch, w.known = leader, w.leaderEpoch+1, txnState{}
 }
 
-// check returns what does not hold in the leader's log.
+// check returns the name of an invariant that the leader's log violates, or "".
 func (w *termWorld) check() string {
 	log := w.logs[w.leader].at[:w.logs[w.leader].n]
 	for i, x := range log {
@@ -262,10 +268,10 @@ func (w *termWorld) check() string {
 	return ""
 }
 
-// termVisit is told of each successor of a world, with the step's name and numbers.
+// termVisit is called for each successor state, with the name and arguments of the step.
 type termVisit func(next termWorld, fault, step string, numbers [3]uint8)
 
-// arrivals are the steps in which something reaches the leader.
+// arrivals visits the steps in which a batch, marker or verification reaches the leader.
 func (w termWorld) arrivals(broken mutant, visit termVisit) {
 	at := func(step string, numbers [3]uint8, do func(*termStep)) {
 		s := w.step(broken)
@@ -293,7 +299,7 @@ func (w termWorld) arrivals(broken mutant, visit termVisit) {
 	}
 }
 
-// events are the other steps.
+// events visits the coordinator's steps, replication, failovers and truncations.
 func (w termWorld) events(visit termVisit) {
 	happens := func(possible bool, step string, n uint8, do func(*termWorld)) {
 		if next := w; possible {
@@ -334,7 +340,7 @@ func (w termWorld) events(visit termVisit) {
 	}
 }
 
-// exploreTerms returns the first fault, with the shortest trace to it.
+// exploreTerms searches breadth-first, and returns the first violation with the shortest trace to it.
 func exploreTerms(budget termBudget, broken mutant) (fault, trace string, states int) {
 	type node struct {
 		world   termWorld

@@ -14,13 +14,14 @@ func inTxn(h record.Header) record.Header {
 	return h
 }
 
-// mark appends a marker at the table's end.
+// mark applies a transaction marker at the table's end offset.
 func mark(t *producer.Table, id kafka.ProducerID, epoch kafka.ProducerEpoch, marker record.EndTxn) {
 	h := record.Header{BaseOffset: t.End(), Attributes: 0x30, ProducerID: id, ProducerEpoch: epoch, BaseSequence: -1, Count: 1}
 	t.ApplyEndTxn(h, marker, 0)
 }
 
-// withTransactions has one transaction from offset 0 to 2, and one that is open since 1.
+// withTransactions returns a table with one committed transaction from offset 0 to 2, and one that is open from
+// offset 1.
 func withTransactions() *producer.Table {
 	t := producer.New()
 	add(t, inTxn(data(1, 0, 0, 1)), 0)
@@ -29,7 +30,7 @@ func withTransactions() *producer.Table {
 	return t
 }
 
-// The table is compared with a list of all transactions, also after it was cloned, stored and settled.
+// Compares FirstUnstable with a list of all transactions, including after the table is cloned, reloaded or settled.
 func TestFirstUnstable_IsTheOldestWithoutACommittedMarker(t *testing.T) {
 	const open = kafka.Offset(1 << 40)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -105,7 +106,8 @@ func TestWindow_KeepsItsFirstVersionUntilATransaction(t *testing.T) {
 	}
 }
 
-// In version 1 the producer's next transaction would join it, and commit records that may be aborted.
+// A transaction that is open across a gap of lost records is in doubt. In version 1 the producer's next transaction
+// would otherwise join it, and commit records that may have been aborted.
 func TestTerm_ATransactionThatIsOpenAcrossAGapIsInDoubt(t *testing.T) {
 	table := producer.New()
 	add(table, inTxn(data(1, 0, 0, 1)), 0)

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// disk is a file that knows how much of it is synced.
+// disk is an in-memory file that tracks how many bytes are synced.
 type disk struct {
 	bytes.Buffer
 	synced int
@@ -31,7 +31,7 @@ var (
 	began  = time.UnixMilli(1_800_000_000_000).UTC()
 	header = Header{Run: "20270115-080000-5eed01", Began: began, ClusterID: "q1w2e3", Topic: "orders-test",
 		TopicID: "AQIDBAUGBwgJCgsMDQ4PEA", Acks: "all", Idempotent: true, Starts: []int64{0, 700}}
-	// kept is what testdata/version1.acks says.
+	// kept holds the acknowledgements that are stored in testdata/version1.acks.
 	kept = []Acks{{0, 0, 3, 0, 1_800_000_000_002}, {1, 0, 1, 700, 1_800_000_000_003}, {0, 3, 1, 1, 1_800_000_001_500},
 		{0, 5, 1, 2, 1_800_000_001_501}, {1, 1, 2, NoOffset, 1_800_000_001_503}}
 )
@@ -78,8 +78,8 @@ func TestTheKeptFileIsWhatIsWrittenAndRead(t *testing.T) {
 	if d.synced != d.Len() || !strings.Contains(d.String(), " ack 1 ") {
 		t.Errorf("%d bytes are synced of\n%s", d.synced, d.String())
 	}
-	w.Ack(0, 3, 1, at(1500)) // the offsets go back
-	w.Ack(0, 5, 2, at(1501)) // the record before it has no acknowledgement
+	w.Ack(0, 3, 1, at(1500)) // the offset goes backwards
+	w.Ack(0, 5, 2, at(1501)) // the previous record was not acknowledged
 	w.Ack(1, 1, NoOffset, at(1502))
 	w.Ack(1, 2, NoOffset, at(1503))
 	w.Paused(Pause{Partition: 0, Length: 1498 * time.Millisecond, Ended: at(1500)})
@@ -97,7 +97,7 @@ func TestTheKeptFileIsWhatIsWrittenAndRead(t *testing.T) {
 
 func headerLength(text []byte) int { return bytes.Index(text, []byte("}\n")) + 2 }
 
-// A crash leaves any beginning of the file, perhaps with zeroes behind it.
+// A crash may leave any prefix of the file, possibly followed by zeroes. All complete lines must still be read.
 func TestATornTailLeavesTheWholeLines(t *testing.T) {
 	text := keptFile(t)
 	for length := range len(text) {
@@ -182,7 +182,7 @@ func TestManyRecordsTakeLinesThatCanBeRead(t *testing.T) {
 	}
 }
 
-// After a sync has failed, another one may succeed and the lines still be gone.
+// After a failed fsync, a later fsync may succeed although the lines are lost, so the writer must stop for good.
 func TestNothingFollowsAFailedSync(t *testing.T) {
 	var d disk
 	w, err := NewWriter(&d, header)
@@ -205,7 +205,7 @@ func TestCreateOverwritesNothing(t *testing.T) {
 	}
 }
 
-// With sums, each line of the input gets its checksum, so that the parser behind it is reached.
+// If `sums` is true, each input line gets a valid checksum, so that the fuzzer reaches the line parser.
 func FuzzReader(f *testing.F) {
 	f.Add(keptFile(f), false)
 	f.Add([]byte("run {\"run\":\"r\",\"topic\":\"t\",\"starts\":[5]}\nack 0 0 2 5 1\npause 0 3 4\nack 0 7 1 -1 2\nend 9"), true)

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// simulate runs one producer against a cluster that answers after 2 ms, but not between from and to.
+// simulate runs one producer against a fake cluster that responds after 2 ms, but pauses between `from` and `to`.
 func simulate(t *testing.T, p Plan, from, to time.Duration) (f Figures) {
 	synctest.Test(t, func(t *testing.T) {
 		p.Producers, p.Size, p.Wait = 1, 100, time.Second
@@ -44,7 +44,8 @@ func TestTheWarmUpIsNotMeasured(t *testing.T) {
 	}
 }
 
-// Only one record is under way during the pause, but a fifth of all were due in it.
+// Only one record is in flight during the pause, but a fifth of all records were due in it. The latencies must
+// include all of them.
 func TestAPauseDelaysEveryRecordThatWasDue(t *testing.T) {
 	f := simulate(t, Plan{Duration: 10 * time.Second, Rate: 50, Pending: 1}, 4*time.Second, 6*time.Second)
 	if f.Records != 500 || f.Latency.P50 > 2.1 || !near(f.Latency.P90, 1100) || f.Latency.Max != 2000 || f.Unsent != 0 || f.Outcome() != Complete {
@@ -55,7 +56,8 @@ func TestAPauseDelaysEveryRecordThatWasDue(t *testing.T) {
 	}
 }
 
-// The second half of the records is never sent. At the end of the grace they have waited between 6 s and 1 s.
+// The second half of the records is never sent. Their latency must still count: by the end of the grace period they
+// have waited between 1 s and 6 s.
 func TestAPauseAtTheEndCountsToo(t *testing.T) {
 	f := simulate(t, Plan{Duration: 10 * time.Second, Rate: 50, Pending: 1}, 5*time.Second, time.Hour)
 	if f.Records != 250 || f.Unsent != 249 || f.Failed != 1 || f.Unanswered != 1 || !near(f.Latency.P90, 5000) || f.Outcome() != Failed {

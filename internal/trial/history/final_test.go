@@ -18,7 +18,8 @@ func span(kind history.Kind, first, last kafka.Offset) history.Span {
 	return history.Span{Kind: kind, Partition: tp, First: first, Last: last}
 }
 
-// Ten records are acknowledged at 0 to 9, and the read is given those at 4 and 6.
+// Ten records are acknowledged at offsets 0 to 9, and the final read returns only 4 and 6. Missing records outside
+// the range that the read covered are undecided, not lost.
 func TestWhatAReadCouldNotSeeIsUndecided(t *testing.T) {
 	const lost, open = history.LostWrite, history.Undecided
 	for name, c := range map[string]struct {
@@ -66,13 +67,13 @@ func TestAnOffsetThatIsTakenShowsALossAtOnce(t *testing.T) {
 	}
 	x.Poll(1, tp, 5, x.Invoke(x.w, tp))
 	x.send(2, 2)
-	x.send(1, 3) // lost once more
+	x.send(1, 3) // offset 3 is lost a second time
 	x.PollForeign(2, tp, 4)
 	x.PollForeign(2, tp, 5)
 	if got, want := x.Live(), (history.Live{Acknowledged: 8, Present: 2, Displaced: 4}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	got := x.BeginFinalRead(3, tp).EndWithin(history.Coverage{}) // nobody answers
+	got := x.BeginFinalRead(3, tp).EndWithin(history.Coverage{}) // no broker answers the final read
 	want := history.Tally{Lost: 4, Undecided: 4, Withdrawn: 1, Spans: []history.Span{span(history.Undecided, 0, 3),
 		span(history.LostWrite, 2, 4), span(history.Withdrawn, 5, 5), span(history.LostWrite, 3, 3)}}
 	if !reflect.DeepEqual(got, want) {
@@ -101,7 +102,8 @@ func TestSpansAreBounded(t *testing.T) {
 	}
 }
 
-// A log that begins far out loses seven records after each tenth of the history.
+// A log that starts at a very large offset loses seven records after each tenth of the history. The checker's
+// memory must stay small.
 func TestMemoryGrowsWithFaultsAndNotWithRecords(t *testing.T) {
 	const begin, most = 1 << 40, 200 << 10
 	each := sizetest.Pick(10_000, 500_000)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Stretches of every step are written over each other, also far out, and a map says what must be there.
+// Writes overlapping arithmetic runs with various steps, also at very large indexes, and compares the series with a
+// map.
 func TestSeriesIsAnArray(t *testing.T) {
 	for seed := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// driven is a testbed in a bubble, whose writer always has a record to write.
+// driven is a lab cluster in a synctest bubble, whose producer writes continuously.
 type driven struct {
 	*Cluster
 	t       *testing.T
@@ -55,7 +55,7 @@ func (d *driven) await(what string, isSo func() bool) {
 	}
 }
 
-// repairAndJudge wants every record to be there, once.
+// repairAndJudge repairs all faults, and checks that every acknowledged record is present exactly once.
 func (d *driven) repairAndJudge() {
 	d.t.Helper()
 	if err := d.Do(Action{Verb: Repair}); err != nil {
@@ -72,7 +72,7 @@ func (d *driven) repairAndJudge() {
 	}
 }
 
-// A button that did nothing would lose nothing either.
+// Each fault must move the leadership, because a fault that had no effect would trivially lose nothing.
 func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 	drive(t, func(d *driven) {
 		for _, verb := range []Verb{Kill, Freeze, PowerOff, Fill, Isolate, HangDisk, SlowDisk, LoseLarge} {
@@ -120,7 +120,7 @@ func TestRandomButtons_LoseNothing(t *testing.T) {
 				for range 20 {
 					a := Action{Verb: verbs[dice.IntN(len(verbs))]}
 					a.Broker, a.Other = kafka.BrokerID(dice.IntN(4)), kafka.BrokerID(dice.IntN(4))
-					d.t.Log(d.now.At, a, d.Do(a)) // a refusal is right, too
+					d.t.Log(d.now.At, a, d.Do(a)) // rejecting the action is valid too
 					for range dice.IntN(1 << dice.IntN(9)) {
 						d.tick()
 					}

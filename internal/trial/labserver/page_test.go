@@ -17,7 +17,7 @@ import (
 
 const pageAddress = "http://127.0.0.1:9640"
 
-// visit is a lab in a bubble, and requests to it that need no socket.
+// visit is a lab in a synctest bubble, with an HTTP handler that tests call without a socket.
 type visit struct {
 	*runner
 	t       *testing.T
@@ -157,7 +157,7 @@ func FuzzParseOrder(f *testing.F) {
 		f.Add(order)
 	}
 	f.Fuzz(func(t *testing.T, order string) {
-		form, _ := url.ParseQuery(order) // it returns what it could read
+		form, _ := url.ParseQuery(order) // keeps the pairs that could be parsed
 		if do, err := parseCommand(NewRunner(clock.Real{}, "test"), form); (do == nil) == (err == nil) {
 			t.Errorf("%q: %v", order, err)
 		}

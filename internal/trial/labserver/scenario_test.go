@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Somebody reads for a minute before each click, which is longer than any time limit of a broker.
+// Each scenario must end as expected even if the user waits a minute before every step, which is longer than any
+// broker timeout.
 func TestScenarios_EndAsTheyShould_HoweverLongOneReads(t *testing.T) {
 	type end struct {
 		acknowledged int

@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/trial/verifier"
 )
 
-// forever bounds what is waited for. No passing test comes near it.
+// forever is the timeout for all waits. No passing test comes near it.
 const forever = 5 * time.Minute
 
 func must(t *testing.T, err error) {
@@ -54,7 +54,7 @@ func (f *memoryFile) Sync() error {
 	return nil
 }
 
-// stage is a fake cluster of two brokers with the topic t of one partition, and a file.
+// fixture is a fake two-broker cluster with the single-partition topic t, and an in-memory acknowledgement file.
 type stage struct {
 	*kfake.Cluster
 	t    *testing.T
@@ -78,16 +78,16 @@ func (s *stage) start(idempotent bool) *verifier.Verifier {
 	return w
 }
 
-// awaitMore returns when the tail reader has seen further records.
+// awaitMore waits until the tail reader has seen five more records.
 func (s *stage) awaitMore(w *verifier.Verifier) {
 	goal := w.Progress().Present + 5
 	await(s.t, "records are read", func() bool { return w.Progress().Present >= goal })
 }
 
-// foreign stands for a record of somebody else, and corrupt for record 1 with a flipped bit.
+// Special counters for store: `foreign` is a record of another run, and `corrupt` is record 1 with a flipped bit.
 const foreign, corrupt = -1, -2
 
-// store appends records with these counters.
+// store produces one record for each counter.
 func (s *stage) store(counters ...int) {
 	cl, err := kgo.NewClient(s.o.Client...)
 	must(s.t, err)
@@ -107,7 +107,7 @@ func (s *stage) store(counters ...int) {
 	must(s.t, cl.ProduceSync(s.t.Context(), records...).FirstErr())
 }
 
-// note writes a file in which the records from 0 are acknowledged at these offsets.
+// note writes an acknowledgement file in which record i is acknowledged at offsets[i].
 func (s *stage) note(idempotent bool, offsets ...int64) {
 	w, err := ackfile.NewWriter(&s.file, ackfile.Header{Run: "r", Topic: "t", Idempotent: idempotent, Starts: []int64{0}})
 	must(s.t, err)
@@ -128,7 +128,7 @@ func (s *stage) recall() *verifier.Verifier {
 
 func (s *stage) checkAgain() verifier.Verdict { return s.recall().Check(s.t.Context()) }
 
-// brief is a verdict in a line.
+// brief summarises a verdict in one line.
 func brief(v verifier.Verdict) string {
 	text := fmt.Sprintf("%s %d=%d+%d+%d", v.Result, v.Acknowledged, v.Present, v.Lost, v.Undecided)
 	for _, r := range v.Offsets {
@@ -189,7 +189,7 @@ func TestARetryWithoutIdempotenceMayDouble(t *testing.T) {
 	s.want(s.checkAgain(), "ok 1=1+0+0, doubled 1-1", "")
 }
 
-// refuse has brokers answer a request with an error until the test ends.
+// refuse makes the given brokers fail one kind of request with err until the test ends.
 func (s *stage) refuse(key kmsg.Key, err *kerr.Error, nodes ...int32) *kfake.FaultHandle {
 	return s.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Nodes: nodes, Err: err, Count: -1})
 }
@@ -218,7 +218,8 @@ func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
 	s.want(<-verdict, "undecided 2=1+0+1, undecided 1-1", "interrupted")
 }
 
-// All replicas are in sync by the metadata, and the high watermark stays behind the leader's log.
+// The metadata shows all replicas in sync, but the high watermark stays below the leader's log end. Records above
+// it are undecided, not lost.
 func TestRecordsAboveTheHighWatermarkAreNotLost(t *testing.T) {
 	s := newStage(t)
 	s.note(true, 0, 1)
@@ -304,7 +305,8 @@ func TestALossShowsWhileTheRunGoesOn(t *testing.T) {
 	await(t, "writes pause", func() bool { return refusal.Hits() > 0 })
 	end := s.PartitionInfo("t", 0).HighWatermark
 	var dropped atomic.Int64
-	s.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) { // acknowledges one batch, and stores nothing
+	// Acknowledge one batch without storing it.
+	s.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		topic, answer := r.(*kmsg.ProduceRequest).Topics[0], r.ResponseKind().(*kmsg.ProduceResponse)
 		var batch kmsg.RecordBatch
 		err := batch.ReadFrom(topic.Partitions[0].Records)

@@ -26,7 +26,7 @@ func TestConforms(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.settings.Prefix = prefix
 				if prefix != "" {
-					w.objects[prefix+"/"] = nil // a folder of a web console
+					w.objects[prefix+"/"] = nil // a folder object, as web consoles create
 					w.objects[prefix+"-other/"+objects.Marker] = nil
 				}
 				objectstest.Conform(t, w.open(), 5*pageSize)
@@ -58,7 +58,7 @@ func TestRequestsSuitEveryServer(t *testing.T) {
 	})
 }
 
-// calls are the four operations.
+// calls returns one call for each of the four store operations.
 func calls(t *testing.T, s objects.Store) map[string]func() error {
 	return map[string]func() error{
 		"put":    func() error { return s.Put(t.Context(), chunk+"b", []byte("x")) },
@@ -113,7 +113,7 @@ func TestRefusals(t *testing.T) {
 					w.fail(100, c.answer)
 					began := time.Now()
 					fails(t, call(), c.cause, c.says)
-					// net/http repeats a request once more if its connection had been idle.
+					// net/http retries a request once more if it was sent on an idle connection.
 					if n := len(w.seen()); n > 1 != c.repeats || n > attemptsMax+1 || time.Since(began) > objects.SilenceLimit {
 						t.Errorf("%s was tried %d times in %v", verb, n, time.Since(began))
 					}
@@ -232,7 +232,7 @@ func TestListingIsWholeOrFails(t *testing.T) {
 				for i := range 3 * pageSize {
 					objectstest.Put(t, s, fmt.Sprint(objectstest.Archive, "/points/", i), nil)
 				}
-				w.fail(1, w.answer, answer) // the second page, once
+				w.fail(1, w.answer, answer) // fail the second page once
 				if all, err := s.List(t.Context(), objectstest.Archive+"/points"); name != "the same again" && len(all) != 3*pageSize {
 					t.Errorf("got %d names and error %v", len(all), err)
 				}

@@ -11,7 +11,7 @@ import (
 	"holdfast/tests/harness/objectstest"
 )
 
-// filled puts objects straight into the mock.
+// filled adds n objects directly to the mock, and returns their names.
 func (w *world) filled(n int) (names []string) {
 	for i := range n {
 		names = append(names, fmt.Sprint(chunk, i))

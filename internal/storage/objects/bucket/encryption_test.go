@@ -11,7 +11,8 @@ import (
 
 const encryptionHeader, keyHeader = "X-Amz-Server-Side-Encryption", "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id"
 
-// demand has a policy that denies every put without these headers. As at Amazon, no other request may have them.
+// demand installs a bucket policy that denies every PUT without the given encryption headers. As in Amazon S3,
+// other requests must not have these headers.
 func (w *world) demand(encryption, key string) {
 	w.fail(10_000, func(p http.ResponseWriter, q *http.Request) {
 		switch asked := q.Header.Get(encryptionHeader); {

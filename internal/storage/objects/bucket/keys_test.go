@@ -26,7 +26,7 @@ const (
 	roleAddress                  = "127.0.0.1:7000"
 )
 
-// roles is a mock of STS and of the endpoint for containers. Its keys last an hour.
+// roles mocks AWS STS and the container credentials endpoint. Its credentials last an hour.
 type roles struct {
 	requests atomic.Int32
 	refuses  atomic.Bool
@@ -50,7 +50,8 @@ func (r *roles) ServeHTTP(p http.ResponseWriter, q *http.Request) {
 	}
 }
 
-// withRoles runs a test as a pod with a web identity, and as a container with an endpoint.
+// withRoles runs a test twice: with web identity credentials, as in a pod, and with a container credentials
+// endpoint.
 func withRoles(t *testing.T, test func(*testing.T, *world, *roles)) {
 	token := filepath.Join(t.TempDir(), "token")
 	must(t, os.WriteFile(token, []byte(webToken), 0o600))
@@ -79,7 +80,7 @@ func (w *world) fromEnvironment() objects.Store {
 	return w.open()
 }
 
-// signs demands the key, region and token of the next request.
+// wantSignedWith sends a request and checks the access key, region and session token that it is signed with.
 func (w *world) signs(s objects.Store, key, region, token string) {
 	w.t.Helper()
 	w.seen()
@@ -93,7 +94,7 @@ func (w *world) signs(s objects.Store, key, region, token string) {
 
 func TestRoleIsTakenAndRenewed(t *testing.T) {
 	withRoles(t, func(t *testing.T, w *world, r *roles) {
-		t.Setenv("AWS_ENDPOINT_URL_S3", "http://"+roleAddress) // only keys and region are taken
+		t.Setenv("AWS_ENDPOINT_URL_S3", "http://"+roleAddress) // must be ignored: only credentials and region are used
 		s := w.fromEnvironment()
 		if r.requests.Load() != 0 {
 			t.Error("Open has asked for keys")
@@ -162,7 +163,7 @@ func TestFileIsReadAgain(t *testing.T) {
 	})
 }
 
-// certificateOf signs itself, and is also returned as PEM.
+// certificateOf returns a self-signed certificate for the host, and its PEM encoding.
 func certificateOf(t *testing.T, host string) (tls.Certificate, []byte) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	must(t, err)

@@ -33,22 +33,22 @@ const (
 	pageSize             = 7
 )
 
-// world is a network in memory with a mock of S3 on it. It has one bucket, backups.
+// world is an in-memory network with a mock S3 server that has one bucket, "backups".
 type world struct {
 	t        *testing.T
 	net      *vnet.Mem
 	disk     *vfs.Mem
 	own      []string
 	settings config.Store
-	locked   map[string]string // keys that cannot be deleted, with the code that a batch has for them
+	locked   map[string]string // undeletable keys, and their error codes in a batch delete
 
 	mu       sync.Mutex
 	objects  map[string][]byte
 	requests []*http.Request
-	faults   []http.HandlerFunc // each answers one request, in the mock's place
+	faults   []http.HandlerFunc // each handles one request instead of the mock
 }
 
-// inWorld runs on the clock of a bubble.
+// inWorld runs a test against the mock, on the fake clock of a synctest bubble.
 func inWorld(t *testing.T, test func(*testing.T, *world)) {
 	objectstest.Isolate(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -71,7 +71,7 @@ func (w *world) serve(address string, server *http.Server) {
 	}
 	w.t.Cleanup(func() {
 		server.Close()
-		time.Sleep(time.Hour) // for the connections of clients to end
+		time.Sleep(time.Hour) // let the client connections end
 	})
 }
 
@@ -85,7 +85,7 @@ func (w *world) open() objects.Store {
 	return s
 }
 
-// begun has the marker and chunk, and no request is counted yet.
+// begun returns a store that holds the archive marker and one chunk, and clears the recorded requests.
 func (w *world) begun() objects.Store {
 	s := w.open()
 	objectstest.Begin(w.t, s)
@@ -94,14 +94,14 @@ func (w *world) begun() objects.Store {
 	return s
 }
 
-// fail replaces the faults.
+// fail makes the next requests go to `faults`, repeated `times` times. It replaces any pending faults.
 func (w *world) fail(times int, faults ...http.HandlerFunc) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.faults = slices.Repeat(faults, times)
 }
 
-// seen returns the requests since its last call.
+// seen returns the requests received since the last call.
 func (w *world) seen() (requests []*http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,7 +110,7 @@ func (w *world) seen() (requests []*http.Request) {
 }
 
 func (w *world) ServeHTTP(p http.ResponseWriter, q *http.Request) {
-	body, _ := io.ReadAll(q.Body) // the checksum tells
+	body, _ := io.ReadAll(q.Body) // a read error shows up as a checksum mismatch
 	q.Body = io.NopCloser(bytes.NewReader(body))
 	w.mu.Lock()
 	w.requests = append(w.requests, q)
@@ -127,7 +127,7 @@ func (w *world) answer(p http.ResponseWriter, q *http.Request) {
 	if name, isHost := strings.CutSuffix(q.Host, "."+storeHost); isHost {
 		bucket, key = name, q.URL.Path[1:]
 	}
-	body, _ := io.ReadAll(q.Body) // it is in memory
+	body, _ := io.ReadAll(q.Body) // the body is in memory, so this cannot fail
 	sum := md5.Sum(body)
 	w.mu.Lock()
 	content, has := w.objects[key]
@@ -184,7 +184,7 @@ func (w *world) change(f func()) {
 	f()
 }
 
-// listPage counts keys, so that a directory can be on two pages.
+// listPage writes one page of a listing. It pages by keys, so the same directory can appear on two pages.
 func (w *world) listPage(p http.ResponseWriter, q *http.Request, keys []string) {
 	query := q.URL.Query()
 	keys = slices.DeleteFunc(keys, func(key string) bool {
@@ -209,7 +209,7 @@ func refuse(status int, code, message string, headers ...string) http.HandlerFun
 	return reply(status, fmt.Sprintf("<Error><Code>%s</Code><Message>%s</Message></Error>", code, message), headers...)
 }
 
-// reply takes headers as pairs of name and value.
+// reply returns a handler that sends a fixed response. `headers` holds name and value pairs.
 func reply(status int, body string, headers ...string) http.HandlerFunc {
 	return func(p http.ResponseWriter, _ *http.Request) {
 		for pair := range slices.Chunk(headers, 2) {
@@ -227,7 +227,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fails also demands that the error has no secret.
+// fails checks an error's cause and text, and that the text contains no secret, escape character or newline.
 func fails(t *testing.T, err error, cause objects.Cause, says string) {
 	t.Helper()
 	objectstest.Fails(t, err, cause)

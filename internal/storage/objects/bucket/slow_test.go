@@ -16,7 +16,7 @@ import (
 
 func noise(size int) []byte {
 	content := make([]byte, size)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // it never fails
+	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
 	return content
 }
 
@@ -42,7 +42,7 @@ func TestSlowLink_BuffersHideTheEndOfAnUpload(t *testing.T) {
 		guard := objects.NewGuard(w.begun(), clock.Real{})
 		w.fail(100, func(p http.ResponseWriter, q *http.Request) {
 			time.Sleep(time.Second)
-			p.WriteHeader(http.StatusContinue) // late, it is no sign that the buffers are empty
+			p.WriteHeader(http.StatusContinue) // A late 100 Continue does not prove that the send buffers are empty.
 			if clock.Wait(q.Context(), clock.Real{}, 4*time.Minute, nil) {
 				w.answer(p, q)
 			}
@@ -52,7 +52,7 @@ func TestSlowLink_BuffersHideTheEndOfAnUpload(t *testing.T) {
 	})
 }
 
-// cutOff passes on some bytes of a body, and then does something else.
+// cutOff writes the first `left` bytes of a response body, calls `then`, and aborts the response.
 type cutOff struct {
 	http.ResponseWriter
 	left int
@@ -75,7 +75,7 @@ func (w *world) cutAfter(bytes int, isSilent bool) http.HandlerFunc {
 			if isSilent {
 				<-q.Context().Done()
 			}
-			time.Sleep(time.Millisecond) // for the bytes to arrive
+			time.Sleep(time.Millisecond) // let the written bytes arrive
 		}}, q)
 	}
 }
