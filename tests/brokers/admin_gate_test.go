@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// read asks the admin listener for a path from a machine, as a user if one is given.
+// read requests `path` from the admin listener, connecting from `machine`. It uses basic authentication if `user`
+// is not empty.
 func (r *rig) read(machine string, authority *certstest.Authority, path, user, password string) (code int, body string) {
 	r.t.Helper()
 	host, scheme := r.world.Network.Host(machine), "http://"
@@ -45,9 +46,8 @@ func (r *rig) read(machine string, authority *certstest.Authority, path, user, p
 	return got.StatusCode, string(text)
 }
 
-// TestAdminGate_TakesTheUsersOfTheCluster: once rules are enforced, metrics, health and status
-// are for those who may describe the cluster, and passwords come over TLS. Until then everybody
-// reads them.
+// Once ACLs are enforced, only principals that may describe the cluster can read metrics, health and status, and
+// passwords must be sent over TLS. Until then, anyone can read these endpoints.
 func TestAdminGate_TakesTheUsersOfTheCluster(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		authority := certstest.New(t)
@@ -73,7 +73,7 @@ func TestAdminGate_TakesTheUsersOfTheCluster(t *testing.T) {
 		if got, err := admin.CreateACLs(t.Context(), rule); err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
-		// From here on, only root administers.
+		// Restart with root as the only super user.
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}

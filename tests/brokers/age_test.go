@@ -19,7 +19,8 @@ func (f *flock) produceAt(c *kgo.Client, topic string, written time.Time) {
 	}
 }
 
-// A back-fill is as old as its append. The first is due after 90 s and the second after 130 s, wherever they are by then.
+// The age of a record with an old timestamp counts from its append time, also on a replica with a new disk. The
+// first record must expire after 90 s and the second after 130 s.
 func TestAge_ANewDiskKeepsTheAgeOfRecords(t *testing.T) {
 	for _, crashes := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
@@ -85,7 +86,7 @@ func TestAge_MostClocksStartAMonthBehind(t *testing.T) {
 			f.produceAt(c, "recovered", time.Now())
 			f.produceAt(c, "back-fill", time.Now().Add(-2*month))
 			reboot(-month)
-			f.produceAt(c, "meanwhile", time.Now().Add(-month)) // by a producer on the same machine
+			f.produceAt(c, "meanwhile", time.Now().Add(-month)) // the producer shares the broker's wrong clock
 			if said := f.boxes[0].check("clock").Reason; !strings.Contains(said, "earlier than one that this broker has seen") {
 				t.Errorf("%+v: health says %q", x, said)
 			}
@@ -123,7 +124,8 @@ func TestAge_TheOnlyClockStartsAMonthAhead(t *testing.T) {
 	})
 }
 
-// A hardware clock with local time. In a rolling reboot, the last broker never stops, and has to hear that the median is in doubt.
+// The clocks jump ahead at boot, as when the hardware clock holds local time. In a rolling reboot the last broker
+// never stops, so the other brokers must report to it that the median time is unreliable.
 func TestAge_MostClocksStartHoursAhead(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		bubble(t, func(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 
 var forcedClaim = archivecall.Call{Kind: archivecall.Claim, Force: true}
 
-// wantLacking demands that only force claims the archive, and that both plans name the records.
+// wantLacking checks that a plain claim of the archive is refused and a forced claim succeeds, and that both
+// replies name the missing records with `text`.
 func (v vault) wantLacking(text string) {
 	v.t.Helper()
 	v.wantFailure(claimCall, archivecall.Refused, text)
@@ -26,7 +27,7 @@ func (v vault) wantLacking(text string) {
 
 func TestClaim_OnOlderDisks(t *testing.T) {
 	for name, c := range map[string]struct {
-		before, after int // so many records come before the disks are copied, and after they are put back
+		before, after int // records produced before the disks are copied, and after they are restored
 		lacks         string
 	}{
 		"fewer records":           {0, 0, "offsets 9 to 11"},
@@ -123,7 +124,8 @@ func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
 	}
 }
 
-// A copy has no producers and no markers, and yet the same records.
+// A restored topic has no producer ids and no transaction markers. A claim must still recognize that its records
+// equal the archived records.
 func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
@@ -150,7 +152,8 @@ func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
 	})
 }
 
-// Each point adds a chunk without a record.
+// Each restore point adds a chunk that has only an aborted transaction, so the last committed record is far from
+// the end of the log.
 func TestClaim_ComparesRecordsFarFromTheEnd(t *testing.T) {
 	for _, hasOthers := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {

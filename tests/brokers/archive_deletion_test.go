@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// backUpAndPurge returns the directory of a topic whose partitions each have a chunk and a manifest there.
+// backUpAndPurge creates, backs up and deletes a topic. It returns the topic's directory in the store, which has
+// one chunk and one manifest per partition.
 func (v vault) backUpAndPurge(topic string, partitions int32) (dir string) {
 	v.topic(topic, partitions)
 	for i := range partitions {
@@ -32,7 +33,7 @@ func (v vault) storedIn(dir string) []string {
 	return slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.HasPrefix(name, dir+"/") })
 }
 
-// deletion is zero unless the only broker is behind with the chore.
+// deletion returns the pending deletion of the given kind, or the zero value if the broker reports no such backlog.
 func (v vault) deletion(of archivecall.DeletionKind) archivecall.Deletion {
 	for _, w := range v.state().Brokers {
 		if i := slices.IndexFunc(w.Deletions, func(d archivecall.Deletion) bool { return d.Kind == of }); i >= 0 {
@@ -56,7 +57,7 @@ func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 			}
 			return 0
 		})
-		defer func() { // a call that is under way outlives its broker
+		defer func() { // a store call in progress outlives its broker
 			v.store.SetLatency(v.world.Clock, func(vfs.Op, string, int) time.Duration { return 0 })
 			<-time.After(2 * time.Second)
 		}()

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// takeAway removes an object from the store.
+// takeAway removes the first object with the given suffix from the store, and returns a function that puts the
+// object back.
 func (v vault) takeAway(suffix string) (putBack func()) {
 	name := v.stored(suffix)[0]
 	content, err := vfs.ReadFile(v.store, name, 1<<20)
@@ -23,7 +24,7 @@ func (v vault) takeAway(suffix string) (putBack func()) {
 	return func() { v.must(vfs.WriteFile(v.store, name, content)) }
 }
 
-// expireOrders purges the topic, and waits until the store has none of its records.
+// expireOrders purges the topic "orders", and waits until its records are deleted from the object store.
 func (v vault) expireOrders() {
 	v.setForAll(config.DeletedKeptForKey, "0")
 	v.deleteTopic("orders")
@@ -71,7 +72,7 @@ func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 			drill.awaitCause(objects.Missing)
 			v.point()
 			v.expireOrders()
-			if restarts { // it has to read the point again
+			if restarts { // a restart forces the restore point to be read again
 				drill.stopAll()
 				drill.startAll()
 			}
@@ -84,7 +85,8 @@ func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 	}
 }
 
-// awaitCause waits until the only restore has stopped for a cause that ends its command.
+// awaitCause waits until the only restore reports damage with the given cause. Such damage ends the restore
+// command.
 func (v vault) awaitCause(cause objects.Cause) {
 	v.t.Helper()
 	v.eventually(fmt.Sprint("the restore stops as ", cause), func() bool {

@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// pointBeforeATrim returns a point with records of "orders" that the next point has not.
+// pointBeforeATrim returns a restore point that has records of "orders" which are trimmed before the next restore
+// point.
 func (v vault) pointBeforeATrim() string {
 	v.topic("orders", 1)
 	v.produce(v.admin, "orders", 0, 0, 3)
@@ -27,7 +28,7 @@ func (v vault) pointBeforeATrim() string {
 	return first.Point
 }
 
-// spoiled is an error if a point cannot be read whole.
+// verifyPoint returns an error if any part of the restore point cannot be read.
 func (v vault) spoiled(point string) error {
 	if notes := v.damage(point); len(notes) > 0 {
 		return fmt.Errorf("point %s is spoiled: %v", point, notes)
@@ -35,7 +36,8 @@ func (v vault) spoiled(point string) error {
 	return nil
 }
 
-// keptPointStaysWhole: older points expire, while this one has a topic that is purged and records that are trimmed.
+// keptPointStaysWhole checks that a retained restore point stays readable while older points expire. The retained
+// point has a topic that is later purged and records that are later trimmed.
 func keptPointStaysWhole(t *testing.T, faults string) error {
 	v := plantedVault(t, faults, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
 	v.setForAll(config.ArchiveHistoryKey, "60000")
@@ -52,7 +54,8 @@ func keptPointStaysWhole(t *testing.T, faults string) error {
 	return v.spoiled(point)
 }
 
-// listedPointStaysWhole: the store refuses to delete points, so one that has expired can still be chosen.
+// listedPointStaysWhole checks that an expired restore point stays readable while the store refuses to delete it,
+// because a restore can still choose that point.
 func listedPointStaysWhole(t *testing.T, faults string) error {
 	v := plantedVault(t, faults, config.ArchiveIntervalKey, "5000")
 	point, chunk := v.pointBeforeATrim(), v.stored(".chunk")[0]
@@ -65,7 +68,8 @@ func listedPointStaysWhole(t *testing.T, faults string) error {
 	return harm
 }
 
-// nothingGoesByAnEmptyListing: the store shows neither points nor claims for a while, so it would not show another owner either.
+// nothingGoesByAnEmptyListing checks that nothing is stored or deleted while the store lists neither restore points
+// nor claims. Such a store would also hide the claim of another owner.
 func nothingGoesByAnEmptyListing(t *testing.T, faults string) error {
 	v := plantedVault(t, faults, config.ArchiveIntervalKey, "5000")
 	point := v.pointBeforeATrim()
@@ -84,7 +88,8 @@ func nothingGoesByAnEmptyListing(t *testing.T, faults string) error {
 	return v.spoiled(point)
 }
 
-// formerOwnerDeletesNothing: the next thing that it does after another cluster's claim is an expiry, and not a point.
+// formerOwnerDeletesNothing checks that a cluster deletes no restore points after another cluster has claimed the
+// archive, even if its next action is an expiry and not a new point.
 func formerOwnerDeletesNothing(t *testing.T, faults string) error {
 	v := plantedVault(t, faults)
 	v.pointBeforeATrim()
@@ -102,7 +107,8 @@ func formerOwnerDeletesNothing(t *testing.T, faults string) error {
 	return nil
 }
 
-// displacedPointIsNotAnnounced: the new owner has not seen that point, and restores would not take it.
+// displacedPointIsNotAnnounced checks that a restore point which is stored after another cluster's claim is not
+// reported as a success. The new owner has not seen that point, and restores would not use it.
 func displacedPointIsNotAnnounced(t *testing.T, faults string) error {
 	v := plantedVault(t, faults)
 	v.point()
@@ -119,7 +125,7 @@ func displacedPointIsNotAnnounced(t *testing.T, faults string) error {
 	v.eventually("the point is being stored", isStoring.Load)
 	w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
 	<-time.After(10 * time.Second)
-	if answer, _ := v.try(call); answer.Point != nil { // a displaced cluster refuses
+	if answer, _ := v.try(call); answer.Point != nil { // a cluster that has lost ownership refuses the call
 		return errors.New("`archive point` succeeds in an archive that another cluster owns")
 	}
 	if got := v.state().Ownership; got != "displaced" {

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// plantedVault is startVault for one broker with planted faults.
+// startFaultyRig is like startArchiveRig, but starts a single broker with the given deliberate bugs (planted
+// faults).
 func plantedVault(t *testing.T, faults string, settings ...string) vault {
 	v := newVault(t, 1, settings...)
 	v.faults = faults
@@ -31,15 +32,15 @@ func (v vault) deleteTopic(name string) {
 
 var restoreOrders = archivecall.Call{Kind: archivecall.Restore, Topics: []string{"orders"}}
 
-// halfRestore is a restore of "orders" that has three of six records, and cannot read the others.
+// halfRestore is a restore of "orders" that has copied three of six records, and cannot read the other three.
 type halfRestore struct {
 	number int64
-	point  string   // that has them all
-	want   []string // all of them
+	point  string   // the restore point with all six records
+	want   []string // all six records
 	heal   func()
 }
 
-// backUpOrders stores six records in two chunks, of which the second cannot be read.
+// backUpOrders backs up six records in two chunks, and makes the second chunk unreadable.
 func (v vault) backUpOrders() (h halfRestore) {
 	v.topic("orders", 1)
 	v.produce(v.admin, "orders", 0, 0, 3)
@@ -60,7 +61,8 @@ func (v vault) restoreHalf(call archivecall.Call) int64 {
 	return number
 }
 
-// purgeAndRestoreHalf leaves a cluster that keeps deleted topics again.
+// purgeAndRestoreHalf backs up and purges "orders", then starts a restore that gets stuck halfway. Afterwards the
+// cluster retains deleted topics again.
 func (v vault) purgeAndRestoreHalf() halfRestore {
 	h := v.backUpOrders()
 	v.setForAll(config.DeletedKeptForKey, "0")
@@ -70,7 +72,8 @@ func (v vault) purgeAndRestoreHalf() halfRestore {
 	return h
 }
 
-// restoreAfterACancel returns what is wrong with a restore that is repeated. Points were made during the first, and after it.
+// restoreAfterACancel cancels a stuck restore and repeats it, and returns an error if records are missing. Restore
+// points are created during the first restore and after it.
 func restoreAfterACancel(t *testing.T, faults string) error {
 	v := plantedVault(t, faults)
 	h := v.purgeAndRestoreHalf()
@@ -90,7 +93,8 @@ func restoreAfterACancel(t *testing.T, faults string) error {
 	return nil
 }
 
-// restoreAfterAFinish: the copy was opened as it was, and is lost again.
+// restoreAfterAFinish ends a stuck restore early, writes to the partial topic, and deletes it. It returns an error
+// if a later restore mistakes the partial copy for the original topic.
 func restoreAfterAFinish(t *testing.T, faults string) error {
 	v := plantedVault(t, faults)
 	h := v.purgeAndRestoreHalf()
@@ -116,7 +120,8 @@ func restoreAfterAFinish(t *testing.T, faults string) error {
 	return nil
 }
 
-// claimWithHalfCopies: a new cluster restores all, and tries to claim while that runs, after a cancel, and after a finish.
+// claimWithHalfCopies returns an error if a new cluster can claim the archive with a half-restored topic: while the
+// restore runs, after it is cancelled, or after it is ended early.
 func claimWithHalfCopies(t *testing.T, faults string) error {
 	v := plantedVault(t, "")
 	h := v.backUpOrders()

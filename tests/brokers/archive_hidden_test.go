@@ -14,11 +14,12 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// heir has claimed an archive whose store hides the only point with the offsets 6 to 8 of orders.
+// newOwner is a cluster that has claimed an archive while the store hid the only restore point with offsets 6 to 8
+// of "orders".
 type heir struct {
 	vault
 	hidden string
-	want   []string // the records of that point
+	want   []string // the records of the hidden restore point
 	show   func()
 }
 
@@ -35,7 +36,8 @@ func newHeir(t *testing.T) (h heir) {
 	return h
 }
 
-// expireAdopted returns when the points that the claim has seen are deleted.
+// expireAdopted expires the restore points that were visible at the time of the claim, and waits until they are
+// deleted.
 func (h heir) expireAdopted() {
 	h.setForAll(config.ArchiveHistoryKey, "0")
 	h.eventually("the adopted points go", func() bool { return strings.HasPrefix(h.listed()[0].Point, "2-") })
@@ -130,7 +132,7 @@ func TestHidden_APointWhoseObjectsWentMeanwhileIsNamedAndNeverComplete(t *testin
 	})
 }
 
-// The owner may sweep before its next point tells others of the expiry.
+// The owner may delete expired objects before its next restore point tells other clusters about the expiry.
 func TestHidden_OtherClustersKnowAtOnceThatItHasExpired(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		h := newHeir(t)
@@ -189,7 +191,7 @@ func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testin
 				show()
 				h.wantRestored("orders", h.hidden, h.want)
 				h.takeAway(h.hidden + ".point")
-				_, _ = h.try(forcedClaim) // it may have passed already
+				_, _ = h.try(forcedClaim) // the warning may have cleared already
 				h.eventually("the adopted points go", func() bool { return strings.HasPrefix(h.listed()[0].Point, "2-") })
 				h.awaitNoTrouble()
 			})

@@ -21,7 +21,8 @@ var (
 	claimCall = archivecall.Call{Kind: archivecall.Claim}
 )
 
-// withLostMarker runs a test for each way to lose it, on an archive with one point of three records.
+// withLostMarker runs `test` once for each way to lose the archive's marker object. The archive has a restore point
+// with three records.
 func withLostMarker(t *testing.T, test func(v vault, point archive.Head, lose func())) {
 	for name, lose := range map[string]func(store *vfs.Mem, marker string) error{
 		"deleted":    (*vfs.Mem).Remove,
@@ -110,7 +111,7 @@ func TestArchive_NoMarkerGoesIntoAnotherStore(t *testing.T) {
 		v.must(errors.Join(v.store.Rename(storeDir, "/unmounted"), v.store.MkdirAll(points)))
 		v.wantFailure(initCall, objects.NoStore, "does not have this cluster's archive")
 		v.wantFailure(archivecall.Call{Kind: archivecall.Claim, Force: true}, objects.NoStore, "no claim and no point")
-		v.must(vfs.WriteFile(v.store, points+"/1-0-0123456789ab.claim", nil)) // of another cluster
+		v.must(vfs.WriteFile(v.store, points+"/1-0-0123456789ab.claim", nil)) // another cluster's claim
 		v.wantFailure(initCall, archivecall.Refused, "nothing in it proves")
 		<-time.After(2 * time.Minute)
 		if markers := v.stored(objects.Marker); len(markers) > 0 {

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// added are the objects that end so, and that were not among some.
+// added returns the stored objects with the given suffix that are not in `before`.
 func (v vault) added(suffix string, before []string) []string {
 	return slices.DeleteFunc(v.stored(suffix), func(name string) bool { return slices.Contains(before, name) })
 }

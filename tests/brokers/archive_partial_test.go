@@ -26,14 +26,14 @@ func (v vault) mayClaim() bool {
 	return err == nil
 }
 
-// planOfOrders is for a restore under another name.
+// planOfOrders returns the dry-run plan for restoring "orders" under another name.
 func (v vault) planOfOrders() *archivecall.Plan {
 	call := restoreAs("orders", "other", "")
 	call.Kind, call.DryRun = archivecall.Restore, true
 	return v.call(call).Plan
 }
 
-// successor stops the cluster, and starts a new one with these faults.
+// successor stops the cluster, and starts a new cluster on the same store with the given planted faults.
 func (v vault) successor(faults string) vault {
 	v.stopAll()
 	w := v.another(1)
@@ -43,7 +43,8 @@ func (v vault) successor(faults string) vault {
 	return w
 }
 
-// copyOfAHalfCopy: a new cluster takes the newest point as it is. That was made while a restore ran, or after it was cut short.
+// copyOfAHalfCopy returns a test in which a new cluster restores the newest point, which has a half-restored topic.
+// The point is created while the first restore runs or, if `finishes` is true, after that restore was ended early.
 func copyOfAHalfCopy(finishes bool) func(*testing.T, string) error {
 	return func(t *testing.T, faults string) error {
 		v := plantedVault(t, "")
@@ -73,7 +74,7 @@ func TestPartialCopy_OnlyWarnsOnceItsOriginalHasExpired(t *testing.T) {
 		h := v.purgeAndRestoreHalf()
 		v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
 		v.point()
-		for _, name := range v.stored(".point") { // the original's chunks outlive its points
+		for _, name := range v.stored(".point") { // delete the original topic's restore points, but keep its chunks
 			if strings.Contains(name, h.point) {
 				v.must(v.store.Remove(name))
 				break
@@ -122,7 +123,7 @@ func TestClaim_CountsNoDeletedCopy(t *testing.T) {
 	})
 }
 
-// mirroringVault starts a second cluster with the same store, and a link to the first.
+// startMirroringRig starts a second cluster with the same object store and a mirror link to the first cluster.
 func (v vault) mirroringVault() (vault, sites) {
 	w := v.another(1, "mirror.link."+linkName+".bootstrap.servers", v.addresses())
 	return w, sites{t: v.t, here: w.txnFlock, there: v.txnFlock}
@@ -266,7 +267,8 @@ func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
 	})
 }
 
-// A point of an earlier release does not mark partial copies, so any topic that follows another of its name may be one.
+// Restore points of an earlier release do not mark partial copies. Any topic that replaced another topic of the
+// same name may therefore be a partial copy, and the restore plan must warn.
 func TestRestore_SaysThatANameHasMeantSeveralTopics(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)

@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/copying/archivecall"
 )
 
-// After a recovery a topic has one copy until new brokers come. A restore of that time must not make a topic with one for good.
+// After a recovery from one surviving broker, a topic has one replica until new brokers join. A restore point of
+// that time must record the original replication factor, or a restored topic would keep a single replica forever.
 func TestArchive_APointKeepsTheReplicationFactorOfBeforeARecovery(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 3)

@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// bulk writes records of 500 KB with keys of their own. 34 of them fill a chunk.
+// bulk writes records of 500 KB with distinct keys. 34 such records fill an archive chunk.
 func (v vault) bulk(topic string, records int) {
 	c := v.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer c.Close()
@@ -30,7 +30,7 @@ func (v vault) bulk(topic string, records int) {
 	}
 }
 
-// watchChunks returns how many puts of chunks have begun, whether they have worked or not.
+// watchChunks returns a function that counts the chunk uploads that have started, including failed uploads.
 func (v vault) watchChunks() (count func() int) {
 	var mu sync.Mutex
 	names := map[string]bool{}
@@ -49,7 +49,8 @@ func (v vault) watchChunks() (count func() int) {
 	}
 }
 
-// unbegunVault has a topic "orders", and no archive yet.
+// startUnarchivedRig starts a cluster that has records in the topic "orders", and whose archive is not initialized
+// yet.
 func unbegunVault(t *testing.T, records int, settings ...string) vault {
 	v := newVault(t, 1, "log.cleaner.backoff.ms", "200")
 	v.begin()
@@ -58,7 +59,8 @@ func unbegunVault(t *testing.T, records int, settings ...string) vault {
 	return v
 }
 
-// compactedVault has one whose backup is right only with all three chunks: a key of the first was replaced in the last.
+// startCompactedRig starts a cluster with a compacted topic whose backup is correct only with all three chunks: a
+// key of the first chunk was overwritten in the last.
 func compactedVault(t *testing.T) vault {
 	v := unbegunVault(t, 80, "cleanup.policy", "compact", "max.compaction.lag.ms", "500")
 	v.bulk("orders", 1)
@@ -73,7 +75,7 @@ func (v vault) wantWhole(point string) {
 	v.must(v.spoiled(point))
 }
 
-// spoilLog alters a batch so many bytes into the log of "orders".
+// corruptLog flips a bit at byte position `at` of the log of "orders", with the broker stopped.
 func (v vault) spoilLog(at int64) {
 	b := v.boxes[0]
 	v.must(b.stop())
@@ -118,7 +120,7 @@ func TestArchive_ADamagedCompactedLogIsUploadedOnce(t *testing.T) {
 		if puts() != 2 {
 			t.Fatalf("%d chunks were put", puts())
 		}
-		<-time.After(3 * time.Minute) // the leader has searched for leftovers
+		<-time.After(3 * time.Minute) // by then the leader has scanned for orphaned objects
 		if puts() != 2 || len(v.stored(".chunk")) != 2 || len(v.stored(".manifest")) != 0 {
 			t.Errorf("after %d puts the store has %q", puts(), v.stored(""))
 		}
@@ -172,7 +174,8 @@ func TestArchive_AManifestWaitsForTheController(t *testing.T) {
 	})
 }
 
-// plantLeftover stores a chunk as an upload does that ends with its process. Its version is that of the only manifest, and so many more.
+// plantLeftover stores an orphaned chunk, like an upload whose process was killed. The chunk's version is the
+// version of the only manifest plus `ahead`.
 func (v vault) plantLeftover(ahead int64, size int) (name string) {
 	manifest := v.stored(".manifest")[0]
 	version, _ := archive.VersionOf(path.Base(manifest))

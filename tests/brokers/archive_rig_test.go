@@ -22,19 +22,19 @@ import (
 
 const storeDir = "/backups"
 
-// vault is a cluster whose brokers have all mounted one store.
+// archiveRig is a test cluster whose brokers all mount the same object store.
 type vault struct {
 	*txnFlock
 	store *vfs.Mem
 }
 
-// newVault makes one with an empty store, and does not start it.
+// newArchiveRig creates a cluster with an empty object store, and does not start it.
 func newVault(t *testing.T, brokers int, settings ...string) vault {
 	store := vfs.NewMem(55)
 	if err := store.MkdirAll(storeDir); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { <-time.After(time.Minute) }) // a slow read of the store outlasts the broker that has given it up
+	t.Cleanup(func() { <-time.After(time.Minute) }) // a slow store read outlives the broker that abandoned it
 	return mounting(t, store, brokers, settings...)
 }
 
@@ -44,7 +44,7 @@ func mounting(t *testing.T, store *vfs.Mem, brokers int, settings ...string) vau
 	return v
 }
 
-// startVault starts one, and begins its archive.
+// startArchiveRig starts a cluster and initializes its archive.
 func startVault(t *testing.T, brokers int, settings ...string) vault {
 	v := newVault(t, brokers, settings...)
 	v.begin()
@@ -52,7 +52,7 @@ func startVault(t *testing.T, brokers int, settings ...string) vault {
 	return v
 }
 
-// another starts a new cluster that has only the same archive.url.
+// another starts a new, empty cluster with the same archive.url.
 func (v vault) another(brokers int, settings ...string) vault {
 	return v.anotherOn("new", brokers, settings...)
 }
@@ -94,7 +94,7 @@ func (v vault) wantFailure(call archivecall.Call, cause objects.Cause, text stri
 	}
 }
 
-// state is empty while no broker answers.
+// state returns the archive's status, or the zero value if no broker replies.
 func (v vault) state() archivecall.Status {
 	status, _ := ops.Archive(v.t.Context(), &ops.Conn{Client: v.admin})
 	return status
@@ -111,7 +111,7 @@ func (v vault) eventually(what string, done func() bool) {
 	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, archivestatus.Findings(v.state()))
 }
 
-// anyPoint returns one that begins after now.
+// anyPoint creates a new restore point and returns it, even if it is incomplete.
 func (v vault) anyPoint() archive.Head {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
@@ -132,7 +132,7 @@ func (v vault) point() archive.Head {
 	return h
 }
 
-// beginRestore returns its number.
+// beginRestore starts a restore and returns its number.
 func (v vault) beginRestore(call archivecall.Call) int64 {
 	v.t.Helper()
 	call.Kind = archivecall.Restore
@@ -195,10 +195,10 @@ func (v vault) setForAll(key, value string) {
 	}
 }
 
-// stored lists the files of the store that end so.
+// stored lists the store's files whose names end with `suffix`.
 func (v vault) stored(suffix string) (names []string) {
 	for dirs := []string{storeDir}; len(dirs) > 0; dirs = dirs[1:] {
-		entries, _ := v.store.ReadDir(dirs[0]) // it may just have gone
+		entries, _ := v.store.ReadDir(dirs[0]) // the directory may just have been deleted
 		for _, e := range entries {
 			if name := path.Join(dirs[0], e.Name); e.IsDir {
 				dirs = append(dirs, name)
@@ -217,7 +217,7 @@ func (v vault) must(err error) {
 	}
 }
 
-// damage is what a verification of a point finds.
+// damage verifies a restore point and returns the errors found.
 func (v vault) damage(point string) (notes []archivecall.PartitionError) {
 	v.t.Helper()
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {

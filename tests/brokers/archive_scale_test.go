@@ -15,9 +15,10 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// cost is that of one piece of work, with all that its broker and its clients do meanwhile.
+// cost is the resource usage of one archive operation, including everything else that the broker and its clients do
+// meanwhile.
 type cost struct {
-	// calls are those of the store's file system, where a listing takes one for each entry.
+	// calls counts calls to the store's file system. A listing takes one call per entry.
 	calls, bytes, allocated int64
 	cpu                     time.Duration
 }
@@ -28,7 +29,8 @@ func allocatedBytes() int64 {
 	return int64(stats.TotalAlloc)
 }
 
-// costOf has each read and each put take 30 ms, as on S3. So work that is repeated while the store is awaited counts.
+// costOf measures the cost of `work`. Each store read and write takes 30 ms, as on S3, so that work which is
+// repeated while waiting for the store is counted.
 func (v vault) costOf(work func()) (c cost) {
 	var calls, bytes atomic.Int64
 	v.store.SetLatency(v.world.Clock, func(op vfs.Op, _ string, n int) time.Duration {
@@ -45,7 +47,8 @@ func (v vault) costOf(work func()) (c cost) {
 	return c
 }
 
-// patiently asks again after each pause.
+// pollUntil calls `done` at intervals of `pause` until it returns true, and fails the test after six simulated
+// hours.
 func (v vault) patiently(what string, pause time.Duration, done func() bool) {
 	v.t.Helper()
 	for began := time.Now(); !done(); <-time.After(pause) {
@@ -55,7 +58,7 @@ func (v vault) patiently(what string, pause time.Duration, done func() bool) {
 	}
 }
 
-// patientPoint makes one, and waits until it is read back.
+// awaitVerifiedPoint creates a restore point, and waits until it is verified.
 func (v vault) patientPoint() {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
@@ -69,7 +72,8 @@ func (v vault) patientPoint() {
 
 var archiveWork = []string{"point", "verify", "restore", "sweep"}
 
-// archiveCosts writes a record to each partition before each point. The costs are those of archiveWork.
+// archiveCosts creates `points` restore points, with one new record per partition before each. It returns the cost
+// of each operation in archiveWork.
 func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	const day = "86400000"
 	v := startVault(t, 1, config.ArchiveIntervalKey, day, "log.retention.ms", "-1")
@@ -85,7 +89,8 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 		write()
 		v.patientPoint()
 	}
-	<-time.After(2*time.Minute + time.Duration(partitions)*10*time.Millisecond) // a new leader searches for leftovers
+	// let the new leader finish its scan for orphaned objects
+	<-time.After(2*time.Minute + time.Duration(partitions)*10*time.Millisecond)
 	write()
 	costs = append(costs, v.costOf(v.patientPoint))
 	newest := v.state().Reading.Verified
@@ -95,15 +100,15 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	w := v.another(1)
 	costs = append(costs, w.costOf(func() {
 		w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})
-		pause := max(time.Second, time.Duration(partitions)*time.Millisecond) // as that of the command
+		pause := max(time.Second, time.Duration(partitions)*time.Millisecond) // the same polling interval as the CLI's
 		w.patiently("the restore ends", pause, func() bool { return !w.state().Restores[0].Running })
 		if got := len(w.records("orders")); got != points || w.state().Restores[0].Phase != "restored" {
 			t.Fatalf("the first partition has %d of %d records after %+v", got, points, w.state().Restores)
 		}
-		w.stopAll() // a short restore would otherwise end before its logs have left the journal
+		w.stopAll() // a short restore would otherwise end before its logs are flushed from the journal
 	}))
 
-	v.startAll() // a broker sweeps soon after its start
+	v.startAll() // a broker deletes expired objects soon after it starts
 	costs = append(costs, v.costOf(func() {
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.patiently("all old manifests are deleted", 10*time.Second, func() bool {
@@ -117,13 +122,14 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	return costs
 }
 
-// TestArchive_CostsGrowLinearly compares each size with a tenth of it. CPU time is only shown: the machine has a share in it.
+// Compares the cost at each size with the cost at a tenth of that size. CPU time is only logged, because it depends
+// on the machine.
 func TestArchive_CostsGrowLinearly(t *testing.T) {
 	skipWhereMetadataIsChecked(t)
 	sizetest.SkipSweep(t)
 	type size struct{ partitions, points int }
 	partitions, points := sizetest.Pick(1000, 10_000), sizetest.Pick(200, 2000)
-	most := sizetest.Pick[int64](20, 12) // the smallest size has no pages, and its work ends before any checkpoint
+	most := sizetest.Pick[int64](20, 12) // the smallest size has no manifest pages, and finishes before any checkpoint
 	for of, sizes := range map[string][2]size{
 		"partitions": {{partitions / 10, 3}, {partitions, 3}},
 		"points":     {{10, points / 10}, {10, points}},

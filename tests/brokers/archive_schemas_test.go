@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Record n of "orders" needs record n of "_schemas", which is written first. Each case delays the upload of "orders" in its own way.
+// Record n of "orders" needs record n of "_schemas", which is written first. Each case delays the upload of
+// "orders" in a different way, and the restore point must still have every record's schema.
 func TestArchive_ARecordsSchemaIsInThePointWithIt(t *testing.T) {
 	for kind, x := range map[string]struct {
 		hasRegistry bool

@@ -20,7 +20,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// spoilers are what a store does to one object.
+// corruptions lists the ways in which a store can lose or damage one object.
 var spoilers = map[string]func(v vault, name string){
 	"lost":    func(v vault, name string) { v.must(v.store.Remove(name)) },
 	"emptied": func(v vault, name string) { v.must(vfs.WritePrivateFile(v.store, name, nil)) },
@@ -32,7 +32,7 @@ func (v vault) listed() []archivecall.PointInfo {
 	return v.call(archivecall.Call{Kind: archivecall.List}).Points
 }
 
-// reading is empty while no broker answers.
+// reading returns the status of restore point verification, or the zero value if no broker replies.
 func (v vault) reading() archivecall.ReadBackStatus {
 	if r := v.state().Reading; r != nil {
 		return *r
@@ -40,7 +40,7 @@ func (v vault) reading() archivecall.ReadBackStatus {
 	return archivecall.ReadBackStatus{}
 }
 
-// soundPoint makes one, and waits until it is read back.
+// verifiedPoint creates a restore point, waits until it is verified, and returns its name.
 func (v vault) soundPoint() string {
 	v.t.Helper()
 	point := v.point().Point
@@ -48,7 +48,8 @@ func (v vault) soundPoint() string {
 	return point
 }
 
-// verdicts has the first letter of each listed point's.
+// verdicts returns one character per listed restore point: s for verified, d for damaged, u for unread and ? for
+// suspect.
 func (v vault) verdicts() (letters string) {
 	for _, p := range v.listed() {
 		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.VerdictDamaged: "d",
@@ -68,7 +69,7 @@ func (v vault) awaitVerdicts(want string) {
 	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, archivestatus.Findings(v.state()))
 }
 
-// threeLots leaves the points 1 to 4, which have 0 to 3 chunks of orders.
+// backUpThreeChunks creates restore points 1 to 4, which have 0 to 3 chunks of "orders".
 func (v vault) threeLots() {
 	v.eventually("the first point is sound", func() bool { return v.reading().Verified != "" })
 	v.topic("orders", 1)
@@ -289,7 +290,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		v := startVault(t, 1)
 		v.threeLots()
 		good, had := v.reading().Verified, v.records("orders")
-		for _, versions := range []string{"*[4-9]", "*[1-9]?"} { // the store loses all records that it takes from now on
+		for _, versions := range []string{"*[4-9]", "*[1-9]?"} { // all chunks that are stored from here on are unreadable
 			v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: versions + "-*.chunk"})
 		}
 		v.produce(v.admin, "orders", 0, 9, 12)
@@ -391,12 +392,13 @@ func TestSound_ANewClusterIsToldOfAPointThatIsLostBetweenOthers(t *testing.T) {
 			if points := w.listed(); len(points) < 4 || points[2].Error == nil || points[2].Error.Cause != objects.Missing {
 				t.Errorf("%s the claim: %+v", when, points)
 			}
-			_, _ = w.try(archivecall.Call{Kind: archivecall.Claim, Force: true}) // the second is refused
+			_, _ = w.try(archivecall.Call{Kind: archivecall.Claim, Force: true}) // the second claim is refused
 		}
 	})
 }
 
-// The store keeps an old point that it cannot delete.
+// The store still has an expired restore point, as if it could not delete it. The deleted points after it must not
+// be listed as lost.
 func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)

@@ -27,7 +27,7 @@ func (v vault) produceNoise(topic string, count int) {
 	random := rand.NewChaCha8([32]byte{})
 	for range count {
 		value := make([]byte, 100<<10)
-		_, _ = random.Read(value) // it never fails
+		_, _ = random.Read(value) // ChaCha8.Read never fails
 		v.must(v.admin.ProduceSync(v.t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr())
 	}
 }
@@ -42,7 +42,8 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 			if op != vfs.OpRead || !strings.HasSuffix(name, ".chunk") {
 				return 0
 			}
-			return time.Duration(n) * time.Second / 15_625 // an eighth of 1 Mbit/s: a block takes longer than a request may
+			// an eighth of 1 Mbit/s, so reading a block exceeds the request timeout
+			return time.Duration(n) * time.Second / 15_625
 		})
 		cluster, records := restore.Cluster{Conn: &ops.Conn{Client: v.admin, Clock: v.world.Clock}, OnRetry: func(string) {}}, int64(0)
 		for call, isDone := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}), false; !isDone; {
@@ -59,14 +60,14 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 	})
 }
 
-// keepsProbes is a store that does not delete them.
+// keepsProbes is a fault that makes the store refuse to delete probe objects.
 var keepsProbes = vfs.Fault{Op: vfs.OpRemove, Path: storeDir + "/*/probes/*[^p]", Err: fs.ErrPermission}
 
 func (v vault) probes() int {
 	return len(slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.Contains(name, "/probes/") }))
 }
 
-// leaveProbes adds some of an earlier version, until there are so many.
+// leaveProbes adds probe objects, named as an earlier version named them, until the store has `count` probes.
 func (v vault) leaveProbes(count int) {
 	probes := path.Dir(v.stored(objects.Marker)[0]) + "/probes/"
 	for i := v.probes(); i < count; i++ {

@@ -61,7 +61,8 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 		if billing, late := w.position("billing", "orders"), w.position("late", "orders"); billing != 7 || late != 4 {
 			t.Errorf("the groups are at %d and %d", billing, late)
 		}
-		if got := w.security(w.admin, w.boxes[0]); !slices.Equal(got[:len(got)-1], access[:len(access)-1]) { // but for the mode
+		// the last entry, the authorization mode, may differ
+		if got := w.security(w.admin, w.boxes[0]); !slices.Equal(got[:len(got)-1], access[:len(access)-1]) {
 			t.Errorf("restored %q, want %q", got, access)
 		}
 		described, err := kadm.NewClient(w.admin).DescribeTopicConfigs(t.Context(), "orders")
@@ -167,7 +168,8 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 	})
 }
 
-// TestArchive_ATrimDuringAPointUploadsFirst: the point waits for a slow store, and the trim comes meanwhile.
+// A trim (DeleteRecords) arrives while a restore point waits for a slow store. The point must still contain the
+// trimmed records.
 func TestArchive_ATrimDuringAPointUploadsFirst(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
@@ -195,7 +197,8 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 	for cause, spoil := range map[objects.Cause]func(v vault) (heal func()){
 		objects.NoStore: func(v vault) func() {
 			v.must(errors.Join(v.store.Rename(storeDir, "/unmounted"), v.store.MkdirAll(storeDir)))
-			return func() { v.must(errors.Join(v.store.Remove(storeDir), v.store.Rename("/unmounted", storeDir))) } // only if it is empty
+			// Remove fails if the broker wrote to the empty mount point
+			return func() { v.must(errors.Join(v.store.Remove(storeDir), v.store.Rename("/unmounted", storeDir))) }
 		},
 		objects.Full: func(v vault) func() { return v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace}) },
 		objects.Hangs: func(v vault) func() {
@@ -367,7 +370,8 @@ func TestArchive_ARestoreKeepsItsPoint(t *testing.T) {
 	})
 }
 
-// TestArchive_ACompactedTopicForgets: the tombstone comes and goes between two points.
+// A tombstone is written and compacted away between two restore points. The deleted key must not come back in a
+// restore.
 func TestArchive_ACompactedTopicForgets(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1, "log.cleaner.backoff.ms", "200")
@@ -398,7 +402,7 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				v.produce(v.admin, "orders", 0, 0, 3)
 				v.point()
 				w := mounting(t, v.store, 1, config.ArchiveIntervalKey, "5000")
-				w.secret, w.boxes[0].host = v.secret, v.boxes[0].host // on a network of its own
+				w.secret, w.boxes[0].host = v.secret, v.boxes[0].host // the copy runs on a separate network
 				w.boxes[0].restore(v.boxes[0].copyDisk())
 				if ownership == "recovered" {
 					_, err := w.boxes[0].foundCopy(true)
@@ -493,7 +497,7 @@ func TestArchive_DeletingItsTopicCancelsARestore(t *testing.T) {
 	})
 }
 
-// copyStore makes another directory with what the store has now.
+// copyStore copies the current contents of the store to the directory `to`.
 func (v vault) copyStore(to string) {
 	for _, name := range v.stored("") {
 		content, err := vfs.ReadFile(v.store, name, 1<<20)
@@ -519,7 +523,7 @@ func TestArchive_AStoreThatIsPutBackGetsWhatItLacks(t *testing.T) {
 func TestArchive_ABrokerOnACopyOfTheStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 2)
-		v.createOn(v.admin, "orders", 1, "1", 2) // the other one is the controller
+		v.createOn(v.admin, "orders", 1, "1", 2) // broker 1 is the controller
 		v.point()
 		v.copyStore("/stale")
 		v.must(v.boxes[1].stop())

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// beginLongRestore starts one that its throttle keeps running.
+// beginLongRestore starts a restore that is throttled so much that it keeps running.
 func (v vault) beginLongRestore() int64 {
 	call := restoreAs("orders", "copy", "")
 	call.Restore.Throttle = new(int64(1))
@@ -31,7 +31,7 @@ func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 3)
 		h := v.backUpOrders()
-		v.beginRestore(restoreAs("orders", "copy", h.point)) // it is stuck
+		v.beginRestore(restoreAs("orders", "copy", h.point)) // this restore gets stuck on a missing chunk
 		v.topic("other", 3)
 		for lot := range 2 {
 			v.produce(v.admin, "other", 0, lot, lot+1)
@@ -67,7 +67,7 @@ func TestYield_AScrubWaitsUntilTheRestoreEnds(t *testing.T) {
 	})
 }
 
-// On a thin link, the reads that are under way take minutes.
+// On a slow network link, verification reads that are in progress can take minutes, so a restore must cancel them.
 func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
@@ -110,7 +110,8 @@ func TestRestore_ReadsEachChunkOnce(t *testing.T) {
 	})
 }
 
-// The scrub waits for new points only while they are read, and reads each old one once.
+// The scrub (the periodic re-verification of old restore points) must pause only while new points are being read,
+// and must read each old point once.
 func TestYield_AScrubHasTheTimeThatNewPointsLeave(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1, config.ArchiveIntervalKey, "1000")
@@ -128,7 +129,7 @@ func TestYield_AScrubHasTheTimeThatNewPointsLeave(t *testing.T) {
 		for v.reading().ScrubAge > time.Since(began) && time.Since(began) < time.Hour {
 			<-time.After(time.Second)
 		}
-		// A point is two reads.
+		// Verifying a restore point takes two reads.
 		if took, most := time.Since(began), 2*points*2*read; took > most {
 			t.Errorf("the scrub has taken %v, and its reads %v", took, most/2)
 		}

@@ -15,20 +15,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// asked is what package tests/performance/visits says to TestRequestsBesideIdlePartitions: how many partitions
-// nobody uses, how many rounds of requests there are, and where to write what the brokers did in them.
+// requestPlan holds the parameters that package tests/performance/visits passes to
+// TestRequestsBesideIdlePartitions: the number of idle partitions, the number of request rounds, and the directory
+// for the coverage counters.
 var asked string
 
 func TestMain(m *testing.M) {
 	m.Run()
-	// Package coverage can clear and write the counters of a test only after a first run has ended.
+	// Package coverage can clear and write a test's counters only after a first run has ended, so the tests run
+	// twice.
 	if asked = os.Getenv("HOLDFAST_ASKED"); asked != "" {
 		m.Run()
 	}
 }
 
-// TestRequestsBesideIdlePartitions asks three brokers, once a second, what clients and operators
-// ask every day. No request is about the idle partitions, each of which is a topic.
+// Sends everyday client and operator requests to three brokers, once per second. No request refers to the idle
+// partitions, each of which is a separate topic.
 func TestRequestsBesideIdlePartitions(t *testing.T) {
 	partitions, rounds, counts := 10, 2, ""
 	if asked != "" {
@@ -40,7 +42,7 @@ func TestRequestsBesideIdlePartitions(t *testing.T) {
 		f := newFlock(t, 1, 3, "leader.imbalance.check.interval.seconds", "1", "offsets.topic.num.partitions", "3")
 		f.doors = true
 		f.startAll()
-		defer func() { // a clean stop would hand every partition over, which takes long
+		defer func() { // a controlled shutdown would move every leadership, which is slow
 			for _, b := range f.boxes {
 				b.kill(1)
 			}
@@ -69,8 +71,9 @@ func TestRequestsBesideIdlePartitions(t *testing.T) {
 	})
 }
 
-// countVisits counts how often each block of code runs until stop, which writes that to dir. What came
-// before is left out: the work of creating many partitions varies by more than all rounds may cost.
+// countVisits counts how often each block of code runs until `stop` is called, which writes the counts to `dir`.
+// Earlier counts are cleared, because the work of creating many partitions varies by more than the budget of all
+// rounds.
 func countVisits(t *testing.T, dir string) (stop func()) {
 	if err := coverage.ClearCounters(); err != nil {
 		t.Fatal(err)

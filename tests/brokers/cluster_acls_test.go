@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// rules are the access rules that one broker knows, a line each.
+// acls returns the ACLs that broker b knows, one line per ACL.
 func (f *flock) rules(c *kgo.Client, b *box) (list []string) {
 	f.t.Helper()
 	q := kmsg.NewPtrDescribeACLsRequest()
@@ -33,8 +33,8 @@ func (f *flock) rules(c *kgo.Client, b *box) (list []string) {
 	return list
 }
 
-// TestACLs_AreTheSameEverywhere: every broker knows every rule, and no other, after a
-// fail-over, a power cut and a start from a snapshot.
+// Every broker must have exactly the same ACLs after a controller failover, a power cut and a start from a metadata
+// snapshot.
 func TestACLs_AreTheSameEverywhere(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 820, 3, "super.users", "User:ANONYMOUS")
@@ -42,7 +42,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 		defer f.stopAll()
 		c := f.client()
 		defer c.Close()
-		const step, steps = 1000, 6 // more than a snapshot waits for
+		const step, steps = 1000, 6 // enough data to trigger a metadata snapshot
 		for s := range steps {
 			q := kmsg.NewPtrCreateACLsRequest()
 			for i := range step {
@@ -73,7 +73,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 			}
 		}
 		same("at first")
-		for i, b := range f.boxes { // one of them leads the controllers
+		for i, b := range f.boxes { // one of these brokers is the active controller
 			b.powerCut(uint64(i))
 			q := kmsg.NewPtrDeleteACLsRequest()
 			name, _, _ := strings.Cut(want[0], " ")
@@ -89,7 +89,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 	})
 }
 
-// security is what one broker knows of everything that decides who may do what, a line each.
+// security returns the ACLs, SCRAM users, quotas and security mode that broker b knows, one line each.
 func (f *flock) security(c *kgo.Client, b *box) []string {
 	f.t.Helper()
 	ask := func(q kmsg.Request) kmsg.Response {
@@ -116,7 +116,7 @@ func (f *flock) security(c *kgo.Client, b *box) []string {
 	return append(list, "mode "+*ask(q).(*kmsg.DescribeConfigsResponse).Resources[0].Configs[0].Value)
 }
 
-// secure gives a user a password, a right and a quota, and sets the mode.
+// secure gives a user a password, an ACL and a quota, and sets the cluster's security mode.
 func (f *flock) secure(c *kgo.Client, user string, iterations int32, mode string) {
 	f.t.Helper()
 	adm, ctx := kadm.NewClient(c), f.t.Context()
@@ -148,8 +148,8 @@ func (f *flock) setMode(c *kgo.Client, mode string) {
 	}
 }
 
-// TestSecurity_IsTheSameAfterwards: users, rules, quotas and the mode outlive a fail-over, a restart of
-// all brokers, a backup that is restored, and the loss of two disks of three.
+// Users, ACLs, quotas and the security mode must survive a failover, a restart of all brokers, a restore from a
+// backup, and the loss of two of three disks.
 func TestSecurity_IsTheSameAfterwards(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 830, 3, "super.users", "User:ANONYMOUS")
@@ -220,8 +220,8 @@ func TestSecurity_IsTheSameAfterwards(t *testing.T) {
 	})
 }
 
-// TestSecurity_RulesComeBeforeClients: a broker that was down while access was closed serves nobody by
-// what it knew before, however long it takes to hear of it.
+// A broker is down while ACL enforcement is switched on. After its restart it must serve no client based on its
+// stale metadata, however long catching up takes.
 func TestSecurity_RulesComeBeforeClients(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 840, 3, "super.users", "User:ANONYMOUS")
@@ -240,7 +240,7 @@ func TestSecurity_RulesComeBeforeClients(t *testing.T) {
 		if err := b.stop(); err != nil {
 			t.Fatal(err)
 		}
-		f.extra = nil // nobody is an administrator of this one
+		f.extra = nil // this broker has no super user
 		restart()
 		if code, err := f.tryToSee(b, "orders"); err != nil || code != kafka.ErrNone {
 			t.Fatalf("while access is open: %v, %v", code, err)
@@ -273,7 +273,8 @@ func TestSecurity_RulesComeBeforeClients(t *testing.T) {
 	})
 }
 
-// tryToSee asks a broker for a topic, on a connection of its own. The error says that it gave no answer.
+// tryToSee requests a topic's metadata from broker b on a new connection, and returns the topic's error code. It
+// returns an error if the broker does not reply.
 func (f *flock) tryToSee(b *box, topic string) (kafka.ErrorCode, error) {
 	conn, err := f.world.Network.Host("stranger").Dial(b.address(), time.Second)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// keyed is three brokers with one compacted partition.
+// compactedRig is a cluster of three brokers with one compacted partition, kv-0.
 type keyed struct {
 	*flock
 	c *kgo.Client
@@ -45,8 +45,8 @@ func (k *keyed) close() {
 	k.stopAll()
 }
 
-// put writes KEY=VALUE, or KEY to delete it, each by a producer that is not remembered. Then it gives
-// the cleaners time.
+// put writes each "KEY=VALUE", or a tombstone for a bare "KEY", with a non-idempotent producer, which leaves no
+// producer state. It then waits for the log cleaners to run.
 func (k *keyed) put(pairs ...string) {
 	k.t.Helper()
 	c := k.client(kgo.DisableIdempotentWrite())
@@ -63,7 +63,7 @@ func (k *keyed) put(pairs ...string) {
 	<-time.After(15 * time.Second)
 }
 
-// files lists what ends in a suffix, in a directory below the data directory.
+// files lists the files with the given suffix in `dir`, which is relative to the broker's data directory.
 func (b *box) files(dir, suffix string) (names []string) {
 	entries, _ := b.ground.Disk.ReadDir(path.Join(dataDir, dir))
 	for _, e := range entries {
@@ -74,7 +74,7 @@ func (b *box) files(dir, suffix string) (names []string) {
 	return names
 }
 
-// pairs are the records in the segments of a directory.
+// pairs returns the records in the segments of `dir`, as "KEY=VALUE", or "KEY" for a tombstone.
 func (b *box) pairs(dir string) (pairs []string) {
 	for _, name := range b.files(dir, ".log") {
 		all, err := vfs.ReadFile(b.ground.Disk, path.Join(dataDir, name), 1<<20)
@@ -93,7 +93,7 @@ func (b *box) pairs(dir string) (pairs []string) {
 	return pairs
 }
 
-// want demands records on the disk of each broker that runs, and a log that passes the check.
+// want checks that each running broker has exactly these records on disk, and that its log passes logcheck.
 func (k *keyed) want(pairs ...string) {
 	k.t.Helper()
 	for _, b := range k.boxes {
@@ -115,7 +115,7 @@ func (k *keyed) want(pairs ...string) {
 
 func (k *keyed) follower() *box { return k.boxes[int(k.leader(k.c, "kv", 0).id)%3] }
 
-// TestCompaction_EveryReplica: each ends with the newest values, and consumers get those.
+// Every replica must end up with only the newest value of each key, and consumers must read those values.
 func TestCompaction_EveryReplica(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0)
@@ -126,7 +126,8 @@ func TestCompaction_EveryReplica(t *testing.T) {
 	})
 }
 
-// TestCompaction_TombstonesWaitForAReplica: it comes back in time, and goes on where it was.
+// Tombstones are kept while a replica is down. The replica returns in time, and must resume replication without
+// copying the partition again.
 func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0)
@@ -145,8 +146,8 @@ func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 	})
 }
 
-// TestCompaction_ReplicaThatMissedATombstone: it begins anew, under a leader that has never seen the
-// tombstone either, and keeps its old copy until it is in sync.
+// A replica is down while a tombstone is written and removed. The replica must copy the partition again from the
+// leader, which no longer has the tombstone, and must keep its old log until it is in sync.
 func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
@@ -173,8 +174,8 @@ func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 	})
 }
 
-// TestCompaction_RotWhereReplicasDiffer: a replica whose cleaner is paused has rot in a tombstone that
-// the others have removed. The value that it deletes goes, too.
+// A replica whose cleaner is paused has a corrupt tombstone that the other replicas have removed. The repair must
+// also remove the value that the tombstone deletes.
 func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "scrub.interval.ms", "5000")
@@ -198,7 +199,7 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 	})
 }
 
-// TestCompaction_WaitsForTheFeatureLevel: an upgraded cluster removes nothing before it is finalised.
+// An upgraded cluster must compact nothing until the feature level is finalized.
 func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, meta.LevelCompaction-1)
@@ -210,7 +211,7 @@ func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 		}
 		k.startAll()
 		k.put("a=3")
-		k.stopAll() // everything is in the files then
+		k.stopAll() // a clean stop flushes all records to the segments
 		k.startAll()
 		k.want("a=1", "a=2", "a=3")
 		if refused := k.finalize(k.c); refused != "" {
@@ -221,8 +222,9 @@ func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 	})
 }
 
-// TestCompaction_RotInAReplicaThatMustBeginAnew: the segment that it was writing cannot be repaired, because
-// it is not committed there. The old copy has what can be read.
+// A replica that must copy its partition again has corruption in its active segment. The segment cannot be
+// repaired, because this replica does not know that it is committed. The retained old log must have the readable
+// records.
 func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
@@ -243,7 +245,7 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 		if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: "kv", Key: []byte("c"), Value: []byte("1")}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		away.kill(1) // before it has stored the high watermark
+		away.kill(1) // before the replica has stored the high watermark
 		if err := away.ground.Disk.FlipBit(path.Join(dataDir, "kv-0", fmt.Sprintf("%020d.log", 0)), record.HeaderSize+5); err != nil {
 			t.Fatal(err)
 		}
@@ -264,8 +266,8 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 	})
 }
 
-// TestCompaction_ElectableReplicaWithAnOlderLog: somebody has put older files of a partition back into a
-// replica of the ELR. The controller learns of that before the replica empties its log.
+// Older files of a partition are put back on a replica that is in the ELR. The replica must report the loss to the
+// controller before it empties its log.
 func TestCompaction_ElectableReplicaWithAnOlderLog(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")

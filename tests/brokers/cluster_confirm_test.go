@@ -13,11 +13,11 @@ import (
 	"holdfast/internal/config"
 )
 
-// alterBehindItsBack cuts a broker off from the others, which then change a setting of a topic.
+// isolateAndAlter cuts broker b off from the network, and then changes a topic setting through the other brokers.
 func (f *flock) alterBehindItsBack(b *box, topic, key, value string) {
 	f.t.Helper()
 	f.world.Network.Partition([]string{b.host}, append(f.others(b), "client"), true)
-	<-time.After(5 * time.Second) // it is fenced, and another one leads the quorum
+	<-time.After(5 * time.Second) // until the broker is fenced and another broker leads the quorum
 	c := f.client(kgo.SeedBrokers(f.boxes[int(b.id)%len(f.boxes)].address()))
 	defer c.Close()
 	got, err := kadm.NewClient(c).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
@@ -30,7 +30,8 @@ func (f *flock) rejoin(b *box) {
 	f.world.Network.Partition([]string{b.host}, append(f.others(b), "client"), false)
 }
 
-// A leader that has not heard of a raise deletes nothing by the old value: the others would follow when it leads again.
+// An isolated leader has not learned that retention.ms was raised. It must delete nothing under the old value,
+// because the followers would adopt its log start offset when it leads again.
 func TestRetention_ADeposedLeaderWaitsForTheController(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 71, 3, "log.retention.check.interval.ms", "1000")
@@ -89,7 +90,8 @@ func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 	})
 }
 
-// The group was loaded when offsets were kept for a minute.
+// The group is loaded while offsets are retained for one minute. Later changes of the settings must still apply to
+// the group's offsets.
 func TestOffsets_ExpireByTheNewestSettings(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 74, 3, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000",
@@ -103,7 +105,8 @@ func TestOffsets_ExpireByTheNewestSettings(t *testing.T) {
 		adm := kadm.NewClient(c)
 		want := func(topics int, after time.Duration, when string) {
 			<-time.After(after)
-			if got, _ := adm.FetchOffsets(t.Context(), "idle"); len(got) != topics { // a group that is gone may be an error
+			// fetching a deleted group may return an error
+			if got, _ := adm.FetchOffsets(t.Context(), "idle"); len(got) != topics {
 				t.Fatalf("%s the group has %+v", when, got)
 			}
 		}

@@ -13,14 +13,15 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// The offset was due before the pause, and only the group's member has kept it.
+// An offset with its own retention time is overdue before deletion is paused, and is kept only because the group
+// has a member. It must survive the pause after the member leaves.
 func TestOffsets_APauseKeepsThoseWithARetentionOfTheirOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 75, 1, "offsets.retention.check.interval.ms", "5000", "offsets.topic.num.partitions", "1")
 		f.startAll()
 		defer f.stopAll()
 		versions := kversion.Stable()
-		versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 4) // the last one with a retention
+		versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 4) // the last version with a retention time field
 		c := f.client(kgo.MaxVersions(versions))
 		defer c.Close()
 		f.createTopic(c, "orders", 1, 1)
@@ -47,7 +48,8 @@ func TestOffsets_APauseKeepsThoseWithARetentionOfTheirOwn(t *testing.T) {
 				member.Close()
 			}
 			<-time.After(20 * time.Second)
-			if got, _ := adm.FetchOffsets(t.Context(), "g"); len(got) != step.topics { // a group that is gone may be an error
+			// fetching a deleted group may return an error
+			if got, _ := adm.FetchOffsets(t.Context(), "g"); len(got) != step.topics {
 				t.Fatalf("the group has %+v, want offsets of %d topics", got, step.topics)
 			}
 		}
@@ -73,7 +75,7 @@ func TestClock_OfTwoTheCorrectLeaderGoesByItsOwnForRecords(t *testing.T) {
 				if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 2, 2, settings, topic); err != nil {
 					t.Fatal(err)
 				}
-				<-time.After(5 * time.Second) // both have heard the median
+				<-time.After(5 * time.Second) // until both brokers know the median time
 				r := &kgo.Record{Topic: topic}
 				if f.leader(c, topic, 0) != f.boxes[0] {
 					r.Partition = 1

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// setDurability changes the default of some brokers, or with none that of the cluster, and waits until all have it.
+// setDurability changes the default durability of the given brokers, or of the cluster if none is given, and waits
+// for the change to spread.
 func (f *flock) setDurability(c *kgo.Client, mode config.Durability, brokers ...int32) {
 	f.t.Helper()
 	change := []kadm.AlterConfig{{Name: config.DurabilityKey, Value: new(mode.String())}}
@@ -24,8 +25,8 @@ func (f *flock) setDurability(c *kgo.Client, mode config.Durability, brokers ...
 	<-time.After(time.Second)
 }
 
-// Until an upgrade is finalised each broker has its own default, so a leader may wait for the disk of a follower
-// in page-cache mode. Min ISR is 3: no write is acknowledged without that follower.
+// Until an upgrade is finalized each broker has its own default durability, so a leader may need an fsync from a
+// follower in page-cache mode. With min ISR 3, no write is acknowledged without that follower.
 func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T) {
 	const cached, synced = config.DurabilityPageCache, config.DurabilityFsync
 	for name, differ := range map[string]func(f *flock, c *kgo.Client, leader, follower *box){
@@ -58,14 +59,14 @@ func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T
 				defer f.stopAll()
 				c := f.client()
 				defer c.Close()
-				defer time.AfterFunc(time.Minute, c.Close).Stop() // a write that is under way would wait for ever
+				defer time.AfterFunc(time.Minute, c.Close).Stop() // a stuck write would otherwise wait forever
 				leader, follower := f.boxes[0], f.boxes[1]
 				for _, topic := range []string{"t", "other"} {
 					f.createTopic(c, topic, 1, 3)
 					f.lead(c, topic, leader, follower)
 				}
 				differ(f, c, leader, follower)
-				<-time.After(15 * time.Second) // longer than a follower may lag
+				<-time.After(15 * time.Second) // longer than the maximum follower lag
 				if slowest := max(f.produce(c, "other", 0, 3, 4), f.produce(c, "t", 0, 0, 10)); slowest > time.Second {
 					t.Errorf("a write has waited for %s", slowest)
 				}
@@ -81,7 +82,7 @@ func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T
 	}
 }
 
-// lead has one of brokers 1 and 2 lead a topic's partition, which the other one and broker 3 follow.
+// lead reassigns partition 0 of a topic to `leader`, `follower` and broker 3, and elects `leader`.
 func (f *flock) lead(c *kgo.Client, topic string, leader, follower *box) {
 	f.t.Helper()
 	var order kadm.AlterPartitionAssignmentsReq

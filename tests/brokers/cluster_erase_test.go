@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestErase_ACompactedValueLeavesTheJournal: on a topic that nobody writes to any more, and whatever ends the broker
-// between the round and the erasure.
+// A value that compaction removed must also be erased from the journal (the broker's write-ahead log), even if the
+// topic gets no more writes, and even if the broker stops or loses power before the erasure.
 func TestErase_ACompactedValueLeavesTheJournal(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0)

@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// extremes is a file with the first of some numbers that each setting takes beside the others, as KEY, VALUE lines.
-// It spares the settings whose names contain one of the texts.
+// extremes returns KEY, VALUE pairs that give each numeric broker setting the first of `numbers` that is valid
+// together with the settings chosen before. It skips settings whose names contain one of the strings in `skipped`.
 func extremes(numbers []string, spared ...string) (lines []string) {
 	var file []config.Setting
 	for _, k := range config.BrokerKeys() {
@@ -32,11 +32,12 @@ func extremes(numbers []string, spared ...string) (lines []string) {
 	return lines
 }
 
-// No number that a file may hold stops writes, reads or commits, unless it forbids them.
+// No valid numeric setting may stop writes, reads or offset commits, except the settings whose purpose is to reject
+// them.
 func TestExtremes_ABrokerServesWithTheSmallestAndTheLargestNumbers(t *testing.T) {
 	always := []string{"node.id", "broker.id",
-		"replication.factor", "min.insync.replicas", // say how many brokers have to be up
-		"broker.session.timeout.ms", "broker.heartbeat.interval.ms"} // say how long a dead one is waited for
+		"replication.factor", "min.insync.replicas", // these set how many brokers must be up
+		"broker.session.timeout.ms", "broker.heartbeat.interval.ms"} // these set how long a dead broker is waited for
 	forbidding := []string{"max.connections", "message.max.bytes", "message.timestamp.", "offsets.commit.timeout.ms"}
 	for name, lines := range map[string][]string{
 		"smallest": extremes([]string{"-1", "0", "1", "12", "100", "1024", "1048576"}, slices.Concat(always, forbidding)...),
@@ -50,7 +51,7 @@ func TestExtremes_ABrokerServesWithTheSmallestAndTheLargestNumbers(t *testing.T)
 				defer f.stopAll()
 				c := f.client()
 				defer c.Close()
-				defer time.AfterFunc(20*time.Second, c.Close).Stop() // a write that is under way would wait for ever
+				defer time.AfterFunc(20*time.Second, c.Close).Stop() // a stuck write would otherwise wait forever
 				keep := map[string]*string{"retention.ms": new("-1"), "retention.bytes": new("-1")}
 				if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, 3, keep, "t"); err != nil {
 					t.Fatal(err)

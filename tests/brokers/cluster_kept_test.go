@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// A default that contradicts one setting of a topic must not cost it the others: the default retention is a second.
+// A cluster default that conflicts with one setting of a topic must not invalidate the topic's other settings. If
+// it did, the default retention of one second would delete the records.
 func TestPolicy_AContradictingDefaultDeletesNothing(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3002, 1, "log.retention.check.interval.ms", "1000", config.RetentionMsKey, "1000")
@@ -32,7 +33,8 @@ func TestPolicy_AContradictingDefaultDeletesNothing(t *testing.T) {
 	})
 }
 
-// A follower compacts its own copy, and would serve it when it leads.
+// cleanup.policy=compact in one follower's config file must not compact that replica, because the follower would
+// serve the compacted log when it becomes leader.
 func TestPolicy_OneFileCompactsNoReplica(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3003, 3, "log.cleaner.backoff.ms", "500")
@@ -70,7 +72,8 @@ func TestPolicy_OneFileCompactsNoReplica(t *testing.T) {
 	})
 }
 
-// The coordinator has the only copy of the offsets, so nothing but the missing confirmation holds it back.
+// An isolated coordinator must not expire offsets without the controller's confirmation. It has the only replica of
+// the offsets, so nothing else holds it back.
 func TestOffsets_ACoordinatorThatIsCutOffWaitsForTheController(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3004, 3, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000",
@@ -83,7 +86,7 @@ func TestOffsets_ACoordinatorThatIsCutOffWaitsForTheController(t *testing.T) {
 		f.commitOffset(c, "idle", "orders", 2)
 		away := f.coordinator(c, "idle")
 		f.world.Network.Partition([]string{away.host}, append(f.others(away), "client"), true)
-		<-time.After(5 * time.Second) // it is fenced, and another one leads the quorum
+		<-time.After(5 * time.Second) // until the broker is fenced and another broker leads the quorum
 		other := f.client(kgo.SeedBrokers(f.boxes[int(away.id)%3].address()))
 		defer other.Close()
 		alterCluster(t, kadm.NewClient(other), config.DeletionPausedKey, "true")

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// lent counts the partitions of a topic that another one leads than their first replica.
+// nonPreferredLeaders counts the partitions of a topic that are not led by their preferred leader.
 func (f *flock) lent(c *kgo.Client, topic string) (n int) {
 	f.t.Helper()
 	told, err := kadm.NewClient(c).Metadata(f.t.Context(), topic)
@@ -34,7 +34,7 @@ func (b *box) stopAndReturn() {
 	}
 }
 
-// TestLeaders_AllReturnSoonAfterARestart, although another broker stays away.
+// All leaderships must return to a restarted preferred leader soon, even while another broker stays down.
 func TestLeaders_AllReturnSoonAfterARestart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 4)
@@ -80,7 +80,7 @@ func TestLeaders_HealthTellsOfThoseThatStayUneven(t *testing.T) {
 	})
 }
 
-// TestLeaders_DoNotReturnToAFullDisk, from which they would be moved again at once.
+// Leadership must not return to a preferred leader with a full disk, because it would be moved away again at once.
 func TestLeaders_DoNotReturnToAFullDisk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3, "leader.imbalance.check.interval.seconds", "20")

@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// finalize asks for the newest feature level, as `holdfast cluster upgrade` does, and returns
-// what the cluster says against it.
+// finalize requests the newest feature level, as `holdfast cluster upgrade` does. It returns the cluster's error
+// message, or "" on success.
 func (f *flock) finalize(c *kgo.Client) string {
 	f.t.Helper()
 	q := kmsg.NewPtrUpdateFeaturesRequest()
@@ -30,7 +30,7 @@ func (f *flock) finalize(c *kgo.Client) string {
 	return fmt.Sprintf("%v: %s", kerr.ErrorForCode(got.ErrorCode), *got.ErrorMessage)
 }
 
-// finalized is the feature level in force.
+// finalized returns the cluster's finalized feature level.
 func (f *flock) finalized(c *kgo.Client) meta.FeatureLevel {
 	f.t.Helper()
 	settle()
@@ -45,7 +45,7 @@ func (f *flock) finalized(c *kgo.Client) meta.FeatureLevel {
 	return 0
 }
 
-// TestLevels_OfFounders: a cluster begins at the newest level that all its founders know.
+// A new cluster must start at the newest feature level that all its initial brokers support.
 func TestLevels_OfFounders(t *testing.T) {
 	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
 	for i, known := range [][]meta.FeatureLevel{
@@ -66,7 +66,7 @@ func TestLevels_OfFounders(t *testing.T) {
 			}
 			f.createTopic(c, "orders", 1, int16(len(known)))
 			f.produce(c, "orders", 0, 0, 5)
-			for _, b := range f.boxes { // what is kept of the founding does not disturb the next start
+			for _, b := range f.boxes { // the state stored at cluster creation must not break a restart
 				if err := b.stop(); err != nil && len(known) > 2 {
 					t.Error(err)
 				}
@@ -78,9 +78,8 @@ func TestLevels_OfFounders(t *testing.T) {
 	}
 }
 
-// TestLevels_UpgradeWithAWayBack: while records are written, brokers are upgraded one by one,
-// go back to the older version, and are upgraded again. Only then is the new level finalised, and
-// the older version is refused.
+// While records are written, the brokers are upgraded one by one, downgraded, and upgraded again. Only then is the
+// new feature level finalized, after which the older version must be refused.
 func TestLevels_UpgradeWithAWayBack(t *testing.T) {
 	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
 	busyBubble(t, func(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestCluster_LeadsNothingBeforeItHasLooked: a killed broker has the only replica of a partition,
-// and its log takes long to open. Until it has, the cluster names no leader.
+// A killed broker has the only replica of a partition, and the log is slow to open at the restart. The partition
+// must have no leader until the log is open.
 func TestCluster_LeadsNothingBeforeItHasLooked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5, 3)

@@ -14,7 +14,8 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// bootWith starts a broker again on a machine whose clock is off.
+// bootWith restarts a broker with a wall clock that is off by `skew`. It calls `meanwhile` while the broker is
+// down.
 func (b *box) bootWith(skew time.Duration, meanwhile func()) {
 	b.f.t.Helper()
 	if err := b.stop(); err != nil {
@@ -27,7 +28,8 @@ func (b *box) bootWith(skew time.Duration, meanwhile func()) {
 	b.f.startAll()
 }
 
-// startWhenLedBy has the first replica of partition 0 lead, lets retention run, and returns the log start.
+// startWhenLedBy elects the preferred leader of partition 0, which must be b, lets retention run, and returns the
+// log start offset.
 func (f *flock) startWhenLedBy(c *kgo.Client, b *box, topic string) int64 {
 	f.t.Helper()
 	f.awaitISR(c, topic, 0, 3)
@@ -95,7 +97,8 @@ func TestClocks_ABrokerCopiesAMonthBehind(t *testing.T) {
 	})
 }
 
-// Recovery dates the records that no checkpoint has seen. Each broker is the wrong one once, so the controller is too.
+// Crash recovery assigns append times to the records written after the last checkpoint, and a wrong clock must not
+// make them expire. Each broker has the wrong clock once, so the controller is covered too.
 func TestClocks_ABrokerRecoversAMonthBehind(t *testing.T) {
 	for id := range int32(3) {
 		bubble(t, func(t *testing.T) {

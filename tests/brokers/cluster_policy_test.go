@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/config"
 )
 
-// restartWith starts brokers again, one by one, with these KEY, VALUE lines in their files.
+// restartWith restarts the given brokers one by one, with the KEY, VALUE pairs in `lines` as their settings.
 func (f *flock) restartWith(c *kgo.Client, boxes []*box, lines ...string) {
 	f.t.Helper()
 	for _, b := range boxes {
@@ -29,7 +29,7 @@ func (f *flock) restartWith(c *kgo.Client, boxes []*box, lines ...string) {
 	f.awaitISR(c, "t", 0, 3)
 }
 
-// startOfT is where topic t begins once retention has had time for several rounds.
+// startOfT waits for several retention checks, and returns the log start offset of topic "t".
 func (f *flock) startOfT(c *kgo.Client) int64 {
 	f.t.Helper()
 	<-time.After(5 * time.Second)
@@ -37,7 +37,7 @@ func (f *flock) startOfT(c *kgo.Client) int64 {
 	return start
 }
 
-// retentionOn is log.retention.ms as each broker describes it.
+// retentionOn returns the value of log.retention.ms that each broker reports.
 func (f *flock) retentionOn(c *kgo.Client) (values []string) {
 	f.t.Helper()
 	all, err := kadm.NewClient(c).DescribeBrokerConfigs(f.t.Context(), 1, 2, 3)
@@ -54,7 +54,8 @@ func (f *flock) retentionOn(c *kgo.Client) (values []string) {
 	return values
 }
 
-// The one broker that keeps everything is down while the upgrade is finalised, and later loses its file.
+// The only broker with unlimited retention is down while the upgrade is finalized, and later loses its config file.
+// No record may be deleted.
 func TestPolicy_FinalisingDeletesNothingThatABrokerKept(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3001, 3, "log.retention.check.interval.ms", "1000")

@@ -10,13 +10,13 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// pushedTo is how many bytes a broker has got by pushes.
+// pushedTo returns how many bytes leaders have pushed to broker b.
 func (f *flock) pushedTo(b *box) float64 {
 	f.t.Helper()
 	return valueOf((&rig{t: f.t, world: f.world}).familiesAt(b.door())["holdfast_replica_pushed_bytes_total"].GetMetric()[0])
 }
 
-// TestCluster_PushesFallBackToFetches: whatever ends a stream, writes go on at once and pushing begins again.
+// Whatever ends a leader's push stream to a follower, writes must continue at once and pushing must resume.
 func TestCluster_PushesFallBackToFetches(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 41, 3)
@@ -57,12 +57,14 @@ func TestCluster_PushesFallBackToFetches(t *testing.T) {
 	})
 }
 
-// TestCluster_ABrokerThatTakesNoPushesFetches: so does one of an older version, whose fetches say nothing of pushes.
+// A follower with push replication disabled must replicate by fetching. A broker of an older version, whose fetches
+// do not ask for pushes, behaves the same.
 func TestCluster_ABrokerThatTakesNoPushesFetches(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 42, 3)
 		f.doors = true
-		f.world.Network.SetUsualLink(vnet.Link{Latency: 200 * time.Microsecond}) // opening a stream takes time, and so do writes
+		// with latency, both opening a stream and writing take time
+		f.world.Network.SetUsualLink(vnet.Link{Latency: 200 * time.Microsecond})
 		plain := f.boxes[2]
 		plain.extra = []config.Setting{setting("replica.push.enable", "false")}
 		f.startAll()

@@ -10,18 +10,18 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// TestCompaction_TombstonesWaitUntilAllHaveCompacted: only the leader is asked for a round, and no setting
-// makes one due on a follower. The tombstone goes on all the same, but not while a follower has the value.
+// Only the leader is asked to compact, and no setting triggers compaction on a follower. The tombstone must still
+// be removed eventually, but not while a follower has the deleted value.
 func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0)
 		defer k.close()
 		admin := kadm.NewClient(k.c)
-		alterCluster(t, admin, "topic.delete.retention.ms", "0") // the next one gets the same directory
+		alterCluster(t, admin, "topic.delete.retention.ms", "0") // purge at once, so that the new topic gets the same directory
 		if _, err := admin.DeleteTopic(context.Background(), "kv"); err != nil {
 			t.Fatal(err)
 		}
-		k.createOn(k.c, "kv", 1, "2", 1, 2, 3) // broker 1 leads, which askCompaction asks
+		k.createOn(k.c, "kv", 1, "2", 1, 2, 3) // broker 1 must lead, because askCompaction sends to broker 1
 		altered, err := admin.AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")},
 			{Name: "delete.retention.ms", Value: new("60000")}}, "kv")
 		if err != nil || altered[0].Err != nil {
@@ -37,7 +37,7 @@ func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
 		<-time.After(50 * time.Second)
 		k.want("a", "b=2")
 		k.startAll()
-		<-time.After(50 * time.Second) // the time is over on the others, and has just begun on this one
+		<-time.After(50 * time.Second) // the tombstone has expired on the other replicas, but not yet on the restarted replica
 		k.want("a", "b=2")
 		<-time.After(20 * time.Second)
 		k.want("b=2")

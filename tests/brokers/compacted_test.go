@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/storage/logcheck"
 )
 
-// askCompaction sends what `topic compact` sends for partition 0.
+// askCompaction sends broker 1 the request that `topic compact` sends for partition 0.
 func askCompaction(t *testing.T, c *kgo.Client, topic string, what, below int64) (report compaction.Report, code kafka.ErrorCode) {
 	t.Helper()
 	ours := wire.DeleteRecordsRequest{TimeoutMillis: 5000, Topics: []wire.DeleteRecordsRequestTopic{{Topic: topic,
@@ -38,7 +38,7 @@ func askCompaction(t *testing.T, c *kgo.Client, topic string, what, below int64)
 		t.Fatal(err)
 	}
 	p := answer.Topics[0].Partitions[0]
-	_ = json.Unmarshal([]byte(p.Compaction), &report) // there is none beside an error
+	_ = json.Unmarshal([]byte(p.Compaction), &report) // an error response has no report
 	return report, kafka.ErrorCode(p.ErrorCode)
 }
 
@@ -54,8 +54,8 @@ func (r *rig) wantPairs(topic, want string) {
 	}
 }
 
-// TestCompacted_Opens: a directory of feature level 8 opens with its records and its ledger, and is
-// compacted further. make.sh beside it tells how it was made.
+// A data directory of feature level 8 must open with its records and its ledger, and compaction must continue. The
+// make.sh in its testdata directory shows how it was created.
 func TestCompacted_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
@@ -95,8 +95,8 @@ func (r *rig) writeKeys(c *kgo.Client, topic string, keys ...string) {
 	}
 }
 
-// TestCompaction_Rights: a round needs the right to delete records. An estimate needs that, or the right
-// to make the topic a compacted one.
+// Starting a compaction needs the Delete permission on the topic. Requesting an estimate needs Delete, or
+// AlterConfigs, which could make the topic compacted.
 func TestCompaction_Rights(t *testing.T) {
 	for op, want := range map[kadm.ACLOperation][2]bool{kadm.OpWrite: {}, kadm.OpAlterConfigs: {false, true}, kadm.OpDelete: {true, true}} {
 		bubble(t, func(t *testing.T) {
@@ -128,8 +128,8 @@ func TestCompaction_Rights(t *testing.T) {
 	}
 }
 
-// TestCompaction_PausedIsLate: health names the partition, and the round runs as soon as it may, at the
-// pace of the throttle. The metrics have its receipt.
+// While compaction is paused, the health report must name the overdue partition. Once resumed, compaction must run
+// at the throttled rate, and the metrics must show its result.
 func TestCompaction_PausedIsLate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress, "log.cleaner.enable", "false", "log.cleaner.io.max.bytes.per.second", "1024")
@@ -155,7 +155,7 @@ func TestCompaction_PausedIsLate(t *testing.T) {
 	})
 }
 
-// TestCompaction_IdlePartitionsAreLeftAlone: only what changes is looked at, and a deleted topic is forgotten.
+// The cleaner must examine only partitions that have changed, and must forget a deleted topic.
 func TestCompaction_IdlePartitionsAreLeftAlone(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress)
@@ -174,14 +174,15 @@ func TestCompaction_IdlePartitionsAreLeftAlone(t *testing.T) {
 		before := r.metrics()["holdfast_cleaner_looks_total"]
 		r.writeKeys(c, "idle", "a")
 		<-time.After(10 * time.Minute)
-		// One look is for its append, and one for its commit.
+		// The cleaner examines the partition once for the append, and once when the record is committed.
 		if looks := r.metrics()["holdfast_cleaner_looks_total"] - before; before < 100 || looks < 1 || looks > 2 {
 			t.Errorf("%v looks at first, and %v for one write in ten minutes", before, looks)
 		}
 	})
 }
 
-// TestCompaction_SegmentThatCannotBeClosedIsLate: the failure is seen, and the round runs when it is over.
+// If the active segment cannot be rolled, the status must report the failure, and compaction must run once the
+// failure ends.
 func TestCompaction_SegmentThatCannotBeClosedIsLate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress)
@@ -202,7 +203,7 @@ func TestCompaction_SegmentThatCannotBeClosedIsLate(t *testing.T) {
 	})
 }
 
-// TestCompaction_EachPartitionIsAnsweredOnce: a small request cannot ask for many reports.
+// A partition that is repeated in a request must be rejected, so that a small request cannot ask for many reports.
 func TestCompaction_EachPartitionIsAnsweredOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)

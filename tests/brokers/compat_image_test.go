@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/node"
 )
 
-// startCompat starts a broker as the compat image does, with the variables of a file for Kafka.
+// startCompat starts a broker as the Kafka-compatible container image does, configured by KAFKA_* environment
+// variables.
 func (b *box) startCompat(more ...string) error {
 	file, err := config.ParseProperties([]byte(config.CompatSettings))
 	if err != nil {
@@ -31,7 +32,7 @@ func (b *box) startCompat(more ...string) error {
 	return err
 }
 
-// shape is the partitions, replicas and cleanup policy of a topic.
+// shape returns a topic's partition count, replication factor and cleanup policy, separated by colons.
 func shape(t *testing.T, c *kgo.Client, topic string) string {
 	t.Helper()
 	m, err := metadata(c, topic)
@@ -72,7 +73,8 @@ func TestCompatImage_CreatesMissingTopicsAndChangesNone(t *testing.T) {
 	})
 }
 
-// The list of voters and a secret make one cluster. The fourth broker is not in the list, and a topic waits for it.
+// The voter list and a shared secret are enough to form one cluster. The fourth broker is not a voter, and a topic
+// with four replicas must wait for it to join.
 func TestCompatImage_VotersAndASecretMakeOneCluster(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2, 4)

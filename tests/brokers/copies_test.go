@@ -16,14 +16,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// copyTo is a machine of that flock with a snapshot of this one's disk.
+// copyTo returns a broker of cluster f on `host`, whose disk is a snapshot of b's disk.
 func (b *box) copyTo(f *flock, host string) *box {
 	c := &box{f: f, id: b.id, host: host, ground: f.world.Host(host, 7000+uint64(b.id))}
 	c.restore(b.copyDisk())
 	return c
 }
 
-// startFor starts brokers side by side, and gives up after a while.
+// startFor starts brokers concurrently, and cancels the starts after `limit`.
 func startFor(limit time.Duration, boxes ...*box) []error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -36,7 +36,7 @@ func startFor(limit time.Duration, boxes ...*box) []error {
 	return errs
 }
 
-// written is three brokers with ten records in "orders".
+// startWithOrders starts three brokers with ten records in "orders".
 func written(t *testing.T, seed uint64) *flock {
 	f := newFlock(t, seed, 3)
 	f.startAll()
@@ -44,7 +44,8 @@ func written(t *testing.T, seed uint64) *flock {
 	return f
 }
 
-// write makes the topic with its first record, and leaves time for the voters to hear of the last.
+// write produces the records from `from` up to `to`, creating the topic if `from` is 0. It then waits for the
+// voters to learn of the last change.
 func (f *flock) write(topic string, from, to int) {
 	f.t.Helper()
 	c := f.client()
@@ -65,7 +66,7 @@ func (f *flock) wantUndisturbed() {
 	}
 }
 
-// followers are the brokers that do not lead the metadata quorum.
+// followers returns the brokers that do not lead the metadata quorum.
 func (f *flock) followers() (list []*box) {
 	c := f.client()
 	defer c.Close()
@@ -87,8 +88,9 @@ func (f *flock) followers() (list []*box) {
 	return list
 }
 
-// Snapshots of all brokers are started with a bootstrap list of their own, or with none. The addresses of the originals are
-// only in entries behind their snapshots of the metadata.
+// Disk snapshots of all brokers are started next to the running cluster, with their own bootstrap list or with
+// none, and must refuse to start. The originals' addresses are only in metadata log entries after the metadata
+// snapshot.
 func TestCopies_ADrillBesideTheClusterDoesNotStart(t *testing.T) {
 	for _, alone := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
@@ -111,7 +113,8 @@ func TestCopies_ADrillBesideTheClusterDoesNotStart(t *testing.T) {
 	}
 }
 
-// The copy is fresh, and cannot reach its original: only the controller can tell.
+// An up-to-date copy of a broker's disk cannot reach the running original, so only the controller can detect the
+// duplicate and refuse it.
 func TestCopies_DoNotDisplaceABrokerThatIsHeard(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3110)
@@ -153,7 +156,8 @@ func TestCopies_AStaleOneUsesUpNoStartOfTheOriginal(t *testing.T) {
 	})
 }
 
-// Copies of two voters have run in their places. The originals come back, and the third broker is no majority without them.
+// Copies of two voters have run in place of the originals. The originals return, and must refuse to start without
+// taking new identities, because the third broker alone is no majority.
 func TestCopies_TwoOlderDirectoriesKeepTheirIdentities(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3130)
@@ -179,7 +183,8 @@ func TestCopies_TwoOlderDirectoriesKeepTheirIdentities(t *testing.T) {
 	})
 }
 
-// The controller has not noticed that the machine was off, so the old incarnation is not fenced.
+// A broker restarts on the same machine before the controller has fenced its previous process. The restart must not
+// wait for the old session to expire.
 func TestCopies_ARestartInPlaceWaitsForNoSession(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3140, 3, "broker.session.timeout.ms", "60000")
@@ -196,7 +201,8 @@ func TestCopies_ARestartInPlaceWaitsForNoSession(t *testing.T) {
 	})
 }
 
-// Nobody can prove that the old machine is dead: the broker gets in when its session is over.
+// A broker's disk moves to a new machine, and the death of the old machine cannot be proved. The broker must be
+// admitted when its old session expires.
 func TestCopies_AMoveFromASilentMachineWaitsForOneSession(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const session = 10 * time.Second

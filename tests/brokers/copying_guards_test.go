@@ -2,8 +2,8 @@ package brokers_test
 
 import "testing"
 
-// guards are scenarios that need one guard of backups or mirrors. Each returns the harm that it finds, and names the planted
-// faults that do such harm.
+// guards lists scenarios that each depend on one safety check of backups or mirrors. `run` returns an error if it
+// finds damage, and `plants` names the deliberate bugs that must cause such damage.
 var guards = []struct {
 	name   string
 	run    func(t *testing.T, faults string) error

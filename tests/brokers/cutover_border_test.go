@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 )
 
-// startChain has the group billing, which has read four of ten records in a, and writes to invoices. Both have mirrors.
+// startChain starts two clusters with mirrors of the topics "a" and "invoices". The group "billing", which stands
+// for an application that reads "a" and writes "invoices", has consumed four of ten records.
 func startChain(t *testing.T) sites {
 	s := startSites(t, 1, 1)
 	s.topic("a", 1)
@@ -57,7 +58,7 @@ func TestBorder_ANamedGroupMovesWithItsResultsOrNothingDoes(t *testing.T) {
 		s.wantRefusedFor(r, cutover.Consumed)
 		member.Close()
 
-		p := s.plan(r) // while a person reads the plan
+		p := s.plan(r) // the group commits between the plan and its execution
 		s.there.seek("billing", "a", 5)
 		if s.carryOut(r, p); p.Promoted {
 			t.Fatal("it was promoted with an old offset")
@@ -97,7 +98,7 @@ func TestBorder_OtherWorkStopsNothingAndIsNamed(t *testing.T) {
 		for _, group := range []string{"busy", "late", "running"} {
 			s.there.seek(group, "a", 1)
 		}
-		s.there.seek("running", "invoices", 0) // it read that topic long ago
+		s.there.seek("running", "invoices", 0) // an old offset in a topic that the group no longer reads
 		running := s.there.member("running", "a")
 		job := s.there.producer("busy-1", kgo.TransactionTimeout(10*time.Minute))
 		job.open("note", "a")
@@ -123,14 +124,14 @@ func TestBorder_OtherWorkStopsNothingAndIsNamed(t *testing.T) {
 func TestBorder_AChainInTheWrongOrder(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startChain(t)
-		fresh := s.there.member("fresh", "a") // it has never committed
+		fresh := s.there.member("fresh", "a") // this group has never committed
 		if p := s.wantRefusedFor(s.only("a"), cutover.Consumed); !p.WouldStarve() {
 			t.Errorf("%+v", p.Partial)
 		}
 		fresh.Close()
 		s.wantPromoted(s.only("a"))
 
-		s.write("a", 10, 12) // and billing goes on at the source, into records that this cluster lacks
+		s.write("a", 10, 12) // "billing" keeps consuming at the source, beyond the end of the promoted topic
 		s.there.seek("billing", "a", 12)
 		p := s.wantPromoted(planned)
 		s.wantPosition("billing", "a", 10)

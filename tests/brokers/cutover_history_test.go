@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// startTwenty has twenty records of orders on both sides. lose takes the last ten from the source, which gives their offsets
-// to twenty others, and cuts its log at an offset. This cluster is down meanwhile.
+// startTwenty starts two clusters that both have twenty records of "orders". While the mirroring cluster is down,
+// `lose` makes the source lose the last ten, write twenty other records from offset 10, and delete the records
+// below `start`.
 func startTwenty(t *testing.T) (_ sites, lose func(start int64)) {
 	s := startOrders(t, 1)
 	s.topic("invoices", 1)
@@ -76,7 +77,8 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 }
 
 func TestHistory_AGroupMovesNoFurtherThanBothSidesAgree(t *testing.T) {
-	for start, want := range map[int64]kafka.Offset{0: 10, 12: 0} { // with a start of 12, nothing shows where they part
+	// with log start offset 12, the point of divergence cannot be found
+	for start, want := range map[int64]kafka.Offset{0: 10, 12: 0} {
 		bubble(t, func(t *testing.T) {
 			s, lose := startTwenty(t)
 			lose(start)
@@ -103,7 +105,7 @@ func TestHistory_AnOldSiteThatReturnsShorterMovesNoGroupPastItsLoss(t *testing.T
 		wantParted(t, p.Groups[0], 15, 10)
 
 		s.awaitLosses("orders-0 late 10 to 29 open")
-		s.there.mustTrim("orders", 25) // only the stored range tells of it now, and that may begin too high
+		s.there.mustTrim("orders", 25) // only the stored loss range still shows the divergence, and it may start too late
 		s.there.seek("reports", "orders", 27)
 		wantParted(t, s.moveGroup("reports"), 27, 0)
 	})

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/ops/cutover"
 )
 
-// The comparison of a promoted topic goes up to the end that the topic had then, which the source no longer reaches.
+// The comparison of a promoted topic runs up to the topic's end offset at promotion. It must finish even though the
+// source has lost records and no longer reaches that offset.
 func TestCutover_AComparisonEndsThoughTheSourceHasBecomeShorter(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startOrders(t, 1)

@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/ops/cutover"
 )
 
-// cutter ends a command when it has sent so many calls. The last one arrives, and its answer is lost.
+// interrupter is a client hook that cancels a command after a given number of calls. The last call reaches the
+// broker, but its reply is lost.
 type cutter struct {
 	left   atomic.Int64
 	cancel context.CancelFunc
@@ -29,7 +30,8 @@ func (c *cutter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time
 	}
 }
 
-// cutAt runs a command up to one of its calls, and reports whether it has so many.
+// interruptAt runs `command`, cancels it at call number `call`, and reports whether the command made that many
+// calls.
 func (s sites) cutAt(call int64, command func(context.Context, cutover.Link) error) (wasCut bool, _ error) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
@@ -84,8 +86,8 @@ func (s sites) deleteMirror(topic string) {
 	}
 }
 
-// Each command is cut at each of its calls, in a world of its own. It may claim success only with its work done, and a second run
-// finishes that.
+// Each command is interrupted at each of its calls, in a new cluster each time. The command may report success only
+// if its work is done, and a second run must finish the work.
 func TestSteps_EachCommandCutAtEachCall(t *testing.T) {
 	type command = func(context.Context, cutover.Link) error
 	for name, prepare := range map[string]func(sites) (_ command, billingAt int64){
@@ -142,7 +144,7 @@ func TestSteps_CopyingAnewSetsNoGroupBack(t *testing.T) {
 		}
 		member.Close()
 
-		s.mirror("orders") // the command has ended here
+		s.mirror("orders") // as if the command was interrupted after this step
 		s.wantRefused(s.plan(planned), cutover.Uninherited)
 		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != cutover.Uninherited {
 			t.Errorf("%+v", m)
@@ -156,7 +158,7 @@ func TestSteps_CopyingAnewSetsNoGroupBack(t *testing.T) {
 			s.wantPosition("billing", "orders", want)
 		}
 		copyAgain(9)
-		s.here.seek("billing", "orders", 7) // on purpose
+		s.here.seek("billing", "orders", 7) // an operator resets the offset on purpose
 		copyAgain(7)
 		<-time.After(time.Second)
 		s.deleteMirror("orders")
@@ -181,7 +183,7 @@ func TestSteps_ANewCopyOfOtherRecordsIsReadFromWhereTheyPart(t *testing.T) {
 		s.write("orders", 100, 105)
 		s.here.startAll()
 		s.awaitTrouble("orders", mirrorsource.Diverged)
-		<-time.After(5 * time.Second) // until the leader has had that stored
+		<-time.After(5 * time.Second) // until the leader has stored the divergence
 		s.deleteMirror("orders")
 		plan, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 		if err != nil || len(plan.Groups) != 1 || len(plan.Groups[0].Changes) != 1 || plan.Groups[0].Changes[0].To != 10 {

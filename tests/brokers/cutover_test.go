@@ -21,7 +21,7 @@ import (
 
 var planned, forced = cutover.Promotion{Idle: 5 * time.Second}, cutover.Promotion{Force: true}
 
-// link is what the commands work with.
+// link returns the cutover.Link that the mirror commands operate on.
 func (s sites) link() cutover.Link {
 	conn := &ops.Conn{Client: s.here.admin, Clock: clock.Real{}, Config: new(ops.DefaultClient())}
 	return cutover.Link{Conn: conn, Name: linkName, Wait: 2 * time.Minute}
@@ -53,7 +53,8 @@ func (s sites) wantPromoted(r cutover.Promotion) *cutover.PromotionPlan {
 	return p
 }
 
-// wantRefused demands that a plan, when it is carried out, meets an obstacle and leaves the mirrors as they are.
+// wantRefused executes the plan, and checks that it fails with an obstacle of the given cause and promotes no
+// mirror.
 func (s sites) wantRefused(p *cutover.PromotionPlan, cause mirrorsource.Cause) {
 	s.t.Helper()
 	s.carryOut(planned, p)
@@ -63,7 +64,8 @@ func (s sites) wantRefused(p *cutover.PromotionPlan, cause mirrorsource.Cause) {
 	}
 }
 
-// wantNextOffset writes once: a client does not repeat what a mirror has refused.
+// wantNextOffset writes one record and checks its offset. It tries only once, because clients do not retry a write
+// that a mirror has refused.
 func (s sites) wantNextOffset(topic string, want int64) {
 	s.t.Helper()
 	r := &kgo.Record{Topic: topic, Key: []byte("new")}
@@ -93,7 +95,7 @@ func (s sites) moveGroup(name string) cutover.GroupMigration {
 	return moves[0]
 }
 
-// member joins a group, and commits nothing. It leaves when it is closed.
+// member returns a consumer that has joined the group and commits nothing. Closing the client leaves the group.
 func (f *txnFlock) member(group, topic string) *kgo.Client {
 	c := f.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
 	f.within(time.Minute, "a member joins "+group, func() bool {
@@ -103,7 +105,8 @@ func (f *txnFlock) member(group, topic string) *kgo.Client {
 	return c
 }
 
-// startOrders has ten records at the source, of which the group billing has read four, and their mirror.
+// startOrders starts a source cluster with ten records in "orders", of which the group "billing" has consumed four,
+// and a cluster of `here` brokers that mirrors the topic.
 func startOrders(t *testing.T, here int) sites {
 	s := startSites(t, here, 1)
 	s.topic("orders", 1)
@@ -132,7 +135,7 @@ func TestCutover_RefusesASourceThatIsNotAtRest(t *testing.T) {
 		s.wantRefused(s.plan(planned), cutover.NotMigrated)
 		member.Close()
 
-		p := s.plan(planned) // while a person reads the plan
+		p := s.plan(planned) // a write arrives between the plan and its execution
 		s.write("orders", 11, 12)
 		s.wantRefused(p, cutover.Written)
 		p = s.plan(planned)
@@ -217,7 +220,8 @@ func TestCutover_MovesAGroupOnceAndNeverBack(t *testing.T) {
 	})
 }
 
-// The link is down while the source deletes a key, and removes the tombstone. The key would be back for ever.
+// The mirroring cluster is down while the source deletes a key and removes the tombstone. Promotion must be
+// refused, because the deleted key would come back for good.
 func TestCutover_RefusesACopyThatHasMissedATombstone(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -303,7 +307,7 @@ func TestCutover_RefusesAnotherCluster(t *testing.T) {
 	})
 }
 
-// Each run is cut off later than the one before, by a fraction of the time that a request takes.
+// Each run of the promotion is interrupted later than the previous run, by a fraction of a request's duration.
 func TestCutover_GoesOnAfterAnInterruptionAtAnyStep(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startOrders(t, 3)
@@ -387,7 +391,8 @@ func TestCutover_APlannedChangeOfSiteLosesNothing(t *testing.T) {
 	})
 }
 
-// The first run has ended right behind its entry. The source is silent.
+// The first promotion is interrupted right after its metadata entry is written, and the source does not respond.
+// The repeated promotion must still raise committed offsets to the log start offset.
 func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)

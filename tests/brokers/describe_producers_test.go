@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Kafka's find-hanging asks one broker about all of its replicas.
+// A follower must answer DescribeProducers, because Kafka's find-hanging tool asks one broker about all of its
+// replicas.
 func TestDescribeProducers_AtAFollower(t *testing.T) {
 	growing(t, 1, 3, func(g grower) {
 		adm := kadm.NewClient(g.c)

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// A broker on another continent answers later than the next heartbeat is due, and long before its session ends.
+// The heartbeat round trip of a broker on another continent is longer than the heartbeat interval, but much shorter
+// than the session timeout. The broker must not be fenced.
 func TestCluster_ADistantBrokerKeepsItsSession(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 73, 3, "slow.broker.ms", "0")

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestFewCopies_TheLogWarns also where no answer could: of automatic creation, and of the internal topic.
+// The broker must log a warning about a replication factor of 1, also where no response can carry the warning: for
+// auto-created and internal topics.
 func TestFewCopies_TheLogWarns(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 1, 3, "default.replication.factor", "1", "offsets.topic.num.partitions", "1", "auto.create.topics.enable", "true")

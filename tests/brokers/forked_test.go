@@ -15,8 +15,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestForked_ALaterLossOfTheTailHidesNothing: the queue has finished broker 2's records at the offsets 20 to 49, and stays stopped
-// while broker 3 comes back with others, becomes the only copy, and loses power.
+// A share group has finished broker 2's records at offsets 20 to 49. While the group is idle, broker 3 returns with
+// other records at those offsets, becomes the only replica, and loses power. The group must still get broker 3's
+// records.
 func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 	inCutYard(t, func(y cutYard) {
 		y.cut()
@@ -46,12 +47,12 @@ func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 		h.accepts(from, 39)
 		h.close()
 		cutPower(3)
-		y.hire("last").gets(100, "") // what it has finished since the fork stays finished
+		y.hire("last").gets(100, "") // records finished since the divergence stay finished
 	})
 }
 
-// TestForked_NoElectionBringsAnOldTailBack: broker 3 has records at the offsets 20 to 39 that were never committed. The others
-// have written theirs there, and lost them with their page caches.
+// Broker 3 has uncommitted records at offsets 20 to 39. The other brokers wrote different records there, and lost
+// them with their page caches. Broker 3 must not be elected automatically.
 func TestForked_NoElectionBringsAnOldTailBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)
@@ -88,7 +89,7 @@ func TestForked_NoElectionBringsAnOldTailBack(t *testing.T) {
 	})
 }
 
-// appendUncommitted cuts the leader of jobs off, has it append so many records, and kills it.
+// appendUncommitted isolates the leader of "jobs", makes it append n records, and kills it.
 func (y yard) appendUncommitted(leader *box, n int) {
 	c := y.client(kgo.ManualFlushing(), kgo.DisableIdempotentWrite())
 	defer c.Close()
@@ -105,7 +106,8 @@ func (y yard) appendUncommitted(leader *box, n int) {
 	leader.kill(1)
 }
 
-// inCutQueue has a share group that has finished the offsets 0 to 39, and is stopped when the log is cut at 20 and grows to 50.
+// withTruncatedQueue runs `test` with a share group that has finished offsets 0 to 39, and has no members while the
+// log is truncated to 20 and grows to 50.
 func inCutQueue(t *testing.T, test func(y cutYard)) {
 	inCutYard(t, func(y cutYard) {
 		h := y.hire("worker")
@@ -118,7 +120,8 @@ func inCutQueue(t *testing.T, test func(y cutYard)) {
 	})
 }
 
-// TestForked_AStoppedQueueGoesBackInItsStoredState: backups take that, and the log forgets the cut when its start passes it.
+// The stored state of an idle share-partition must be rewound after a truncation. Backups copy the stored state,
+// and the log forgets a truncation once the log start offset passes it.
 func TestForked_AStoppedQueueGoesBackInItsStoredState(t *testing.T) {
 	inCutQueue(t, func(y cutYard) {
 		<-time.After(5 * time.Second)
@@ -140,7 +143,8 @@ func TestForked_ATrimBeyondTheCutCountsAsExpired(t *testing.T) {
 	})
 }
 
-// TestForked_AForcedPromotionSetsAnInheritedOffsetBack: the group has read an earlier copy, and the new one ends before its offset.
+// A group has consumed an earlier copy of a mirror, and the new copy ends before the group's committed offset. A
+// forced promotion must rewind that offset.
 func TestForked_AForcedPromotionSetsAnInheritedOffsetBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -167,7 +171,8 @@ func TestForked_AForcedPromotionSetsAnInheritedOffsetBack(t *testing.T) {
 	})
 }
 
-// TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint: they are those of the point before the recovery.
+// While a coordinator is down, a restore point reuses its offsets from the previous point. Those offsets predate a
+// forced recovery that truncated the log, so they must be rewound.
 func TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 5, "offsets.topic.replication.factor", "1")
@@ -198,7 +203,8 @@ func TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint(t *testing.T) {
 	})
 }
 
-// TestForked_AMirrorThatIsBehindSetsNoQueueBack: it gets the same records at the same offsets, in whichever leader epoch.
+// A mirror that is behind a share group's start offset must not rewind the group, because the mirror will get the
+// same records at the same offsets, in whatever leader epoch.
 func TestForked_AMirrorThatIsBehindSetsNoQueueBack(t *testing.T) {
 	restartBehind(t, false)
 	restartBehind(t, true)

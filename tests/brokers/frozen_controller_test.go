@@ -10,15 +10,16 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// TestCluster_ObserversOutliveAFrozenController: the active controller falls silent without ending a connection. The
-// brokers that do not vote find the next one before their sessions end, each time.
+// The active controller stops responding without closing its connections. The non-voting brokers must find the next
+// controller before their sessions expire, every time.
 func TestCluster_ObserversOutliveAFrozenController(t *testing.T) { cutControllersOff(t, 5) }
 
-// TestCluster_ObserversLeaveAControllerThatLostTheVoters: it still answers them, and knows no leader.
+// The active controller loses contact with the other voters. It still answers the non-voting brokers, but knows no
+// quorum leader, so they must look for another controller.
 func TestCluster_ObserversLeaveAControllerThatLostTheVoters(t *testing.T) { cutControllersOff(t, 3) }
 
-// cutControllersOff cuts one active controller after the other off from the first so many of five brokers, of which three
-// vote. Nobody else may be fenced.
+// cutControllersOff repeatedly cuts the active controller off from the first `from` of five brokers, three of which
+// are voters. No other broker may be fenced.
 func cutControllersOff(t *testing.T, from int) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 72, 5)
@@ -52,7 +53,7 @@ func cutControllersOff(t *testing.T, from int) {
 	})
 }
 
-// fencingsSince lists the lines about fencings in the logs of brokers, each from a place on.
+// fencingsSince returns the "broker fenced" lines in each broker's log output, starting at the given byte position.
 func fencingsSince(places map[*box]int) (lines []string) {
 	for b, from := range places {
 		for line := range strings.Lines(b.said.String()[from:]) {

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestNode_StartsOnAFullDisk: without a single free byte a broker starts and serves what it has.
+// A broker whose disk has no free byte must start and serve its existing records.
 func TestNode_StartsOnAFullDisk(t *testing.T) {
 	for _, killed := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
@@ -48,7 +48,7 @@ func TestNode_StartsOnAFullDisk(t *testing.T) {
 	}
 }
 
-// fill has somebody else take what is free on a disk, but for some bytes.
+// fill uses up a disk's free space with an unrelated file, until `left` bytes are free.
 func fill(t *testing.T, disk *vfs.Mem, left int64) {
 	t.Helper()
 	if err := disk.RemoveAll("/other"); err != nil {
@@ -67,8 +67,8 @@ func fill(t *testing.T, disk *vfs.Mem, left int64) {
 	}
 }
 
-// TestNode_SaysWhatAStartNeeds: where nothing is set aside any more, a start says how much it
-// needs, and that is enough.
+// If the disk is full and the reserve file is gone, the start must fail and report how much space it needs. That
+// much space must be enough.
 func TestNode_SaysWhatAStartNeeds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
@@ -97,8 +97,8 @@ func TestNode_SaysWhatAStartNeeds(t *testing.T) {
 	})
 }
 
-// TestNode_LeavesTheReserveOfARunningBroker: a second broker that somebody starts in the same
-// directory is refused, and takes nothing from the first one.
+// A second broker that is started in the same data directory must be refused, and must not delete the first
+// broker's reserve file.
 func TestNode_LeavesTheReserveOfARunningBroker(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)

@@ -31,7 +31,7 @@ func TestSettings_TransactionalIDsExpireSoonerWithoutARestart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnFlock(t, 2)
 		f.producer("shop").commit("1", "a")
-		<-time.After(2 * time.Second) // its week has begun
+		<-time.After(2 * time.Second) // the transactional id's one-week expiration timer has started
 		adm := kadm.NewClient(f.admin)
 		sooner := []kadm.AlterConfig{{Name: "transactional.id.expiration.ms", Value: new("3000")}}
 		changed, err := adm.AlterBrokerConfigs(t.Context(), sooner)

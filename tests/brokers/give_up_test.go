@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// TestGiveUp_ABatchThatIsSmallerThanAGap: that is the second of two corrupt ones.
+// Two batches are corrupt on every replica, and the second is smaller than the gap batch that would replace it.
+// Both must be recorded as lost, and the intact records must stay.
 func TestGiveUp_ABatchThatIsSmallerThanAGap(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, leader, paused := withPausedCleaner(t)
@@ -47,7 +48,8 @@ func TestGiveUp_ABatchThatIsSmallerThanAGap(t *testing.T) {
 	})
 }
 
-// TestGiveUp_NothingThatAFollowerHas: the leader has two corrupt batches in a row, and the follower only the first.
+// The leader has two consecutive corrupt batches, and the follower has the second intact. Only the first may be
+// recorded as lost.
 func TestGiveUp_NothingThatAFollowerHas(t *testing.T) {
 	for _, hasHeaders := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {
@@ -82,11 +84,11 @@ func TestGiveUp_NothingThatAFollowerHas(t *testing.T) {
 	}
 }
 
-// wipeBetween zeroes kv-0 from one value up to another.
+// wipeBetween overwrites the log of kv-0 with zeros, from the value `first` up to the value `second`.
 func (b *box) wipeBetween(first, second string) {
 	for _, name := range b.files("kv-0", ".log") {
 		name = path.Join(dataDir, name)
-		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then they are not found
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // a read error is reported below, as values not found
 		from, to := bytes.Index(all, []byte(first)), bytes.Index(all, []byte(second))
 		if from >= 0 && to > from && b.ground.Disk.Corrupt(name, int64(from), make([]byte, to-from)) == nil {
 			return
@@ -95,7 +97,8 @@ func (b *box) wipeBetween(first, second string) {
 	b.f.t.Fatalf("broker %d has no segment with %s and %s", b.id, first, second)
 }
 
-// TestGiveUp_NoIntactBatchBetweenDestroyedOnes: neither neighbour confirms its offset.
+// An intact batch lies between two destroyed batches, so neither neighbor confirms its offset. It must not be
+// recorded as lost.
 func TestGiveUp_NoIntactBatchBetweenDestroyedOnes(t *testing.T) {
 	for name, leaderHasIt := range map[string]bool{"both have it": true, "only the follower": false} {
 		t.Run(name, func(t *testing.T) {
@@ -124,7 +127,8 @@ func TestGiveUp_NoIntactBatchBetweenDestroyedOnes(t *testing.T) {
 	}
 }
 
-// TestGiveUp_AsksForEveryOffsetOfAWideWound: the follower has one record of 10,001, or none.
+// A corrupt range on the leader covers 10,001 offsets, of which the follower has one record or none. The range may
+// be recorded as lost only if the follower has none.
 func TestGiveUp_AsksForEveryOffsetOfAWideWound(t *testing.T) {
 	for want, wiped := range map[string][]kafka.Offset{"has offset 5001": {1, 5002}, "0 offsets 1 to 10001": {1, 5001, 5002}} {
 		bubble(t, func(t *testing.T) {
@@ -146,7 +150,8 @@ func TestGiveUp_AsksForEveryOffsetOfAWideWound(t *testing.T) {
 	}
 }
 
-// TestGiveUp_InPartAndThenKilled: the second wound is refused. Neither the answer nor the ledger names it, and the log opens again.
+// Of two corrupt ranges, only the first may be recorded as lost. Neither the reply nor the loss ledger may list the
+// second as lost, and the log must open again after a crash.
 func TestGiveUp_InPartAndThenKilled(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, leader, follower := withPausedCleaner(t)
@@ -174,7 +179,8 @@ func TestGiveUp_InPartAndThenKilled(t *testing.T) {
 	})
 }
 
-// TestGiveUp_TinyBatchesBesideMarkers: each transaction has two tiny batches, and the second and fourth are aborted.
+// Each transaction has two tiny batches, and the second and fourth transactions are aborted. Dropping corrupt
+// batches and markers must not change any transaction's outcome.
 func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
@@ -195,7 +201,7 @@ func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 		for _, b := range k.boxes {
 			b.alterBatches(func(h record.Header) []byte {
 				if h.BaseOffset == 1 {
-					return []byte{1} // no checksum covers the offset
+					return []byte{1} // the batch checksum does not cover the base offset
 				}
 				return make([]byte, h.Size())
 			}, 1, 5, 10, 11)
@@ -223,7 +229,8 @@ func (k *keyed) committedKeys() string {
 	return string(got)
 }
 
-// TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound: only the leader has that, far before the marker.
+// A transaction marker is destroyed on all replicas. The transaction's record, far before the marker, has
+// undetected corruption on the leader only. The transaction must stay aborted.
 func TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound(t *testing.T) {
 	for _, wrong := range [][]byte{{1}, make([]byte, record.HeaderSize)} {
 		bubble(t, func(t *testing.T) {
@@ -258,7 +265,7 @@ func TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound(t *testing.T) {
 	}
 }
 
-// wipeBatches zeroes the batches of kv-0 that begin at some offsets.
+// wipeBatches overwrites with zeros the batches of kv-0 that have the given base offsets.
 func (b *box) wipeBatches(bases ...kafka.Offset) {
 	b.alterBatches(func(h record.Header) []byte { return make([]byte, h.Size()) }, bases...)
 }
@@ -267,7 +274,7 @@ func (b *box) alterBatches(with func(record.Header) []byte, bases ...kafka.Offse
 	left := len(bases)
 	for _, name := range b.files("kv-0", ".log") {
 		name = path.Join(dataDir, name)
-		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then they are not found
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // a read error is reported below, as batches not found
 		for at := 0; ; {
 			h, err := record.ParseHeader(all[at:])
 			if err != nil {

@@ -19,15 +19,15 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// crew is the members of the group "crew", as their clients see them. A partition that two of them hold at once, and one that a
-// member loses without being asked for it, fail the test.
+// consumerSet tracks the members of the consumer group "crew" from the client side. The test fails if two members
+// own a partition at once, or if a member loses a partition without a revocation.
 type crew struct {
 	f     *flock
 	admin *kgo.Client
 
 	mu      sync.Mutex
 	clients map[string]*kgo.Client
-	holders map[string]string // by "topic-partition"
+	holders map[string]string // the owning member, by "topic-partition"
 	read    map[string]int    // how often each record was read, by "topic-partition@offset"
 	polling sync.WaitGroup
 }
@@ -49,7 +49,7 @@ func (c *crew) stop() {
 	c.f.stopAll()
 }
 
-// join starts a member that reads and commits. It speaks the classic protocol unless opts say otherwise.
+// join starts a member that consumes and commits. It uses the classic protocol unless opts say otherwise.
 func (c *crew) join(name string, opts ...kgo.Opt) {
 	each := func(do func(partition string)) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
@@ -116,7 +116,7 @@ func (c *crew) await(want string, look func() string) {
 	c.f.t.Fatalf("got %s, want %s", got, want)
 }
 
-// awaitShares waits for the type and the state of the group, and for how many partitions each member holds.
+// awaitAssignment waits until the group's type, its state and each member's partition count match `want`.
 func (c *crew) awaitShares(want string) {
 	c.f.t.Helper()
 	c.await(want, func() string {
@@ -167,7 +167,7 @@ func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *te
 		c.awaitShares("consumer Stable map[a:3 b:3]")
 		c.round(0)
 		c.join("c", kgo.ServerSideBalancer())
-		c.killCoordinator(1) // while partitions move
+		c.killCoordinator(1) // during the rebalance
 		c.awaitShares("consumer Stable map[a:2 b:2 c:2]")
 		c.round(1)
 		c.leave("a")

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// beater is a member of the group "g" that speaks the consumer protocol request by request.
+// rawMember is a member of the group "g" that sends the requests of the consumer protocol (KIP-848) by hand.
 type beater struct {
 	line  *line
 	id    string
@@ -37,7 +37,7 @@ func (b *beater) beat(changes ...func(*heartbeatRequest)) kafka.ErrorCode {
 	return kafka.ErrorCode(p.ErrorCode)
 }
 
-// wantPartitions beats for some seconds, after which the member must hold so many partitions.
+// wantPartitions sends heartbeats for five seconds, and then checks that the member owns `want` partitions.
 func (b *beater) wantPartitions(want int) {
 	b.line.t.Helper()
 	for range 5 {
@@ -110,7 +110,7 @@ func TestConsumerProtocol_MembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) 
 
 		restart(20)
 		m.line = l
-		<-time.After(time.Second) // the new coordinator has computed a target before it hears of the member
+		<-time.After(time.Second) // the new coordinator computes a target assignment before the member's first heartbeat
 		describe := func() kmsg.ConsumerGroupDescribeResponseGroup {
 			return ask[*kmsg.ConsumerGroupDescribeResponse](l, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}).Groups[0]
 		}
@@ -139,7 +139,7 @@ func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
 		q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("12000")}}}}
 		wantRefusal(t, "the group's setting", kafka.ErrorCode(ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0].ErrorCode), 0)
-		l.found("classic") // its one member falls silent, and its session ends on the full disk
+		l.found("classic") // a classic group whose only member times out while the disk is full
 		stays, dies := &beater{line: l, id: "stays"}, &beater{line: l, id: "dies"}
 		wantRefusal(t, "join", stays.beat(subscribing("t")), kafka.ErrNone)
 		wantRefusal(t, "join", dies.beat(subscribing("t")), kafka.ErrNone)
@@ -155,6 +155,6 @@ func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
 			t.Fatalf("%d members on a full disk", got)
 		}
 		r.ground.Disk.SetCapacity(1 << 30)
-		stays.wantPartitions(2) // by the broker's 45 s, the other would still be a member
+		stays.wantPartitions(2) // with the broker's session timeout of 45 s, the dead member would still be in the group
 	})
 }

@@ -14,17 +14,17 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// commitAlone commits for partition 0 of a topic, without being a member.
+// commitAlone commits an offset for partition 0 of a topic, without joining the group.
 func commitAlone(f *flock, group, topic string, at int64) {
 	f.t.Helper()
-	c := f.client() // another one may remember an earlier topic of this name
+	c := f.client() // an existing client may have cached an earlier topic of this name
 	defer c.Close()
 	if err := kadm.NewClient(c).CommitAllOffsets(f.t.Context(), group, kadm.Offsets{topic: {0: {Topic: topic, At: at}}}); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-// wantListed demands all that a group has committed, as map[TOPIC:OFFSET].
+// wantListed checks all committed offsets of a group against `want`, formatted as map[TOPIC:OFFSET].
 func wantListed(f *flock, c *kgo.Client, group, want string) {
 	f.t.Helper()
 	offsets, err := kadm.NewClient(c).FetchOffsets(f.t.Context(), group)
@@ -35,8 +35,8 @@ func wantListed(f *flock, c *kgo.Client, group, want string) {
 	}
 }
 
-// TestHiddenOffsets_OutliveTheirRetentionAndTheirName: the group is empty for longer than offsets are kept, and commits for
-// the next topic of the name, with restarts in between.
+// A group's offset in a deleted topic must come back when the topic is undeleted. Meanwhile the group is empty for
+// longer than the offset retention, commits for a new topic of the same name, and the broker restarts.
 func TestHiddenOffsets_OutliveTheirRetentionAndTheirName(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "10000")
@@ -53,12 +53,13 @@ func TestHiddenOffsets_OutliveTheirRetentionAndTheirName(t *testing.T) {
 		f.boxes[0].kill(1)
 		f.startAll()
 		unhide(t, f.admin, first, "before")
-		<-time.After(20 * time.Second) // two checks of what has expired
+		<-time.After(20 * time.Second) // two offset expiration checks
 		wantListed(f.flock, f.admin, "g", "map[a:500 before:5]")
 	})
 }
 
-// TestHiddenOffsets_PendingOnesSurviveTheNextTopic: a record under their key would end them.
+// Pending transactional offsets of a deleted topic must survive commits for a new topic of the same name. A record
+// with the same key would overwrite them.
 func TestHiddenOffsets_PendingOnesSurviveTheNextTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2)
@@ -78,7 +79,8 @@ func TestHiddenOffsets_PendingOnesSurviveTheNextTopic(t *testing.T) {
 	})
 }
 
-// TestHiddenOffsets_ACoordinatorHearsLate: a consumer that was told "no offset" would jump to the end of the topic.
+// A coordinator that has not yet learned of an undelete must still return the topic's committed offset. A consumer
+// that got no offset would jump to the end of the topic.
 func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3617, 3, "offsets.topic.num.partitions", "3")
@@ -119,7 +121,8 @@ func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 	})
 }
 
-// TestHiddenOffsets_APatternLosesAndRegainsTheTopic: the group goes on where it was, under the new name.
+// A group with a pattern subscription must resume at its committed offset when a deleted topic is undeleted under a
+// new name that matches.
 func TestHiddenOffsets_APatternLosesAndRegainsTheTopic(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		c := newCrew(t, 1)
@@ -140,8 +143,8 @@ func TestHiddenOffsets_APatternLosesAndRegainsTheTopic(t *testing.T) {
 	})
 }
 
-// TestHiddenTransactions_AnAbortReachesTheOldTopicOnly: the name has a new topic, with a transaction of its own, when the
-// one that was open at the deletion is aborted.
+// A transaction is open when its topic is deleted. By the time it is aborted, a new topic of that name has another
+// open transaction. The abort must reach only the old topic.
 func TestHiddenTransactions_AnAbortReachesTheOldTopicOnly(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)

@@ -12,10 +12,10 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestCluster_RotInGroupOffsetsIsRepaired: a bit turns in the open segment of a follower, which becomes the
-// coordinator later. Only its load ever reads there.
+// A bit flips in the active __consumer_offsets segment of a follower, which later becomes the coordinator. Only the
+// coordinator's load reads that data, so the load must trigger the repair.
 func TestCluster_RotInGroupOffsetsIsRepaired(t *testing.T) {
-	for _, restarted := range []bool{false, true} { // a process trusts what it has written itself
+	for _, restarted := range []bool{false, true} { // a broker does not verify data that its own process wrote
 		bubble(t, func(t *testing.T) {
 			const topic = "__consumer_offsets"
 			f := newFlock(t, 47, 3, "offsets.topic.num.partitions", "1")
@@ -32,7 +32,7 @@ func TestCluster_RotInGroupOffsetsIsRepaired(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			<-time.After(time.Minute) // the journal has nothing of it any more
+			<-time.After(time.Minute) // until the records have left the journal
 			leader, next := f.leader(c, topic, 0), f.boxes[f.replicas(adm, topic)[1]-1]
 			if restarted {
 				noError(t, next.stop())

@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// grower is an operator of a flock.
+// scalingRig is a test cluster with helpers for draining and decommissioning brokers.
 type grower struct {
 	*flock
 	c *kgo.Client
@@ -79,7 +79,8 @@ func (g grower) awaitPlan(what string, ok func(reassignment.Status) bool) (s rea
 	return s
 }
 
-// wantWarning asks all brokers that run: the controller is one of them.
+// wantWarning checks that a reassignment warning contains `words`. It asks all running brokers, because any of them
+// may be the controller.
 func (g grower) wantWarning(words string) {
 	g.t.Helper()
 	<-time.After(2 * time.Second)
@@ -98,7 +99,7 @@ func isEmptied(id kafka.BrokerID) func(reassignment.Status) bool {
 	return func(s reassignment.Status) bool { return s.Brokers[id-1].Now.Replicas == 0 }
 }
 
-// fill writes so many records of 100 kB to partition 0.
+// fill writes records of 100 kB, numbered from `from` up to `to`, to partition 0.
 func (g grower) fill(topic string, from, to int) {
 	g.t.Helper()
 	for i := from; i < to; i++ {
@@ -113,7 +114,8 @@ func (g grower) follower(topic string) *box {
 	return g.boxes[g.replicas(kadm.NewClient(g.c), topic)[1]-1]
 }
 
-// A partition that is written ten times as fast as the rate is copied all the same, and its past no faster than the rate.
+// A partition is written ten times as fast as the reassignment throttle allows. The reassignment must still finish,
+// and must copy the old records no faster than the throttle.
 func TestGrowth_TheRateIsOnTopOfWrites(t *testing.T) {
 	growing(t, 1, 4, func(g grower) {
 		g.createTopic(g.c, "orders", 1, 3)
@@ -138,7 +140,7 @@ func TestGrowth_ADeadBrokerIsReplacedAfterItsTime(t *testing.T) {
 		dead, began := g.follower("orders"), time.Now()
 		dead.kill(1)
 		g.awaitPlan("the replacement", isEmptied(dead.id))
-		// Writes wait for the second copy: at the rate it would take a quarter of an hour.
+		// Writes wait for the second replica, so the copy must not be throttled: that would take 15 minutes.
 		if took := time.Since(began); took < 20*time.Second {
 			g.t.Errorf("it was replaced after %v", took)
 		}
@@ -149,7 +151,8 @@ func TestGrowth_ADeadBrokerIsReplacedAfterItsTime(t *testing.T) {
 	}, "broker.replace.after.ms", "20000", "move.bytes.per.second", "1024")
 }
 
-// A rack may be cut off, and its copies would fill the other disks.
+// Two dead brokers must not be replaced automatically: a whole rack may be cut off, and its replicas would fill the
+// other disks.
 func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
 	growing(t, 7, 5, func(g grower) {
 		g.createTopic(g.c, "orders", 5, 3)
@@ -272,7 +275,8 @@ func TestGrowth_DeletedTopicsGoInTimeOrForRoom(t *testing.T) {
 		after(2*time.Second, "first", "second", "third")
 		disk := g.boxes[1].ground
 		free, total, _ := disk.FS.Space(dataDir)
-		disk.Disk.SetCapacity((total - free - 1_000_000) * 100 / 85) // a quarter of one topic is too much
+		// disk usage is over the limit by a quarter of one topic's size
+		disk.Disk.SetCapacity((total - free - 1_000_000) * 100 / 85)
 		after(6*time.Second, "second", "third")
 		pause("true")
 		after(20*time.Second, "second", "third")

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// sickCluster runs a test on brokers with the topic orders, whose three partitions have ten records each.
+// withDiskFaultRig runs `test` on three brokers with the topic "orders", whose three partitions have ten records
+// each.
 func sickCluster(t *testing.T, prepare func(*flock), test func(t *testing.T, f *flock, c *kgo.Client)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 74, 3)
@@ -52,13 +53,13 @@ func (f *flock) wantInAll(c *kgo.Client, inSync, records int) {
 	}
 }
 
-// hang lets nothing reach the disk for some time.
+// hang blocks all fsyncs and direct writes on the broker's disk for the duration d.
 func (b *box) hang(d time.Duration) {
 	until := time.Now().Add(d)
 	b.diskTakes(func() time.Duration { return time.Until(until) })
 }
 
-// diskTakes delays what does not stay in the page cache.
+// diskTakes delays the operations that must reach the disk: fsyncs and direct writes.
 func (b *box) diskTakes(delay func() time.Duration) {
 	b.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 		direct := strings.HasSuffix(name, ".journal") || strings.HasSuffix(name, ".probe")
@@ -85,7 +86,8 @@ func (f *flock) wantUnsaid(text string) {
 	}
 }
 
-// TestHangingDisk_OthersTakeOver: of every broker in turn, the controller among them. Nobody waits for the end of a session.
+// The disk of each broker hangs in turn, including the controller's. The other brokers must take over without
+// waiting for the session timeout.
 func TestHangingDisk_OthersTakeOver(t *testing.T) {
 	for _, level := range []meta.FeatureLevel{meta.LevelReleased, meta.FeatureLevelMax} {
 		prepare := func(f *flock) {

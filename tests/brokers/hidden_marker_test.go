@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// The start skips a corrupt commit marker, of a transaction that its coordinator has forgotten. No reader and no scrub meets it.
+// At startup the brokers skip a corrupt commit marker of a transaction that the coordinator has forgotten, and no
+// consumer or scrub reads the marker. A manual abort of that transaction must be refused.
 func TestHiddenMarker_IsRecoveredAndNotResolved(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newKeyed(t, 0, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")

@@ -18,18 +18,18 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// hide deletes a topic, and returns its id.
+// softDelete deletes a topic, which can still be undeleted, and returns its id.
 func hide(t *testing.T, c *kgo.Client, topic string) [16]byte {
 	t.Helper()
 	gone, err := kadm.NewClient(c).DeleteTopic(context.Background(), topic)
 	if err != nil {
 		t.Fatalf("delete %s: %v", topic, err)
 	}
-	c.PurgeTopicsFromClient(topic) // it remembers the id
+	c.PurgeTopicsFromClient(topic) // the client has cached the topic id
 	return gone.ID
 }
 
-// unhide undeletes a topic under a name.
+// undeleteAs undeletes the topic with the given id under `name`.
 func unhide(t *testing.T, c *kgo.Client, id [16]byte, name string) {
 	t.Helper()
 	x := kmsg.CreateTopicsRequestTopic{Topic: name}
@@ -40,7 +40,7 @@ func unhide(t *testing.T, c *kgo.Client, id [16]byte, name string) {
 	}
 }
 
-// wantNoProblem demands that no broker that runs has a check that fails health.
+// wantNoProblem checks that no running broker has a failing health check.
 func wantNoProblem(f *flock, c *kgo.Client) {
 	f.t.Helper()
 	for _, b := range f.boxes {
@@ -55,8 +55,8 @@ func wantNoProblem(f *flock, c *kgo.Client) {
 	}
 }
 
-// TestHidden_OutlivesEveryDisk: a topic is deleted and its name is taken. Each disk is replaced, all brokers lose their power,
-// and both topics have every record.
+// A topic is deleted and a new topic takes its name. After every disk is replaced and all brokers lose power, both
+// topics must still have every record.
 func TestHidden_OutlivesEveryDisk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3601, 3)
@@ -94,7 +94,8 @@ func TestHidden_OutlivesEveryDisk(t *testing.T) {
 	})
 }
 
-// TestHidden_AFollowerHearsLate: it misses a deletion, a new topic of that name and the undelete. Then it has both topics whole.
+// A follower is down while a topic is deleted, recreated, and undeleted under another name. After its restart the
+// follower must have both topics in full.
 func TestHidden_AFollowerHearsLate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3602, 3)
@@ -119,7 +120,7 @@ func TestHidden_AFollowerHearsLate(t *testing.T) {
 	})
 }
 
-// TestHidden_OutlivesTheMajority: the last broker of three is founded anew, and still has the deleted topic.
+// A deleted topic must survive when the cluster is recovered from the last of three brokers.
 func TestHidden_OutlivesTheMajority(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3603, 3)
@@ -149,7 +150,8 @@ func TestHidden_OutlivesTheMajority(t *testing.T) {
 	})
 }
 
-// TestHidden_RetentionWaits while the topic is deleted, over a restart, and as long again after the undelete. Then it goes on.
+// Retention must pause while a topic is deleted, also across a restart, and for the same length of time after the
+// undelete. Then it must resume.
 func TestHidden_RetentionWaits(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 3604, "log.retention.check.interval.ms", "1000")
@@ -176,7 +178,7 @@ func TestHidden_RetentionWaits(t *testing.T) {
 	})
 }
 
-// TestHidden_GetsItsMarkers: a transaction that was open at the deletion ends there, too.
+// A transaction that was open when a topic was deleted must still write its marker to that topic.
 func TestHidden_GetsItsMarkers(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -190,7 +192,8 @@ func TestHidden_GetsItsMarkers(t *testing.T) {
 	})
 }
 
-// TestHidden_OnlyWarnsWithoutCopies: reports and metrics leave deleted topics out. That they lack a leader or a copy is a warning.
+// Reports and metrics must leave deleted topics out. A deleted topic without a leader or with an out-of-sync
+// replica causes only a warning.
 func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3605, 3)
@@ -227,14 +230,14 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 				t.Errorf("the metrics of broker %d: %s", b.id, metrics)
 			}
 		}
-		unhide(t, c, alone, "back") // which `topic recover` can then be asked about
+		unhide(t, c, alone, "back") // once undeleted, the topic can be given to `topic recover`
 		if got := warnings(); !strings.HasPrefix(got, "0 of their partitions have no leader") {
 			t.Errorf("the warning after an undelete: %s", got)
 		}
 	})
 }
 
-// TestHidden_OnlyWarnsOfDamage: a log of a deleted topic that does not open fails no check.
+// If the log of a deleted topic cannot be opened, the broker must warn without failing a health check.
 func TestHidden_OnlyWarnsOfDamage(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3606, 1)
@@ -259,7 +262,7 @@ func TestHidden_OnlyWarnsOfDamage(t *testing.T) {
 	})
 }
 
-// TestHidden_OpensLast: where not all logs may be open, those of deleted topics stay closed.
+// If the open file limit is too low for all logs, the logs of deleted topics must be the ones that stay closed.
 func TestHidden_OpensLast(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 3607)
@@ -267,7 +270,7 @@ func TestHidden_OpensLast(t *testing.T) {
 		defer func() { _ = r.stop() }()
 		c := r.client()
 		defer c.Close()
-		alterCluster(t, kadm.NewClient(c), "deletion.paused", "true") // or they are purged
+		alterCluster(t, kadm.NewClient(c), "deletion.paused", "true") // otherwise the deleted topics are purged
 		for i := range 4 {
 			r.createTopic(c, fmt.Sprint("old", i), 20)
 			hide(t, c, fmt.Sprint("old", i))
@@ -277,7 +280,7 @@ func TestHidden_OpensLast(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.world.Network.Kill("broker")
-		r.ground.Env.FS = vfs.FewFiles{FS: r.ground.Disk, Most: 160} // 40 of them are for logs
+		r.ground.Env.FS = vfs.FewFiles{FS: r.ground.Disk, Most: 160} // 40 of these file descriptors are for logs
 		r.mustStart()
 		<-time.After(5 * time.Second)
 		if check := checkOf(t, c, 1, "open files"); check.Reason != "" || checkOf(t, c, 1, "deleted topics").Reason == "" {

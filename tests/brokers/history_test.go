@@ -14,12 +14,13 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// coldFS says of everything that it is not in memory, and sums up the advice that it gets.
+// coldFS is a file system that reports all data as not cached, and totals the read-ahead and drop-cache hints that
+// it receives.
 type coldFS struct {
 	vfs.FS
 	ahead, tooLarge, dropped atomic.Int64
 	pieceTakes               atomic.Int64
-	brought                  sync.Map // the pieces of topic t that were read
+	brought                  sync.Map // the 256 KiB pieces of topic t that have been read
 }
 
 type coldFile struct {
@@ -40,7 +41,7 @@ func (f coldFile) DropCache(_, n int64) { f.fs.dropped.Add(n) }
 
 func (coldFile) Resident(_, _ int64) bool { return false }
 
-// ReadAt takes its time for whoever reads a piece first, be it to verify it.
+// ReadAt delays the first read of each piece, even if that read only verifies checksums.
 func (f coldFile) ReadAt(b []byte, off int64) (int, error) {
 	for piece := off >> 18; piece <= (off+int64(len(b))-1)>>18 && strings.HasSuffix(f.Name(), "/t-0/00000000000000000000.log"); piece++ {
 		if _, isThere := f.fs.brought.LoadOrStore(piece, true); !isThere {
@@ -56,8 +57,8 @@ func (f coldFile) ReadAhead(_, n int64) {
 	}
 }
 
-// TestHistory_IsReadInPiecesAndDropped: a consumer with large fetches reads 84 MiB, of which the
-// last 64 are the tail.
+// A consumer with large fetches reads 84 MiB, of which the last 64 MiB count as the log's tail. The older 20 MiB
+// must be read ahead in small pieces and then dropped from the page cache.
 func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
 	const records, size, mib = 168, 512 << 10, 1 << 20
 	value := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, size) }
@@ -97,7 +98,7 @@ func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
 	})
 }
 
-// TestHistory_GivesWayToWrites: a consumer that waits for the disk pauses while records are written, and only then.
+// A consumer that reads old records from disk must be slowed down while records are being written, and only then.
 func TestHistory_GivesWayToWrites(t *testing.T) {
 	const records, history = 168, 32
 	bubble(t, func(t *testing.T) {
@@ -129,7 +130,7 @@ func TestHistory_GivesWayToWrites(t *testing.T) {
 			}
 			return time.Since(began)
 		}
-		<-time.After(time.Second) // what was just written is not verified
+		<-time.After(time.Second) // freshly written data is not verified on read
 		disk.pieceTakes.Store(int64(30 * time.Millisecond))
 		if read(); disk.ahead.Load() > history<<19/2 {
 			t.Errorf("nothing is written, but %d bytes were read in small pieces", disk.ahead.Load())

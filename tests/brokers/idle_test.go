@@ -14,17 +14,17 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// idleVariable is what package tests/performance/idle says to TestIdlePartitions: how many partitions there
-// are, how many brokers, and for how long nobody uses them. It counts what the brokers do.
+// idleVariable names the environment variable through which package tests/performance/idle gives TestIdlePartitions
+// the partition count, the broker count and the idle time. That package measures the brokers' work.
 const idleVariable = "HOLDFAST_IDLE"
 
-// idled is what brokers did in a time in which nobody wanted anything of them.
+// idleCost is the work that brokers did during a period without requests.
 type idled struct {
-	disk    int64  // operations
-	objects uint64 // allocated
+	disk    int64  // number of disk operations
+	objects uint64 // number of heap allocations
 }
 
-// idle starts brokers, makes partitions, and leaves them alone for a time.
+// idle starts brokers, creates partitions, and returns the work done while they are idle for the duration d.
 func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idled) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 1, brokers)
@@ -35,7 +35,7 @@ func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idled) {
 			f.createTopic(c, "t"+strconv.Itoa(i), int32(partitions/10), int16(brokers))
 		}
 		c.Close()
-		<-time.After(5 * time.Minute) // until the last checkpoint has nothing to do
+		<-time.After(5 * time.Minute) // until checkpoints have nothing left to write
 		var disk atomic.Int64
 		for _, b := range f.boxes {
 			b.ground.Disk.SetLatency(clock.Real{}, func(vfs.Op, string, int) time.Duration {
@@ -52,9 +52,9 @@ func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idled) {
 	return did
 }
 
-// TestIdlePartitions: what nobody uses costs next to nothing. An hour with 10,000 partitions has
-// hardly more disk operations and objects than one with 10: a few directories are looked at
-// every second, to see whether somebody has deleted files. Package tests/performance/idle counts the rest.
+// Idle partitions must cost almost nothing. An hour with 10,000 partitions may take hardly more disk operations and
+// allocations than an hour with 10: a few directories are checked every second for deleted files. Package
+// tests/performance/idle measures the remaining work.
 func TestIdlePartitions(t *testing.T) {
 	if order := os.Getenv(idleVariable); order != "" {
 		words := strings.Fields(order)

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// withSpare has twenty records on a leader, a follower and a removed replica that is kept.
+// withRetainedReplica starts a cluster with twenty records on a leader, a follower, and a removed replica whose log
+// is retained.
 func withSpare(t *testing.T) (f *flock, c *kgo.Client, leader, follower, spare *box) {
 	f, c, leader = altered(t, 71, func(*box, []int32) []int32 { return nil })
 	follower, spare = f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]

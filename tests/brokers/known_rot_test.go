@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// spoil flips a bit of the batch at an offset of t-0, whose batches have 300 KiB.
+// corruptBatch flips a bit in the batch at `offset` of t-0, whose batches are 300 KiB each.
 func (r *rig) spoil(segment, offset int64) {
 	r.t.Helper()
 	file := path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", segment))
@@ -20,7 +20,7 @@ func (r *rig) spoil(segment, offset int64) {
 	}
 }
 
-// wantCorrupt returns what health says.
+// wantCorrupt checks the number of corrupt segments that the broker reports, and returns the health report.
 func (r *rig) wantCorrupt(when string, segments float64) string {
 	r.t.Helper()
 	_, body := r.get("/healthz")
@@ -43,7 +43,7 @@ func TestKnownRot_OfAnOpenSegmentOutlivesARestart(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		<-time.After(6 * time.Minute) // what was written is not trusted any more
+		<-time.After(6 * time.Minute) // by then the broker verifies the written data on read
 		r.spoil(0, 4)
 		if _, err := r.readAll("t", 0); err == nil {
 			t.Fatal("rot was served")

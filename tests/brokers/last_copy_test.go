@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/ops"
 )
 
-// wantKept asks for fewer replicas of orders-0, and wants that refused for the sake of one that would go.
+// wantKept requests a reassignment of orders-0 to fewer replicas, and checks that it is refused to protect a
+// replica that would be removed.
 func (f *flock) wantKept(c *kgo.Client, target ...int32) {
 	f.t.Helper()
 	var q kadm.AlterPartitionAssignmentsReq

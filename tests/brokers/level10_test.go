@@ -15,8 +15,9 @@ import (
 	"holdfast/internal/storage/logcheck"
 )
 
-// TestLevel10_Opens: a directory of feature level 10 opens with the outcome of each transaction and with its group of the
-// consumer protocol, and the transaction that was open commits its record and its offset. make.sh beside it tells how it was made.
+// A data directory of feature level 10 must open with the outcome of each transaction and with its KIP-848 consumer
+// group. The open transaction must be able to commit its record and its offset. testdata/level10/make.sh created
+// the directory.
 func TestLevel10_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 1, 1)

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// TestLevel12_Opens: a directory of feature level 12 opens with its deleted topic, the topic that has taken that name, the
-// undeleted one, and the drain of another broker. make.sh beside it tells how it was made.
+// A data directory of feature level 12 must open with a deleted topic, a new topic of the same name, an undeleted
+// topic, and a draining broker. testdata/level12/make.sh created the directory.
 func TestLevel12_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3612, 1)

@@ -2,8 +2,8 @@ package brokers_test
 
 import "testing"
 
-// TestLevel13_Opens: a directory of feature level 13 opens with its records and the demotion of another broker. make.sh
-// beside it tells how it was made.
+// A data directory of feature level 13 must open with its records and with a second broker marked as demoted.
+// testdata/level13/make.sh created the directory.
 func TestLevel13_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 4913, 1)

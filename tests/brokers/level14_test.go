@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestLevel14_Opens: a directory of feature level 14 opens with its records and a tail that was set aside. make.sh beside it
-// tells how it was made.
+// A data directory of feature level 14 must open with its records and a truncated log tail that was set aside.
+// testdata/level14/make.sh created the directory.
 func TestLevel14_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5014, 1)

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestLevel15_Opens: a directory of feature level 15 opens with a topic that names a group, and with the gap of another group.
-// make.sh beside it tells how it was made.
+// A data directory of feature level 15 must open with a topic that lists a group in retention.groups, and with the
+// offsets that another group has missed. testdata/level15/make.sh created the directory.
 func TestLevel15_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5015, 1)

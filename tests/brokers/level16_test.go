@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 )
 
-// TestLevel16_Opens: a directory of feature level 16 opens with a standby, its group, and a topic that was promoted by force.
-// make.sh beside it tells how it was made.
+// A data directory of feature level 16 must open with a standby link, a copied group offset, and a mirror that was
+// promoted by force. testdata/level16/make.sh created the directory.
 func TestLevel16_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1)

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// keptStore is the archive of a level. make.sh beside it tells how it was made.
+// keptStore returns an object store with the archive that is saved in the testdata of a feature level. The make.sh
+// in that directory shows how it was created.
 func keptStore(t *testing.T, level string) *vfs.Mem {
 	store := vfs.NewMem(17)
 	unpackKept(t, store, "testdata/"+level+"/store.tar.gz")
@@ -19,7 +20,8 @@ func keptStore(t *testing.T, level string) *vfs.Mem {
 	return store
 }
 
-// TestLevel17_Opens: a directory of feature level 17 opens with its points and its restore, and goes on with its archive.
+// A data directory of feature level 17 must open with its restore points and its finished restore, and must
+// continue its archive.
 func TestLevel17_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := mounting(t, keptStore(t, "level17"), 1)
@@ -32,7 +34,7 @@ func TestLevel17_Opens(t *testing.T) {
 		manifests := v.stored(".manifest")
 		v.produce(v.admin, "orders", 0, 9, 10)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
-		// There may be two new ones: the start writes the marker of the last transaction again.
+		// There may be two new manifests, because the broker writes the last transaction's marker again at startup.
 		added := slices.DeleteFunc(v.stored(".manifest"), func(name string) bool { return slices.Contains(manifests, name) })
 		if len(added) == 0 {
 			t.Error("no manifest was added")
@@ -46,7 +48,7 @@ func TestLevel17_Opens(t *testing.T) {
 	})
 }
 
-// TestLevel17_ItsArchiveRestores: a new cluster restores an archive of format 1.
+// A new cluster must be able to restore an archive of format 1.
 func TestLevel17_ItsArchiveRestores(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := mounting(t, keptStore(t, "level17"), 1)

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// TestLevel18_ItsStoreRestoresWholeAndBackupsGoOn: make-store.sh beside the store says what it has.
+// testdata/level18/make-store.sh describes the contents of the object store.
 func TestLevel18_ItsStoreRestoresWholeAndBackupsGoOn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		store := vfs.NewMem(18)

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestLevel18_Opens: a directory of feature level 18 opens with its share group, whose queue goes on where it was.
-// make.sh beside it tells how it was made.
+// A data directory of feature level 18 must open with its share group, whose share-partition resumes where it
+// stopped. testdata/level18/make.sh created the directory.
 func TestLevel18_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestLevel19_Opens: a directory of feature level 19 opens with an offset that has gone back, a gap of reused offsets, and an
-// offset in a topic that its group has left. make.sh beside it tells how it was made.
+// A data directory of feature level 19 must open with a rewound committed offset, a group's gap of reused offsets,
+// and an offset in a topic that the group no longer subscribes to. testdata/level19/make.sh created the directory.
 func TestLevel19_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 1, "offsets.retention.minutes", "120", "offsets.retention.check.interval.ms", "60000")
@@ -19,11 +19,12 @@ func TestLevel19_Opens(t *testing.T) {
 		gaps.wantMissed("carried", "offsets-reused 4 to 9, skipped 4 to 9")
 		l.wantOffset("carried", "orders", 10)
 
-		// Only the stored cut makes a gap of this commit.
+		// Only the stored record of the truncation reveals that this commit skips records.
 		wantRefusal(t, "a commit beyond the cut", l.commit(commitAt(8, "away", "orders", 8)), kafka.ErrNone)
 		gaps.wantMissed("away", "offsets-reused 4 to 7, skipped 4 to 7")
 
-		// The retention of the left topic began an hour ago, and that of the other one with the end of the member's session.
+		// Offset retention began an hour ago for the unsubscribed topic "old". For "new" it begins when the
+		// member's session expires.
 		l.wantOffset("moved", "old", 0)
 		<-time.After(65 * time.Minute)
 		l = f.lineToGroups()

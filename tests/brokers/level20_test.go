@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestLevel20_Opens: a directory of feature level 20 opens with what it knew of its points, and goes on with its archive.
+// A data directory of feature level 20 must open with the verification results of its restore points, and must
+// continue its archive.
 func TestLevel20_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := mounting(t, keptStore(t, "level20"), 1)

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 )
 
-// TestLevel21_Opens: a directory of feature level 21 opens with what its link has lost, left out and returned.
+// A data directory of feature level 21 must open with its mirror link's recorded losses, omitted topics and
+// failed-back topics.
 func TestLevel21_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1)

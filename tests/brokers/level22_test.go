@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/ops/resend"
 )
 
-// TestLevel22_Opens: a directory of feature level 22 opens with a job that pauses, and knows which dead letter was sent back.
+// A data directory of feature level 22 must open with a share group record that waits for a delayed redelivery, and
+// must remember which dead letter was resent.
 func TestLevel22_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)

@@ -26,7 +26,8 @@ func TestLevel23_Opens(t *testing.T) {
 	})
 }
 
-// TestLevel23_LargeSnapshotArrives at a voter that was away and at a broker that joins, at this level and at the one before.
+// A large metadata snapshot must reach a voter that was down and a broker that joins, at feature level 23 and at
+// the level before.
 func TestLevel23_LargeSnapshotArrives(t *testing.T) {
 	skipWhereMetadataIsChecked(t)
 	for _, level := range []meta.FeatureLevel{meta.LevelScale - 1, meta.LevelScale} {
@@ -40,7 +41,8 @@ func TestLevel23_LargeSnapshotArrives(t *testing.T) {
 			if err := f.boxes[2].stop(); err != nil {
 				t.Fatal(err)
 			}
-			// More entries than are kept before a snapshot, and two pieces of it.
+			// Write more metadata entries than the log keeps before a snapshot, and enough data for a snapshot of
+			// two pieces.
 			for n := range 1300 {
 				name := fmt.Sprint(n, strings.Repeat("x", 900))
 				var entries []kadm.AlterClientQuotaEntry

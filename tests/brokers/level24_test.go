@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestLevel24_Opens also shows that the sums of all formats are what they were.
+// Besides opening a data directory of feature level 24, this checks that the schema fingerprints of all formats are
+// unchanged.
 func TestLevel24_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2, 1).withRegistry()

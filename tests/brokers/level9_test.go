@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// TestLevel9_Opens: a directory of feature level 9 opens with its records, its loss ledger and the
-// default that its broker's file had. make.sh beside it tells how it was made.
+// A data directory of feature level 9 must open with its records, its loss ledger, and the default retention from
+// the original broker's config file. testdata/level9/make.sh created the directory.
 func TestLevel9_Opens(t *testing.T) {
 	want := []string{
 		"1 topic-deleted scratch by User:ANONYMOUS: ",
@@ -23,7 +23,7 @@ func TestLevel9_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress)
 		unpackKept(t, r.ground.Disk, "testdata/level9/level9.tar.gz")
-		<-time.After(30 * 24 * time.Hour) // beyond the built-in retention, and this broker has no file
+		<-time.After(30 * 24 * time.Hour) // longer than the built-in retention, and this broker has no config file
 		r.mustStart()
 		defer func() { _ = r.stop() }()
 		<-time.After(10 * time.Minute)
@@ -38,7 +38,7 @@ func TestLevel9_Opens(t *testing.T) {
 	})
 }
 
-// lossLedger is a line for each entry.
+// lossLedger returns one line for each entry of the loss ledger, the cluster's list of data losses.
 func (r *rig) lossLedger() (lines []string) {
 	r.t.Helper()
 	var ledger admin.LossLedger

@@ -22,7 +22,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// mesh is a cluster whose links a test breaks. Partition i of orders has three replicas, and begins with broker i+1 as its leader.
+// mesh is a cluster in which a test breaks the network links between brokers. Partition i of "orders" has three
+// replicas, and broker i+1 is its first leader.
 type mesh struct {
 	*flock
 	admin   *kgo.Client
@@ -31,9 +32,9 @@ type mesh struct {
 
 const (
 	smallMTU = 1400
-	// resumesWithin is how soon writes go on after a link has broken.
+	// resumesWithin is the time within which writes must resume after a peer link breaks.
 	resumesWithin = 20 * time.Second
-	// notedAfter is enough for the metadata to have a broken link.
+	// notedAfter is long enough for a broken peer link to be recorded in the metadata.
 	notedAfter = 12 * time.Second
 )
 
@@ -67,7 +68,7 @@ func (m *mesh) others(but ...*box) []*box {
 	return slices.DeleteFunc(slices.Clone(m.boxes), func(b *box) bool { return slices.Contains(but, b) })
 }
 
-// controller is the active one, and rest are the other brokers.
+// controller returns the active controller and the other brokers.
 func (m *mesh) controller() (active *box, rest []*box) {
 	active = m.boxes[m.status(m.boxes[0]).Quorum.Leader-1]
 	return active, m.others(active)
@@ -75,20 +76,20 @@ func (m *mesh) controller() (active *box, rest []*box) {
 
 func (m *mesh) cut(a, b *box) { m.world.Network.Partition([]string{a.host}, []string{b.host}, true) }
 
-// refuse is a firewall rule in one direction. Open connections end.
+// refuse blocks connections in one direction, like a firewall rule, and resets the open connections.
 func (m *mesh) refuse(from, to *box) {
 	m.world.Network.Refuse(from.host, to.host, true)
 	m.world.Network.Reset(from.host, to.host)
 }
 
-// loseLarge loses the large packets that a broker sends to the others.
+// loseLarge drops the large packets that broker b sends to the other brokers.
 func (m *mesh) loseLarge(b *box) {
 	for _, other := range m.others(b) {
 		m.world.Network.LimitPackets(b.host, other.host, smallMTU)
 	}
 }
 
-// loseAllLarge also loses those that it is sent.
+// loseAllLarge drops the large packets in both directions between broker b and the other brokers.
 func (m *mesh) loseAllLarge(b *box) {
 	m.loseLarge(b)
 	for _, other := range m.others(b) {
@@ -104,18 +105,19 @@ func (m *mesh) heal() {
 	}
 }
 
-// clientOf is a new client that knows only one broker.
+// clientOf returns a new client whose only seed broker is b.
 func (m *mesh) clientOf(b *box, opts ...kgo.Opt) *kgo.Client {
 	return m.client(append(opts, kgo.SeedBrokers(b.address()), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 }
 
-// write has a new client write a large record to some partitions of a topic at once.
+// write uses a new client to write one large record to each of the given partitions concurrently.
 func (m *mesh) write(through *box, topic string, partitions []int32, within time.Duration, opts ...kgo.Opt) error {
 	c := m.clientOf(through, opts...)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	// Several partitions would wait for the id on a mutex of the client, and that stops the bubble's clock.
+	// Get the producer id first. Otherwise several partitions would wait for it on a mutex in the client, which
+	// stops synctest's fake clock.
 	for _, _, err := c.ProducerID(ctx); err != nil; _, _, err = c.ProducerID(ctx) {
 		if !clock.Wait(ctx, clock.Real{}, 100*time.Millisecond, nil) {
 			return fmt.Errorf("no producer id within %v: %w", within, err)
@@ -175,7 +177,7 @@ func (m *mesh) wantAllWritten() {
 	}
 }
 
-// ask is a command of an operator.
+// ask runs `do` like an operator's command that connects to the broker `through`.
 func (m *mesh) ask(through *box, do func(context.Context, *ops.Conn, *kadm.Client) error) {
 	m.t.Helper()
 	c := ops.DefaultClient()
@@ -193,7 +195,7 @@ func (m *mesh) ask(through *box, do func(context.Context, *ops.Conn, *kadm.Clien
 	}
 }
 
-// health is the reasons against it; empty: the cluster is healthy.
+// health returns the reasons why the cluster is unhealthy, or "" if it is healthy.
 func (m *mesh) health(through *box) (reasons string) {
 	m.t.Helper()
 	m.ask(through, func(ctx context.Context, c *ops.Conn, adm *kadm.Client) error {
@@ -217,7 +219,8 @@ func (m *mesh) wantHealth(through *box, texts ...string) {
 	}
 }
 
-// wantStop asks can-stop and upgrade-check. refusal is part of the reason; empty: the broker may stop.
+// wantStop runs the can-stop and upgrade-check checks for the broker `stopped`. `refusal` is part of the expected
+// reason, or "" if the broker may stop.
 func (m *mesh) wantStop(through, stopped *box, refusal string) {
 	m.t.Helper()
 	m.ask(through, func(ctx context.Context, c *ops.Conn, adm *kadm.Client) error {
@@ -234,7 +237,7 @@ func (m *mesh) wantStop(through, stopped *box, refusal string) {
 	})
 }
 
-// createAt makes a topic with the replicas of each partition.
+// createAt creates a topic with the replica assignment `layout`, one entry per partition.
 func (m *mesh) createAt(topic string, layout [][]int32) {
 	m.t.Helper()
 	q, t := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
@@ -258,7 +261,7 @@ func (m *mesh) status(b *box) (s admin.BrokerStatus) {
 	return s
 }
 
-// leaderAt is who leads a partition by the metadata of one broker.
+// leaderAt returns a partition's leader according to the metadata of broker b.
 func (m *mesh) leaderAt(b *box, topic string, partition int32) *box {
 	m.t.Helper()
 	q := kmsg.NewPtrMetadataRequest()

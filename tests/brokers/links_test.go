@@ -20,7 +20,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// TestLinks_WritesGoOn: whichever link breaks in whichever way, also one of the controller. Each fault returns a sound broker.
+// Writes must continue whichever peer link breaks and however it breaks, including a link of the controller. Each
+// fault function returns an unaffected broker.
 func TestLinks_WritesGoOn(t *testing.T) {
 	faults := map[string]func(m *mesh, active *box, rest []*box) *box{ //lint:table
 		"two others are cut":            func(m *mesh, active *box, rest []*box) *box { m.cut(rest[0], rest[1]); return active },
@@ -61,7 +62,8 @@ func TestLinks_WritesGoOn(t *testing.T) {
 	}
 }
 
-// TestLinks_BothEndsAreNamed, with the direction that fails: by health, the metrics and the log.
+// The health report, the metrics and the log must name both ends of a broken peer link, and the direction that
+// fails.
 func TestLinks_BothEndsAreNamed(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -86,7 +88,7 @@ func TestLinks_BothEndsAreNamed(t *testing.T) {
 	})
 }
 
-// TestLinks_ABrokerThatIsAwayIsNoBrokenLink, and it is not demoted when it comes back.
+// A broker that is down must not be reported as a broken peer link, and must not be demoted when it returns.
 func TestLinks_ABrokerThatIsAwayIsNoBrokenLink(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -110,7 +112,8 @@ func TestLinks_ABrokerThatIsAwayIsNoBrokenLink(t *testing.T) {
 	})
 }
 
-// TestLinks_AStopCountsThem: the third broker is the only way between the two others. Open connections are no proof.
+// A controlled shutdown must wait if the stopping broker is the only one that reaches both other brokers.
+// Connections that are still open do not prove that a peer link works.
 func TestLinks_AStopCountsThem(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -138,7 +141,8 @@ func TestLinks_AStopCountsThem(t *testing.T) {
 	})
 }
 
-// TestLinks_TheStopOfAStrandedLeaderIsTheCure where nothing moves yet, as before an upgrade is finalised.
+// Before an upgrade is finalized, leadership does not move away from a leader that cannot reach its followers.
+// Stopping that broker must then be allowed, and must fix the problem.
 func TestLinks_TheStopOfAStrandedLeaderIsTheCure(t *testing.T) {
 	meshOf(t, 3, func(f *flock) { f.boxes[0].level = meta.LevelShareGroups }, func(m *mesh) {
 		active, rest := m.controller()
@@ -155,12 +159,13 @@ func TestLinks_TheStopOfAStrandedLeaderIsTheCure(t *testing.T) {
 	})
 }
 
-// TestLinks_ASmallCommandPassesALostOne: every new idempotent producer may ask this broker for its id.
+// A small request to the controller must not be blocked by a large request whose packets are dropped. Every new
+// idempotent producer may ask the affected broker for a producer id.
 func TestLinks_ASmallCommandPassesALostOne(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
 		sick := rest[0]
-		_ = sick.stop() // it forgets the ids that it has in stock
+		_ = sick.stop() // a restart discards the broker's block of producer ids
 		m.startAll()
 		m.world.Network.LimitPackets(sick.host, active.host, smallMTU)
 		large := kmsg.NewPtrCreateTopicsRequest()
@@ -181,7 +186,8 @@ func TestLinks_ASmallCommandPassesALostOne(t *testing.T) {
 	})
 }
 
-// TestLinks_ALeaderMovesToAnEligibleReplica after it has dropped its followers, and without any demotion.
+// A leader that cannot reach its followers shrinks the ISR. Leadership must then move to a replica in the ELR,
+// without any broker being demoted.
 func TestLinks_ALeaderMovesToAnEligibleReplica(t *testing.T) {
 	prepare := func(f *flock) {
 		f.extra = append(f.extra, setting("replica.lag.time.max.ms", "1000"), setting("slow.broker.ms", "0"))
@@ -222,7 +228,8 @@ func (m *mesh) set(topic, key, value string) {
 
 var leaderAlone = []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
 
-// TestLinks_WeakAcksHoldALeader until the repair, or an operator's word. Its other partitions move.
+// A leader that cannot reach its followers and has acknowledged acks=1 records must keep that partition until the
+// link is repaired or an operator intervenes. Its other partitions must move.
 func TestLinks_WeakAcksHoldALeader(t *testing.T) {
 	for _, ending := range []string{"repair", "demote", "stop"} {
 		meshOf(t, 3, nil, func(m *mesh) {
@@ -262,7 +269,8 @@ func TestLinks_WeakAcksHoldALeader(t *testing.T) {
 	}
 }
 
-// stopBesideWeakAcks: the leader adds no such record, and a repair within its wait saves the one that it has.
+// stopBesideWeakAcks checks that a stopping leader acknowledges no more acks=1 records alone, and that repairing
+// the link while it waits saves its unreplicated record.
 func stopBesideWeakAcks(m *mesh, sick, sound *box) {
 	stopped := make(chan error)
 	go func() { stopped <- sick.stop() }()
@@ -277,7 +285,8 @@ func stopBesideWeakAcks(m *mesh, sick, sound *box) {
 	m.readAll("weak", 0, 1)
 }
 
-// TestLinks_ReplicasAvoidThem: in a new topic and in a drain. A move by hand across one keeps its old replica until the repair.
+// Replica placement for a new topic and for a drain must avoid broken peer links. A manual reassignment across a
+// broken link keeps its old replica until the link is repaired.
 func TestLinks_ReplicasAvoidThem(t *testing.T) {
 	meshOf(t, 5, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -315,7 +324,7 @@ func TestLinks_ReplicasAvoidThem(t *testing.T) {
 	})
 }
 
-// TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll, and does not hand the role back.
+// A demoted voter must become the active controller if no other voter reaches all brokers, and must keep that role.
 func TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -328,7 +337,7 @@ func TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll(t *testing.T) {
 	})
 }
 
-// TestLinks_AVoterThatNobodyCanDialStaysLive, and is demoted.
+// A voter that accepts no inbound connections must stay live, and must be demoted.
 func TestLinks_AVoterThatNobodyCanDialStaysLive(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		sick, rest := m.controller()
@@ -344,7 +353,7 @@ func TestLinks_AVoterThatNobodyCanDialStaysLive(t *testing.T) {
 	})
 }
 
-// TestLinks_TransactionsGoAround: whichever broker coordinates one, some leader is behind the broken link.
+// Transactions must commit even if the peer link between their coordinator and a partition leader is broken.
 func TestLinks_TransactionsGoAround(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -374,7 +383,8 @@ func TestLinks_TransactionsGoAround(t *testing.T) {
 	})
 }
 
-// TestLinks_ReportsGoAround: commands ask members through whichever broker they have reached.
+// Commands request a broker's status through whichever broker they are connected to. That must work even if the
+// link between those two brokers is broken.
 func TestLinks_ReportsGoAround(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		_, rest := m.controller()
@@ -390,7 +400,8 @@ func TestLinks_ReportsGoAround(t *testing.T) {
 	})
 }
 
-// TestLinks_ALeaderThatCanOnlyFollowGivesWay, where every replica is needed.
+// With min ISR 3, a leader that can receive large packets but not send them must hand over its leadership and
+// become a follower.
 func TestLinks_ALeaderThatCanOnlyFollowGivesWay(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -402,7 +413,7 @@ func TestLinks_ALeaderThatCanOnlyFollowGivesWay(t *testing.T) {
 	})
 }
 
-// TestLinks_ControllersAreNoMeasureForABroker that reaches only them.
+// A broker that reaches only the dedicated controllers, and no other broker, must be demoted.
 func TestLinks_ControllersAreNoMeasureForABroker(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 92, 6)
@@ -418,7 +429,8 @@ func TestLinks_ControllersAreNoMeasureForABroker(t *testing.T) {
 	})
 }
 
-// TestLinks_AFirewallForInboundConnectionsFencesNobody: the broker would lose its leaderships unasked.
+// A firewall that blocks a broker's inbound connections must not get the broker fenced, because fencing takes its
+// leaderships without its consent.
 func TestLinks_AFirewallForInboundConnectionsFencesNobody(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -429,7 +441,8 @@ func TestLinks_AFirewallForInboundConnectionsFencesNobody(t *testing.T) {
 	})
 }
 
-// TestLinks_ALeaderAloneStaysWithMinISR1: it has records that nobody else has.
+// With min ISR 1, a leader that cannot reach its followers must stay leader, because it has committed records that
+// no other replica has.
 func TestLinks_ALeaderAloneStaysWithMinISR1(t *testing.T) {
 	meshOf(t, 3, func(f *flock) { f.extra = append(f.extra, setting("replica.lag.time.max.ms", "1000")) }, func(m *mesh) {
 		active, rest := m.controller()
@@ -447,7 +460,8 @@ func TestLinks_ALeaderAloneStaysWithMinISR1(t *testing.T) {
 	})
 }
 
-// TestLinks_ACutOffBrokerIsDemoted, leads nothing new, and comes back when its links have worked for a minute in a row.
+// A broker that is cut off from the others must be demoted and lead no new partitions. The demotion ends once its
+// links have worked for a full minute.
 func TestLinks_ACutOffBrokerIsDemoted(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		sick, rest := m.controller()
@@ -475,7 +489,8 @@ func TestLinks_ACutOffBrokerIsDemoted(t *testing.T) {
 	})
 }
 
-// TestLinks_TheControllerGoesWhereAllReachIt: a broker that it cannot reach would stay fenced, and is needed for min ISR.
+// The controller role must move to a voter that all brokers reach. Otherwise a broker that is needed for min ISR
+// would stay fenced.
 func TestLinks_TheControllerGoesWhereAllReachIt(t *testing.T) {
 	meshOf(t, 5, nil, func(m *mesh) {
 		active, rest := m.controller()
@@ -493,7 +508,7 @@ func TestLinks_TheControllerGoesWhereAllReachIt(t *testing.T) {
 	})
 }
 
-// TestLinks_ADistantSiteIsSound, though a probe takes longer than the time between two.
+// Links to a distant site must count as working, even though a probe takes longer than the probe interval.
 func TestLinks_ADistantSiteIsSound(t *testing.T) {
 	meshOf(t, 5, nil, func(m *mesh) {
 		for _, far := range m.boxes[3:] {
@@ -510,7 +525,7 @@ func TestLinks_ADistantSiteIsSound(t *testing.T) {
 	})
 }
 
-// TestLinks_ANewBrokerSaysWhomItCannotReach while it waits to be admitted.
+// A new broker that waits to be admitted must report which broker it cannot reach.
 func TestLinks_ANewBrokerSaysWhomItCannotReach(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, _ := m.controller()

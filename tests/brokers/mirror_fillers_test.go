@@ -22,7 +22,8 @@ import (
 	"holdfast/internal/storage/logcheck"
 )
 
-// transact writes a transaction for each letter, and aborts those with a dot. The mirror copies each before the next begins.
+// transact writes one transaction per character of `letters`, and aborts it if the character is a dot. The mirror
+// copies each transaction before the next begins.
 func (s sites) transact(p *txnProducer, letters string) {
 	s.t.Helper()
 	for _, letter := range letters {
@@ -42,7 +43,8 @@ func (s sites) awaitSource(topic string) {
 	s.awaitEnd(topic, kafka.Offset(high))
 }
 
-// reply describes the batches of one fetch as "[first offset, end):records", and says whether it has waited.
+// reply describes the batches of one fetch as "[first offset,end):records", and adds "waited" if the fetch waited
+// for its full timeout.
 func (f *txnFlock) reply(c *kgo.Client, from int64, session bool) string {
 	f.t.Helper()
 	const wait = 2 * time.Second
@@ -76,7 +78,7 @@ func (f *txnFlock) reply(c *kgo.Client, from int64, session bool) string {
 	return strings.Join(words, " ")
 }
 
-// wantScanned demands the offsets that the console's reader finds, forwards and backwards.
+// wantScanned checks the offsets that the console's record scanner finds, forwards and backwards.
 func (f *txnFlock) wantScanned(want ...int64) {
 	f.t.Helper()
 	topic, err := scan.OpenTopic(f.t.Context(), f.admin, "orders")
@@ -158,7 +160,8 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 	})
 }
 
-// TestMirror_ConsumersPassHolesOfTheSource: the mirror's own cleaner has not been there, so nothing says that it is compacted.
+// Consumers of a mirror must get past offsets that compaction removed at the source. The mirror's own cleaner has
+// not run, so its log is not marked as compacted.
 func TestMirror_ConsumersPassHolesOfTheSource(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1)
@@ -186,7 +189,8 @@ func TestMirror_ConsumersPassHolesOfTheSource(t *testing.T) {
 	})
 }
 
-// TestMirror_LongFillers has 2^33 offsets without a record between two that have one. Then the way back: the source mirrors that.
+// A promoted mirror has 2^33 empty offsets between two records. The test then fails back, so that the original
+// source mirrors that log.
 func TestMirror_LongFillers(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		const skip = 1 << 33

@@ -12,15 +12,16 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// rewind starts the source again, from an older copy of its disk.
+// rewind restarts the source cluster from an older copy of its disk.
 func (s sites) rewind(older *vfs.Mem) {
 	s.there.boxes[0].kill(1)
 	s.there.boxes[0].restore(older)
 	s.there.startAll()
 }
 
-// newConnectionIsChecked: the source loses a record and takes others while the mirror waits for its throttle. No fetch fails,
-// the leader epoch is the same again, and the source keeps no fetch sessions. Only the connection is new.
+// newConnectionIsChecked checks that a mirror detects divergence on a new connection. The source loses a record and
+// accepts others while the mirror is throttled. No fetch fails, the leader epoch is the same again, and the source
+// keeps no fetch sessions, so the new connection is the only hint.
 func newConnectionIsChecked(t *testing.T, faults string) error {
 	s := slowSites(t, faults, "max.incremental.fetch.session.cache.slots", "0")
 	s.topic("orders", 1)
@@ -35,7 +36,7 @@ func newConnectionIsChecked(t *testing.T, faults string) error {
 
 	s.rewind(older)
 	s.write("orders", 100, 105)
-	<-time.After(time.Minute) // the idle connection is closed
+	<-time.After(time.Minute) // until the idle connection is closed
 	s.call(mirrorcall.Call{Kind: mirrorcall.Throttle, Throttle: new(int64(0))})
 	p := s.await("orders", "stops or goes on", func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged || p.End > 4 })
 	if p.End > 4 {
@@ -44,7 +45,8 @@ func newConnectionIsChecked(t *testing.T, faults string) error {
 	return nil
 }
 
-// uncheckedMirrorKeepsItsStart: the source has lost records and trimmed the rest, and an open transaction holds the check up.
+// uncheckedMirrorKeepsItsStart checks that a mirror deletes no records before its divergence check has passed. The
+// source has lost records and deleted the rest, and an open transaction delays the check.
 func uncheckedMirrorKeepsItsStart(t *testing.T, faults string) error {
 	s := slowSites(t, faults)
 	s.topic("orders", 1)
@@ -69,7 +71,9 @@ func uncheckedMirrorKeepsItsStart(t *testing.T, faults string) error {
 	return nil
 }
 
-// standbyKeepsUnreadInput: a job has purged its input at the source. Here it stands before that, until its results have come.
+// standbyKeepsUnreadInput checks that a standby keeps input records that an application has consumed and deleted at
+// the source. On the standby, the group's offset stays before those records until the application's output is
+// copied.
 func standbyKeepsUnreadInput(t *testing.T, faults string) error {
 	s := slowSites(t, faults)
 	s.topic("input", 1)

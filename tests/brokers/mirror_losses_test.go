@@ -33,7 +33,8 @@ func lossTexts(list []mirrorcall.Loss) (texts []string) {
 	return texts
 }
 
-// awaitLosses waits until just these are stored, as "PARTITION CAUSE OFFSETS STATE".
+// awaitLosses waits until the link's stored losses are exactly `want`, each formatted as "PARTITION CAUSE OFFSETS
+// STATE".
 func (s sites) awaitLosses(want ...string) {
 	s.t.Helper()
 	var got []string
@@ -60,13 +61,13 @@ func (s sites) restartHere() {
 	s.here.startAll()
 }
 
-// ledger has the causes of the entries that are about mirrors.
+// ledger returns the causes of the loss ledger's entries that concern mirrors.
 func (s sites) ledger() []string {
 	_, ledger := s.here.get(s.here.boxes[0], "/v1/losses")
 	return regexp.MustCompile(`mirror-\w+`).FindAllString(ledger, -1)
 }
 
-// startWithDoor has a broker on each side, and the admin listener here.
+// startWithAdmin starts two single-broker clusters, with the admin listener enabled on the mirroring cluster.
 func startWithDoor(t *testing.T) sites {
 	s := newSites(t, 1, 1)
 	s.here.doors = true
@@ -81,7 +82,7 @@ func TestMirror_SkippedRecordsAreStoredForGood(t *testing.T) {
 		s.topic("empty", 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
-		s.there.mustTrim("orders", 10) // what was gone before is no loss
+		s.there.mustTrim("orders", 10) // records deleted before the mirror is created are not a loss
 		s.mirror("empty", "orders")
 		s.awaitEnd("orders", 10)
 		s.awaitEnd("empty", 0)
@@ -115,7 +116,8 @@ func TestMirror_SkippedRecordsAreStoredForGood(t *testing.T) {
 	})
 }
 
-// The source loses five records, takes others, and trims past the end of the copy.
+// The source loses five records, accepts others, and deletes its records up to the mirror's end offset. The mirror
+// must keep the records that it can no longer compare, and report them as unchecked.
 func TestMirror_KeepsWhatItCouldNotCheck(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 3, 1)
@@ -134,7 +136,7 @@ func TestMirror_KeepsWhatItCouldNotCheck(t *testing.T) {
 		s.there.mustTrim("orders", 10)
 		s.here.startAll()
 		s.awaitEnd("orders", 13)
-		s.restartHere() // this check passes
+		s.restartHere() // the divergence check after this restart passes
 		s.awaitEnd("orders", 13)
 		<-time.After(time.Minute)
 
@@ -156,7 +158,8 @@ func TestMirror_KeepsWhatItCouldNotCheck(t *testing.T) {
 	})
 }
 
-// Kafka Streams purges all that it has read. A standby has these records for two more rounds.
+// Kafka Streams deletes all records that it has consumed, and a standby keeps them for two more rounds. If the
+// standby saw the deletion, it must not report those records as unchecked.
 func TestStandby_ASourceThatTrimmedInSightLeavesNothingUnchecked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -183,7 +186,7 @@ func (f *txnFlock) put(topic, key string, value []byte) {
 var quickCompaction = []string{"cleanup.policy", "compact", "delete.retention.ms", "1000", "segment.ms", "1000",
 	"max.compaction.lag.ms", "1000", "min.cleanable.dirty.ratio", "0"}
 
-// awaitCompacted writes another key until no record of one is left.
+// awaitCompacted keeps writing another key until no record contains `text`.
 func (f *txnFlock) awaitCompacted(topic, text string) {
 	f.t.Helper()
 	f.within(10*time.Minute, text+" is removed", func() bool {
@@ -222,7 +225,8 @@ func TestMirror_AnOutageOfACompactedTopicIsStored(t *testing.T) {
 	}
 }
 
-// The source has lost the topic, and its only replica here returns last.
+// The source has lost the topic, and the mirror's only replica is the last to restart. The range of possibly missed
+// tombstones must still have the mirror's end offset.
 func TestMirror_MissedTombstonesWaitForAnEnd(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 3, 1)
@@ -273,7 +277,8 @@ func TestMirror_NamesLateWritesOfEveryPartition(t *testing.T) {
 	})
 }
 
-// The standby has 300 records, and the old site returns with 10.
+// The promoted standby has 300 records, and the old source returns with only 10. Records written there afterwards
+// must be detected and salvaged.
 func TestStandby_AnOldSiteThatReturnsShorterIsNoticed(t *testing.T) {
 	for _, written := range []int{0, 3, 290, 295} {
 		t.Run(fmt.Sprint(written), func(t *testing.T) {
@@ -366,7 +371,8 @@ func TestStandby_ATrimOnACrowdedDiskEndsTheWindowOnlyForAWhile(t *testing.T) {
 	})
 }
 
-// The round has read an offset behind an open transaction, and waits for that. Then the source loses both.
+// A standby round has read a committed offset that lies after an open transaction, and waits for the transaction.
+// The source then loses both. The round must not commit that offset.
 func TestStandby_ARoundCommitsNoOffsetThatItsSourceHasLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)

@@ -17,7 +17,8 @@ import (
 
 var eagerTimers = []string{"log.cleaner.backoff.ms", "200", "log.retention.check.interval.ms", "1000"}
 
-// putAtSource writes a value for a key, or with none a tombstone, and lets half a second pass.
+// putAtSource writes a record to the source's topic "kv", or a tombstone if `value` is nil, and waits half a
+// second.
 func (s sites) putAtSource(key string, value []byte) {
 	s.t.Helper()
 	c := s.there.client(kgo.DisableIdempotentWrite())
@@ -44,7 +45,8 @@ func startCompactedMirror(t *testing.T) sites {
 	return s
 }
 
-// TestMirror_CompactsOnlyUnderAPolicyThatTheSourceHasConfirmed: the settings follow seconds after the records.
+// A mirror learns of changed topic settings seconds after it gets the records. It must not compact records that
+// were written after the source switched compaction off.
 func TestMirror_CompactsOnlyUnderAPolicyThatTheSourceHasConfirmed(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startCompactedMirror(t)
@@ -62,7 +64,8 @@ func TestMirror_CompactsOnlyUnderAPolicyThatTheSourceHasConfirmed(t *testing.T) 
 	})
 }
 
-// TestMirror_CreatedWhileTheSourceIsAskedKeepsItsPolicy: the source is so far away that creations fall into the link's rounds.
+// The link to the source is so slow that mirrors are created while a round is reading the source's settings. The
+// new mirrors must keep their cleanup policy.
 func TestMirror_CreatedWhileTheSourceIsAskedKeepsItsPolicy(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startCompactedMirror(t)
@@ -96,13 +99,14 @@ func TestCutover_ComparesATopicThatIsNoLongerCompacted(t *testing.T) {
 		})
 		s.setAtSource("kv", "cleanup.policy", "delete")
 		s.here.startAll()
-		s.verify() // it waits for the copy
+		s.verify() // verify waits until the mirror has caught up
 		s.acceptAll()
 		s.wantRefused(s.plan(cutover.Promotion{}), cutover.Differs)
 	})
 }
 
-// TestCutover_KeepsWhatTheSourceHasKeptForAGroup: the records are older than the retention, and billing has not read them.
+// The records are older than the retention, but the source has kept them because the group "billing" has not
+// consumed them. The promoted topics must keep them too.
 func TestCutover_KeepsWhatTheSourceHasKeptForAGroup(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1, eagerTimers...)
@@ -127,7 +131,7 @@ func TestCutover_KeepsWhatTheSourceHasKeptForAGroup(t *testing.T) {
 			t.Errorf("it waits for %q", got)
 		}
 
-		// A forgotten producer has its topic created anew.
+		// A producer that still writes to the source recreates its topic there.
 		if _, err := kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "read"); err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/ops/cutover"
 )
 
-// copyAnew deletes the mirror of a topic and makes it again, at so many bytes a second.
+// recreateMirror deletes the mirror of a topic and creates it again, throttled to `throttle` bytes per second.
 func (s sites) copyAnew(topic string, throttle int64) {
 	s.t.Helper()
 	s.deleteMirror(topic)
@@ -32,7 +32,7 @@ func (s sites) unthrottle() {
 	s.here.within(time.Minute, "the throttle is lifted", func() bool { return s.link().Throttle(s.t.Context(), 0) == nil })
 }
 
-// unseen changes the source while this cluster is down.
+// whileMirrorDown stops the mirroring cluster, calls `change`, and starts the cluster again.
 func (s sites) unseen(change func()) {
 	s.here.stopAll()
 	change()
@@ -40,7 +40,7 @@ func (s sites) unseen(change func()) {
 	s.here.within(time.Minute, "the link has a status", func() bool { return s.status().Controller != nil })
 }
 
-// wantNoDoubt restarts both sides, and demands that the link has nothing to say of it.
+// wantCleanRestart restarts both clusters, and checks that the link reports no problem and only the given losses.
 func (s sites) wantNoDoubt(losses ...string) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
@@ -54,7 +54,7 @@ func (s sites) wantNoDoubt(losses ...string) {
 }
 
 func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
-	for _, taken := range []int{3, 20} { // the source stays below the offset, or grows past it
+	for _, taken := range []int{3, 20} { // the source's log stays below the group's offset, or grows past it
 		bubble(t, func(t *testing.T) {
 			s := startOrders(t, 1)
 			older := s.there.boxes[0].copyDisk()
@@ -72,7 +72,7 @@ func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
 			s.awaitTrouble("orders", mirrorsource.Diverged)
 			<-time.After(5 * time.Second)
 			s.copyAnew("orders", 0)
-			s.wantPosition("billing", "orders", 4) // its offset at the source
+			s.wantPosition("billing", "orders", 4) // the group's offset at the source
 			s.wantEqual("orders", 10+taken)
 		})
 	}
@@ -108,7 +108,7 @@ func TestRewind_ACopyAnewOfASoundSource(t *testing.T) {
 }
 
 func TestRewind_AcceptedRecordsHaveAWitness(t *testing.T) {
-	for _, isMarker := range []bool{false, true} { // what takes the offset of the last accepted record
+	for _, isMarker := range []bool{false, true} { // whether a transaction marker reuses the offset of the last accepted record
 		bubble(t, func(t *testing.T) {
 			s := startOrders(t, 1)
 			s.wantPromoted(planned)
@@ -203,7 +203,8 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 	})
 }
 
-// The source forgets that it has given out the producer id of an interrupted way back, and a client gets it.
+// The source is restored from an older disk, and forgets that it gave a producer id to a failback that was then
+// interrupted. A client gets the same id.
 func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	start := func(t *testing.T) sites {
 		s := startPromoted(t, 1)
@@ -213,7 +214,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 		s.rewind(older)
 		return s
 	}
-	bubble(t, func(t *testing.T) { // its records are not taken for ours
+	bubble(t, func(t *testing.T) { // the client's records must not be mistaken for the failback's
 		s := start(t)
 		s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
 		s.wantKept(s.way("orders"), failback.Written, "orders-0")
@@ -222,7 +223,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 			t.Errorf("%+v", done)
 		}
 	})
-	bubble(t, func(t *testing.T) { // nor does the source take them for duplicates of ours
+	bubble(t, func(t *testing.T) { // the source must not treat the client's records as duplicates of the failback's
 		s := start(t)
 		s.wantBack(s.way("orders"))
 		code := s.tryWriteAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))

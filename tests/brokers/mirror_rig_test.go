@@ -17,16 +17,17 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// linkName is what the cluster here calls its link.
+// linkName is the name of the mirroring cluster's link to the source.
 const linkName = "old"
 
-// sites is two clusters in one bubble. The one here has a link to the one there.
+// sites is a pair of clusters in one synctest bubble. `here` is the mirroring cluster, and has a link to the source
+// cluster `there`.
 type sites struct {
 	t           *testing.T
 	here, there *txnFlock
 }
 
-// newSites makes them with so many brokers, and starts neither. The settings are for both.
+// newSites creates the two clusters with the given broker counts, and starts neither. The settings apply to both.
 func newSites(t *testing.T, here, there int, settings ...string) sites {
 	s := sites{t, newTxnFlock(t, 2, here, settings...), newTxnFlock(t, 2, there, settings...)}
 	s.there.world = s.here.world
@@ -36,11 +37,11 @@ func newSites(t *testing.T, here, there int, settings ...string) sites {
 		b.ground = s.here.world.Host(b.host, uint64(5400+i))
 	}
 	s.here.extra = append(s.here.extra, setting("mirror.link."+linkName+".bootstrap.servers", s.there.addresses()),
-		setting("super.users", "User:ANONYMOUS")) // only an administrator makes mirrors
+		setting("super.users", "User:ANONYMOUS")) // only an administrator may create mirrors
 	return s
 }
 
-// startSites starts them, until the end of the test.
+// startSites starts both clusters, which run until the test ends.
 func startSites(t *testing.T, here, there int, settings ...string) sites {
 	s := newSites(t, here, there, settings...)
 	s.there.begin()
@@ -48,7 +49,7 @@ func startSites(t *testing.T, here, there int, settings ...string) sites {
 	return s
 }
 
-// topic creates one at the source. The settings are keys and values.
+// topic creates a topic at the source. `settings` alternates keys and values.
 func (s sites) topic(name string, partitions int32, settings ...string) {
 	s.t.Helper()
 	configs := map[string]*string{}
@@ -77,7 +78,7 @@ func (s sites) call(call mirrorcall.Call) mirrorcall.Reply {
 	return answer
 }
 
-// mirror creates the mirrors of topics.
+// mirror creates mirrors of the given topics.
 func (s sites) mirror(topics ...string) {
 	s.t.Helper()
 	for _, r := range s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: topics}).Results {
@@ -87,7 +88,7 @@ func (s sites) mirror(topics ...string) {
 	}
 }
 
-// status is empty while no broker here answers.
+// status returns the link's status, or the zero value if no broker of the mirroring cluster replies.
 func (s sites) status() mirrorcall.Status {
 	if all, err := ops.Mirrors(s.t.Context(), s.conn(), linkName); err == nil && len(all.Links) == 1 {
 		return all.Links[0]
@@ -104,7 +105,7 @@ func (s sites) mirrorOf(topic string) mirrorcall.Topic {
 	return mirrorcall.Topic{}
 }
 
-// await waits until the first partition of a mirror is as wanted.
+// await waits until the progress of the mirror's first partition satisfies `is`.
 func (s sites) await(topic, what string, is func(mirrorcall.Progress) bool) (p mirrorcall.Progress) {
 	s.t.Helper()
 	for range 720 {
@@ -133,7 +134,7 @@ func (s sites) awaitTrouble(topic string, cause mirrorsource.Cause) mirrorcall.P
 	})
 }
 
-// awaitRounds waits until a round of the standby has ended that begins after now.
+// awaitRounds waits until the standby completes a copy round that started after this call.
 func (s sites) awaitRounds() mirrorcall.Status {
 	s.t.Helper()
 	began := time.Now()
@@ -145,7 +146,8 @@ func (s sites) awaitRounds() mirrorcall.Status {
 	return s.status()
 }
 
-// promote gives the order alone, with the ends here, and without the checks of the command.
+// promote sends the bare Promote call with the mirrors' current end offsets, skipping the checks that the CLI
+// command makes.
 func (s sites) promote(p mirrorcall.Promotion) error {
 	for _, t := range s.status().Topics {
 		ends := mirrorcall.PromotedTopic{ID: t.ID}
@@ -158,7 +160,8 @@ func (s sites) promote(p mirrorcall.Promotion) error {
 	return err
 }
 
-// records describes the committed records of the first partition, with all that a consumer sees of them.
+// records returns the committed records of the first partition, each formatted with its offset, key, value,
+// timestamp and headers.
 func (f *txnFlock) records(topic string) (list []string) {
 	f.t.Helper()
 	c := f.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}),
@@ -177,7 +180,8 @@ func (f *txnFlock) records(topic string) (list []string) {
 	}
 }
 
-// wantEqual waits for the end of the source, and demands the same records on both sides, and so many.
+// wantEqual waits until the mirror reaches the source's end offset, and checks that both clusters have the same
+// `count` records.
 func (s sites) wantEqual(topic string, count int) {
 	s.t.Helper()
 	var stable, high int64
@@ -191,7 +195,7 @@ func (s sites) wantEqual(topic string, count int) {
 	}
 }
 
-// seek commits an offset of the first partition for a group without members.
+// seek commits an offset in the topic's first partition for a group without members.
 func (f *txnFlock) seek(group, topic string, at int64) {
 	f.t.Helper()
 	var offsets kadm.Offsets
@@ -201,7 +205,7 @@ func (f *txnFlock) seek(group, topic string, at int64) {
 	}
 }
 
-// position is -1 where the group has no offset in the first partition.
+// position returns the group's committed offset in the topic's first partition, or -1 if there is none.
 func (f *txnFlock) position(group, topic string) int64 {
 	f.t.Helper()
 	offsets, err := kadm.NewClient(f.admin).FetchOffsets(f.t.Context(), group)
@@ -231,5 +235,5 @@ func (f *txnFlock) mustTrim(topic string, before int64) {
 	}
 }
 
-// write has the source's first partition take the numbers [from, to).
+// write produces the numbers [from, to) to the topic's first partition at the source.
 func (s sites) write(topic string, from, to int) { s.there.produce(s.there.admin, topic, 0, from, to) }

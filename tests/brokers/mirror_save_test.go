@@ -34,7 +34,7 @@ func (s sites) save() []cutover.Salvage {
 	return done
 }
 
-// pairs are the committed records here, as KEY=VALUE.
+// pairs returns the committed records on the mirroring cluster, as KEY=VALUE.
 func (s sites) pairs(topic string) (list []string) {
 	for _, r := range s.here.records(topic) {
 		list = append(list, strings.Fields(r)[1])
@@ -49,7 +49,7 @@ func (s sites) wantValues(topic string, want []string) {
 	}
 }
 
-// table has the newest value of each key that is not deleted.
+// table returns the newest KEY=VALUE of each key that is not deleted.
 func (s sites) table(topic string) []string {
 	newest := map[string]string{}
 	for _, pair := range s.pairs(topic) {
@@ -99,7 +99,8 @@ func TestSave_NamesWhatTheSourceHasDeleted(t *testing.T) {
 	})
 }
 
-// The old site loses records that were saved, and gives their offsets to others.
+// After a promotion, the old source loses records that were already salvaged, and reuses their offsets. The new
+// records must be salvaged too.
 func TestSave_TakesOffsetsThatAreUsedAgain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startOrders(t, 1)
@@ -118,7 +119,8 @@ func TestSave_TakesOffsetsThatAreUsedAgain(t *testing.T) {
 	})
 }
 
-// The brokers here die at each step of the way from the append to the entry that says so.
+// The broker crashes at each step between appending salvaged records and storing the metadata entry that records
+// the salvage. No record may be lost or duplicated.
 func TestSave_GoesOnAfterACrash(t *testing.T) {
 	resumed := 0
 	for step := range 16 {
@@ -134,7 +136,7 @@ func TestSave_GoesOnAfterACrash(t *testing.T) {
 			b.slowDisk(4 * time.Millisecond)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(step)*3*time.Millisecond)
 			defer cancel()
-			_ = s.link().Save(ctx, plan) // it is cut off
+			_ = s.link().Save(ctx, plan) // the timeout interrupts the call
 			b.kill(uint64(step))
 			s.here.startAll()
 			for _, x := range s.save() {
@@ -183,7 +185,7 @@ func TestSave_TouchesNoKeyThatWasWrittenHere(t *testing.T) {
 		if done := s.save(); !slices.Equal(done[0].Superseded, []kafka.Offset{1, 2, 5}) || done[0].Saved != 3 {
 			t.Errorf("%+v", done)
 		}
-		s.there.put("prices", "oat", []byte("later")) // a saved record does not stand against the next
+		s.there.put("prices", "oat", []byte("later")) // a salvaged record must not supersede a later record from the source
 		s.save()
 		if got, want := s.table("prices"), []string{"aborted=late", "oat=later", "open=new", "tea=new"}; !slices.Equal(got, want) {
 			t.Errorf("the table is %q, want %q", got, want)
@@ -237,7 +239,7 @@ func TestSave_EachTopicThatIsMadeAnewHasItsOwnOffsets(t *testing.T) {
 	})
 }
 
-// The source loses the last saved record, and takes others before the link looks again.
+// The source loses the last salvaged record, and accepts other records before the link checks it again.
 func TestSave_NoticesARewindBetweenTwoLooks(t *testing.T) {
 	for _, policy := range []string{"delete", "compact"} {
 		bubble(t, func(t *testing.T) {
@@ -258,7 +260,8 @@ func TestSave_NoticesARewindBetweenTwoLooks(t *testing.T) {
 	}
 }
 
-// The source falls back from ten records to five, of which this cluster has deleted the first.
+// The source falls back from ten records to five, and the promoted topic has deleted at least those five, so the
+// two logs have no record in common.
 func TestSave_WithoutACommonRecord(t *testing.T) {
 	for _, c := range []struct {
 		trimmed int
@@ -289,14 +292,15 @@ func TestSave_WithoutACommonRecord(t *testing.T) {
 	}
 }
 
-// The source keeps the first saved record, and has another at the same end. This cluster has deleted what it saved.
+// The source keeps the first salvaged record and replaces the second, so its end offset is unchanged. The promoted
+// topic has deleted both, and must not get the first again.
 func TestSave_RepeatsNothingThatItCannotFind(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startOrders(t, 1)
 		s.wantPromoted(planned)
 		s.write("orders", 10, 11)
 		older := s.there.boxes[0].copyDisk()
-		s.rewind(s.there.boxes[0].copyDisk()) // the leader epoch is the same after both starts
+		s.rewind(s.there.boxes[0].copyDisk()) // so that the leader epoch is the same after both restarts
 		s.write("orders", 11, 12)
 		s.save()
 		s.here.mustTrim("orders", 12)
@@ -329,7 +333,8 @@ func TestSave_AnAcceptedRangeHidesNoOtherHistory(t *testing.T) {
 	})
 }
 
-// The source had compacted the key away before the copy was made, and returns with a disk that has it.
+// The source compacted a deleted key away before the mirror was created, and later returns with an older disk that
+// has the key. Salvage must not bring the key back.
 func TestSave_RevivesNoKeyThatWasDeletedBeforeTheMove(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)

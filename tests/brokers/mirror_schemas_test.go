@@ -20,13 +20,13 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// schemaSites have registries, and the topic orders at the source.
+// schemaSites is a pair of clusters with schema registries, and with the topic "orders" at the source.
 type schemaSites struct {
 	sites
 	ours, theirs registryUser
 }
 
-// newSchemaSites takes keys and values of the link.
+// newSchemaSites creates the two clusters. `properties` alternates keys and values of the link's settings.
 func newSchemaSites(t *testing.T, here int, properties ...string) schemaSites {
 	s := newSites(t, here, 1)
 	s.here.withRegistry()
@@ -50,7 +50,8 @@ func (s schemaSites) standBy() mirrorcall.Status {
 	return s.awaitRounds()
 }
 
-// wantSchemaTrouble takes no cause for a link without any trouble.
+// wantSchemaTrouble checks that the link reports a problem with the given cause, or no problem at all if `cause` is
+// empty.
 func (s schemaSites) wantSchemaTrouble(cause mirrorsource.Cause) {
 	s.t.Helper()
 	all := mirrorstatus.Summarize(s.status()).Troubles
@@ -67,7 +68,7 @@ func (s schemaSites) wantSameAnswers(paths ...string) {
 	}
 }
 
-// orderSchema is compatible with that of any other number.
+// orderSchema returns an Avro schema that is compatible with the schema for any other n.
 func orderSchema(n int) string { return avroRecord("Order", fmt.Sprintf("f%d:int=0", n)) }
 
 func TestMirrorSchemas_AreReadOnlyUntilTheirTopicIsPromoted_AndGoBack(t *testing.T) {
@@ -77,7 +78,7 @@ func TestMirrorSchemas_AreReadOnlyUntilTheirTopicIsPromoted_AndGoBack(t *testing
 		s.topic("later", 1)
 		s.mirror("orders", "bills")
 		<-time.After(15 * time.Second)
-		s.ours.want("GET /holdfast/export", "", `{"revision":".0"}`) // not even the topic
+		s.ours.want("GET /holdfast/export", "", `{"revision":".0"}`) // not even the schemas topic exists yet
 		for _, subject := range []string{"orders-value", "bills-value", "shop.Order", "gone"} {
 			s.theirs.register(subject, orderSchema(1))
 		}
@@ -223,7 +224,8 @@ func TestMirrorSchemas_LinksInBothDirectionsLeaveEachSubjectOneOwner(t *testing.
 	})
 }
 
-// serveForeign shows the source's registry as another product would: behind a login, and without Holdfast's own routes.
+// serveForeign serves the source's schema registry like another vendor's registry: with basic authentication, and
+// without Holdfast's own routes.
 func (s schemaSites) serveForeign(isDown *atomic.Bool) {
 	l, err := s.here.world.Network.Host("registry").Listen("registry:80")
 	if err != nil {
@@ -239,10 +241,10 @@ func (s schemaSites) serveForeign(isDown *atomic.Bool) {
 			http.NotFound(w, q)
 		default:
 			w.WriteHeader(a.Status)
-			_, _ = w.Write(a.Body) // the link says what it has missed
+			_, _ = w.Write(a.Body) // the link reports a failed read
 		}
 	})}
-	go func() { _ = server.Serve(l) }() // until it is closed
+	go func() { _ = server.Serve(l) }() // Serve returns when the server is closed
 	s.t.Cleanup(func() { _ = server.Close() })
 }
 

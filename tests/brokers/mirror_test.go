@@ -75,14 +75,15 @@ func TestMirror_NothingElseTakesAnOffset(t *testing.T) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		_ = p.end(kgo.TryAbort) // whatever it is told, it must leave no marker
+		_ = p.end(kgo.TryAbort) // whatever the result, the abort must not write a marker to the mirror
 		<-time.After(2 * time.Minute)
 		s.write("orders", 3, 5)
 		s.wantEqual("orders", 5)
 	})
 }
 
-// TestMirror_ASourceThatLosesRecords: it goes back to three records, of which the mirror has five and two fillers.
+// The source falls back to three records, while the mirror has five records and two fillers (empty batches for the
+// offsets of an aborted transaction). The mirror must detect the divergence.
 func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 	for name, test := range map[string]struct {
 		writes func(sites)
@@ -133,7 +134,7 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 	}
 }
 
-// writeAtNoon writes records that are the same whenever they are written.
+// writeAtNoon writes records with a fixed timestamp, so that writing them again gives identical records.
 func (s sites) writeAtNoon(from, to int) {
 	for i := from; i < to; i++ {
 		r := &kgo.Record{Topic: "orders", Value: fmt.Append(nil, i), Timestamp: time.Date(1999, 12, 31, 12, 0, 0, 0, time.UTC)}
@@ -143,7 +144,8 @@ func (s sites) writeAtNoon(from, to int) {
 	}
 }
 
-// wantItStaysDiverged has the source delete what differed, after which a check would pass.
+// wantItStaysDiverged deletes the differing records at the source, after which a new comparison would pass, and
+// checks that the mirror stays diverged.
 func (s sites) wantItStaysDiverged(copied []string) {
 	<-time.After(3 * time.Second)
 	s.write("orders", 200, 210)
@@ -229,7 +231,7 @@ func TestMirror_FollowsStartSettingsAndPartitions(t *testing.T) {
 	})
 }
 
-// TestMirror_HasNoRetentionOfItsOwn: the source is away for longer than its retention.
+// The source is down for longer than the topic's retention. The mirror must not delete any record.
 func TestMirror_HasNoRetentionOfItsOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1, "log.retention.check.interval.ms", "5000")
@@ -297,7 +299,7 @@ func TestMirror_KeepsToItsThrottle(t *testing.T) {
 		began := time.Now()
 		s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}, Throttle: new(int64(20_000))})
 		s.awaitEnd("orders", 40)
-		if took := time.Since(began); took < 18*time.Second || took > 24*time.Second { // by the bubble's clock
+		if took := time.Since(began); took < 18*time.Second || took > 24*time.Second { // measured on synctest's fake clock
 			t.Errorf("400 kB at 20 kB/s took %v", took)
 		}
 	})
@@ -324,7 +326,8 @@ func TestMirror_AFullDiskOnlyPauses(t *testing.T) {
 	})
 }
 
-// TestMirror_WaitsForNamedGroups: consumers have moved first, and the source's retention would delete their backlog here.
+// Consumers have migrated to the mirror first. The mirror must keep the backlog of groups in retention.groups, even
+// if the source deletes those records.
 func TestMirror_WaitsForNamedGroups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -384,7 +387,7 @@ func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
 	}
 }
 
-// TestMirror_ASilentSource: it takes connections, and says nothing.
+// The source accepts connections but never responds.
 func TestMirror_ASilentSource(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)

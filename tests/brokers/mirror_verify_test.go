@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A new leader does not know yet how much is committed. Its digests must not pass for all that the copy has.
+// A new leader does not know its high watermark yet. If its digests cover fewer offsets than requested, the reply
+// must say so.
 func TestMirror_DigestsSayWhereTheLeaderHasLess(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := slowSites(t, "")

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 )
 
-// awaitTroubles waits until the link has just these, as "SEVERITY CAUSE".
+// awaitTroubles waits until the link's problems are exactly `want`, each formatted as "SEVERITY CAUSE".
 func (s sites) awaitTroubles(want ...string) {
 	s.t.Helper()
 	var got []string
@@ -35,7 +35,8 @@ func (s sites) wantMetrics(lines ...string) {
 	}
 }
 
-// TestMirror_TroublesAreToldAndStopNoBroker takes a standby through an outage of its source and a fail-over.
+// A standby goes through an outage of its source and a failover. Problems must be reported, but must not make the
+// broker unready.
 func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1, "mirror.window.max.ms", "90000")

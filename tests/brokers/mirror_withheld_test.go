@@ -19,8 +19,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// withholding returns a switch. While it is on, the source's answers to fetches arrive here without their batches.
-// It is called before the cluster here connects.
+// withholding returns a switch that, while on, strips the batches from the source's fetch responses. It must be
+// called before the mirroring cluster connects.
 func (s sites) withholding() *atomic.Bool {
 	var on atomic.Bool
 	version := request[*kmsg.FetchResponse](s.t, s.there.admin, kmsg.NewPtrFetchRequest()).Version
@@ -33,7 +33,8 @@ func (s sites) withholding() *atomic.Bool {
 	return &on
 }
 
-// withoutBatches changes only a frame that is a whole answer to a fetch.
+// withoutBatches removes the batches from `frame` if it is a complete fetch response, and returns any other data
+// unchanged.
 func withoutBatches(frame []byte, version int16) []byte {
 	const head = 4 + 4 + 1 // size, correlation id, no tags
 	answer, hadBatches := kmsg.FetchResponse{Version: version}, false
@@ -55,7 +56,8 @@ func withoutBatches(frame []byte, version int16) []byte {
 	return emptied
 }
 
-// slowSites have one broker each, whose link is slow enough that a mirror does not spin on empty answers.
+// slowSites starts two single-broker clusters with enough network latency that a mirror does not spin on empty
+// fetch responses.
 func slowSites(t *testing.T, faults string, settings ...string) sites {
 	s := newSites(t, 1, 1, settings...)
 	s.here.faults = faults
@@ -65,7 +67,8 @@ func slowSites(t *testing.T, faults string, settings ...string) sites {
 	return s
 }
 
-// withheldVerdicts returns every verdict that takes a standby for complete while its source withholds half of the records.
+// withheldVerdicts returns an error for each check that considers a standby complete while its source withholds
+// half of the records.
 func withheldVerdicts(t *testing.T, faults string) error {
 	s := slowSites(t, faults)
 	withholds := s.withholding()
@@ -114,7 +117,8 @@ func TestMirror_AnEmptyAnswerProvesNothing(t *testing.T) {
 	})
 }
 
-// TestMirror_WhatTheSourceWithholdsIsNotCompared: the copy has every record, and that is no more known than a difference.
+// The mirror has every record, but the source returns no batches. The comparison must be reported as unfinished,
+// and not as equal or different.
 func TestMirror_WhatTheSourceWithholdsIsNotCompared(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := slowSites(t, "")
@@ -136,7 +140,8 @@ func TestMirror_WhatTheSourceWithholdsIsNotCompared(t *testing.T) {
 	})
 }
 
-// TestMirror_EndsWithoutRecordsAreReached: the topic ends in a tombstone that is gone, and an aborted transaction.
+// The source's log ends with a removed tombstone and an aborted transaction. The mirror must still reach the end
+// offset.
 func TestMirror_EndsWithoutRecordsAreReached(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := slowSites(t, "", "log.cleaner.backoff.ms", "500")

@@ -16,14 +16,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// gapShop is a cluster with the topic "orders", whose groups miss records.
+// gapRig is a cluster with the topic "orders", for tests in which records are deleted before a consumer group has
+// read them.
 type gapShop struct {
 	*flock
 	c     *kgo.Client
 	admin *kadm.Client
 }
 
-// inGapShop runs a test on so many brokers, which know a feature level; 0: all.
+// withGapRig runs `test` on a cluster whose brokers support feature levels up to `level`, or all levels if `level`
+// is 0.
 func inGapShop(t *testing.T, brokers int, level meta.FeatureLevel, test func(gapShop), settings ...string) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5200, brokers, append(settings, "offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",
@@ -78,7 +80,7 @@ func (s gapShop) source() lag.Source {
 	return lag.Source{Conn: &ops.Conn{Client: s.c, Clock: s.world.Clock}, Timeout: 20 * time.Second}
 }
 
-// wantMissed compares the gaps of a group, and returns it.
+// wantMissed checks the offset ranges that a group has missed, and returns the group's lag report.
 func (s gapShop) wantMissed(group, want string) *lag.Group {
 	s.t.Helper()
 	list := s.source().Lags(s.t.Context(), []string{group})
@@ -139,9 +141,9 @@ func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
 	inGapShop(t, 1, 0, func(s gapShop) {
 		p := s.client(kgo.TransactionalID("shop"), kgo.ManualFlushing())
 		defer p.Close()
-		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} { // the markers are at 10 and 21
+		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} { // the markers get offsets 10 and 21
 			s.must(p.BeginTransaction())
-			for range 10 { // in one batch
+			for range 10 { // all ten records go in one batch
 				p.Produce(s.t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}, nil)
 			}
 			s.must(p.Flush(s.t.Context()))
@@ -278,7 +280,8 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 	}
 }
 
-// TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted: an alert that leaves throw-away groups out by name must not miss the rest.
+// Gaps that exceed the limit on metric series must still be counted. Otherwise an alert that excludes throwaway
+// groups by name would miss the other groups.
 func TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted(t *testing.T) {
 	inGapShop(t, 1, 0, func(s gapShop) {
 		s.produce(s.c, "orders", 0, 0, 10)

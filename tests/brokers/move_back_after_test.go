@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// startRewound has returned five records, and then given the source its disk from before.
+// startRewound fails back five records to the source, and then restores the source from a disk copy taken before
+// the failback.
 func startRewound(t *testing.T) sites {
 	s := startPromoted(t, 1)
 	older := s.there.boxes[0].copyDisk()
@@ -60,7 +61,8 @@ func TestMoveBack_ReturnsAgainWhatTheSourceHasLost(t *testing.T) {
 	}
 }
 
-// The source hands the producer id of the way back out again, and that producer begins at the same offset.
+// The restored source hands out the failback's producer id again, and that producer starts at the same offset. All
+// its records must be salvaged.
 func TestMoveBack_SavesAllThatARewoundSourceHasTaken(t *testing.T) {
 	for _, isNoticed := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {
@@ -89,7 +91,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		s.write("orders", 5, 10)
 		s.mirror("orders")
 		s.promoteOnly("orders")
-		s.wantBack(s.way("orders")) // without a record
+		s.wantBack(s.way("orders")) // a failback with no records to copy
 		whole := s.there.boxes[0].copyDisk()
 		s.rewind(older)
 		s.write("orders", 100, 105)
@@ -125,7 +127,8 @@ func TestMoveBack_ReturnedRecordsAreOlderThanLateOnes(t *testing.T) {
 	})
 }
 
-// Both groups go back with their output, and work at the source before their input follows.
+// The groups fail back with their output topic, and consume at the source before their input topic fails back. That
+// progress must be kept unless the group is reset afterwards.
 func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -184,13 +187,13 @@ func TestMoveBack_NamesAGroupWhoseInputWasMadeAnew(t *testing.T) {
 	})
 }
 
-// writeAs writes the first batch of a producer at the source.
+// writeAs writes a batch with sequence 0 at the source, using the given producer id.
 func (s sites) writeAs(id kafka.ProducerID, topic string, values []string) {
 	s.t.Helper()
 	s.there.within(time.Minute, "the source takes the batch", func() bool { return s.tryWriteAs(id, topic, values) == 0 })
 }
 
-// tryWriteAs returns the source's error code.
+// tryWriteAs sends the same batch as writeAs, and returns the source's error code.
 func (s sites) tryWriteAs(id kafka.ProducerID, topic string, values []string) (code int16) {
 	s.t.Helper()
 	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: id}})

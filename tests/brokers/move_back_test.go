@@ -27,7 +27,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// way has a client of the source for itself, as a run of the command has.
+// failbackOf prepares a failback of `topics` with its own client of the source, as each run of the CLI command has.
 func (s sites) way(topics string, opts ...kgo.Opt) failbacksteps.Failback {
 	s.t.Helper()
 	w := failbacksteps.Failback{Link: s.link(), Source: s.there.client(opts...)}
@@ -56,7 +56,7 @@ func (s sites) wantBack(w failbacksteps.Failback) failbacksteps.Plan {
 	return p
 }
 
-// wantKept demands a refusal that names a place.
+// wantKept checks that the failback is refused with an obstacle of the given cause for the resource `place`.
 func (s sites) wantKept(w failbacksteps.Failback, cause mirrorsource.Cause, place string) failbacksteps.Plan {
 	s.t.Helper()
 	p, err := goBack(s.t.Context(), w)
@@ -78,7 +78,7 @@ func (s sites) giveUp(w failbacksteps.Failback, force bool) {
 	}
 }
 
-// promoteOnly waits for the copies of some topics, and promotes them.
+// promoteOnly waits until the selected mirrors have caught up, and promotes them.
 func (s sites) promoteOnly(topics string) {
 	s.t.Helper()
 	chosen, err := cutover.ParseSelector(topics)
@@ -88,7 +88,8 @@ func (s sites) promoteOnly(topics string) {
 	s.wantPromoted(cutover.Promotion{Topics: chosen})
 }
 
-// startPromoted has ten records of orders on both sides, and the topic promoted. The settings are the topic's.
+// startPromoted starts two clusters that both have ten records in "orders", and promotes the mirror. `settings` are
+// topic settings.
 func startPromoted(t *testing.T, here int, settings ...string) sites {
 	s := startSites(t, here, 1)
 	s.topic("orders", 1, settings...)
@@ -98,7 +99,7 @@ func startPromoted(t *testing.T, here int, settings ...string) sites {
 	return s
 }
 
-// writeKeyed writes the numbers [from, to) under so many keys, with values that no codec shrinks.
+// writeKeyed writes the numbers [from, to), spread over `keys` keys, with incompressible values.
 func (f *txnFlock) writeKeyed(topic string, from, to, keys int) {
 	f.t.Helper()
 	for n := from; n < to; n++ {
@@ -125,7 +126,7 @@ func (f *txnFlock) setTopic(topic, key, value string) {
 	<-time.After(time.Second)
 }
 
-// wantSameRecords compares all but the offsets.
+// wantSameRecords checks that both clusters have the same `count` records, ignoring their offsets.
 func (s sites) wantSameRecords(topic string, count int) {
 	s.t.Helper()
 	here, there := s.here.records(topic), s.there.records(topic)
@@ -185,12 +186,13 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 		s.promoteOnly("orders")
 
 		p := s.here.producer("writer")
-		p.commit("first", "orders") // 10, and its marker
-		p.open("aborted", "orders") // 12, and its marker
+		p.commit("first", "orders") // offset 10, and its marker
+		p.open("aborted", "orders") // offset 12, and its marker
 		p.mustEnd(kgo.TryAbort)
-		s.here.writeKeyed("orders", 0, 2, 2)                                                                   // 14 and 15
-		s.here.putRecord(&kgo.Record{Topic: "orders", Key: []byte{}, Timestamp: time.Now().Add(-time.Minute)}) // 16
-		p.open("open", "orders")                                                                               // 17
+		// offsets 14 and 15
+		s.here.writeKeyed("orders", 0, 2, 2)
+		s.here.putRecord(&kgo.Record{Topic: "orders", Key: []byte{}, Timestamp: time.Now().Add(-time.Minute)}) // offset 16
+		p.open("open", "orders")                                                                               // offset 17
 		for group, at := range map[string]int64{"rewound": 4, "at-marker": 11, "at-record": 15, "at-end": 19} {
 			s.here.seek(group, "orders", at)
 		}
@@ -239,9 +241,10 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 	})
 }
 
-// requestHook calls stop when a client has written so many requests of a kind.
+// requestHook is a client hook that calls `stop` after the client has sent a given number of requests with the API
+// key `key`.
 type requestHook struct {
-	key  kmsg.Key // -1: any
+	key  kmsg.Key // -1 matches any request
 	left atomic.Int64
 	stop func()
 }
@@ -258,7 +261,7 @@ func (h *requestHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _
 	}
 }
 
-// interrupt ends a run as its n-th write has just left.
+// interrupt runs a failback, and cancels it just after its n-th produce request is sent.
 func (s sites) interrupt(n int) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -269,7 +272,7 @@ func (s sites) interrupt(n int) {
 	<-time.After(time.Second)
 }
 
-// smallBatches makes a way back write about four records at a time.
+// smallBatches makes a failback write about four records per batch.
 var smallBatches = []string{"max.message.bytes", "900"}
 
 func TestMoveBack_IsInterruptedAtEveryRequest(t *testing.T) {
@@ -297,8 +300,8 @@ func TestMoveBack_IsInterruptedAtEveryRequest(t *testing.T) {
 	})
 }
 
-// The second run has compared the source's tail, and sleeps before its first write arrives. So its writes are those of a run that
-// was killed, too.
+// One failback run has compared the source's tail, and sleeps while a second run proceeds. Its late writes also
+// stand for those of a run that was killed. No record may be duplicated.
 func TestMoveBack_RunsOverlap(t *testing.T) {
 	for _, lead := range []time.Duration{0, 20 * time.Millisecond, 4 * time.Second} {
 		bubble(t, func(t *testing.T) {
@@ -338,7 +341,7 @@ func TestMoveBack_RefusesBeforeItCloses(t *testing.T) {
 			{"message.timestamp.type", "LogAppendTime", "CreateTime", failback.Unfit},
 			{"message.timestamp.before.max.ms", "3600000", "86400000", failback.Unfit},
 			{"max.message.bytes", "100", "3000", failback.Unfit},
-			{"compression.type", "uncompressed", "producer", failback.Unfit}, // the large record fits only with its codec
+			{"compression.type", "uncompressed", "producer", failback.Unfit}, // the large record fits only when compressed
 			{"cleanup.policy", "compact", "delete", failback.Unfit},
 		} {
 			s.there.setTopic("orders", c.key, c.bad)
@@ -380,7 +383,7 @@ func TestMoveBack_RefusesBeforeItCloses(t *testing.T) {
 
 var compactsSoon = []string{"cleanup.policy", "compact", "segment.ms", "1000", "min.cleanable.dirty.ratio", "0.01"}
 
-// awaitFewer waits until fewer records are left.
+// awaitFewer waits until compaction leaves fewer than `below` records in the topic.
 func (f *txnFlock) awaitFewer(topic string, below int) {
 	f.t.Helper()
 	f.within(5*time.Minute, topic+" is compacted", func() bool { return len(f.records(topic)) < below })
@@ -530,7 +533,8 @@ func TestMoveBack_OutlastsLeadersOnBothSides(t *testing.T) {
 	})
 }
 
-// A producer that has not heard the answer to a batch sends it again. It must not take it for refused, and write it at the source.
+// A producer retries a batch whose response was lost, after a failback has closed the topic. The retry must succeed
+// as a duplicate, or the producer would write the batch again at the source.
 func TestMoveBack_AClosedTopicKnowsItsLastBatches(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPromoted(t, 1)

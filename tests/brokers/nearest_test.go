@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// racked is a cluster with a rack for each broker, and a topic t with one record. The controller is neither its leader nor near,
-// the follower in the consumer's rack.
+// rackRig is a cluster with one rack per broker, and a topic "t" with one record. `near` is the follower in the
+// consumer's rack. The controller is neither `leader` nor `near`.
 type racked struct {
 	*flock
 	c            *kgo.Client
@@ -48,8 +48,8 @@ func withRacks(t *testing.T, test func(r *racked)) {
 	})
 }
 
-// sentTo fetches from an offset on as a consumer in the near rack, and returns the preferred replica. With a session, the fetch
-// that waits is its second one.
+// sentTo fetches from broker b as a consumer in the near rack, and returns the preferred read replica and the bytes
+// fetched. If `session` is true, the waiting fetch is the second of a fetch session.
 func (r *racked) sentTo(b *box, from int64, wait time.Duration, session bool) (replica int32, bytes int) {
 	c := r.client()
 	defer c.Close()
@@ -122,7 +122,7 @@ func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
 					r.t.Fatalf("a consumer that is behind gets %d bytes, and is sent to %d", bytes, to)
 				}
 				r.wantSent("beyond the follower's end", r.near, 2, leader)
-				for range 20 { // the follower asks again meanwhile
+				for range 20 { // the follower retries its fetch during this loop
 					r.wantSent("while the link is broken", r.leader, 1, -1)
 					<-time.After(500 * time.Millisecond)
 				}

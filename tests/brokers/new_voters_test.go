@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// None of the voters that the returning broker knows runs any more. Its bootstrap names one of the new ones.
+// None of the voters that a returning broker knows is running any more. The broker must rejoin through a new voter
+// in its bootstrap list.
 func TestVoters_AllChangedWhileABrokerWasAway(t *testing.T) {
 	for name, c := range map[string]struct {
 		named  string

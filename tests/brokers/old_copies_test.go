@@ -17,13 +17,13 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// spoilValue turns a bit of a value in kv-0, and returns what turns it back.
+// corruptValue flips a bit of `value` in the log of kv-0, and returns a function that flips it back.
 func (b *box) spoilValue(value string) (undo func()) { return b.spoilValueIn("kv-0", value) }
 
 func (b *box) spoilValueIn(dir, value string) (undo func()) {
 	for _, name := range b.files(dir, ".log") {
 		name = path.Join(dataDir, name)
-		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then it is not found
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // a read error is reported below, as value not found
 		if at := bytes.Index(all, []byte(value)); at >= 0 {
 			put := func(first byte) {
 				if err := b.ground.Disk.Corrupt(name, int64(at), []byte{first}); err != nil {
@@ -43,7 +43,8 @@ func (b *box) hasPair(pair string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return slices.Contains(b.pairs(dir), pair) })
 }
 
-// TestOldCopy_StaysWhileItIsTheOnlyGoodOne: a replica has missed a tombstone and begins anew, and both others have rot.
+// A replica has missed a tombstone and copies the partition again, while both other replicas are corrupt. Its old
+// log must be kept while it is the only intact copy.
 func TestOldCopy_StaysWhileItIsTheOnlyGoodOne(t *testing.T) {
 	for _, course := range []string{"removed", "full", "no room for it", "given up"} {
 		t.Run(course, func(t *testing.T) { bubble(t, func(t *testing.T) { keepOldCopy(t, course) }) })
@@ -94,7 +95,8 @@ func keepOldCopy(t *testing.T, course string) {
 	}
 }
 
-// TestCompaction_ReplicasThatDifferRepairEachOther: each has rot in the same segment, and their batches do not fit the other's wound.
+// Two replicas are corrupt in the same segment. Only one has compacted, so their batches do not match each other's
+// corrupt ranges. They must still repair each other.
 func TestCompaction_ReplicasThatDifferRepairEachOther(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, leader, paused := withPausedCleaner(t)
@@ -130,8 +132,9 @@ func (k *keyed) putBatches(batches ...[]string) {
 	}
 }
 
-// TestCompaction_AMarkerThatIsGivenUpCountsAsReaped: the leader has removed the aborted records, so its gap keeps no marker. A
-// replica that still has them must not take only the gap: the producer's next commit would be theirs.
+// A corrupt abort marker is dropped after the leader has compacted the aborted records away, so the gap batch
+// carries no marker. A replica that still has the aborted records must not copy only the gap, because the
+// producer's next commit would commit them.
 func TestCompaction_AMarkerThatIsGivenUpCountsAsReaped(t *testing.T) {
 	t.Run("the follower has rot there, too", func(t *testing.T) { giveUpMarker(t, false) })
 	t.Run("the follower ends before it", func(t *testing.T) { giveUpMarker(t, true) })
@@ -179,7 +182,7 @@ func giveUpMarker(t *testing.T, isBehind bool) {
 	})
 }
 
-// withPausedCleaner has two replicas, of which only the leader compacts.
+// withPausedCleaner starts a compacted partition with two replicas, of which only the leader compacts.
 func withPausedCleaner(t *testing.T) (k *keyed, leader, paused *box) {
 	k = newKeyed(t, 0, "scrub.interval.ms", "5000")
 	leader, paused = k.leader(k.c, "kv", 0), k.follower()

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Only records were written after the backup, so the metadata of both brokers is the same.
+// The only voter is restored from a backup after which only records were written, so both brokers have the same
+// metadata. The follower must report that its leader lacks records.
 func TestCopies_AReplicaSaysThatItsRestoredLeaderLacksRecords(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 3420, 2)

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// outlived is two brokers, and a backup of the only voter that lacks the topic "later". The voter is down.
+// withStaleBackup returns a cluster of two brokers whose only voter is down, and a backup of that voter that lacks
+// the topic "later".
 func outlived(t *testing.T, seed uint64, stopped bool) (f *flock, backup *vfs.Mem) {
 	f = newFlock(t, seed, 2)
 	f.doors = true
@@ -18,7 +19,7 @@ func outlived(t *testing.T, seed uint64, stopped bool) (f *flock, backup *vfs.Me
 	defer c.Close()
 	f.createTopic(c, "orders", 1, 2)
 	f.produce(c, "orders", 0, 0, 10)
-	if stopped { // then the restored voter uses a term again
+	if stopped { // makes the restored voter reuse a Raft term
 		if err := f.boxes[0].stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,8 @@ func outlived(t *testing.T, seed uint64, stopped bool) (f *flock, backup *vfs.Me
 	return f, backup
 }
 
-// recoverFromObserver is the way out, and wants every record back.
+// recoverFromObserver recovers the cluster from the observer's data directory, and checks that every record is
+// back.
 func (f *flock) recoverFromObserver() {
 	f.t.Helper()
 	f.stopAll()
@@ -54,7 +56,7 @@ func TestCopies_TheOnlyVoterStopsWhenAnObserverHasMore(t *testing.T) {
 			defer f.stopAll()
 			voter := f.boxes[0]
 			voter.restore(backup)
-			for range 3 { // as a supervisor would
+			for range 3 { // restart repeatedly, as a process supervisor would
 				err := startFor(time.Minute, voter)[0]
 				if err == nil || !strings.Contains(err.Error(), "broker 2 has committed metadata") {
 					t.Fatalf("backup of a stopped broker %t: the voter says %v", stopped, err)
@@ -65,7 +67,8 @@ func TestCopies_TheOnlyVoterStopsWhenAnObserverHasMore(t *testing.T) {
 	}
 }
 
-// The observer is away while the restored voter goes on, and comes back to a log that is shorter or longer than its own.
+// The observer is down while the restored voter continues. It returns to a diverged metadata log that is shorter or
+// longer than its own, and must refuse to start.
 func TestCopies_AnObserverRefusesAnotherHistory(t *testing.T) {
 	for _, x := range []struct {
 		stopped bool

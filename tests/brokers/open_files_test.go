@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// segmentFiles counts the open files of segments.
+// segmentFiles is a file system that counts the open segment files of topic "t".
 type segmentFiles struct {
 	vfs.FS
 	mu         sync.Mutex
@@ -49,8 +49,8 @@ func (f segmentFile) Close() error {
 	return f.File.Close()
 }
 
-// TestOpenFiles_SegmentsThatRollTogether: whether writes or retention roll them, and whoever reads them then,
-// closed segments take 16 files before their sync and 16 after it. All of them roll, and none loses a record.
+// When many segments roll at once, through writes or retention, the closed segments may hold at most 16 open files
+// before their fsync and 16 after it, even while being read. All segments must roll, and no record may be lost.
 func TestOpenFiles_SegmentsThatRollTogether(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		const partitions = 60
@@ -58,7 +58,7 @@ func TestOpenFiles_SegmentsThatRollTogether(t *testing.T) {
 		files := &segmentFiles{FS: r.ground.FS}
 		r.ground.FS = files
 		r.mustStart()
-		defer func() { _ = r.stop() }() // the files are counted before
+		defer func() { _ = r.stop() }() // open files are counted before this stop
 		c := r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		defer c.Close()
 		r.createTopic(c, "t", partitions, "segment.ms", "5000")

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// crowd is a cluster whose brokers have room for 50 short-lived producers in the topic t.
+// producerRig is a cluster whose producer state limit fits 50 short-lived producers in the topic "t".
 type crowd struct{ *txnFlock }
 
 const oneProducerBytes = 136
@@ -42,7 +42,7 @@ func (c crowd) initProducer(transactionalID *string) (int64, kafka.ErrorCode) {
 	return granted.ProducerID, kafka.ErrorCode(granted.ErrorCode)
 }
 
-// write sends the first batch of a producer, and returns its offset.
+// write sends the first batch of the producer `id`, and returns the batch's offset.
 func (c crowd) write(id int64) int64 {
 	c.t.Helper()
 	m, err := metadata(c.admin, "t")
@@ -51,7 +51,7 @@ func (c crowd) write(id int64) int64 {
 	}
 	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: kafka.ProducerID(id)}})
 	b.Append(0, nil, nil)
-	batch, _ := b.Build(nil) // without a codec nothing can fail
+	batch, _ := b.Build(nil) // Build cannot fail without compression
 	q := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{
 		{Topic: "t", TopicID: m.Topics["t"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
 	answer, err := c.admin.Broker(int(m.Topics["t"].Partitions[0].Leader)).Request(c.t.Context(), q)
@@ -65,7 +65,7 @@ func (c crowd) write(id int64) int64 {
 	return p.BaseOffset
 }
 
-// fill lets new producers write once each until one is refused, and returns them.
+// fill creates producers that write once each until the broker refuses a new producer, and returns their ids.
 func (c crowd) fill() (ids []int64) {
 	c.t.Helper()
 	for len(ids) < 100 {
@@ -161,7 +161,8 @@ func TestProducerMemory_TheMostSilentGoFirst(t *testing.T) {
 	})
 }
 
-// A start takes every producer for new. The dates of the segments tell better.
+// At startup, a broker treats every loaded producer as recently active. The segments' append times must then
+// correct that age.
 func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
 	withCrowd(t, 1, func(c crowd) {
 		c.fill()

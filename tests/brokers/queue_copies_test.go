@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// workSome leaves the jobs 2 and 5 to 9 unfinished.
+// workSome writes ten records and has a share consumer accept all but offsets 2 and 5 to 9.
 func (y yard) workSome() *hand {
 	y.setGroup("share.auto.offset.reset", "earliest")
 	y.fill(10)
@@ -62,7 +62,7 @@ func TestQueue_MovesOnceItsWorkersHaveStopped(t *testing.T) {
 			t.Fatalf("%+v", m)
 		}
 		b := yardOf(s.here).hire("b")
-		b.gets(20, "2-9x1") // of a mirror
+		b.gets(20, "2-9x1") // these records come from a mirror
 		b.accepts(2, 9)
 	})
 }
@@ -88,7 +88,7 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 	})
 }
 
-// wantSettings compares those that a group has of its own.
+// wantSettings checks the settings that are set on the group itself, ignoring defaults.
 func (f *txnFlock) wantSettings(group, want string) {
 	f.t.Helper()
 	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceName: group,
@@ -155,7 +155,8 @@ func TestQueue_AStandbyNamesSettingsThatItMayNotRead(t *testing.T) {
 		s.there.begin()
 		s.here.begin()
 		s.topic("jobs", 1)
-		yardOf(s.there).setGroup(config.ShareBackoffKey, "1000") // it has had no worker, so it is not listed as a share group
+		// the group never had a member, so it is not listed as a share group
+		yardOf(s.there).setGroup(config.ShareBackoffKey, "1000")
 		rights := kadm.NewACLs().Allow("User:ANONYMOUS").Topics("*").Clusters().Operations(kadm.OpAll).
 			ResourcePatternType(kadm.ACLPatternLiteral)
 		s.mustAdmin(kadm.NewClient(s.there.admin).CreateACLs(t.Context(), rights))
@@ -193,7 +194,8 @@ func TestQueue_MovesWithTheSettingsThatItLacks(t *testing.T) {
 	})
 }
 
-// TestQueue_AfterAMoveANewTopicIsReadWhole: its workers may have subscribed at the source, which does not tell.
+// After a share group is migrated, it must read a new topic from the beginning. Its consumers may have subscribed
+// to that topic at the source, which does not report that.
 func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 	for _, isMirrored := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
@@ -207,7 +209,8 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 			home.produce(home.admin, "jobs", 0, 0, 2)
 			if isMirrored {
 				s.mirror("jobs")
-				request[*kmsg.ShareGroupHeartbeatResponse](t, s.here.admin, // a mirror is read whole by later workers, too
+				// a mirror is read from the beginning even if it is subscribed to later
+				request[*kmsg.ShareGroupHeartbeatResponse](t, s.here.admin,
 					&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "first", SubscribedTopicNames: []string{"other"}})
 			}
 			s.wantValues("jobs", numbers(0, 2))
@@ -216,7 +219,8 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 	}
 }
 
-// TestMove_RetentionWaitsForANamedGroupFromItsMoveOn: a forced promotion, or a restore, cannot ask the source for its names.
+// Retention must wait for a group in retention.groups as soon as the group is migrated, because a forced promotion
+// or a restore cannot ask the source for that setting.
 func TestMove_RetentionWaitsForANamedGroupFromItsMoveOn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)

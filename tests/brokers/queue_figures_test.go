@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// wantMetrics compares the first series of some holdfast_queue_* at a broker. -1: there is none.
+// wantMetrics checks the first series of each given holdfast_queue_* metric on broker b. A value of -1 means that
+// the metric must be absent.
 func (y yard) wantMetrics(b *box, want map[string]float64) {
 	y.t.Helper()
 	all := (&rig{t: y.t, world: y.world}).familiesAt(b.door())
@@ -70,7 +71,8 @@ func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
 	})
 }
 
-// withTransactions has a group without workers before: an aborted record at 0, a job at 2, an aborted record at 4, and markers.
+// withTransactions runs `test` with a share group that has never had a member. The topic has an aborted record at
+// offset 0, a committed record at 2 and an aborted record at 4, each followed by its marker.
 func withTransactions(t *testing.T, level string, test func(y yard, jobWritten time.Time)) {
 	inYard(t, 1, nil, func(y yard) { test(y, y.transact(level)) })
 }
@@ -151,12 +153,13 @@ func TestFigures_UnusedOffsetsOfAMirrorDoNotWait(t *testing.T) {
 		here.wantFigures("start 0, waiting 1")
 		here.wantBounds(0, 0)
 		here.mustTrim(6)
-		here.wantFigures("start 6, expired 6") // an unused offset may also stand for a job that the source deleted too early
+		// an empty offset may also be a record that the source deleted before it was copied
+		here.wantFigures("start 6, expired 6")
 		here.wantBounds(0, 1)
 	})
 }
 
-// wantBounds has 1 for a figure that is said to be an upper bound.
+// wantBounds checks whether the waiting and expired counts are reported as upper bounds (1) or as exact (0).
 func (y yard) wantBounds(waiting, expired float64) {
 	y.t.Helper()
 	f, bit := y.figures(0), map[bool]float64{false: 1}
@@ -222,7 +225,7 @@ func TestFigures_WhatCompactionHasRemovedDoesNotWait(t *testing.T) {
 		<-time.After(2 * time.Minute)
 		y.wantFigures("start 0, waiting 6")
 		y.wantBounds(0, 0)
-		y.mustSeek(1) // inside a batch that has lost its first three records
+		y.mustSeek(1) // inside a batch whose first three records are gone
 		y.wantFigures("start 1, waiting 6")
 		y.wantBounds(1, 0)
 	})

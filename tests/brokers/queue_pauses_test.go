@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// waitsFor fetches until the worker gets something, and returns how long that took.
+// waitsFor fetches until the share consumer gets records, checks them against `want`, and returns how long that
+// took.
 func (h *hand) waitsFor(want string) time.Duration {
 	h.yard.t.Helper()
 	began, got := time.Now(), ""
@@ -55,7 +56,7 @@ func TestPauses_OtherJobsGoOnUpToTheLimitOfLocks(t *testing.T) {
 		a.gets(60, "100-139x1")
 		a.crash()
 		a.gets(60, "")
-		y.setGroup(config.ShareBackoffKey, "0") // the database is back, and nobody wants to wait
+		y.setGroup(config.ShareBackoffKey, "0") // an operator ends the backoff early
 		a.gets(60, "0-59x2")
 	})
 }
@@ -76,7 +77,8 @@ func TestPauses_NoneEndsEarlyOrNeverWhenLeadersAndWorkersChange(t *testing.T) {
 			a.connect()
 			a.gets(1, "")
 		}
-		for got := ""; got == "" && time.Since(began) < 2*pause; got = a.fetch(1) { // the queue leaves memory each time
+		// each disconnect unloads the share-partition
+		for got := ""; got == "" && time.Since(began) < 2*pause; got = a.fetch(1) {
 			a.crash()
 		}
 		if took := time.Since(began); took < pause || took > pause+75*time.Second {
@@ -85,10 +87,11 @@ func TestPauses_NoneEndsEarlyOrNeverWhenLeadersAndWorkersChange(t *testing.T) {
 	})
 }
 
-// wide is a worker with a session at the leaders of two partitions.
+// dualConsumer is a share consumer with sessions at the leaders of two partitions.
 type wide struct{ here, there *hand }
 
-// inWideYard has the partitions 0 and 1 of jobs on different brokers, one job in the first, and a limit of two deliveries.
+// withTwoLeaders runs `test` with partitions 0 and 1 of "jobs" led by different brokers, one record in partition 0,
+// and a delivery limit of 2.
 func inWideYard(t *testing.T, test func(y yard, hire func(id string) wide)) {
 	inYard(t, 3, nil, func(y yard) {
 		y.setGroup(config.ShareDeliveryLimitKey, "2")
@@ -112,7 +115,7 @@ func (w wide) dies() {
 	<-time.After(time.Second)
 }
 
-// closes ends the session as franz-go does, with a release of what the program has not seen.
+// closeSession ends the share session as franz-go does, releasing the records that the application has not seen.
 func (h *hand) closes(first, last int64) {
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
 		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{sharepartition.Release}}}
@@ -188,13 +191,14 @@ func TestAttempts_AWorkerThatHangsInAnotherJobProvesNothing(t *testing.T) {
 		y.produce(y.admin, "jobs", 1, 0, 1)
 		w = hire("b")
 		w.there.gets(1, "0-0x1")
-		w.here.waitsFor("0-0x2") // its client goes on fetching
+		w.here.waitsFor("0-0x2") // the consumer keeps fetching meanwhile
 		<-time.After(31 * time.Second)
 		y.wantFigures("start 0, waiting 1")
 	})
 }
 
-// TestAttempts_DuringAnUpgrade: an older broker cannot say what the worker holds there, and no state can name a suspect.
+// During an upgrade, an older broker cannot report which records a share consumer holds there, and the stored state
+// cannot mark a record as suspected of crashing consumers.
 func TestAttempts_DuringAnUpgrade(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)
@@ -224,7 +228,7 @@ func TestAttempts_DuringAnUpgrade(t *testing.T) {
 	})
 }
 
-// asksFor fetches without an exact limit.
+// getsUnbounded is like gets, but fetches in batch-optimized mode, in which `records` is not a strict limit.
 func (h *hand) asksFor(records int32, want string) {
 	h.yard.t.Helper()
 	q := h.fetchRequest(records)
@@ -255,7 +259,7 @@ func TestPace_AWorkerWhoseLocksExpireGetsLess(t *testing.T) {
 		<-time.After(40 * time.Second)
 		a.says(sharepartition.Accept, 0, 9, kafka.ErrInvalidRecordState)
 		a.gets(10, "0-4x2")
-		a.gets(10, "") // nor does it fetch ahead
+		a.gets(10, "") // the consumer may not prefetch either
 		<-time.After(18 * time.Second)
 		a.accepts(0, 4)
 		a.gets(10, "5-9x2")
@@ -273,7 +277,7 @@ func TestPace_AWorkerThatRenewsStarvesNoPartition(t *testing.T) {
 		a.gets(0, "")
 		a.partition = 0
 		a.gets(0, "")
-		<-time.After(time.Second) // both are loaded
+		<-time.After(time.Second) // until both share-partitions are loaded
 		var served [2]int
 		for range 4 {
 			q := a.fetchRequest(1)
@@ -305,7 +309,8 @@ func TestQueue_ALockMayLastAnHour(t *testing.T) {
 	})
 }
 
-// TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect: the job that it dies of is released first, so it seems to hold nothing.
+// A share consumer that has begun to close must not get a record that is suspected of crashing consumers. It first
+// releases the record that made it fail, so it only appears to hold none.
 func TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect(t *testing.T) {
 	inWideYard(t, func(y yard, hire func(string) wide) {
 		w := hire("a")
@@ -319,7 +324,8 @@ func TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect(t *testing.T) {
 	})
 }
 
-// TestAttempts_ASuspectOutlastsAnOutage: a good job has lain beside poison, and then its database is away.
+// A good record was in flight when its consumer crashed on a poison record. The good record must keep enough
+// delivery attempts to survive an outage of the application's database.
 func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
 	for crashes, seconds := range []time.Duration{150, 150, 140, 120, 80} {
 		inYard(t, 1, nil, func(y yard) {
@@ -340,7 +346,7 @@ func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
 					y.t.Fatalf("after %d crashes the job has not outlasted the outage", crashes)
 				}
 			}
-			a.says(sharepartition.Release, 0, 0, kafka.ErrNone) // its attempts still end
+			a.says(sharepartition.Release, 0, 0, kafka.ErrNone) // the delivery limit still applies
 			y.wantFigures("start 1, given up 1")
 		})
 	}

@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// yard has the topic jobs, led by broker 1, and the share group work, which reads it from its beginning.
+// shareRig is a cluster with the topic "jobs", led by broker 1, and the share group "work", which reads the topic
+// from the beginning.
 type yard struct {
 	*txnFlock
 	adm *kadm.Client
@@ -47,7 +48,7 @@ func (y yard) alter(kind kmsg.ConfigResourceType, name, key, value string) {
 	if r := request[*kmsg.IncrementalAlterConfigsResponse](y.t, y.admin, q).Resources[0]; r.ErrorCode != 0 {
 		y.t.Fatalf("set %s: %s", key, *r.ErrorMessage)
 	}
-	<-time.After(time.Second) // every broker hears of it
+	<-time.After(time.Second) // until every broker has the new setting
 }
 
 func (y yard) setGroup(key, value string) {
@@ -63,7 +64,7 @@ func (y yard) createLetters(replicas ...int32) {
 	y.setTopic("dlq.work", config.DeadLettersKey, "true")
 }
 
-// fill writes one batch of so many jobs. Their keys are k0, k1 and so on.
+// fill writes one batch of n records to "jobs", with the keys k0, k1 and so on.
 func (y yard) fill(n int) {
 	y.t.Helper()
 	c := y.client(kgo.ManualFlushing())
@@ -77,7 +78,7 @@ func (y yard) fill(n int) {
 	}
 }
 
-// addPartition gives jobs a second one, with so many records.
+// addPartition adds a second partition to "jobs", and writes `records` records to it.
 func (y yard) addPartition(records int) {
 	y.t.Helper()
 	if _, err := y.adm.CreatePartitions(y.t.Context(), 1, "jobs"); err != nil {
@@ -89,7 +90,8 @@ func (y yard) addPartition(records int) {
 	<-time.After(time.Second)
 }
 
-// figures are those of a partition of jobs, once its leader tells them. They are zero without a state.
+// figures returns the share group's statistics for a partition of "jobs", waiting until the leader reports them.
+// They are zero if the share-partition has no state.
 func (y yard) figures(partition int32) (f wire.QueueFigures) {
 	y.t.Helper()
 	y.within(30*time.Second, "the leader tells the figures", func() bool {
@@ -111,7 +113,7 @@ func (y yard) figures(partition int32) (f wire.QueueFigures) {
 
 func (y yard) coordinatorOfWork() *box { return y.flock.coordinator(y.admin, "work") }
 
-// wantFigures compares the start, and the figures that are not 0.
+// wantFigures checks the start offset and all non-zero counts of the share-partition jobs-0.
 func (y yard) wantFigures(want string) {
 	y.t.Helper()
 	<-time.After(time.Second)
@@ -142,7 +144,7 @@ func (y yard) seek(to int64) kafka.ErrorCode {
 	return kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode)
 }
 
-// hand is a worker that sends single requests to the leader of one partition of jobs.
+// shareConsumer is a share consumer that sends raw requests to the leader of one partition of "jobs".
 type hand struct {
 	yard
 	*line
@@ -171,7 +173,7 @@ func (h *hand) beat(epoch int32) (out *kmsg.ShareGroupHeartbeatResponse) {
 	return out
 }
 
-// connect begins a new session.
+// connect opens a connection to the partition's leader for a new share session.
 func (h *hand) connect() {
 	h.line, h.epoch = h.stranger(h.leader(h.admin, "jobs", h.partition)), 0
 	h.yard.t.Cleanup(h.line.close)
@@ -185,7 +187,8 @@ func (h *hand) fetchRequest(records int32) *kmsg.ShareFetchRequest {
 			Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: h.partition}}}}}
 }
 
-// acquired is what a reply delivers, such as "0-4x1 7-7x2", or its error.
+// acquired formats the acquired records of a response as "FIRST-LASTxDELIVERIES", such as "0-4x1 7-7x2", or returns
+// the response's error.
 func acquired(answer *kmsg.ShareFetchResponse) string {
 	if answer.ErrorCode != 0 {
 		return kafka.ErrorCode(answer.ErrorCode).Error()
@@ -236,7 +239,7 @@ func (h *hand) accepts(first, last int64) {
 	h.says(sharepartition.Accept, first, last, kafka.ErrNone)
 }
 
-// crash ends its connection, and comes back.
+// crash closes the consumer's connection without ending the session, and reconnects.
 func (h *hand) crash() {
 	h.close()
 	<-time.After(time.Second)

@@ -4,7 +4,8 @@ package brokers_test
 
 import "testing"
 
-// In each case the leader is really stale when it decides.
+// With a deliberate bug that skips the controller's confirmation, each case must give its stale result. That proves
+// that the leader's settings really are stale in these cases.
 func TestQueue_StaleSettingsAreSeenWhenPlanted(t *testing.T) {
 	for name, c := range staleCases {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// staleYard has the jobs and the group on one broker, late, which is not the active controller and needs no other broker to commit.
+// staleRig puts the topic "jobs" and the share group's coordinator on the broker `late`, which is not the active
+// controller and needs no other broker to commit.
 type staleYard struct {
 	yard
 	active, late *box
@@ -39,7 +40,7 @@ func inStaleYard(t *testing.T, faults string, test func(y staleYard)) {
 	})
 }
 
-// setUnheard changes a setting of the group, and returns with the answer, while the change is still on its way to the late broker.
+// setDelayed changes a setting of the share group, and returns before the change reaches the broker `late`.
 func (y staleYard) setUnheard(key, value string) {
 	y.t.Helper()
 	y.alterUnheard(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
@@ -48,7 +49,7 @@ func (y staleYard) setUnheard(key, value string) {
 func (y staleYard) alterUnheard(kind kmsg.ConfigResourceType, name, key, value string) {
 	y.t.Helper()
 	y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{Latency: 400 * time.Millisecond})
-	defer y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{}) // or it would be fenced
+	defer y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{}) // otherwise the broker would be fenced
 	y.alterAtActive(kind, name, key, value)
 }
 
@@ -64,7 +65,7 @@ func (y staleYard) alterAtActive(kind kmsg.ConfigResourceType, name, key, value 
 	}
 }
 
-// hireAtOnce asks no other broker first.
+// joinAtOnce joins a share consumer directly at the broker `late`, without asking another broker first.
 func (y staleYard) hireAtOnce() *hand {
 	y.t.Helper()
 	h := &hand{yard: y.yard, line: y.stranger(y.late), id: "a"}
@@ -78,7 +79,7 @@ func (y staleYard) hireAtOnce() *hand {
 	return h
 }
 
-// setCutOff changes a setting that the late broker does not hear of.
+// setCutOff isolates the broker `late`, and then changes a setting of the share group.
 func (y staleYard) setCutOff(key, value string) {
 	y.t.Helper()
 	y.world.Network.Partition([]string{y.late.host}, y.others(y.late), true)
@@ -86,7 +87,8 @@ func (y staleYard) setCutOff(key, value string) {
 	y.alterAtActive(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
 }
 
-// hireForTransactions has a worker that has done the record of one committed transaction.
+// joinAfterCommit returns a share consumer that has accepted the record of one committed transaction, and that
+// transaction's producer.
 func (y staleYard) hireForTransactions() (*hand, *txnProducer) {
 	y.setGroup(config.ShareResetKey, "earliest")
 	p := y.producer("shop")
@@ -97,7 +99,8 @@ func (y staleYard) hireForTransactions() (*hand, *txnProducer) {
 	return a, p
 }
 
-// staleCases have what a leader does when it goes by confirmed settings, and by stale ones.
+// staleCases lists scenarios with the records that a leader delivers under settings confirmed by the controller,
+// and under stale settings.
 var staleCases = map[string]struct {
 	run              func(y staleYard) string
 	confirmed, stale string
@@ -176,7 +179,8 @@ func TestQueue_ALeaderPassesNoJobByStaleSettings(t *testing.T) {
 	}
 }
 
-// withoutControllers cuts the late broker off from the two others, until the result is called.
+// withoutControllers isolates all three brokers from each other, so that there is no active controller, until
+// `heal` is called.
 func (y staleYard) withoutControllers() (heal func()) {
 	y.world.Network.Partition([]string{y.late.host}, y.others(y.late), true)
 	y.world.Network.Partition([]string{y.active.host}, y.others(y.active), true)
@@ -219,7 +223,8 @@ func TestQueue_ARejectWaitsForAControllerAndSaysSo(t *testing.T) {
 	})
 }
 
-// TestQueue_LatestOutlivesALeaderThatWaitedForAController: jobs come while it waits, and then it is killed.
+// Records arrive while the leader waits for a controller, and the leader is then killed. With
+// share.auto.offset.reset=latest, those records must still be delivered.
 func TestQueue_LatestOutlivesALeaderThatWaitedForAController(t *testing.T) {
 	inStaleYard(t, "", func(y staleYard) {
 		y.fill(3)

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 )
 
-// visit has a worker of the group "work" subscribe to topics, and leave.
+// subscribeAndLeave has a member of the share group "work" subscribe to the topics and leave again.
 func (f *txnFlock) visit(topics ...string) {
 	f.t.Helper()
 	for _, epoch := range []int32{0, -1} {
@@ -23,7 +23,8 @@ func (f *txnFlock) visit(topics ...string) {
 	}
 }
 
-// wantsWholeQueue has the two jobs counted before their worker comes, although another kind of worker was first.
+// wantsWholeQueue checks that both records of "jobs" count as waiting before a consumer of that topic joins, even
+// though a consumer of another topic joined first.
 func (f *txnFlock) wantsWholeQueue() {
 	f.t.Helper()
 	f.visit("other")
@@ -41,7 +42,7 @@ func TestQueue_AStandbyKeepsSubscriptionsWithoutOffsets(t *testing.T) {
 		s.topic("jobs", 1)
 		s.there.produce(s.there.admin, "jobs", 0, 0, 2)
 		s.there.createTopic(s.there.admin, "other", 1, 1)
-		s.there.producer("stuck").open("x", "other") // no round ends any more, so no offset is copied
+		s.there.producer("stuck").open("x", "other") // blocks the standby's rounds, so that no offset is copied
 		s.awaitEnd("jobs", 2)
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
@@ -81,7 +82,8 @@ func TestQueue_IsRestoredWithSubscriptionsWithoutOffsets(t *testing.T) {
 	})
 }
 
-// TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome: what the source has deleted is no expired job of a group that was beyond it.
+// Before a share group's offsets reach the standby, records that the source has deleted must not count as expired,
+// because the group may already have been past them.
 func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -104,7 +106,8 @@ func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
 	})
 }
 
-// TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied, and that is made anew here.
+// A share group must keep its subscription to a topic that is not copied to the new cluster, and is later created
+// there.
 func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 	subscribe := func(f *txnFlock) {
 		f.seekShare("work", "orders", 0)

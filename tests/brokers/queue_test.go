@@ -37,7 +37,8 @@ func TestQueue_AConfirmedAcceptanceOutlivesAPowerCutOfAll(t *testing.T) {
 		y.startAll()
 		y.wantFigures("start 0, waiting 7, accepted 3")
 		a.connect()
-		// The cuts are not one instant: a worker's connection may end before the last, and that uses up an attempt.
+		// The brokers do not lose power at the same instant. The consumer's connection may end before the last
+		// broker fails, which uses up a delivery attempt.
 		if got := a.fetch(100); !regexp.MustCompile(`^(0-0x2 1-3x1|0-3x2) (7-9x1|7-7x2 8-9x1)$`).MatchString(got) {
 			y.t.Errorf("a gets %q", got)
 		}
@@ -71,7 +72,7 @@ func TestQueue_ALockEndsUnlessItIsRenewed(t *testing.T) {
 		a.says(sharepartition.Renew, 1, 1, kafka.ErrNone)
 		b.gets(2, "")
 		<-time.After(7 * time.Second)
-		b.gets(2, "0-0x2") // while it waits
+		b.gets(2, "0-0x2") // the lock expires while this fetch waits
 		a.says(sharepartition.Accept, 0, 1, kafka.ErrInvalidRecordState)
 		a.accepts(1, 1)
 	})
@@ -88,7 +89,7 @@ func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 			a.crash()
 		}
 		a.gets(500, "0-0x4")
-		a.gets(500, "") // nothing joins it
+		a.gets(500, "") // no other record is delivered together with it
 		a.accepts(0, 0)
 		for _, want := range []string{"1-1x4", "1-1x5"} {
 			a.gets(500, want)
@@ -177,7 +178,7 @@ func TestQueue_AResetReachesALeaderWithNothingToDeliver(t *testing.T) {
 		if code := y.seek(1); code != kafka.ErrNonEmptyGroup {
 			y.t.Fatalf("a reset with a member: %v", code)
 		}
-		a.beat(-1) // its session stays, and with it the queue
+		a.beat(-1) // leaves the group, but the share session keeps the share-partition loaded
 		if code := y.seek(1); code != kafka.ErrNone {
 			y.t.Fatal(code)
 		}
@@ -286,7 +287,7 @@ func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
 		a.accepts(1, 2)
 		a.close()
 		y.wantFigures("start 6, waiting 4, accepted 2, expired 4")
-		if err := y.trim(9); err != nil { // while nobody has the queue in memory
+		if err := y.trim(9); err != nil { // while the share-partition is not loaded
 			y.t.Fatal(err)
 		}
 		y.wantFigures("start 9, waiting 1, accepted 2, expired 7")
@@ -358,7 +359,7 @@ func TestQueue_OneWorkerCannotHoldAll(t *testing.T) {
 		y.fill(1000)
 		a.gets(500, "0-49x1")
 		a.gets(500, "")
-		for first := int64(50); first < 300; first += 50 { // far more than 100 from the start
+		for first := int64(50); first < 300; first += 50 { // far more than 100 offsets past the start offset
 			b.gets(500, fmt.Sprintf("%d-%dx1", first, first+49))
 			b.accepts(first, first+49)
 		}
@@ -403,7 +404,7 @@ func TestQueue_StateFollowsItsTopic(t *testing.T) {
 	})
 }
 
-// TestQueue_RealWorkersGetEveryJobOnce: 20 of them wait for jobs that come one by one, so each job has to wake one.
+// Twenty franz-go share consumers wait for records that arrive one by one, so each record must wake a consumer.
 func TestQueue_RealWorkersGetEveryJobOnce(t *testing.T) {
 	inYard(t, 3, nil, func(y yard) {
 		ctx, cancel := context.WithCancel(y.t.Context())
@@ -448,7 +449,7 @@ func TestQueue_DamagedRecordsWaitForTheirRepair(t *testing.T) {
 		y.fill(1)
 		<-time.After(checkpointed)
 		a := y.hire("a")
-		a.gets(1, "0-0x1") // from here on the log believes these bytes
+		a.gets(1, "0-0x1") // the log treats this batch as verified from here on
 		if err := y.boxes[0].ground.Disk.FlipBit(path.Join(dataDir, "jobs-0", fmt.Sprintf("%020d.log", 0)), 100); err != nil {
 			y.t.Fatal(err)
 		}

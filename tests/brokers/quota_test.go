@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestCluster_QuotaHoldsForAllBrokers: a client gets as much from three brokers together as from
-// one alone. Its quota is still there after all of them have started again.
+// A client's quota applies to the whole cluster: it gets the same rate from three brokers together as from one. The
+// quota must survive a restart of all brokers.
 func TestCluster_QuotaHoldsForAllBrokers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 11, 3)
@@ -29,7 +29,8 @@ func TestCluster_QuotaHoldsForAllBrokers(t *testing.T) {
 		if err != nil || got[0].Err != nil {
 			t.Fatal(got, err)
 		}
-		// Each partition has another leader. What was saved before is used up first.
+		// Each partition has a different leader. The client's saved-up burst allowance is used up before the rate
+		// is measured.
 		if got := f.flood(size, 0, 1, 2); got < rate*0.85 || got > rate*1.15 {
 			t.Errorf("%.0f bytes a second from all brokers, want %d", got, rate)
 		}
@@ -44,8 +45,8 @@ func TestCluster_QuotaHoldsForAllBrokers(t *testing.T) {
 	})
 }
 
-// flood writes to partitions as fast as the brokers let it, and returns how many bytes a second
-// that was in the end.
+// flood writes to the partitions as fast as the brokers allow, and returns the rate in bytes per second after a
+// warm-up.
 func (f *flock) flood(size int, partitions ...int32) float64 {
 	const first, long = 20 * time.Second, 20 * time.Second
 	value, began := []byte(strings.Repeat("x", size)), time.Now()

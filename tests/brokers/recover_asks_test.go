@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// offline works on the directory of a broker that is down.
+// offline opens the data directory of a stopped broker, and calls `do` with it.
 func (b *box) offline(do func(d *rescue.Directory) error) error {
 	d, err := b.open()
 	if err != nil {
@@ -41,15 +41,15 @@ func TestRecover_AsksWhetherTheClusterWorks(t *testing.T) {
 		want("--broker-secret-file")
 		want("--broker-secret-file", other)
 
-		f.boxes[1].kill(1) // the original of the directory is part of the majority
+		f.boxes[1].kill(1) // the broker whose directory was copied is now part of the majority
 		<-time.After(5 * time.Second)
 		want("the cluster works", f.secret)
 
 		f.boxes[0].kill(2)
 		<-time.After(5 * time.Second)
-		want("", f.secret) // one of three runs
+		want("", f.secret) // only one of three brokers is running
 
-		// Brokers on new disks wait for the quorum, as pods do.
+		// Brokers with new disks wait for the quorum, as restarted Kubernetes pods do.
 		for _, b := range f.boxes[:2] {
 			b.ground = f.world.Host(b.host, 3310+uint64(b.id))
 		}
@@ -69,7 +69,7 @@ func TestRecover_AsksWhetherTheClusterWorks(t *testing.T) {
 	})
 }
 
-// foundCopy is `holdfast cluster recover --as-copy`; without flag, the same command without that flag.
+// foundCopy runs the equivalent of `holdfast cluster recover`, with --as-copy if `flag` is true.
 func (b *box) foundCopy(flag bool, others ...kafka.BrokerID) (founding kafka.Founding, err error) {
 	err = b.offline(func(d *rescue.Directory) (err error) {
 		if flag {
@@ -87,7 +87,8 @@ func (b *box) foundCopy(flag bool, others ...kafka.BrokerID) (founding kafka.Fou
 	return founding, err
 }
 
-// Backups of all three brokers become a cluster beside the original, long after the retention of their records has passed.
+// Backups of all three brokers are recovered as a separate cluster next to the original, after the retention of
+// their records has passed. The copy must not delete them at once.
 func TestRecover_ACopyIsAClusterOfItsOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3320)
@@ -140,7 +141,8 @@ func TestRecover_ACopyIsAClusterOfItsOwn(t *testing.T) {
 	})
 }
 
-// Wherever a crash interrupts it, the directory is what it was, or becomes a copy, even if the flag is forgotten then.
+// Wherever a crash interrupts `cluster recover --as-copy`, the directory must stay unchanged or become a copy, even
+// if the command is then repeated without the flag.
 func TestRecover_ACopyStaysOneAfterACrash(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3330)
@@ -177,8 +179,8 @@ func TestRecover_ACopyStaysOneAfterACrash(t *testing.T) {
 	})
 }
 
-// The brokers are stopped for their backups one after the other, and the copy begins from the newest. It knows later starts
-// of the others than their backups do, and topics that they lack.
+// The brokers are stopped and backed up one after the other, and the copy is recovered from the newest backup. That
+// backup knows of broker restarts and topics that the other backups lack.
 func TestRecover_ACopyFromBackupsOfDifferentMoments(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3340)

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// wantRefusal asks the brokers as `cluster recover` does on this directory. An empty refusal means that it may go on.
+// wantRefusal queries the other brokers as `cluster recover` does on this broker's directory, and checks that the
+// error contains `refusal`. An empty `refusal` means that the recovery may proceed.
 func (b *box) wantRefusal(t *testing.T, refusal string, secrets ...auth.Secret) {
 	t.Helper()
 	err := b.offline(func(d *rescue.Directory) error {
@@ -24,7 +25,8 @@ func (b *box) wantRefusal(t *testing.T, refusal string, secrets ...auth.Secret) 
 	}
 }
 
-// After a power cut, two of three voters wait some seconds before they vote.
+// After a power cut, two of three voters wait a few seconds before they vote. A recovery must be refused during
+// that time.
 func TestRecover_NotWhileAMajorityIsAboutToElect(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3350)
@@ -60,7 +62,7 @@ func TestRecover_NotBesideAnotherRecovery(t *testing.T) {
 		}
 		f.boxes[1].wantRefusal(t, "recovered twice", f.secret)
 
-		// Another cluster at the same address is not excluded by a recovery.
+		// A different cluster at the same address must not block a recovery.
 		f.boxes[2].kill(1)
 		f.boxes[2].restore(backup)
 		_, err = f.boxes[2].foundCopy(true)
@@ -71,7 +73,8 @@ func TestRecover_NotBesideAnotherRecovery(t *testing.T) {
 	})
 }
 
-// Two older copies wait for a cluster that works without them. They neither lead nor vote, and only a recovery helps.
+// Two voters restored from old backups wait for a cluster that works without them. They neither lead nor vote, so a
+// recovery must be allowed.
 func TestRecover_OlderCopiesThatWaitAreNoMajority(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := written(t, 3370)

@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// A replica that was replaced while its broker was down is deleted only if another one vouches for its records.
-// Broker 1 has crashed, and 2 has started again, perhaps from a backup. So it depends on broker 4.
+// A replica that was replaced while its broker was down may be deleted only if another replica is known to have its
+// records. Broker 1 has crashed and broker 2 has restarted, possibly from a backup, so the outcome depends on
+// broker 4.
 func TestReplaced_IsKeptUnlessAnotherReplicaHasRunOn(t *testing.T) {
 	for name, x := range map[string]struct {
 		before, meanwhile, after func(*flock)
@@ -64,7 +65,7 @@ func TestReplaced_IsKeptUnlessAnotherReplicaHasRunOn(t *testing.T) {
 			}
 			f.boxes[1].powerCut(3)
 			startFor(time.Minute, slices.DeleteFunc(slices.Clone(f.boxes[1:]), func(b *box) bool { return b.node != nil })...)
-			<-time.After(10 * time.Second) // they are in the ISR again
+			<-time.After(10 * time.Second) // until the restarted brokers rejoin the ISR
 			do(x.meanwhile)
 			<-time.After(80 * time.Second)
 			do(x.after)
@@ -76,7 +77,8 @@ func TestReplaced_IsKeptUnlessAnotherReplicaHasRunOn(t *testing.T) {
 	}
 }
 
-// Without the time of its last run, a broker cannot tell a wrong clock from a right one.
+// If the file with the time of its last run is corrupt, a broker cannot detect a wrong clock, so it must pause
+// retention.
 func TestLastRun_DamagedHoldsRetentionForAnHour(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5008, 1, "log.retention.check.interval.ms", "60000")

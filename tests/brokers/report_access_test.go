@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestReport_OfWhoeverIsAsked, with what its file says on access, and without the names in it.
+// A status report must come from the broker that was asked. It must allow comparing the brokers' authorization
+// settings, without revealing the user names in them.
 func TestReport_OfWhoeverIsAsked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2104, 2)

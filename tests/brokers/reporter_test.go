@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// reportOf asks for a route of a member on the port for clients.
+// reportOf requests an admin route of the cluster member `member` through the Kafka client port.
 func reportOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID, route string) (body []byte, err error) {
 	t.Helper()
 	settle()
@@ -49,7 +49,7 @@ func statusOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID) (s admin.
 	return s
 }
 
-// checkOf is what a member says under a name; the zero one: nothing.
+// checkOf returns the member's health check with the given name, or the zero value if that check reports nothing.
 func checkOf(t *testing.T, c *kgo.Client, member kafka.BrokerID, name string) admin.CheckStatus {
 	t.Helper()
 	for _, check := range statusOf(t, c.Broker(int(member)), member).Checks {
@@ -60,7 +60,8 @@ func checkOf(t *testing.T, c *kgo.Client, member kafka.BrokerID, name string) ad
 	return admin.CheckStatus{}
 }
 
-// TestReport_EveryMemberAnswersThroughAnyBroker, though none has an admin listener and one is only a controller.
+// Every member's status must be available through any broker, even though no member has an admin listener and one
+// is a dedicated controller.
 func TestReport_EveryMemberAnswersThroughAnyBroker(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2101, 3)
@@ -95,7 +96,7 @@ func TestReport_EveryMemberAnswersThroughAnyBroker(t *testing.T) {
 	})
 }
 
-// TestReport_NeedsTheRightToDescribeTheCluster, as the admin listener does.
+// Reports on the client port need the Describe permission on the cluster, as the admin listener does.
 func TestReport_NeedsTheRightToDescribeTheCluster(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2102, 2, "super.users", "User:ANONYMOUS")
@@ -118,7 +119,8 @@ func TestReport_NeedsTheRightToDescribeTheCluster(t *testing.T) {
 	})
 }
 
-// TestVoters_OneThatIsRemovedHandsOverAtOnce, and not after the five minutes of one that may come back.
+// A voter that is unregistered must be replaced at once, and not after the five minutes allowed for a voter that
+// may come back.
 func TestVoters_OneThatIsRemovedHandsOverAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2103, 4)

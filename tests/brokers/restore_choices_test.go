@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// spoilPoint leaves the point listed, and empty.
+// corruptPoint empties a restore point's object, so that the point is still listed but cannot be read.
 func (v vault) spoilPoint(point string) {
 	names := v.stored(point + ".point")
 	v.must(vfs.WriteFile(v.store, names[0], nil))
@@ -73,7 +73,7 @@ func TestRestore_ACopyGivesGroupsNoLagUnasked(t *testing.T) {
 			}
 			call.DryRun = false
 			number := v.beginRestore(call)
-			v.stopAll() // the metadata has the choice
+			v.stopAll() // the restore's options must survive in the metadata
 			v.startAll()
 			v.awaitRestore(number)
 			offsets, err := kadm.NewClient(v.admin).FetchOffsets(t.Context(), "billing")
@@ -122,7 +122,8 @@ func TestClaim_CountsNoMirrorThatHasOnlyWhatAnIncompletePointHas(t *testing.T) {
 	})
 }
 
-// addPointWithoutLeaders stores the successor of a point as a cluster does whose partitions are all offline.
+// addPointWithoutLeaders stores a restore point after the point `after`, as a cluster would whose partitions are
+// all offline.
 func (v vault) addPointWithoutLeaders(after string) {
 	a := archivestore.Archive{Store: objects.Directory{FS: v.store, Root: storeDir}, ID: path.Base(path.Dir(v.stored(objects.Marker)[0]))}
 	id, _ := archive.ParsePointID(after)
@@ -142,7 +143,7 @@ func TestRestore_OneBadObjectStopsOnlyItsPartition(t *testing.T) {
 		v := startVault(t, 1)
 		v.backUpOrders().heal()
 		second := v.stored(".chunk")[1]
-		v.topic("wide", 16) // in every lane
+		v.topic("wide", 16) // enough partitions for every restore fetcher
 		for p := range int32(16) {
 			v.produce(v.admin, "wide", p, 0, 3)
 		}
@@ -217,7 +218,7 @@ func TestRestore_AnObjectThatFailsSlowlyLeavesTheOthersTheirTime(t *testing.T) {
 			t.Errorf("they took %v", took)
 		}
 		w.stopAll()
-		<-time.After(time.Minute) // a stop does not wait for the store
+		<-time.After(time.Minute) // stopping a broker does not wait for store calls in progress
 	})
 }
 

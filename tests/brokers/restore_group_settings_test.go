@@ -12,7 +12,7 @@ import (
 
 const resetKey = "share.auto.offset.reset"
 
-// groupSetting is the value in force.
+// groupSetting returns the effective value of a group's setting.
 func (v vault) groupSetting(group, key string) string {
 	v.t.Helper()
 	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
@@ -20,7 +20,7 @@ func (v vault) groupSetting(group, key string) string {
 	return *request[*kmsg.DescribeConfigsResponse](v.t, v.admin, q).Resources[0].Configs[0].Value
 }
 
-// A queue that comes back without its settings skips its backlog, or gives jobs up.
+// A share group that is restored without its settings would skip its backlog, or drop records.
 func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 	calls := map[string]archivecall.Call{"all": {Restore: archivecall.RestoreOptions{All: true}}, "topic": {Topics: []string{"jobs"}}}
 	for name, call := range calls {
@@ -45,7 +45,7 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 					{"work", resetKey, "earliest"},
 					{"work", "share.delivery.count.limit", "3"},
 					{"unbegun", resetKey, "earliest"},
-					{"elsewhere", resetKey, "earliest"}, // it may subscribe to jobs next
+					{"elsewhere", resetKey, "earliest"}, // this group may subscribe to "jobs" later
 				} {
 					if got := w.groupSetting(x.group, x.key); got != x.want {
 						t.Errorf("group %s has %s=%s, want %s", x.group, x.key, got, x.want)

@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// schemaVault is one broker with the registry's port, and a record in orders.
+// startSchemaArchive starts one broker with an archive, a schema registry listener, and one record in "orders".
 func schemaVault(t *testing.T, settings ...string) (vault, registryUser) {
 	v := newVault(t, 1, settings...)
 	v.withRegistry()
@@ -35,7 +35,7 @@ func (v vault) anotherWithRegistry() (vault, registryUser) {
 	return w, w.boxes[0].registry()
 }
 
-// dirOf is where the objects of a topic's first partition lie.
+// dirOf returns the store directory with the objects of a topic's first partition.
 func (v vault) dirOf(topic string) string {
 	shown := v.call(archivecall.Call{Kind: archivecall.Show, Topics: []string{topic}})
 	return path.Join(storeDir, shown.Archive, shown.Topics[0].ID.String(), "0")
@@ -50,7 +50,7 @@ func restoreWish(wish archivecall.RestoreOptions, point string) archivecall.Call
 	return archivecall.Call{Kind: archivecall.Restore, Restore: wish, Choice: archivecall.Choice{Point: point}}
 }
 
-// wantNotBegun demands that a restore is refused in its plan.
+// wantNotBegun checks that the restore's plan has an obstacle containing `text`, and that no restore has started.
 func (v vault) wantNotBegun(call archivecall.Call, text string) {
 	v.t.Helper()
 	if plan := v.call(call).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), text) || len(v.state().Restores) > 0 {
@@ -209,7 +209,7 @@ func TestRestoreSchemas_AloneAndBeforeAClaim(t *testing.T) {
 		w.awaitRestore(w.beginRestore(restoreWish(archivecall.RestoreOptions{All: true, SkipSchemas: true}, "")))
 		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "archive restore --schemas")
 		w.beginRestore(only)
-		w.beginRestore(only) // as after an answer that was lost
+		w.beginRestore(only) // repeated, as after a lost reply
 		there.want("GET /schemas/ids/"+id, "", "~Order")
 		w.call(archivecall.Call{Kind: archivecall.Claim})
 	})
@@ -261,7 +261,7 @@ func TestRestoreSchemas_AClientsTopicOfThatNameStaysATopic(t *testing.T) {
 		point, err := archive.ParseBody(head, content[at:])
 		v.must(err)
 		i := slices.IndexFunc(point.Body.Topics, func(t archive.Topic) bool { return t.Name == "orders" })
-		point.Body.Topics[i].Name = kafka.SchemasTopic // only earlier versions let a client have that name
+		point.Body.Topics[i].Name = kafka.SchemasTopic // only earlier versions let a client create a topic with this name
 		content, err = point.Encode()
 		v.must(err)
 		v.must(vfs.WriteFile(v.store, name, content))

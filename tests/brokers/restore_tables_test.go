@@ -14,13 +14,13 @@ import (
 
 const tableBytes = 100_000
 
-// table makes a topic that has room for about 95 values.
+// table creates a compacted topic whose retention.bytes fits about 95 values.
 func (v vault) table(name string) {
 	v.topic(name, 1, "cleanup.policy", "compact,delete", "retention.bytes", fmt.Sprint(tableBytes), "segment.bytes", "16384",
 		"min.cleanable.dirty.ratio", "0.1")
 }
 
-// put gives so many keys a new value of 1,000 bytes.
+// put writes a new value of 1,000 bytes for each of `keys` keys.
 func (v vault) put(topic, prefix string, keys int) {
 	dice := rand.NewChaCha8([32]byte{})
 	for i := range keys {
@@ -31,7 +31,7 @@ func (v vault) put(topic, prefix string, keys int) {
 	}
 }
 
-// wantStartAtZero gives retention time to act.
+// wantStartAtZero lets retention run, and checks that the log start offset is still 0.
 func (v vault) wantStartAtZero(topic, when string) {
 	v.t.Helper()
 	<-time.After(2 * time.Minute)
@@ -67,7 +67,7 @@ func TestRestore_ATableKeepsItsKeys(t *testing.T) {
 		v.wantStartAtZero("copy", "during the hold")
 
 		v.alter("copy", "min.compaction.lag.ms", "600000")
-		v.alter("copy", "delete.retention.ms", "1000") // ends the hold
+		v.alter("copy", "delete.retention.ms", "1000") // changing this setting ends the retention hold after the restore
 		v.wantStartAtZero("copy", "after the hold")
 		v.alter("copy", "min.compaction.lag.ms", "0")
 		v.wantStartAtZero("copy", "after compaction")

@@ -17,13 +17,14 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// restoredFlock has ten records everywhere, and an eleventh, acknowledged, only on its last broker: the others were restored from
-// snapshots that were so old when the power failed.
+// restoredCluster returns a cluster with ten records on every broker, and an acknowledged eleventh record only on
+// the last broker. The other brokers were restored from disk snapshots taken `age` before a power failure.
 func restoredFlock(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel) (f *flock, good *box) {
 	return restoredFlockWith(t, brokers, age, level, func(f *flock, c *kgo.Client) { f.produce(c, "orders", 0, 10, 11) }, func(*flock) {})
 }
 
-// restoredFlockWith has last write the eleventh record, and calls meanwhile when all brokers are down.
+// restoredClusterWith is like restoredCluster, but calls `last` to write the eleventh record, and `meanwhile` while
+// all brokers are down.
 func restoredFlockWith(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel, last func(*flock, *kgo.Client),
 	meanwhile func(*flock)) (f *flock, good *box) {
 	f = newFlock(t, 5003, brokers)
@@ -66,7 +67,7 @@ func (b *box) check(name string) admin.CheckStatus {
 	return admin.CheckStatus{}
 }
 
-// tails are the directories of what the broker has set aside.
+// tails returns the directories in which the broker has set aside truncated log tails.
 func (b *box) tails() (dirs []string) {
 	entries, _ := b.ground.FS.ReadDir(path.Join(dataDir, datadir.KeptName))
 	for _, e := range entries {
@@ -108,7 +109,8 @@ func TestRestored_TheGoodCopySetsItsTailAside(t *testing.T) {
 	}
 }
 
-// With snapshots of the same moment, the brokers look as after a power cut in which only one of them had synced the record.
+// Snapshots taken just before the write look like a power cut in which only one broker had fsynced the record. Only
+// the record's append time, and not its timestamp, may decide whether it is reported as lost.
 func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 	for _, x := range []struct {
 		name                string
@@ -149,7 +151,8 @@ func TestRestored_BelowLevel14TheDirectorySaysIt(t *testing.T) {
 	})
 }
 
-// The leader dies with a record that nobody else has. Before it returns, the others do what the case says.
+// The leader dies with a record that no other replica has. Each case is something that the other brokers do before
+// the leader returns.
 func TestRestored_AnOrdinaryFailOverSetsNothingAside(t *testing.T) {
 	for name, meanwhile := range map[string]func(*flock, *kgo.Client){
 		"nothing": func(*flock, *kgo.Client) {},
@@ -194,7 +197,8 @@ func TestRestored_AnOrdinaryFailOverSetsNothingAside(t *testing.T) {
 	}
 }
 
-// The backups are of a stopped cluster, so both histories go on with the same terms and leader epochs.
+// The backups are of a stopped cluster, so both diverging histories continue with the same Raft terms and leader
+// epochs.
 func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
 	for _, x := range []struct{ brokers, topics, restarts int }{{3, 0, 0}, {3, 20, 0}, {3, 20, 1}, {4, 20, 0}, {4, 20, 1}} {
 		bubble(t, func(t *testing.T) {
@@ -212,7 +216,7 @@ func TestRestored_TwoHistoriesAreNotJoined(t *testing.T) {
 			}
 			f.startAll()
 			f.awaitISR(c, "orders", 0, 3)
-			if x.topics == 0 { // then the history of the good copy is the longer one
+			if x.topics == 0 { // makes the intact broker's metadata log the longer one
 				for i := range 20 {
 					f.createOn(c, fmt.Sprint("own", i), 1, "1", 1)
 				}

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// cutYard has the topic "jobs" on brokers 2 and 3 of five, and its coordinators on broker 1. Broker 2 has 20 of the 40 records.
+// truncationRig is a cluster of five brokers with the topic "jobs" on brokers 2 and 3, and the coordinators on
+// broker 1. Broker 2 is down, and has only 20 of the 40 records.
 type cutYard struct {
 	yard
 	gaps gapShop
@@ -50,7 +51,8 @@ func (y cutYard) produceBoth(from, to int) {
 	y.produce(y.admin, "a", 0, from, to)
 }
 
-// cut loses broker 3, goes on with the copies of broker 2, and writes 30 records at the offsets 20 to 49.
+// forceTruncation stops broker 3, forces the election of broker 2's shorter replicas, and writes 30 new records at
+// offsets 20 to 49.
 func (y cutYard) cut() {
 	y.t.Helper()
 	y.gaps.must(y.boxes[2].stop())
@@ -85,7 +87,7 @@ func (f *txnFlock) lineToGroups() *line {
 	return l
 }
 
-// foundReading makes a classic group of one member, who subscribes to a topic.
+// joinSubscribed creates a classic group with one member that subscribes to `topic`.
 func (l *line) foundReading(group, topic string) *kmsg.JoinGroupResponse {
 	l.t.Helper()
 	q := joinAs(group, "")
@@ -165,7 +167,8 @@ func TestReusedOffsets_AQueueDeliversTheNewJobs(t *testing.T) {
 	})
 }
 
-// TestReusedOffsets_AfterAPowerCutInPageCacheMode: the only copy goes on by itself, and the group's offset was synced.
+// A power cut removes unsynced records from the only replica, which continues as leader. The group's committed
+// offset was fsynced, and must be rewound to the new log end.
 func TestReusedOffsets_AfterAPowerCutInPageCacheMode(t *testing.T) {
 	inYard(t, 1, nil, func(y yard) {
 		y.setTopic("jobs", "durability", "page-cache")
@@ -214,7 +217,7 @@ func TestReusedOffsets_AnElectionWithoutALossMovesNobody(t *testing.T) {
 	})
 }
 
-// TestReusedOffsets_AfterTheClusterIsRecovered: the survivor has the group's offset, and lacks records below it.
+// The broker from which the cluster is recovered has the group's committed offset, but not the records below it.
 func TestReusedOffsets_AfterTheClusterIsRecovered(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)
@@ -243,7 +246,8 @@ func TestReusedOffsets_AfterTheClusterIsRecovered(t *testing.T) {
 	})
 }
 
-// wantNoIDBeforeAHighEpoch joins groups of both kinds. librdkafka would take the first byte of the epoch for a part of its id.
+// wantNoIDBeforeAHighEpoch joins a consumer group and a share group, and checks that a member id chosen by the
+// client is not echoed. librdkafka would read the first byte of a high member epoch as part of the id.
 func (l *line) wantNoIDBeforeAHighEpoch() {
 	l.t.Helper()
 	for version, wantsID := range map[int16]bool{0: true, 1: false} {
@@ -280,7 +284,7 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 			y.createOn(y.admin, "jobs", 1, "1", 1)
 			y.fill(50)
 			l.wantOffset("restarted", "jobs", -1)
-			lagCheck := y.lineToGroups() // on the consumers' host
+			lagCheck := y.lineToGroups() // a monitoring client on the same host as the consumers
 			lagCheck.wantOffset("alone", "jobs", -1)
 			lagCheck.wantTold("member", 0)
 			for i, want := range []kafka.ErrorCode{kafka.ErrUnknownMemberID, kafka.ErrNone, kafka.ErrNone} {
@@ -299,7 +303,7 @@ func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 40)), kafka.ErrNone)
 		y.cut()
 		<-time.After(20 * time.Second)
-		y.admin.ForceMetadataRefresh() // it must not pick the broker that is gone
+		y.admin.ForceMetadataRefresh() // so that the client does not pick the stopped broker
 		<-time.After(10 * time.Second)
 		y.lineToGroups().wantOffset("alone", "jobs", 20)
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 50)), kafka.ErrNone)
@@ -307,7 +311,7 @@ func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
 	})
 }
 
-// wantTold asks as a consumer does, which names its partition.
+// wantFetchedOffset checks the group's committed offset in jobs-0, requesting it by partition as a consumer does.
 func (l *line) wantTold(group string, want int64) {
 	l.t.Helper()
 	if at, code := l.offset(group, "jobs", false); at != want || code != kafka.ErrNone {

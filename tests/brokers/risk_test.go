@@ -22,10 +22,10 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// fates are how brokers fail; one that is not named goes on.
+// outages maps each failing broker to the way it fails. A broker that is not in the map keeps running.
 type fates map[kafka.BrokerID]risk.Kind
 
-// complete reports whether the fates are one of the failures, or worse.
+// complete reports whether the outages amount to one of the given failures, or to something worse.
 func (all fates) complete(failures []risk.Failure, later bool) bool {
 	return slices.ContainsFunc(failures, func(f risk.Failure) bool {
 		hit := 0
@@ -38,7 +38,7 @@ func (all fates) complete(failures []risk.Failure, later bool) bool {
 	})
 }
 
-// riskTopic has one partition.
+// riskTopic describes a topic with one partition.
 type riskTopic struct {
 	name             string
 	replicas         []int32
@@ -46,17 +46,19 @@ type riskTopic struct {
 	durability, acks string
 }
 
-// riskPlan is a cluster, and the state that it is in when the doctor is asked.
+// riskPlan describes a cluster, and its state at the time the doctor command assesses the risks.
 type riskPlan struct {
 	brokers int
-	// apart: one more member, the first, is the only controller. Otherwise three of the brokers vote.
+	// apart is true if an additional member, the first, is the only controller. Otherwise three of the brokers are
+	// voters.
 	apart  bool
 	racks  []string
 	topics []riskTopic
-	away   []kafka.BrokerID // killed before, one after another
+	away   []kafka.BrokerID // brokers that are killed one by one before the assessment
 }
 
-// drawRiskPlan draws three or four brokers, and twelve topics with any number of replicas and any settings.
+// drawRiskPlan generates a random plan with three or four brokers, and twelve topics with random replicas and
+// settings.
 func drawRiskPlan(seed uint64) (p riskPlan) {
 	dice := rand.New(rand.NewPCG(seed, 33))
 	p.brokers, p.apart = 3+dice.IntN(4)/3, dice.IntN(2) == 0
@@ -83,7 +85,7 @@ func drawRiskPlan(seed uint64) (p riskPlan) {
 	return p
 }
 
-// ids are those of the brokers that hold partitions.
+// ids returns the ids of the brokers that hold partitions.
 func (p riskPlan) ids() (ids []kafka.BrokerID) {
 	for i := range p.brokers {
 		if ids = append(ids, kafka.BrokerID(i+1)); p.apart {
@@ -93,8 +95,8 @@ func (p riskPlan) ids() (ids []kafka.BrokerID) {
 	return ids
 }
 
-// everyFate lists what can happen to the brokers. Where they vote, the metadata keeps a majority of its disks:
-// else only an operator can go on.
+// everyOutage lists all combinations of broker failures. If the brokers are also the voters, a majority keeps its
+// disks, because otherwise only an operator could recover the cluster.
 func (p riskPlan) everyFate() (list []fates) {
 	for n := range 1 << (2 * p.brokers) {
 		all, disks := fates{}, 0
@@ -113,12 +115,12 @@ func (p riskPlan) everyFate() (list []fates) {
 	return list
 }
 
-// riskTrial is a cluster that is about to fail.
+// riskTrial is a running cluster into which a test injects failures.
 type riskTrial struct {
 	*flock
 	plan  riskPlan
 	c     *kgo.Client
-	acked map[string][]string // by topic
+	acked map[string][]string // acknowledged values, by topic
 	sent  int
 }
 
@@ -148,11 +150,12 @@ func newRiskTrial(t *testing.T, seed uint64, plan riskPlan) *riskTrial {
 	for _, topic := range plan.topics {
 		x.awaitISR(x.c, topic.name, 0, len(topic.replicas))
 	}
-	<-time.After(time.Second) // the followers have begun to fetch
+	<-time.After(time.Second) // until the followers have begun to fetch
 	return x
 }
 
-// offer sends a new record to every replica that runs, and returns it if one of them acknowledges it.
+// offer sends a new record to each running replica until one acknowledges it. It returns the value, and whether it
+// was acknowledged.
 func (x *riskTrial) offer(topic riskTopic, acks int16) (value string, acked bool) {
 	x.sent++
 	value = fmt.Sprint("record ", x.sent)
@@ -176,7 +179,7 @@ func (x *riskTrial) offer(topic riskTopic, acks int16) (value string, acked bool
 	return value, acked
 }
 
-// writeAll writes to every topic, and keeps what is acknowledged.
+// writeAll writes a record to every topic, and remembers the acknowledged values.
 func (x *riskTrial) writeAll(acks int16) {
 	for _, topic := range x.plan.topics {
 		if value, acked := x.offer(topic, acks); acked {
@@ -185,7 +188,8 @@ func (x *riskTrial) writeAll(acks int16) {
 	}
 }
 
-// ask is the doctor's report. The survey is made here: that of the command dials real addresses.
+// ask returns the doctor command's risk report. It builds the cluster survey itself, because the command's survey
+// dials real addresses.
 func (x *riskTrial) ask() risk.Report {
 	m, err := metadata(x.c)
 	if err != nil {
@@ -208,7 +212,8 @@ func (x *riskTrial) ask() risk.Report {
 	return risk.Assess(doctor.Gather(x.t.Context(), x.c, &seen, m))
 }
 
-// strike has brokers fail at the worst moment: just after a write, and after one with acks=1 that no follower has.
+// injectFailures makes brokers fail at the worst moment: just after an acks=all write, and after an acks=1 write
+// that no follower has.
 func (x *riskTrial) strike(all fates) {
 	var hosts []string
 	for _, id := range x.plan.ids() {
@@ -224,7 +229,7 @@ func (x *riskTrial) strike(all fates) {
 	x.writeAll(-1)
 	links(func(one, other string) { x.world.Network.Partition([]string{one}, []string{other}, true) })
 	x.writeAll(1)
-	links(x.world.Network.Reset) // what is under way does not arrive
+	links(x.world.Network.Reset) // drop the data in flight
 	for _, b := range x.boxes {
 		kind, fails := all[b.id]
 		if fails && b.node != nil {
@@ -241,7 +246,8 @@ func (x *riskTrial) strike(all fates) {
 	links(func(one, other string) { x.world.Network.Partition([]string{one}, []string{other}, false) })
 }
 
-// bringBack starts the brokers that were away first, which is the worse order.
+// bringBack restarts all stopped brokers. The brokers that went down earliest start first, which is the worst
+// order.
 func (x *riskTrial) bringBack() {
 	var all sync.WaitGroup
 	var first, second []*box
@@ -256,12 +262,12 @@ func (x *riskTrial) bringBack() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	// A voter that starts while another is dead waits for that one's word, and only then takes part in an election.
-	// The others stay away until it has had the time to take over their partitions.
+	// A voter that starts while another voter is down waits to hear from that voter before it takes part in an
+	// election. The remaining brokers stay down until the first group has had time to take over their partitions.
 	waits := []time.Duration{2 * electionsEnd, 4 * time.Second}
 	for i, turn := range [][]*box{first, second} {
 		for _, b := range turn {
-			<-time.After(7 * time.Millisecond) // no two machines tick at the same instant
+			<-time.After(7 * time.Millisecond) // so that no two brokers' timers fire at the same instant
 			all.Go(func() {
 				if err := b.start(ctx); err != nil {
 					x.t.Errorf("broker %d does not start: %v", b.id, err)
@@ -274,7 +280,8 @@ func (x *riskTrial) bringBack() {
 	<-time.After(3 * time.Second)
 }
 
-// lost names the topics whose leader lacks an acknowledged record. Where nobody leads, an operator chooses the best replica.
+// lost reports for each topic whether its leader lacks an acknowledged record. If there is no leader, it assumes
+// that an operator chooses the best replica.
 func (x *riskTrial) lost() map[string]bool {
 	m, err := metadata(x.c)
 	if err != nil {
@@ -295,10 +302,11 @@ func (x *riskTrial) lost() map[string]bool {
 	return lost
 }
 
-// electionsEnd is long enough for a new controller, and for it to fence the dead.
+// electionsEnd is long enough for a new controller to be elected and to fence the dead brokers.
 const electionsEnd = 7 * time.Second
 
-// tryRisk compares what happens with what the doctor has said, and counts the outcomes.
+// tryRisk injects the failures, compares the result with the doctor command's prediction, and counts the outcomes
+// in `seen`.
 func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[string]int) {
 	x := newRiskTrial(t, seed, plan)
 	defer x.stopAll()
@@ -325,7 +333,8 @@ func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[strin
 	}
 	for i, topic := range plan.topics {
 		r, isLost, isStopped := said.Topics[i], lost[topic.name], stopped[topic.name]
-		// A leader that has answered alone keeps its record if all who could replace it fail as well.
+		// A leader that acknowledged a record alone keeps the record if all replicas that could replace it fail as
+		// well.
 		alone := len(r.Loses) > 0 && r.Loses[0].Kind == risk.Stop
 		wrong := func(what string) {
 			t.Errorf("%s\n%+v after %v, away %v\nloses %q\nstops %q", what, topic, all, plan.away, r.Loses, r.Stops)
@@ -349,8 +358,8 @@ func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[strin
 	}
 }
 
-// TestRisk_BrokersLoseWhatTheDoctorNames: in small random clusters, records are lost and writes stop after exactly the
-// failures that the doctor has named. At full size it also tries every combination of failures in four clusters.
+// In small random clusters, records must be lost and writes must stop after exactly the failures that the doctor
+// command predicts. At full size, the test also tries every combination of failures in four clusters.
 func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 	sizetest.SkipSweep(t)
 	seen := map[string]int{}
@@ -360,13 +369,13 @@ func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 		})
 	}
 	for seed := range uint64(200) {
-		if !sizetest.Full() && seed != 1 && seed != 11 { // these two have every outcome
+		if !sizetest.Full() && seed != 1 && seed != 11 { // these two seeds cover every outcome
 			continue
 		}
 		every := drawRiskPlan(seed).everyFate()
 		dice := rand.New(rand.NewPCG(seed, 1))
 		one, other := every[dice.IntN(len(every))], every[dice.IntN(len(every))]
-		if len(other) < len(one) { // few failures tell more
+		if len(other) < len(one) { // smaller sets of failures are more informative
 			one = other
 		}
 		try(seed, one)
@@ -382,7 +391,8 @@ func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 	}
 }
 
-// TestRisk_MetricsOfThreeHosts: with default settings nothing is at risk, internal topics included, until a broker is gone.
+// With default settings, the metrics must show no topic at risk, including internal topics, until a broker goes
+// down.
 func TestRisk_MetricsOfThreeHosts(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 33, 3)

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// schemaLeader also returns one of the others.
+// schemaLeader returns the leader of the schemas topic, and one other broker.
 func (f *flock) schemaLeader() (leader, other *box) {
 	c := f.client()
 	defer c.Close()
@@ -76,7 +76,8 @@ func TestSchemas_ProducersStartBesideAFullDisk(t *testing.T) {
 	})
 }
 
-// TestSchemas_AGapTakesNoMeaning: the batch of a version that another schema refers to is given up.
+// The batch with a schema version that another schema references is corrupt and recorded as lost. That version must
+// not be reused for a different schema.
 func TestSchemas_AGapTakesNoMeaning(t *testing.T) {
 	withSchemas(t, 1, func(t *testing.T, f *flock) {
 		b, money := f.boxes[0], avroRecord("Money", "cents:long")

@@ -29,14 +29,16 @@ func TestSchemas_ThePlaceOfAGroupCounts(t *testing.T) {
 			_, descriptor := u.ask("GET /schemas/ids/"+id+"?format=serialized", "")
 			u.want(fmt.Sprintf("POST /subjects/descriptor%d/versions", i), descriptor, `{"id":`+id+"}")
 		}
-		u.want("POST /subjects/text0", proto2Message(groupG+messageA), `~"version":1`) // as Go reprints it
+		// the order in which Go's protobuf library prints this schema
+		u.want("POST /subjects/text0", proto2Message(groupG+messageA), `~"version":1`)
 		u.want("POST /subjects/text1", proto2Message(messageA+groupG), "!40403")
 		u.want("POST /subjects/text2", proto2Message(groupH+groupG), "!40403")
 	})
 }
 
 func TestSchemas_AnIDWhoseSumLacksTheGroupsStays(t *testing.T) {
-	const id, sum = "36530249", "5ccb4dcc5b2d6849faed4c37a305dd2d38bb572cd65db161960636d91615eb01" // of both texts in 0.3.0
+	// the id and fingerprint that release 0.3.0 gave to both texts
+	const id, sum = "36530249", "5ccb4dcc5b2d6849faed4c37a305dd2d38bb572cd65db161960636d91615eb01"
 	for stored, other := range map[string]string{groupG + messageA: messageA + groupG, messageA + groupG: groupG + messageA} {
 		withSchemas(t, 1, func(t *testing.T, f *flock) {
 			u, text, names := f.boxes[0].registry(), proto2Message(stored), `"id":`+id+`,"sum":"`+sum+`"`

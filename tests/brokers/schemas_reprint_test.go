@@ -19,7 +19,8 @@ func TestSchemas_LookUpFindsTheOriginalOfAReprint(t *testing.T) {
 
 		own := u.register("other", reprint)
 		_, descriptor := u.ask("GET /schemas/ids/"+own+"?format=serialized", "")
-		u.want("POST /subjects/s", descriptor, "!40403") // its indexes are those of its sender's records
+		// a descriptor's message indexes must match those in its sender's records
+		u.want("POST /subjects/s", descriptor, "!40403")
 
 		if second := u.register("s", order(a+tags+b)); second == original || second == own || own == original {
 			t.Errorf("three meanings have the ids %s, %s and %s", original, second, own)

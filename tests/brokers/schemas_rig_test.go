@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// withRegistry gives every broker the port of the schema registry.
+// withRegistry enables the schema registry listener on every broker.
 func (f *flock) withRegistry() *flock {
 	for _, b := range f.boxes {
 		b.extra = append(b.extra, setting("schema.registry.listen", b.host+":8081"))
@@ -22,7 +22,7 @@ func (f *flock) withRegistry() *flock {
 	return f
 }
 
-// registryUser asks one broker over HTTP.
+// registryUser is an HTTP client of one broker's schema registry.
 type registryUser struct {
 	b      *box
 	header http.Header
@@ -36,7 +36,8 @@ func (u registryUser) with(name, value string) registryUser {
 	return u
 }
 
-// ask takes "METHOD /path", and returns the status and the body; 0 and the error where no answer has come.
+// ask sends the request `line`, given as "METHOD /path", and returns the status and the body. If there is no
+// response, it returns 0 and the error text.
 func (u registryUser) ask(line, body string) (int, string) {
 	method, path, _ := strings.Cut(line, " ")
 	dial := func(_ context.Context, _, address string) (net.Conn, error) {
@@ -65,7 +66,8 @@ func (u registryUser) ask(line, body string) (int, string) {
 	return got.StatusCode, string(text)
 }
 
-// want takes a whole answer, or a part of one behind ~, or the error code of a refusal behind !.
+// want sends a request and checks the response. `want` is the whole body, or "~" and a substring of the body, or
+// "!" and an error code.
 func (u registryUser) want(line, body, want string) {
 	u.b.f.t.Helper()
 	status, got := u.ask(line, body)
@@ -81,7 +83,7 @@ func (u registryUser) want(line, body, want string) {
 	}
 }
 
-// register returns the id.
+// register registers a schema under `subject`, and returns the schema's id.
 func (u registryUser) register(subject, body string) string {
 	u.b.f.t.Helper()
 	var answer struct{ ID json.Number }
@@ -91,7 +93,7 @@ func (u registryUser) register(subject, body string) string {
 	return answer.ID.String()
 }
 
-// avroRecord is the body of a request. A field is NAME:TYPE or NAME:TYPE=DEFAULT.
+// avroRecord returns a request body with an Avro record schema. Each field is NAME:TYPE or NAME:TYPE=DEFAULT.
 func avroRecord(name string, fields ...string) string {
 	list := make([]string, len(fields))
 	for i, field := range fields {
@@ -111,7 +113,7 @@ func referring(body, name, subject string, version int) string {
 	return also(body, fmt.Sprintf(`"references":[{"name":%q,"subject":%q,"version":%d}]`, name, subject, version))
 }
 
-// withSchemas runs a test beside so many brokers that have the registry's port.
+// withSchemas runs `test` on a cluster whose brokers have the schema registry listener enabled.
 func withSchemas(t *testing.T, brokers int, test func(*testing.T, *flock)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 70, brokers).withRegistry()

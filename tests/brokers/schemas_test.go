@@ -84,7 +84,8 @@ func TestSchemas_BadInput(t *testing.T) {
 func TestSchemas_SevenLevels(t *testing.T) {
 	withSchemas(t, 1, func(_ *testing.T, f *flock) {
 		u := f.boxes[0].registry()
-		// Each candidate fails in one way: backward or forward, against the last version or only against the first.
+		// Each candidate is incompatible in one way: backward or forward, with the latest version or only with the
+		// first.
 		candidates := [][]string{{"a:int=0", "c:int=0", "d:int"}, {"a:int=0", "b:int", "c:int=0"}, {"a:int=0"}, {"c:int=0"}}
 		for level, want := range map[string]string{"NONE": "++++", "BACKWARD": "-+++", "BACKWARD_TRANSITIVE": "--++", "FORWARD": "++-+",
 			"FORWARD_TRANSITIVE": "++--", "FULL": "-+-+", "FULL_TRANSITIVE": "----"} {
@@ -100,7 +101,8 @@ func TestSchemas_SevenLevels(t *testing.T) {
 	})
 }
 
-// TestSchemas_VersionsThatFitTheLastButNotEachOther come at once.
+// Three schemas are registered concurrently. Each is compatible with the latest version but not with the other two,
+// so only one may be accepted.
 func TestSchemas_VersionsThatFitTheLastButNotEachOther(t *testing.T) {
 	withSchemas(t, 3, func(_ *testing.T, f *flock) {
 		f.boxes[0].registry().register("s", avroRecord("R"))
@@ -154,7 +156,8 @@ func TestSchemas_DeletionKeepsWhatRecordsNeed(t *testing.T) {
 	})
 }
 
-// TestSchemas_ExportAndMergeInPieces: the target has given version 1 of the referenced subject to another schema.
+// A large export is merged into a registry that already uses version 1 of the referenced subject for another
+// schema.
 func TestSchemas_ExportAndMergeInPieces(t *testing.T) {
 	var all schema.Page
 	through := func(t *testing.T, f *flock) schemacopy.Registry {

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// TestCluster_SecretIsChanged: the secret changes while three brokers run, one file after the
-// other. In each step a broker that restarts comes back to the others, and writes go on.
+// The broker secret is rotated while three brokers run, one file after the other. At each step a restarted broker
+// must rejoin, and writes must continue.
 func TestCluster_SecretIsChanged(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 77, 3)
@@ -36,7 +36,7 @@ func TestCluster_SecretIsChanged(t *testing.T) {
 		f.createTopic(c, "orders", 1, 3)
 		for n, text := range []string{old + next, next + old, next} {
 			write(text)
-			if err := f.boxes[n].stop(); err != nil { // the others have to know it without a restart
+			if err := f.boxes[n].stop(); err != nil { // the other brokers must pick up the secret without a restart
 				t.Fatal(err)
 			}
 			f.startAll()

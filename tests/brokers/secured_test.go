@@ -14,9 +14,9 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
-// TestCluster_SecuredOneByOne: the listener between the brokers gets TLS, logins and certificates of
-// clients, at one broker after the other. Secured brokers and open ones work together meanwhile,
-// whichever is the first, and neither rules that let nobody in nor quotas are for them.
+// The inter-broker listener gets TLS, SASL and client certificates, one broker at a time. Secured and plaintext
+// brokers must work together meanwhile, in any order, and neither ACLs nor quotas may apply to inter-broker
+// traffic.
 func TestCluster_SecuredOneByOne(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {2, 0, 1}} {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestCluster_SecuredOneByOne(t *testing.T) {
 				}
 				f.produce(c, "orders", 0, 0, 10)
 				protocols := []string{"SASL_SSL", "SSL", "SASL_SSL"}
-				for n, i := range slices.Concat(order, order) { // and back again
+				for n, i := range slices.Concat(order, order) { // the second pass returns to plaintext
 					protocol := protocols[i]
 					if n >= len(order) {
 						protocol = "PLAINTEXT"

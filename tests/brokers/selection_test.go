@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// reportAs reads the JSON of a route of a member.
+// reportAs requests an admin route of a cluster member, and decodes the JSON reply into a T.
 func reportAs[T any](t *testing.T, c *kgo.Client, member kafka.BrokerID, route string) (report T) {
 	t.Helper()
 	body, err := reportOf(t, c.Broker(int(member)), member, route)
@@ -24,7 +24,8 @@ func reportAs[T any](t *testing.T, c *kgo.Client, member kafka.BrokerID, route s
 	return report
 }
 
-// A report on one topic has the selected partitions and that topic's weak writers, and says why writes are refused.
+// A report on one topic must have only the selected partitions and that topic's acks=0 or acks=1 producers, and
+// must say why writes are refused.
 func TestReport_OnOneTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2201, 3)

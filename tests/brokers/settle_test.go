@@ -11,14 +11,15 @@ import (
 	harness "holdfast/tests/harness/flock"
 )
 
-// A bubble fixes the time, but not the order of goroutines, nor which broker a client asks. What is
-// in this file keeps both from deciding a test.
+// A synctest bubble makes time deterministic, but not the order of goroutines, nor which broker a client asks. The
+// helpers in this file keep those from affecting a test's result.
 
-// settle returns when the brokers have done everything that takes no time: the clock of a bubble moves
-// only when every goroutine waits. Unless a link is slow or cut, all of them have the same metadata then.
+// settle returns once the brokers have finished all work that takes no simulated time, because synctest's clock
+// advances only when every goroutine is blocked. All brokers then have the same metadata, unless a network link is
+// slow or cut.
 func settle() { <-time.After(time.Microsecond) }
 
-// settling holds the answer to a change of metadata back until the other brokers have the change, too.
+// settling is a client hook that delays the response to a metadata change until all brokers have the change.
 type settling struct{}
 
 var _ kgo.HookBrokerRead = settling{}
@@ -32,13 +33,14 @@ func (settling) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.D
 	}
 }
 
-// metadata is what a broker says now. The client would answer from its cache, unless it is asked for rights, too.
+// metadata fetches current metadata from a broker. It also requests the authorized operations, because the client
+// would otherwise answer from its cache.
 func metadata(c *kgo.Client, topics ...string) (kadm.Metadata, error) {
 	settle()
 	return kadm.NewClient(c).Metadata(kadm.WithAuthorizedOps(context.Background()), topics...)
 }
 
-// seeds are the options with which a client reaches brokers at these addresses, whichever of them are down.
+// seeds returns client options for reaching the brokers at these addresses, even if some of them are down.
 func (f *flock) seeds(addresses []string) []kgo.Opt {
 	return harness.Seeds(f.world.Network.Host("client"), addresses)
 }

@@ -24,7 +24,8 @@ import (
 	"holdfast/internal/serving/telemetry/pushtest"
 )
 
-// signed is three brokers whose topic orders needs all of them, and is led by the first.
+// dropRig is a cluster of three brokers for tests of dropped-record reports. The topic "orders" has min ISR 3, and
+// is led by broker 1.
 type signed struct {
 	*flock
 	c *kgo.Client
@@ -119,7 +120,7 @@ func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
 			c.Produce(s.t.Context(), &kgo.Record{Topic: "orders"}, nil)
 		}
 		<-time.After(3 * time.Second)
-		s.boxes[0].kill(2) // so that the next leader refuses the same records
+		s.boxes[0].kill(2) // so that the next leader rejects the same records
 		if err := s.boxes[0].start(s.t.Context()); err != nil {
 			s.t.Fatal(err)
 		}

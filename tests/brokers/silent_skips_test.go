@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestSkips_ASecondRecoveryBringsTheOldTailBack: at the offsets 20 to 39 the groups have read broker 2's records, and not broker 3's.
+// The groups have consumed broker 2's records from offset 20 on. A second forced recovery brings back broker 3's
+// different records at offsets 20 to 39, so the groups must be rewound.
 func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 	inCutYard(t, func(y cutYard) {
 		y.cut()
@@ -46,7 +47,7 @@ func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 	})
 }
 
-// swap deletes "jobs", and brings the deleted topic "v1" back under that name.
+// swap deletes the topics "jobs" and "v1", and undeletes "v1" under the name "jobs".
 func (y yard) swap() {
 	y.t.Helper()
 	must := gapShop{flock: y.flock}.must
@@ -79,7 +80,7 @@ func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 				<-time.After(90 * time.Second)
 			}
 			kept := commitAsMember("member", "jobs", 31, member)
-			kept.Topics[0].Partitions[0].LeaderEpoch = 1 // its validation has found nothing wrong
+			kept.Topics[0].Partitions[0].LeaderEpoch = 1 // the consumer's leader epoch validation found no truncation
 			if code := l.commit(kept); isSwept {
 				gaps.wantMissed("member", "offsets-reused 2 to 30, skipped 2 to 30")
 			} else {
@@ -143,7 +144,8 @@ func TestSkips_AnOffsetExpiresOnlyWithItsGap(t *testing.T) {
 	})
 }
 
-// inLossYard has three segments of three jobs. lose removes one, and goes on without it.
+// withLostSegment runs `test` with three segments of three records in "jobs". `lose` deletes the segment with the
+// given base offset, and records its offsets as lost.
 func inLossYard(t *testing.T, test func(y yard, lose func(base int))) {
 	inYard(t, 1, nil, func(y yard) {
 		y.setTopic("jobs", "segment.bytes", "1048576")

@@ -26,7 +26,7 @@ func (b *box) slowLink(roundTrip time.Duration) {
 	}
 }
 
-// wantRoles counts the partitions of orders that a broker leads, and those in whose ISR it is.
+// wantRoles checks how many partitions of "orders" broker b leads, and in how many it is in the ISR.
 func (f *flock) wantRoles(c *kgo.Client, b *box, leads, inSync int) {
 	f.t.Helper()
 	m, err := metadata(c, "orders")
@@ -52,7 +52,7 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 					slowDown(sick, 200*time.Millisecond)
 					<-time.After(15 * time.Second)
 					f.wantRoles(c, sick, 0, 0)
-					f.produceToAll(c, 10, 11) // the client finds the leaders
+					f.produceToAll(c, 10, 11) // lets the client discover the new leaders
 					if waited := f.produceToAll(c, 11, 20); waited > 50*time.Millisecond || activeOfThreeVoters(t, f) == sick.id {
 						t.Errorf("a write waited for %v, and the controller is %d", waited, activeOfThreeVoters(t, f))
 					}
@@ -69,7 +69,8 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 	}
 }
 
-// A throttle that somebody forgot does not hold it back.
+// A demoted slow broker must rejoin the ISR when another broker dies, even if a forgotten replication throttle is
+// set.
 func TestSlowBroker_StandsInForOneThatDies(t *testing.T) {
 	sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 		f.throttle(kadm.NewClient(c), "leader", "orders", 1)
@@ -83,7 +84,7 @@ func TestSlowBroker_StandsInForOneThatDies(t *testing.T) {
 		}
 		f.wantRoles(c, f.boxes[2], 0, 3)
 		f.startAll()
-		<-time.After(3 * time.Second) // until the slow broker names it to clients, too
+		<-time.After(3 * time.Second) // until the slow broker's metadata also lists the restarted broker
 		knowsAll := kadm.NewClient(f.client())
 		defer knowsAll.Close()
 		f.throttle(knowsAll, "leader", "orders", 1<<30)
@@ -120,7 +121,8 @@ func TestSlowBroker_IsOnlyReportedBeforeTheUpgrade(t *testing.T) {
 	})
 }
 
-// TestSlowBroker_RollingRestartKeepsTwoCopies: each broker stops as soon as the one before is ready, under load.
+// During a rolling restart under load, each broker stops as soon as the previous broker is ready. The ISR must
+// never have fewer than two replicas.
 func TestSlowBroker_RollingRestartKeepsTwoCopies(t *testing.T) {
 	for _, minISR := range []string{"1", "2"} {
 		prepare := func(f *flock) { f.extra = append(f.extra, setting("min.insync.replicas", minISR)) }
@@ -164,7 +166,8 @@ func wantTwoCopiesDuring(t *testing.T, witness *box, stopped <-chan time.Duratio
 	}
 }
 
-// With 1.4 s for a write, it is never within an eighth of replica.lag.time.max.ms under load.
+// With 1.4 s per disk write under load, the broker's lag is never within an eighth of replica.lag.time.max.ms. It
+// must still join the ISR when an operator ends its demotion.
 func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
 	sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 		sick := f.boxes[activeOfThreeVoters(t, f)-1]
@@ -187,7 +190,8 @@ func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
 	})
 }
 
-// The only other voter needs longer for a vote or an entry than elections and leaders wait at first.
+// The only other live voter takes longer to store a vote or an entry than the initial election and leader timeouts.
+// The quorum must still work.
 func TestSlowBroker_MakesAMajority(t *testing.T) {
 	for _, write := range []time.Duration{700 * time.Millisecond, 2 * time.Second, 3 * time.Second} {
 		for role, after := range map[string]int{"controller": 0, "other": 1} {

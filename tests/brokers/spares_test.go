@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// oneGoodCopy has record 5 of orders-0 rotten on two brokers, which nobody knows yet.
+// oneGoodCopy starts a cluster in which record 5 of orders-0 is corrupt on two brokers, and no broker has detected
+// that yet.
 func oneGoodCopy(t *testing.T) (f *flock, c *kgo.Client, good *box, rotten []int32) {
 	var id int32
 	f, c, _ = altered(t, 65, func(leader *box, held []int32) []int32 {
@@ -91,7 +92,7 @@ func TestSpare_GoesWhenEachRecordIsSoundOnSomeReplica(t *testing.T) {
 		}
 		f.setForAll(c, config.MoveRateKey, "1024")
 		going.kill(1)
-		f.startAll() // it is told of the removal again
+		f.startAll() // the broker replays the replica's removal
 		if <-time.After(time.Minute); going.check("removed replicas").Reason != "" {
 			t.Errorf("without a copy, health says %q", going.check("removed replicas").Reason)
 		}
@@ -131,7 +132,9 @@ func TestSpare_NoRecordIsGivenUpThatItMayHave(t *testing.T) {
 	t.Run("the removal is in a snapshot", func(t *testing.T) { giveUpBesideSpare(t, 100) })
 }
 
-// giveUpBesideSpare adds so many kilobytes to the metadata. A broker that stops takes a snapshot of more than a few.
+// dropBesideRetained checks that a corrupt record is not recorded as lost while a removed but retained replica may
+// have it. It adds `kilobytes` of metadata, because a stopping broker writes a snapshot only after more than a few
+// kilobytes.
 func giveUpBesideSpare(t *testing.T, kilobytes int) {
 	bubble(t, func(t *testing.T) {
 		f, c, good, rotten := oneGoodCopy(t)
@@ -156,7 +159,7 @@ func giveUpBesideSpare(t *testing.T, kilobytes int) {
 				t.Fatalf("the answer is %s", text)
 			}
 		}
-		_ = good.stop() // nobody can tell any more
+		_ = good.stop() // with this broker down, the retained replica cannot be reported
 		if text := goOn(t, c, leader, "two disks", true); text != "0 offset 5" {
 			t.Fatalf("it does not go on: %s", text)
 		}
@@ -265,7 +268,7 @@ func TestSpare_OfACancelledMove(t *testing.T) {
 					}
 				}
 			}
-			spoil(30) // the move gets no further
+			spoil(30) // the reassignment gets stuck at this record
 			g.move(kadm.NewClient(g.c), "orders", 1, 2, 4)
 			<-time.After(time.Minute)
 			if isNeeded {
@@ -281,7 +284,8 @@ func TestSpare_OfACancelledMove(t *testing.T) {
 	}
 }
 
-// TestSpare_ThatReturnsIsNoNewCopy: a move onto it must not end, and take the only good copy, before it has read its own records.
+// A retained replica that is assigned again may be corrupt. The reassignment must not finish, and remove the only
+// intact replica, before the returning replica has verified its records.
 func TestSpare_ThatReturnsIsNoNewCopy(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {

@@ -52,7 +52,8 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 	})
 }
 
-// leaveFree makes a disk so small that so many sixteenths of its reserve, an eighth of it, are free.
+// leaveFree shrinks the broker's disk so that the free space is `sixteenths` sixteenths of the reserve. The reserve
+// is an eighth of the disk.
 func (b *box) leaveFree(sixteenths int64) {
 	free, total, _ := b.ground.FS.Space(dataDir)
 	b.ground.Disk.SetCapacity((total - free) * 128 / (128 - sixteenths))
@@ -75,7 +76,7 @@ func TestStalls_FullFollowersKeepRoomForMarkers(t *testing.T) {
 		g.boxes[followers[0]-1].leaveFree(15)
 		<-time.After(3 * time.Second)
 		g.fill("orders", 1, 2)
-		g.awaitISR(g.c, "orders", 0, 2) // it is not needed
+		g.awaitISR(g.c, "orders", 0, 2) // the full follower is not needed for min ISR, and leaves the ISR
 
 		g.boxes[followers[1]-1].leaveFree(15)
 		<-time.After(3 * time.Second)

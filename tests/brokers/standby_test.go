@@ -55,7 +55,8 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 	})
 }
 
-// TestStandby_NoGroupIsAheadOfItsResults: a job has read its input and purged it. Its results wait behind an open transaction.
+// An application has consumed and deleted its input, and its output waits after an open transaction. The standby
+// must not advance the group's offset until the output is copied.
 func TestStandby_NoGroupIsAheadOfItsResults(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
@@ -100,7 +101,8 @@ func TestStandby_ListsAGroupThatReadsHere(t *testing.T) {
 		if status := s.awaitRounds(); status.Listed != 1 || status.Controller.Listed[0].Cause != mirrorsource.HasMembers {
 			t.Errorf("the round lists %+v", status.Controller.Listed)
 		}
-		// What the reader here commits must not outlast it: it would stand in the place of the source's offset.
+		// An offset committed by a consumer on the standby must not outlive that consumer, because it would hide
+		// the source's offset.
 		if err := c.CommitUncommittedOffsets(t.Context()); err != nil {
 			t.Fatal(err)
 		}

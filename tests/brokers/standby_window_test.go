@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// guardOrders has ten records at the source, of which the group billing has read four, and a standby with a loss window.
+// guardOrders writes ten records at the source, of which the group "billing" has consumed four. It then sets up a
+// standby, and waits until its replication lag (RPO) is known.
 func (s sites) guardOrders() sites {
 	s.topic("orders", 1)
 	s.write("orders", 0, 10)
@@ -41,7 +42,7 @@ func (s sites) mustAdmin(_ any, err error) {
 	}
 }
 
-// loseSourceAndRestart leaves the standby nothing but what it has stored.
+// loseSourceAndRestart kills both clusters and restarts only the standby, which then has only its stored state.
 func (s sites) loseSourceAndRestart() {
 	for _, b := range slices.Concat(s.there.boxes, s.here.boxes) {
 		b.kill(1)
@@ -50,7 +51,8 @@ func (s sites) loseSourceAndRestart() {
 	s.here.within(time.Minute, "the standby answers", func() bool { return s.status().Controller != nil })
 }
 
-// wantNoWindow demands that status, metric and the plan of a fail-over state none, and name the place.
+// wantNoWindow checks that the status, the metric and a failover plan all report the replication lag (RPO) as
+// unknown, and that the status and the plan name the resource `place`.
 func (s sites) wantNoWindow(place string, cause mirrorsource.Cause) {
 	s.t.Helper()
 	status, plan := s.status(), s.plan(forced)
@@ -136,7 +138,7 @@ func TestWindow_IsKnownAgainAfterARound(t *testing.T) {
 		s.wantPosition("billing", "orders", 4)
 		s.wantEqual("orders", 10)
 
-		// Of a topic that the source has deleted, the standby lacks nothing.
+		// A topic that the source has deleted must not make the replication lag unknown.
 		s.mustAdmin(kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "orders"))
 		if status := s.awaitRounds(); status.Window == mirrorcall.Never || status.Listed != 1 {
 			t.Errorf("the window is %v, with %+v", status.Window, status.Omitted)
@@ -153,7 +155,8 @@ func TestWindow_HealthFailsWithoutACopy(t *testing.T) {
 		if <-time.After(4 * time.Minute); fails() {
 			t.Errorf("health fails within the limit: %v", mirrorstatus.Summarize(s.status()).Troubles)
 		}
-		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"}) // neither this nor a restart begins the time anew
+		// neither this call nor a restart resets the timer
+		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"})
 		s.here.boxes[0].kill(1)
 		s.here.startAll()
 		if <-time.After(90 * time.Second); !fails() || s.status().Exposure() < 5*time.Minute {
@@ -166,7 +169,8 @@ func TestWindow_NamesEveryGroupThatIsLeftOut(t *testing.T) {
 	const groups = controller.OmissionsAtOnce + 1
 	bubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1)
-		s.here.extra = append(s.here.extra, setting("offset.metadata.max.bytes", "1")) // no offset of seek fits
+		// too small for the offset metadata that seek commits
+		s.here.extra = append(s.here.extra, setting("offset.metadata.max.bytes", "1"))
 		s.there.begin()
 		s.here.begin()
 		s.topic("orders", 1)
@@ -217,7 +221,8 @@ func TestWindow_IsNotStatedByABrokerThatIsCutOff(t *testing.T) {
 	})
 }
 
-// TestWindow_IsUnknownForAHiddenTopic: a source lists neither a topic that is deleted, nor one that the link may no longer see.
+// The source's metadata omits both deleted topics and topics that the link is no longer authorized to see. The
+// second case must make the replication lag (RPO) unknown.
 func TestWindow_IsUnknownForAHiddenTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := newSites(t, 1, 1)

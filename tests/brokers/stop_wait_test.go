@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/node"
 )
 
-// whileOneCatchesUp runs a test on three brokers, of which the last has missed 10 MB and copies so many bytes a second.
+// whileOneCatchesUp runs `test` on three brokers, of which the last is 10 MB behind and replicates at `rate` bytes
+// per second.
 func whileOneCatchesUp(t *testing.T, rate int, test func(t *testing.T, f *flock, c *kgo.Client)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 71, 3)
@@ -39,7 +40,7 @@ func whileOneCatchesUp(t *testing.T, rate int, test func(t *testing.T, f *flock,
 	})
 }
 
-// stopping stops a broker meanwhile, and tells how long that took.
+// stopping stops a broker in the background, and returns a channel that receives how long the stop took.
 func stopping(b *box) <-chan time.Duration {
 	took, began := make(chan time.Duration, 1), time.Now()
 	go func() {
@@ -69,7 +70,7 @@ func TestStopWait_WritesGoOnUntilTheOtherHasCaughtUp(t *testing.T) {
 }
 
 func TestStopWait_Ends(t *testing.T) {
-	const told = 3 * time.Second // after the stop began
+	const told = 3 * time.Second // time since the stop began
 	for name, x := range map[string]struct {
 		then func(f *flock, waiting *node.Node)
 		at   time.Duration
@@ -106,13 +107,15 @@ func TestStopWait_NotWhenAllStopAtOnce(t *testing.T) {
 	whileOneCatchesUp(t, 10_000, func(t *testing.T, f *flock, _ *kgo.Client) {
 		began := time.Now()
 		f.stopAll()
-		if took := time.Since(began); took > 3*time.Second { // the last one looks for a controller for 1.5 s, after the others have gone
+		// the last broker searches for a controller for 1.5 s after the others have stopped
+		if took := time.Since(began); took > 3*time.Second {
 			t.Errorf("they stopped after %v", took)
 		}
 	})
 }
 
-// TestStop_DoesNotWaitForAControllerThatItCannotHear: with its listeners closed, a broker would not learn of an election.
+// A stopping broker must not wait for a new controller, because with its listeners closed it could not learn of an
+// election.
 func TestStop_DoesNotWaitForAControllerThatItCannotHear(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 73, 3)
@@ -131,7 +134,7 @@ func TestStop_DoesNotWaitForAControllerThatItCannotHear(t *testing.T) {
 		if err != nil || !kerr.IsRetriable(kerr.ErrorForCode(answer.Topics[0].ErrorCode)) {
 			t.Errorf("the client is told %+v, %v", answer, err)
 		}
-		if waited := <-took; waited > 2*time.Second { // it looks for a controller for 1.5 s
+		if waited := <-took; waited > 2*time.Second { // the broker searches for a controller for 1.5 s
 			t.Errorf("it stopped after %v", waited)
 		}
 	})

@@ -14,9 +14,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// TestTakenProducer_GoesOn: after a restart, somebody else is the first to write in the name of an
-// idempotent producer. The producer itself is refused then, takes another id or epoch, and each of its
-// records is there once.
+// After a broker restart, another user is the first to write with an idempotent producer's id. The real producer is
+// then refused, and must get a new id or epoch and write each of its records exactly once.
 func TestTakenProducer_GoesOn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const second, eves = "broker:9093", "eve's"

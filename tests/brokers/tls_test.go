@@ -37,8 +37,7 @@ func TestTLS_AnIssuerEndsTheChain(t *testing.T) {
 	})
 }
 
-// TestTLS_ClientsAndTheAgeOfTheCertificate: clients speak TLS, and the broker says in time
-// that its certificate ends.
+// Clients must be able to connect with TLS, and the broker must warn before its certificate expires.
 func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		authority := certstest.New(t)
@@ -56,7 +55,7 @@ func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {
 		if got := request[*kmsg.MetadataResponse](t, c, kmsg.NewPtrMetadataRequest()); got.Brokers[0].Port != 9093 {
 			t.Errorf("the client is sent to port %d", got.Brokers[0].Port)
 		}
-		c.Close() // it would shake hands without end once the certificate has expired
+		c.Close() // the client would retry its handshake forever once the certificate has expired
 		says := func(text string) bool {
 			_, body := r.get("/v1/status")
 			return strings.Contains(body, text)

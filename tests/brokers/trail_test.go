@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// alterCluster changes a setting of every broker.
+// alterCluster changes a cluster-wide broker setting.
 func alterCluster(t *testing.T, admin *kadm.Client, key, value string) {
 	t.Helper()
 	got, err := admin.AlterBrokerConfigs(context.Background(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &value}})
@@ -25,9 +25,8 @@ func alterCluster(t *testing.T, admin *kadm.Client, key, value string) {
 	}
 }
 
-// TestTrail_FollowsTheSecurityMode: the audit log is written from the change that turns
-// security on to the one that turns it off, and a full disk or a missing directory harms
-// nothing but the log.
+// The audit log must cover everything from the change that turns security on to the change that turns it off, and
+// nothing else.
 func TestTrail_FollowsTheSecurityMode(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress, "super.users", "User:ANONYMOUS")
@@ -59,8 +58,7 @@ func TestTrail_FollowsTheSecurityMode(t *testing.T) {
 	})
 }
 
-// TestTrail_NamesWhoFailsToLogIn: guesses of a password are counted, and the passwords are
-// nowhere in the log.
+// Failed logins must be recorded in the audit log, without the attempted password.
 func TestTrail_NamesWhoFailsToLogIn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://broker:9093", "super.users", "User:ANONYMOUS")
@@ -86,7 +84,8 @@ func TestTrail_NamesWhoFailsToLogIn(t *testing.T) {
 	})
 }
 
-// TestTrail_TroubleIsSaid: a log that cannot be written is a line in the broker's health.
+// An audit log that cannot be written must be reported in the broker's health, and must not stop the broker from
+// serving.
 func TestTrail_TroubleIsSaid(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1, "admin.listen", adminAddress, "audit.log.file", "/nowhere/audit.log", "super.users", "User:ANONYMOUS")

@@ -12,8 +12,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A broker hears of its successor only when its disk has stored that. Until then it is asked about transactions that
-// began there: by clients, and by its own partitions.
+// A deposed coordinator learns of its successor only once its disk has stored that metadata. Until then, clients
+// and its own partitions ask it about transactions that began on the successor. It must not answer with a fatal
+// error.
 func TestTransactions_ADeposedCoordinatorEndsNoProducer(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 3)
@@ -51,7 +52,7 @@ func TestTransactions_ADeposedCoordinatorEndsNoProducer(t *testing.T) {
 
 		b := record.NewBuilder(record.Options{Transactional: true, Producer: &record.Producer{ID: kafka.ProducerID(p.ProducerID)}})
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, nil)
-		batch, _ := b.Build(nil) // without a codec nothing can fail
+		batch, _ := b.Build(nil) // Build cannot fail without compression
 		written := make(chan int16)
 		go func() {
 			q := &kmsg.ProduceRequest{Version: 12, TransactionID: &id, Acks: -1, TimeoutMillis: 5000,

@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// damageLast flips a bit in each of the last n batches of a stopped broker's partition, or in all if it has no more.
+// damageLast flips a bit in each of the last n batches of a stopped broker's partition, or in all batches if there
+// are fewer.
 func damageLast(t *testing.T, b *box, dir string, n int) {
 	t.Helper()
 	segment := path.Join(dataDir, b.files(dir, ".log")[0])
@@ -39,8 +40,8 @@ func damageLast(t *testing.T, b *box, dir string, n int) {
 	}
 }
 
-// TestTransactions_ACommitIsGivenUp: the records that say "commit" and "complete" are corrupt on the only copy, and an operator goes
-// on without them. The coordinator finds the transaction open, and must not abort it.
+// The PrepareCommit and CompleteCommit records are corrupt on the only replica, and an operator records them as
+// lost. The coordinator then sees the transaction as open, and must not abort it.
 func TestTransactions_ACommitIsGivenUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)
@@ -68,8 +69,8 @@ func TestTransactions_ACommitIsGivenUp(t *testing.T) {
 	})
 }
 
-// TestTransactions_ABeginningIsGivenUp: no coordinator knows the transaction any more. Every leader asks at once, as after a
-// forced recovery: health must not pass meanwhile.
+// All of a transaction's state is lost, so no coordinator knows it. Every partition leader must check with the
+// coordinator at once, as after a forced recovery, so that the health check fails.
 func TestTransactions_ABeginningIsGivenUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)

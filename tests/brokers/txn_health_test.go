@@ -10,8 +10,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// TestTransactions_ARenewedTimeoutIsNotStuck: each load of the coordinator gives the whole timeout again, so a transaction can
-// be as old as several, and still commit.
+// Each coordinator load restarts the transaction timeout. A transaction can therefore be older than its timeout and
+// still commit, and must not be reported as stuck.
 func TestTransactions_ARenewedTimeoutIsNotStuck(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		timeout := sizetest.Pick(100*time.Second, 8*time.Minute)

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// copier reads a as a member of the group g, and writes to b in transactions.
+// copier returns a transactional session that consumes topic "a" in the group "g", for copying records to topic
+// "b".
 func (f *txnFlock) copier() *kgo.GroupTransactSession {
 	f.t.Helper()
 	opts := append(f.seeds([]string{f.boxes[0].address(), f.boxes[1].address(), f.boxes[2].address()}), kgo.WithHooks(settling{}),
@@ -35,13 +36,13 @@ func (f *txnFlock) copier() *kgo.GroupTransactSession {
 	return s
 }
 
-// offsetWriter says each request of a transaction itself, so that something can happen between them.
+// offsetWriter sends each request of a transaction by hand, so that a test can act between the requests.
 type offsetWriter struct {
 	f     *txnFlock
 	c     *kgo.Client
 	id    int64
 	epoch int16
-	// bulk is how many more records of 4 KB each commit writes for the same key.
+	// bulk is the number of extra 4 KB records that each offset commit writes for the same key.
 	bulk int
 }
 
@@ -66,7 +67,7 @@ func (f *txnFlock) offsetWriter() *offsetWriter {
 	return w
 }
 
-// must repeats a request while that may help, and demands success.
+// must retries a request on retriable errors, and fails the test unless it succeeds.
 func (w *offsetWriter) must(what string, request func(ctx context.Context) (int16, error)) {
 	w.f.t.Helper()
 	w.f.within(time.Minute, what, func() bool {
@@ -79,7 +80,7 @@ func (w *offsetWriter) must(what string, request func(ctx context.Context) (int1
 	})
 }
 
-// request is a TxnOffsetCommit of the group g for a-0.
+// request returns a TxnOffsetCommit request of the group "g" for partition a-0.
 func (w *offsetWriter) request(at int64) *kmsg.TxnOffsetCommitRequest {
 	q, p := kmsg.NewPtrTxnOffsetCommitRequest(), kmsg.NewTxnOffsetCommitRequestTopicPartition()
 	q.TransactionalID, q.Group, q.ProducerID, q.ProducerEpoch, p.Offset = "offsets", "g", w.id, w.epoch, at
@@ -90,7 +91,7 @@ func (w *offsetWriter) request(at int64) *kmsg.TxnOffsetCommitRequest {
 	return q
 }
 
-// add is what version 1 says before a commit.
+// add sends AddOffsetsToTxn, which transaction version 1 requires before an offset commit.
 func (w *offsetWriter) add() {
 	w.f.t.Helper()
 	q := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "offsets", ProducerID: w.id, ProducerEpoch: w.epoch, Group: "g"}
@@ -132,8 +133,8 @@ func (w *offsetWriter) end(commit bool) {
 	})
 }
 
-// wantOffset waits for an answer about a-0 in the group g, which must be the one given. It waits for a
-// transaction only if a stable offset is wanted.
+// wantOffset fetches the offset of group "g" in a-0, and checks the offset and the error code. If `stable` is true,
+// it waits for a pending transaction, unless `wantCode` is UNSTABLE_OFFSET_COMMIT.
 func (f *txnFlock) wantOffset(stable bool, want int64, wantCode kafka.ErrorCode) {
 	f.t.Helper()
 	q := kmsg.NewPtrOffsetFetchRequest()
@@ -157,7 +158,8 @@ func (f *txnFlock) wantOffset(stable bool, want int64, wantCode kafka.ErrorCode)
 	})
 }
 
-// loseGroupCoordinator cuts its power, lets another broker take over, and starts it again.
+// loseGroupCoordinator cuts the group coordinator's power, waits for another broker to take over, and restarts the
+// old coordinator.
 func (f *txnFlock) loseGroupCoordinator(seed uint64) {
 	f.t.Helper()
 	b := f.flock.coordinator(f.admin, "g")
@@ -169,8 +171,8 @@ func (f *txnFlock) loseGroupCoordinator(seed uint64) {
 	f.awaitISR(f.admin, kafka.OffsetsTopic, 0, 3)
 }
 
-// TestTxnOffsets_OutliveTheirCoordinator: the group's coordinator loses its power while a transaction is open, and after
-// one that was aborted. Then a real consumer goes on where the commit says.
+// The group coordinator loses power while a transaction is open, and again after an aborted transaction. A real
+// consumer must then resume at the committed offset.
 func TestTxnOffsets_OutliveTheirCoordinator(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version, "group.initial.rebalance.delay.ms", "0")
@@ -209,7 +211,7 @@ func TestTxnOffsets_OutliveTheirCoordinator(t *testing.T) {
 	})
 }
 
-// startTxnBox starts one broker with the topic a.
+// startTxnBox starts one broker with the topic "a".
 func startTxnBox(t *testing.T, version int, settings ...string) *txnFlock {
 	f := newTxnFlock(t, version, 1, append(settings, "group.initial.rebalance.delay.ms", "0")...)
 	f.boxes[0].ground.Disk.SetCapacity(1 << 30)
@@ -224,13 +226,14 @@ func (l *line) txnCommit(q *kmsg.TxnOffsetCommitRequest) kafka.ErrorCode {
 	return kafka.ErrorCode(ask[*kmsg.TxnOffsetCommitResponse](l, q).Topics[0].Partitions[0].ErrorCode)
 }
 
-// TestTxnOffsets_OfAFencedProducer: they are aborted, it commits no more, and the members of other groups notice nothing.
+// A fenced producer's pending offsets must be aborted, and its further commits refused. Members of other groups
+// must not be affected.
 func TestTxnOffsets_OfAFencedProducer(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnBox(t, version)
 		l := f.stranger(f.boxes[0])
 		defer l.close()
-		joined := ask[*kmsg.JoinGroupResponse](l, joinAs("other", "")) // in memory only
+		joined := ask[*kmsg.JoinGroupResponse](l, joinAs("other", "")) // this membership is only in the coordinator's memory
 		old := f.offsetWriter()
 		old.write(1)
 		next := f.offsetWriter()
@@ -253,7 +256,8 @@ func TestTxnOffsets_OfAFencedProducer(t *testing.T) {
 	})
 }
 
-// TestTxnOffsets_ThatComeLate: in version 1 a commit outside a transaction is refused, and one from an older connection closes that.
+// In transaction version 1, an offset commit outside a transaction must be refused. A delayed commit on an older
+// connection must also close that connection.
 func TestTxnOffsets_ThatComeLate(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 1)
@@ -282,7 +286,8 @@ func TestTxnOffsets_ThatComeLate(t *testing.T) {
 	})
 }
 
-// TestTxnOffsets_OnAFullDisk: no more are taken, and those of an open transaction get their marker.
+// On a full disk, new transactional offsets must be refused, but the offsets of an open transaction must still get
+// their marker.
 func TestTxnOffsets_OnAFullDisk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2)
@@ -294,7 +299,7 @@ func TestTxnOffsets_OnAFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		used := total - free
-		disk.SetCapacity(used + used/8) // a ninth is free, and the reserve of so small a disk is an eighth
+		disk.SetCapacity(used + used/8) // a ninth is free, which is less than this small disk's reserve of an eighth
 		defer disk.SetCapacity(total)
 		<-time.After(2 * time.Second)
 		l := f.stranger(f.boxes[0])
@@ -307,13 +312,13 @@ func TestTxnOffsets_OnAFullDisk(t *testing.T) {
 	})
 }
 
-// TestTxnOffsets_AfterCompaction: the cleaner keeps the committed offset, although aborted and pending ones come after it.
+// Compaction must keep the committed offset, even though aborted and pending offsets with the same key follow it.
 func TestTxnOffsets_AfterCompaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2, "offsets.topic.segment.bytes", "1048576", "log.cleaner.backoff.ms", "100",
 			"log.cleaner.delete.retention.ms", "100", "log.cleaner.min.cleanable.ratio", "0.01")
 		w := f.offsetWriter()
-		w.bulk = 150 // a segment for each commit
+		w.bulk = 150 // each commit fills a segment
 		for at, commit := range []bool{true, false, true, false} {
 			w.write(int64(at))
 			w.end(commit)
@@ -336,7 +341,8 @@ func TestTxnOffsets_AfterCompaction(t *testing.T) {
 	})
 }
 
-// TestTxnOffsets_OfADeletedTopic: a new topic of its name does not get them, and the transaction ends all the same.
+// Pending offsets of a deleted topic must not apply to a new topic of the same name, and the transaction must still
+// end.
 func TestTxnOffsets_OfADeletedTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnBox(t, 2)

@@ -22,7 +22,8 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// operatorEnds sends what `holdfast txn abort` and `txn resolve` send, and returns the refusal, empty if there is none.
+// operatorEnds sends the request of `holdfast txn abort` or `txn resolve`, and returns the error text, or "" on
+// success.
 func (f *txnFlock) operatorEnds(at *box, d kadm.DescribedTransaction, topic string, commit bool) string {
 	f.t.Helper()
 	return f.sendMarker(at, d, topic, commit, -1)
@@ -53,7 +54,7 @@ func (f *txnFlock) wantRefusal(refusal, with string) {
 	}
 }
 
-// TestTransactions_AnOperatorAborts: naming one partition aborts the whole transaction, and fences its producer.
+// An operator's abort that names one partition must abort the whole transaction, and fence its producer.
 func TestTransactions_AnOperatorAborts(t *testing.T) {
 	inVersion(t, 1, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -72,7 +73,8 @@ func TestTransactions_AnOperatorAborts(t *testing.T) {
 	})
 }
 
-// An abort takes longer to store than a request of another broker may wait. The operator need not repeat it.
+// Storing the abort takes longer than the timeout of an inter-broker request. The operator must not have to repeat
+// the command.
 func TestTransactions_AnOperatorAbortsOnSlowDisks(t *testing.T) {
 	inVersion(t, 1, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -93,17 +95,17 @@ func TestTransactions_AnOperatorAbortsOnSlowDisks(t *testing.T) {
 	})
 }
 
-// lossTimeout is that of a transaction whose coordinator is lost. wantOpen outlasts it.
+// lossTimeout is the timeout of transactions whose coordinator state is lost. wantOpen waits longer than this.
 const lossTimeout = 10 * time.Second
 
-// loss is a partition on brokers 3 to 5 that is going to lose its newest records.
+// loss is a scenario in which a partition on brokers 3 to 5 loses its newest records.
 type loss struct {
 	f     *txnFlock
 	topic string
 }
 
-// startLosing starts five brokers. The topic, a or that of transactions, is on the last three, and everything else on the
-// first two. The first three are the controllers.
+// startLosing starts five brokers, of which the first three are controllers. `topic`, which is "a" or
+// __transaction_state, is on the last three brokers, and the other topics are on the first two.
 func startLosing(t *testing.T, version int, topic string) (*txnFlock, *txnProducer, loss) {
 	f := newTxnFlock(t, version, 5)
 	f.doors = true
@@ -132,13 +134,14 @@ func startLosing(t *testing.T, version int, topic string) (*txnFlock, *txnProduc
 	return f, p, loss{f, topic}
 }
 
-// begins takes the copy away that will be the only one.
+// begins kills broker 3, whose replica falls behind and will later be the only one left.
 func (l loss) begins() {
 	l.f.boxes[2].kill(1)
 	l.f.awaitISR(l.f.admin, l.topic, 0, 2)
 }
 
-// happens loses the two other copies, and goes on with the old one, as `holdfast topic recover` does. One of the two comes back.
+// happens kills the two up-to-date replicas, and forces the election of the stale replica, as `holdfast topic
+// recover` does. One of the killed brokers then restarts.
 func (l loss) happens() {
 	f := l.f
 	f.t.Helper()
@@ -161,7 +164,7 @@ func (l loss) happens() {
 	f.awaitISR(f.admin, l.topic, 0, 2)
 }
 
-// wantOpen demands that nobody ends the transaction that is open in a topic, for longer than its timeout.
+// wantOpen checks that the transaction that is open in `topic` stays open for longer than its timeout.
 func (f *txnFlock) wantOpen(topic string) {
 	f.t.Helper()
 	<-time.After(sizetest.Pick(2*lossTimeout, 100*time.Second))
@@ -170,8 +173,8 @@ func (f *txnFlock) wantOpen(topic string) {
 	}
 }
 
-// TestTransactions_TheCoordinatorLosesADecision: a has its commit marker and b has none when the coordinator's log goes
-// back to "open". No timeout aborts b; the operator decides.
+// Topic "a" has its commit marker and topic "b" has none when the coordinator's log loses the commit decision. The
+// timeout must not abort the transaction in "b": an operator must decide.
 func TestTransactions_TheCoordinatorLosesADecision(t *testing.T) {
 	inVersion(t, 1, func(t *testing.T, version int) {
 		f, p, lose := startLosing(t, version, kafka.TransactionsTopic)
@@ -195,8 +198,9 @@ func TestTransactions_TheCoordinatorLosesADecision(t *testing.T) {
 	})
 }
 
-// TestTransactions_TheCoordinatorGoesBackToAnEarlierOne: it has 2 open, which was committed, and the partitions have 3 of the same
-// epoch. To commit 2 does not commit 3, not even at the broker that leads the partition.
+// After a data loss, the coordinator has transaction 2 open, which was committed, while the partitions have
+// transaction 3 open with the same epoch. Committing 2 must not commit 3, even on the broker that leads the
+// partition.
 func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
 	inVersion(t, 1, func(t *testing.T, version int) {
 		f, p, lose := startLosing(t, version, kafka.TransactionsTopic)
@@ -206,7 +210,7 @@ func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
 		p.mustEnd(kgo.TryCommit)
 		p.open("3", "a", "b")
 		lose.happens()
-		<-time.After(3 * time.Second) // the coordinator loads
+		<-time.After(3 * time.Second) // until the coordinator has loaded
 		f.wantRefusal(f.sendMarker(f.leader(f.admin, "a", 0), d, "a", true, txnmarker.CoordinatorOnly), "")
 		f.wantOpen("a")
 		for _, topic := range []string{"a", "b"} {
@@ -216,8 +220,8 @@ func TestTransactions_TheCoordinatorGoesBackToAnEarlierOne(t *testing.T) {
 	})
 }
 
-// TestTransactions_TheCoordinatorLosesAWholeTransaction: nobody would ever end it. After the recovery its leaders ask at once, and
-// show it as in doubt; the operator ends it in each partition.
+// The coordinator loses all state of an open transaction, so nothing would ever end it. After the recovery, the
+// partition leaders must report it as in doubt at once, and an operator ends it in each partition.
 func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f, p, lose := startLosing(t, 2, kafka.TransactionsTopic)
@@ -236,7 +240,7 @@ func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 	})
 }
 
-// leadBy makes a broker, the first of a topic's replicas, its leader.
+// leadBy elects broker b, which must be the preferred leader, as the leader of the topic's partition 0.
 func (f *txnFlock) leadBy(b *box, topic string) {
 	f.t.Helper()
 	only := kadm.TopicsSet{topic: {0: {}}}
@@ -246,8 +250,8 @@ func (f *txnFlock) leadBy(b *box, topic string) {
 	f.within(5*time.Second, "the leader of "+topic+" moves", func() bool { return f.leader(f.admin, topic, 0) == b })
 }
 
-// TestTransactions_APartitionLosesAMarker: in version 2 the epoch proves how the transaction ended, and the leader writes
-// the marker again. In version 1 it could be any transaction of the epoch, and the operator decides.
+// A partition loses a commit marker. In transaction version 2 the producer epoch proves the outcome, and the leader
+// writes the marker again. In version 1 it could be any transaction of that epoch, so an operator must decide.
 func TestTransactions_APartitionLosesAMarker(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f, p, lose := startLosing(t, version, "a")
@@ -268,7 +272,7 @@ func TestTransactions_APartitionLosesAMarker(t *testing.T) {
 	})
 }
 
-// TestTransactions_APartitionLosesTheBatches: it shows nothing of the transaction, which must not commit without them.
+// A partition loses all batches of an open transaction. The transaction must not commit without them.
 func TestTransactions_APartitionLosesTheBatches(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f, p, lose := startLosing(t, version, "a")
@@ -283,7 +287,8 @@ func TestTransactions_APartitionLosesTheBatches(t *testing.T) {
 	})
 }
 
-// TestTransactions_AfterTheClusterIsRecovered: what a stale survivor has open is in doubt.
+// After the cluster is recovered from a stale broker, the transactions that are open on that broker must be in
+// doubt.
 func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startTxnFlock(t, 2)
@@ -293,7 +298,8 @@ func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 		d := f.describe("shop")
 		left := f.recoverFromFirst(3, true)
 		f.wantOpen("a")
-		// The broker may end it by itself at the same moment. The operator is then told to look again, and so does this test.
+		// The broker may end the transaction itself at the same moment. The operator is then told to check again,
+		// which this test accepts.
 		if said := f.operatorEnds(left, d, "a", false); !strings.Contains(said, "look again whether the transaction is open") {
 			f.wantRefusal(said, "")
 		}
@@ -302,8 +308,8 @@ func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 	})
 }
 
-// TestTransactions_ComeWithTheUpgrade: below the level clients are told what to do and nothing is created; with it, they
-// see transaction version 2.
+// Below the feature level for transactions, clients must be told to upgrade the cluster, and no internal topic may
+// be created. At that level, they must see transaction version 2.
 func TestTransactions_ComeWithTheUpgrade(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// recoverFromFirst takes the power of all that run, and goes on from broker 1.
+// recoverFromFirst cuts the power of the first `running` brokers, and recovers the cluster from broker 1.
 func (f *txnFlock) recoverFromFirst(running int, stale bool) *box {
 	f.t.Helper()
 	for i, b := range f.boxes[:running] {
@@ -40,7 +40,8 @@ func (f *txnFlock) recoverFromFirst(running int, stale bool) *box {
 	return left
 }
 
-// halfMarked has a commit acknowledged whose marker is in a, and neither in c nor in d.
+// halfMarked returns a cluster with an acknowledged commit whose marker is written to topic "a", but not yet to "c"
+// or "d".
 func halfMarked(t *testing.T, version int) (*txnFlock, kadm.DescribedTransaction) {
 	f := startTxnFlock(t, version)
 	f.createOn(f.admin, "c", 1, "3", 1, 2, 3)

@@ -16,14 +16,14 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// served is what one replica answers a read_committed consumer that begins at offset 0.
+// served is one replica's response to a read_committed fetch from offset 0.
 type served struct {
 	code              kafka.ErrorCode
-	stable, high, end int64 // end: of the records
+	stable, high, end int64 // end is the offset after the last returned batch
 	aborted           int
 }
 
-// servedBy asks a leader or a follower, as a consumer in its rack does.
+// servedBy fetches with read_committed from broker b, a leader or a follower, like a consumer with a rack id.
 func (f *txnFlock) servedBy(b *box, id kadm.TopicID, topic string) (s served) {
 	f.t.Helper()
 	q, in := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
@@ -46,8 +46,8 @@ func (f *txnFlock) servedBy(b *box, id kadm.TopicID, topic string) (s served) {
 	return s
 }
 
-// TestTransactions_AMarkerCountsOnceItIsCommitted: a follower with a slow disk keeps an abort marker above the high watermark.
-// The leader and the other follower have it, and serve nothing of its transaction; nor does that follower once it leads.
+// A follower with a slow disk keeps an abort marker above the high watermark. The leader and the other follower
+// have the marker, but must serve nothing of its transaction, even after that other follower becomes leader.
 func TestTransactions_AMarkerCountsOnceItIsCommitted(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 4)
@@ -71,7 +71,7 @@ func TestTransactions_AMarkerCountsOnceItIsCommitted(t *testing.T) {
 		}
 		wantServed := func(want served, boxes ...*box) {
 			t.Helper()
-			<-time.After(100 * time.Millisecond) // followers hear of the high watermark
+			<-time.After(100 * time.Millisecond) // until the followers learn the high watermark
 			for _, b := range boxes {
 				if got := f.servedBy(b, m.Topics["a"].ID, "a"); got != want {
 					t.Errorf("broker %d serves %+v, want %+v", b.id, got, want)
@@ -94,13 +94,13 @@ func TestTransactions_AMarkerCountsOnceItIsCommitted(t *testing.T) {
 
 		slow.ground.Disk.SetLatency(slow.ground.Clock, nil)
 		f.within(20*time.Second, "the transaction completes", func() bool { return f.describe("shop").State == "CompleteAbort" })
-		wantServed(served{stable: 5, high: 5, end: 5, aborted: 1}, next, slow) // each leader has written a marker
+		wantServed(served{stable: 5, high: 5, end: 5, aborted: 1}, next, slow) // the old and the new leader each wrote a marker
 		f.wantCommitted([]string{"1"}, "a")
 	})
 }
 
-// TestTransactions_APowerCutTakesAMarkerFromThePageCache: the only copy has an aborted record and not its marker. The producer's
-// next transaction does not commit that record. Then nothing proves the result, and an operator decides as for any topic.
+// After a power cut, the only replica has an aborted record but not its marker. The producer's next transaction
+// must not commit that record. Nothing proves the outcome after that, so an operator must decide.
 func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 1)
@@ -112,7 +112,7 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 		p, b := f.producer("shop", kgo.TransactionTimeout(5*time.Minute)), f.boxes[0]
 		p.open("aborted", "a")
 		d := f.describe("shop")
-		if err := b.stop(); err != nil { // which syncs the record
+		if err := b.stop(); err != nil { // a clean stop fsyncs the record
 			t.Fatal(err)
 		}
 		f.startAll()
@@ -122,7 +122,7 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 		})
 		p.mustEnd(kgo.TryAbort)
 		f.wantCommitted(nil, "a")
-		<-time.After(5 * time.Second) // the coordinator notes that the transaction is complete
+		<-time.After(5 * time.Second) // until the coordinator records the transaction as complete
 		next := *b.ground
 		next.Disk = b.ground.Disk.CrashWith(vfs.CrashOptions{Kind: vfs.CrashDrop})
 		next.FS, next.Rand = next.Disk, env.NewSeededRand(1)
@@ -146,13 +146,14 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 	})
 }
 
-// TestTransactions_NoBatchBelowTheirLevel: the release before would serve it to everybody, and never end its transaction.
+// A transactional batch must be refused below the feature level for transactions. The previous release would serve
+// it to all consumers, and never end its transaction.
 func TestTransactions_NoBatchBelowTheirLevel(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.level = meta.LevelTransactions - 1
 		r.mustStart()
-		defer func() { _ = r.stop() }() // the test is about something else
+		defer func() { _ = r.stop() }() // errors of the stop do not matter here
 		c := r.client()
 		defer c.Close()
 		r.createTopic(c, "t", 1)
@@ -162,7 +163,7 @@ func TestTransactions_NoBatchBelowTheirLevel(t *testing.T) {
 		}
 		b := record.NewBuilder(record.Options{Transactional: true, Producer: &record.Producer{ID: 1}})
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, nil)
-		batch, _ := b.Build(nil) // without a codec nothing can fail
+		batch, _ := b.Build(nil) // Build cannot fail without compression
 		for id, want := range map[*string]kafka.ErrorCode{
 			kmsg.StringPtr("shop"): kafka.ErrUnsupportedVersion, nil: kafka.ErrTransactionalIDAuthorizationFailed} {
 			q := &kmsg.ProduceRequest{TransactionID: id, Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{

@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/storage/logcheck"
 )
 
-// startStored starts three brokers with the topic orders, which has these KEY, VALUE settings.
+// startStored starts three brokers with the topic "orders". `settings` alternates the keys and values of its
+// settings.
 func startStored(t *testing.T, version int, settings ...string) *txnFlock {
 	f := newTxnFlock(t, version, 3, "log.cleaner.backoff.ms", "500", "log.retention.check.interval.ms", "5000", "scrub.interval.ms", "5000")
 	f.begin()
@@ -33,7 +34,7 @@ func startStored(t *testing.T, version int, settings ...string) *txnFlock {
 	return f
 }
 
-// put begins a transaction that writes KEY=VALUE, or KEY to delete it.
+// put begins a transaction, and writes each "KEY=VALUE", or a tombstone for a bare "KEY".
 func (p *txnProducer) put(pairs ...string) {
 	p.t.Helper()
 	err := p.BeginTransaction()
@@ -49,7 +50,8 @@ func (p *txnProducer) put(pairs ...string) {
 	}
 }
 
-// wantStored demands the records of orders on each disk, with "|" for a marker, and logs that pass the check.
+// wantStored checks the records of "orders" on each broker's disk, with "|" for a transaction marker, and that each
+// log passes logcheck.
 func (f *txnFlock) wantStored(want string) {
 	f.t.Helper()
 	<-time.After(checkpointed)
@@ -73,8 +75,8 @@ func (f *txnFlock) wantStored(want string) {
 	}
 }
 
-// TestTransactions_Compaction: on every replica aborted values and tombstones replace nothing, nothing is removed from an open
-// transaction on, and a marker goes when its records have gone.
+// On every replica, aborted values and tombstones must not replace committed values, nothing may be removed at or
+// after an open transaction, and a marker is removed once its records are gone.
 func TestTransactions_Compaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startStored(t, 1, "cleanup.policy", "compact", "max.compaction.lag.ms", "1000", "delete.retention.ms", "2000")
@@ -87,13 +89,13 @@ func TestTransactions_Compaction(t *testing.T) {
 		p.put("a=3", "a=4", "b=2", "c")
 		f.wantStored("a=1 b=1 c=1 | | a=3 a=4 b=2 c")
 		p.mustEnd(kgo.TryCommit)
-		f.wantStored("| a=4 b=2 |") // the abort marker stays with the headers of the last five batches
+		f.wantStored("| a=4 b=2 |") // the abort marker stays while the headers of the producer's last five batches are kept
 		f.wantCommitted([]string{"4", "2"}, "orders")
 	})
 }
 
-// TestTransactions_InternalTopicsAreCompacted: of many transactions with offsets a few records stay in both topics. The
-// coordinators load from those what was committed, and what is pending.
+// After many transactions with offsets, compaction must leave only a few records in both internal topics. The
+// coordinators must still load the committed and the pending offsets from them.
 func TestTransactions_InternalTopicsAreCompacted(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 1, "log.cleaner.backoff.ms", "100", "log.cleaner.delete.retention.ms", "100")
@@ -104,7 +106,7 @@ func TestTransactions_InternalTopicsAreCompacted(t *testing.T) {
 			w.write(at)
 			w.end(at%2 == 0)
 		}
-		for range 2 { // markers wait for the second round
+		for range 2 { // markers are removed only in the second compaction
 			for _, topic := range []string{kafka.OffsetsTopic, kafka.TransactionsTopic} {
 				if _, code := askCompaction(t, f.admin, topic, wire.OffsetCompact, 1<<62); code != kafka.ErrNone {
 					t.Fatal(code)
@@ -127,7 +129,7 @@ func TestTransactions_InternalTopicsAreCompacted(t *testing.T) {
 	})
 }
 
-// TestTransactions_Retention: records that are too old stay from the first one of an open transaction on.
+// Retention must not delete expired records at or after the first record of an open transaction.
 func TestTransactions_Retention(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := startStored(t, 1, "retention.ms", "10000", "segment.ms", "5000", "file.delete.delay.ms", "0")
@@ -147,8 +149,9 @@ func TestTransactions_Retention(t *testing.T) {
 	})
 }
 
-// damageMarker has orders with an aborted transaction and a committed one, in a closed segment. It stops the brokers, damages the
-// abort marker on some of them, takes their files with one of some suffixes, and starts all again.
+// damageMarker writes an aborted and a committed transaction to a closed segment of "orders". It then stops the
+// cluster, corrupts the abort marker on the brokers that `damaged` selects, deletes their files with the suffixes
+// in `without`, and restarts the cluster.
 func damageMarker(t *testing.T, damaged func(f *txnFlock) []*box, without ...string) *txnFlock {
 	f := startStored(t, 1, "segment.ms", "5000")
 	p := f.producer("shop")
@@ -157,7 +160,7 @@ func damageMarker(t *testing.T, damaged func(f *txnFlock) []*box, without ...str
 	p.commit("first", "orders")
 	<-time.After(15 * time.Second)
 	p.commit("second", "orders")
-	<-time.After(10 * time.Second) // or the coordinator sends the last marker again after its start
+	<-time.After(10 * time.Second) // otherwise the coordinator resends the last marker after its restart
 	boxes := damaged(f)
 	f.stopAll()
 	for _, b := range boxes {
@@ -184,8 +187,8 @@ func damageMarker(t *testing.T, damaged func(f *txnFlock) []*box, without ...str
 	return f
 }
 
-// TestTransactions_MarkerIsRepaired: two replicas have nothing but their batches, and an abort marker is damaged there. They get it
-// from the third, and readers go on.
+// Two replicas have lost their index files, and have a corrupt abort marker. They must repair the marker from the
+// third replica, and consumers must continue.
 func TestTransactions_MarkerIsRepaired(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := damageMarker(t, func(f *txnFlock) []*box {
@@ -197,8 +200,8 @@ func TestTransactions_MarkerIsRepaired(t *testing.T) {
 	})
 }
 
-// TestTransactions_MarkerIsGivenUp: no replica has the abort marker any more. The leader writes it again, from its index or as the
-// operator says, and the followers copy it.
+// The abort marker is corrupt on every replica. The leader must write it again, from its transaction index or as
+// the operator decides, and the followers must copy it.
 func TestTransactions_MarkerIsGivenUp(t *testing.T) {
 	for name, without := range map[string][]string{"with the index": nil, "without it": {".window", ".transactions"}} {
 		t.Run(name, func(t *testing.T) {
@@ -226,7 +229,7 @@ func TestTransactions_MarkerIsGivenUp(t *testing.T) {
 	}
 }
 
-// goOnAborting is `holdfast topic recover orders -p 0 --undecided abort --execute`.
+// goOnAborting sends the request of `holdfast topic recover orders -p 0 --undecided abort --execute`.
 func goOnAborting(t *testing.T, c *kgo.Client, leader int32) string {
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, 10_000

@@ -21,7 +21,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// txnFlock is a cluster with one transaction coordinator, and clients of one transaction version.
+// txnFlock is a test cluster with one transaction coordinator, whose clients all use one transaction version.
 type txnFlock struct {
 	*flock
 	admin   *kgo.Client
@@ -33,7 +33,7 @@ func inBothVersions(t *testing.T, test func(t *testing.T, version int)) {
 	inVersions(t, []int{1, 2}, test)
 }
 
-// inVersion runs it for one, and at full size for both.
+// inVersion runs a test with the given transaction version, or with both versions in a full-size run.
 func inVersion(t *testing.T, version int, test func(t *testing.T, version int)) {
 	inVersions(t, sizetest.Pick([]int{version}, []int{1, 2}), test)
 }
@@ -46,13 +46,13 @@ func inVersions(t *testing.T, versions []int, test func(t *testing.T, version in
 	}
 }
 
-// newTxnFlock makes one that is not started yet.
+// newTxnFlock creates a txnFlock without starting it.
 func newTxnFlock(t *testing.T, version, brokers int, settings ...string) *txnFlock {
 	settings = append(settings, "transaction.state.log.num.partitions", "1", "offsets.topic.num.partitions", "1")
 	return &txnFlock{flock: newFlock(t, uint64(3200+version), brokers, settings...), version: version}
 }
 
-// startTxnFlock starts three brokers with the topics a and b, which brokers 1 and 2 lead.
+// startTxnFlock starts three brokers with the topics "a" and "b", led by brokers 1 and 2.
 func startTxnFlock(t *testing.T, version int, settings ...string) *txnFlock {
 	f := newTxnFlock(t, version, 3, settings...)
 	f.begin()
@@ -61,7 +61,7 @@ func startTxnFlock(t *testing.T, version int, settings ...string) *txnFlock {
 	return f
 }
 
-// begin starts the brokers, until the end of the test.
+// begin starts the brokers and the admin client, which run until the test ends.
 func (f *txnFlock) begin() {
 	f.startAll()
 	f.t.Cleanup(f.stopAll)
@@ -69,12 +69,13 @@ func (f *txnFlock) begin() {
 	f.t.Cleanup(f.admin.Close)
 }
 
-// txnProducer is a real client with a transactional id.
+// txnProducer is a franz-go client with a transactional id.
 type txnProducer struct {
 	*kgo.Client
 	t  *testing.T
 	id string
-	// adds are those of transaction version 1, which it must send if and only if wantsAdds.
+	// adds records whether the client has sent AddPartitionsToTxn, which it must do exactly if wantsAdds is true
+	// (transaction version 1).
 	adds      *addsSent
 	wantsAdds bool
 }
@@ -133,14 +134,15 @@ func (p *txnProducer) mustEnd(result kgo.TransactionEndTry) {
 	}
 }
 
-// commit is one whole transaction.
+// commit writes a value to each of the topics in a new transaction, and commits it.
 func (p *txnProducer) commit(value string, topics ...string) {
 	p.t.Helper()
 	p.open(value, topics...)
 	p.mustEnd(kgo.TryCommit)
 }
 
-// ends are the last stable offset and the high watermark of a topic's partition, -1 while it has no leader.
+// ends returns the last stable offset and the high watermark of the topic's partition 0, or -1 while it has no
+// leader.
 func (f *txnFlock) ends(topic string) (stable, high int64) {
 	at := func(list kadm.ListedOffsets, err error) int64 {
 		if o, ok := list.Lookup(topic, 0); ok && err == nil && o.Err == nil {
@@ -152,7 +154,7 @@ func (f *txnFlock) ends(topic string) (stable, high int64) {
 	return at(adm.ListCommittedOffsets(f.t.Context(), topic)), at(adm.ListEndOffsets(f.t.Context(), topic))
 }
 
-// within demands that something becomes true in time.
+// within polls `done`, and fails the test unless it returns true within `limit`.
 func (f *txnFlock) within(limit time.Duration, what string, done func() bool) {
 	f.t.Helper()
 	for began := time.Now(); !done(); <-time.After(limit / 100) {
@@ -162,7 +164,8 @@ func (f *txnFlock) within(limit time.Duration, what string, done func() bool) {
 	}
 }
 
-// wantCommitted waits until no transaction is open in the topics, and compares what a read_committed consumer gets of each.
+// wantCommitted waits until no transaction is open in the topics, and checks the values that a read_committed
+// consumer gets from each.
 func (f *txnFlock) wantCommitted(want []string, topics ...string) {
 	f.t.Helper()
 	for _, topic := range topics {
@@ -216,7 +219,8 @@ func (f *txnFlock) moveCoordinator(to ...int32) {
 	f.within(10*time.Second, "the coordinator moves", func() bool { return slices.Equal(f.replicas(adm, kafka.TransactionsTopic), to) })
 }
 
-// TestTransactions_CommitAndAbort: readers get the committed records of both topics, and stop at an open transaction.
+// read_committed consumers must get only the committed records of both topics, and must stop at an open
+// transaction.
 func TestTransactions_CommitAndAbort(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -247,7 +251,8 @@ func TestTransactions_CommitAndAbort(t *testing.T) {
 	})
 }
 
-// TestTransactions_FencingAndTimeout: a new producer aborts what the old one has open, and so does the timeout.
+// A new producer with the same transactional id must abort the old producer's open transaction, and so must the
+// transaction timeout.
 func TestTransactions_FencingAndTimeout(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -277,8 +282,8 @@ func isFenced(err error) bool {
 	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
 }
 
-// TestTransactions_SurviveAKillAtEachStep: the coordinator or a leader loses its power before a transaction, between its
-// batches, before its end, or between the decision and the markers.
+// The coordinator or a partition leader loses power before a transaction, between its batches, before its end, or
+// between the commit decision and the markers. Every transaction must still commit.
 func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
 	inVersion(t, 1, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -286,7 +291,7 @@ func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
 		p.commit("first", "a", "b")
 		want := []string{"first"}
 		for _, b := range f.boxes {
-			for _, other := range f.others(b) { // so that the answer to a commit overtakes its markers
+			for _, other := range f.others(b) { // add latency, so that a commit's response arrives before its markers
 				f.world.Network.SetLink(b.host, other, vnet.Link{Latency: 2 * time.Millisecond})
 			}
 		}
@@ -304,7 +309,8 @@ func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
 				}
 				for _, do := range slices.Insert(steps, step, cut) {
 					err := do()
-					// franz-go fails for good if its coordinator leaves the metadata just before it sends AddPartitionsToTxn.
+					// franz-go fails permanently if its coordinator disappears from the metadata just before it
+					// sends AddPartitionsToTxn.
 					if version == 1 && err != nil && err.Error() == "unknown broker" {
 						p = f.producer("shop", kgo.TransactionTimeout(time.Minute))
 						p.commit(value, "a", "b")
@@ -325,8 +331,8 @@ func TestTransactions_SurviveAKillAtEachStep(t *testing.T) {
 	})
 }
 
-// TestTransactions_ADecisionOutlivesItsCoordinator: one partition has its commit marker and the other one has no leader when
-// the coordinator dies. The transaction is committed in both, and holds up no other.
+// When the coordinator dies, one partition has its commit marker and the other partition has no leader. The
+// transaction must be committed in both, and must not block other transactions.
 func TestTransactions_ADecisionOutlivesItsCoordinator(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -351,7 +357,8 @@ func TestTransactions_ADecisionOutlivesItsCoordinator(t *testing.T) {
 	})
 }
 
-// TestTransactions_ATopicIsRecreated: the marker goes by the topic's id, so the new topic gets none, and the transaction ends.
+// A topic is deleted and recreated during a transaction. Markers are addressed by topic id, so the new topic must
+// get none, and the transaction must still end.
 func TestTransactions_ATopicIsRecreated(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -370,7 +377,7 @@ func TestTransactions_ATopicIsRecreated(t *testing.T) {
 	})
 }
 
-// TestTransactions_EndOnAFullDisk: a transaction that is open when every disk fills can still be committed.
+// A transaction that is open when every disk fills up must still be able to commit.
 func TestTransactions_EndOnAFullDisk(t *testing.T) {
 	inVersion(t, 2, func(t *testing.T, version int) {
 		f := newTxnFlock(t, version, 3)
@@ -387,9 +394,9 @@ func TestTransactions_EndOnAFullDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			used := total - free
-			b.ground.Disk.SetCapacity(used + min(30<<20, used/7*15/16)) // a little less is free than the reserve
+			b.ground.Disk.SetCapacity(used + min(30<<20, used/7*15/16)) // slightly less than the reserve is free
 		}
-		<-time.After(2 * time.Second) // they look once a second
+		<-time.After(2 * time.Second) // brokers check the free space once per second
 		late := f.client(kgo.RecordDeliveryTimeout(time.Second), kgo.DisableIdempotentWrite())
 		defer late.Close()
 		if late.ProduceSync(t.Context(), &kgo.Record{Topic: "a"}).FirstErr() == nil {
@@ -400,7 +407,8 @@ func TestTransactions_EndOnAFullDisk(t *testing.T) {
 	})
 }
 
-// commitOffset adds a group's position in a to the open transaction, as a client of the version does.
+// commitOffset adds a group's offset in topic "a" to the open transaction, as a client of the given transaction
+// version does.
 func (p *txnProducer) commitOffset(version int, group string, at int64) {
 	p.t.Helper()
 	id, epoch, err := p.ProducerID(p.t.Context())
@@ -420,8 +428,9 @@ func (p *txnProducer) commitOffset(version int, group string, at int64) {
 	}
 }
 
-// TestTransactions_TakeFourRounds: a round is what one acknowledged write takes where only flushes take time. A transaction
-// needs one to add its partitions, and one each for data, decision and markers; offsets need two more. Nobody sleeps.
+// A round is the duration of one acknowledged write when only disk flushes take time. A transaction must take four
+// rounds: for adding partitions, the data, the decision and the markers. Offsets add two more, and no step may
+// sleep.
 func TestTransactions_TakeFourRounds(t *testing.T) {
 	inBothVersions(t, func(t *testing.T, version int) {
 		f := startTxnFlock(t, version)
@@ -436,7 +445,7 @@ func TestTransactions_TakeFourRounds(t *testing.T) {
 		for _, b := range f.boxes {
 			b.ground.Disk.SetLatency(b.ground.Clock, flushesTake(7*time.Millisecond))
 		}
-		// The median, because now and then a round waits for a flush that the broker has begun for something else.
+		// Use the median, because a round sometimes waits for a flush that the broker started for something else.
 		each := func(do func()) time.Duration {
 			took := make([]time.Duration, 9)
 			for i := range took {
@@ -465,8 +474,8 @@ func flushesTake(d time.Duration) func(vfs.Op, string, int) time.Duration {
 	}
 }
 
-// TestTransactions_ASlowMarkerHoldsUpNoOther: a follower's disk takes seconds for one transaction's marker. Transactions
-// between the same coordinator and leader wait for it once, for the 100 ms in which a leader answers.
+// A follower's disk takes seconds to store one transaction's marker. Other transactions with the same coordinator
+// and leader may wait for it only once, for the 100 ms within which a leader replies.
 func TestTransactions_ASlowMarkerHoldsUpNoOther(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 4)

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// trimAtLate trims five jobs at their leader, and returns the log start that it answers with.
+// trimAtLate sends DeleteRecords for the first five records of "jobs" to their leader, and returns the log start
+// offset in the response.
 func (y staleYard) trimAtLate(force bool) (int64, kafka.ErrorCode) {
 	l := y.stranger(y.late)
 	defer l.close()

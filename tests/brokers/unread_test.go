@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// waitingFlock has the topic orders, led by broker 1, which keeps records for a second and waits for the group billing.
+// unreadRig is a cluster with the topic "orders", led by broker 1. The topic has a retention of one second, and
+// lists the group "billing" in retention.groups.
 type waitingFlock struct {
 	*txnFlock
 	adm *kadm.Client
@@ -45,7 +46,7 @@ func (f waitingFlock) set(key, value string) {
 	}
 }
 
-// segments writes so many, of ten records each.
+// segments writes n segments of ten records each.
 func (f waitingFlock) segments(n int) {
 	for range n {
 		f.produce(f.admin, "orders", 0, 0, 10)
@@ -53,7 +54,7 @@ func (f waitingFlock) segments(n int) {
 	}
 }
 
-// wantStart lets retention run first.
+// wantStart lets retention run, and then checks the log start offset.
 func (f waitingFlock) wantStart(want int64, when string) {
 	f.t.Helper()
 	<-time.After(4 * time.Second)
@@ -120,14 +121,15 @@ func TestUnread_ASeekBackHoldsAgain(t *testing.T) {
 		f.set("retention.ms", "20000")
 		f.segments(1)
 		commit(f.t, f.admin, "billing", 10)
-		<-time.After(5 * time.Second) // some passes hear of it
+		<-time.After(5 * time.Second) // let some retention checks see the commit
 		commit(f.t, f.admin, "billing", 0)
 		<-time.After(30 * time.Second)
 		f.wantStart(0, "after the seek")
 	})
 }
 
-// sarama commits the leader epoch with which it began, whatever it has read since.
+// sarama always commits the leader epoch with which it started. An offset with an old epoch may hold retention back
+// only on topics whose records can be truncated.
 func TestUnread_AnOldEpochCountsOnlyWhereRecordsMayBeCut(t *testing.T) {
 	for durability, want := range map[string]int64{"fsync": 20, "page-cache": 0} {
 		waiting(t, 3, nil, func(f waitingFlock) {
@@ -204,7 +206,8 @@ func TestUnread_OffsetsOfNamedGroupsDoNotExpire(t *testing.T) {
 		commit(f.t, f.admin, "other", 0)
 		<-time.After(80 * time.Second)
 		for group, want := range map[string]int{"billing": 1, "other": 0} {
-			if got, _ := f.adm.FetchOffsets(f.t.Context(), group); len(got) != want { // a group that is gone may be an error
+			// fetching a deleted group may return an error
+			if got, _ := f.adm.FetchOffsets(f.t.Context(), group); len(got) != want {
 				f.t.Errorf("%s has %+v", group, got)
 			}
 		}
@@ -287,7 +290,7 @@ func TestUnread_TombstonesWait(t *testing.T) {
 	})
 }
 
-// Each disk is tried: that of the leader, and of a follower.
+// The disk that fills up is first the leader's, then a follower's.
 func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 	for full := range 2 {
 		waiting(t, 3, []string{config.GroupsFillKey, "60"}, func(f waitingFlock) {
@@ -304,7 +307,7 @@ func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 					f.t.Fatalf("%s a write gets %v", when, err)
 				}
 			}
-			f.boxes[full].leaveFree(45) // 65 % are used
+			f.boxes[full].leaveFree(45) // 65 % of the disk is used
 			refuses(false, "with nothing overdue")
 			refuses(true, "with an overdue record")
 			f.wantHealth(`refuses writes in 1 partition(s), because a disk is nearly full and it keeps its records for group "billing"`)

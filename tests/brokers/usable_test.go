@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// TestHealth_AChangedSecretIsProved in both directions, though the old connections go on working.
+// The health check must verify a changed broker secret in both directions, even though existing connections keep
+// working.
 func TestHealth_AChangedSecretIsProved(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2104, 2)
@@ -55,7 +56,8 @@ func TestHealth_AChangedSecretIsProved(t *testing.T) {
 	})
 }
 
-// TestReady_NeedsTheKeysOfTokens: without them nobody logs in, and a rolling restart must not go on.
+// A broker that cannot read its OAuth signing keys must not be ready, because no client can log in and a rolling
+// restart must not continue.
 func TestReady_NeedsTheKeysOfTokens(t *testing.T) {
 	const keys = `{"keys":[{"kty":"EC","crv":"P-256","kid":"1","alg":"ES256","use":"sig",` +
 		`"x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY","y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]}`
@@ -64,7 +66,7 @@ func TestReady_NeedsTheKeysOfTokens(t *testing.T) {
 			"sasl.enabled.mechanisms", "OAUTHBEARER", "sasl.oauthbearer.expected.issuer", "idp", "sasl.plain.without.encryption", "true",
 			"sasl.oauthbearer.expected.audience", "kafka", "sasl.oauthbearer.jwks.endpoint.url", "file:///keys.json")
 		r.mustStart()
-		defer func() { _ = r.stop() }() // its errors are not what is tested
+		defer func() { _ = r.stop() }() // errors of the stop do not matter here
 		<-time.After(time.Second)
 		if code, body := r.get("/readyz"); code != 503 || !strings.Contains(body, "[-] token keys: listener SASL_PLAINTEXT cannot read") {
 			t.Errorf("without keys: %d %s", code, body)
@@ -79,7 +81,8 @@ func TestReady_NeedsTheKeysOfTokens(t *testing.T) {
 	})
 }
 
-// TestHealth_ABrokerThatIsAloneByMistake says so at its start and in health, until another one joins.
+// A broker that forms a single-node cluster because of a Kafka-only setting must warn at startup and in its health
+// report, until another broker joins.
 func TestHealth_ABrokerThatIsAloneByMistake(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 2107, 2)

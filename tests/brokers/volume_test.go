@@ -7,8 +7,9 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// A broker with the only copy of a partition starts once on an empty disk, long enough to get the vote there. Then it gets
-// its volume back, or a backup of that from the same run, which lacks the last records.
+// A broker with the only replica of a partition starts once on an empty disk, long enough to become a voter with
+// that disk. It then gets back its volume, or a backup from the same run that lacks the last records. Only the
+// volume may be elected.
 func TestVolume_ComesBackAfterAStartWithoutIt(t *testing.T) {
 	for _, isBackup := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
@@ -27,7 +28,7 @@ func TestVolume_ComesBackAfterAStartWithoutIt(t *testing.T) {
 				b.restore(disk)
 				f.startAll()
 				f.awaitVoters(c, 3, b.node.Identity().DirectoryID)
-				<-time.After(3 * time.Second) // the voters write down what they recall
+				<-time.After(3 * time.Second) // until the voters have stored what they know of each other's directories
 			}
 			b.kill(1)
 			volume := b.copyDisk()

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A partition names the fetches that wait for it, whether or not they belong to a session.
+// A partition's status must count the fetches that wait on it, with or without a fetch session.
 func TestWaitingFetches(t *testing.T) {
 	for what, opts := range map[string][]kgo.Opt{"in a session": nil, "without one": {kgo.DisableFetchSessions()}} {
 		t.Run(what, func(t *testing.T) {
