@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// ran is a suite in which the tests of these results have passed.
+// ran returns the outcome of a suite in which the tests of the given results have passed.
 func ran(name string, results ...rig.Result) outcome {
 	o := outcome{suite: suite{name: name}, results: results, ends: map[string]string{}}
 	for _, r := range results {
@@ -63,7 +63,7 @@ func promiseOf(test string) promise {
 	return promises[slices.IndexFunc(promises, func(p promise) bool { return slices.Contains(strings.Fields(p.tests), test) })]
 }
 
-// allHold is a page on which every promise holds.
+// allHold returns a page on which every promise holds.
 func allHold(run string) page {
 	rows := page{}
 	for _, p := range promises {
@@ -78,7 +78,8 @@ func TestAPartialRunUpdatesItsRows(t *testing.T) {
 	want[promiseOf("TestCuts").text] = row{"7 writes acknowledged, 0 lost, 0 stored twice", "new, 1970-01-01, 2 CPUs, small counts"}
 	cuts := ran("cuts", rig.Result{Test: "TestCuts", Acknowledged: 7})
 	cuts.small = true
-	half := ran("kill9", rig.Result{Test: "TestKillNothingIsLost"}) // its promise needs the suite cluster too
+	// This test's promise also needs the suite "cluster", so its row is not updated.
+	half := ran("kill9", rig.Result{Test: "TestKillNothingIsLost"})
 	rows.update(promises, proof{commit: "new", began: time.Unix(0, 0), cpus: "2 CPUs", runs: []outcome{cuts, half}})
 	if got := readPage(rows.text()); !maps.Equal(got, want) {
 		t.Errorf("the page is\n%s", rows.text())
@@ -168,7 +169,7 @@ func TestEveryPromiseHolds(t *testing.T) {
 	for _, p := range promises {
 		r := rows[p.text]
 		if p.suites == unitSuite && strings.HasPrefix(r.result, failure) {
-			continue // this test is one of that suite, which could never pass again
+			continue // This test belongs to the unit suite, so failing here would keep that suite from ever passing again.
 		}
 		if !r.holds() {
 			t.Errorf("%s says %q of %q: run go run ./tests/prove -missing", pageName, r.result, p.text)

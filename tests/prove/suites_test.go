@@ -10,7 +10,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// A pattern that matches no test passes, so a test that is renamed would leave CI in silence.
+// `go test` passes if its pattern matches no test, so a renamed test would silently drop out of CI.
 func TestCIRunsTestsThatExist(t *testing.T) {
 	for _, s := range suites {
 		if s.testsOfCI() == "" {
@@ -50,7 +50,7 @@ func TestCIRunsOnlyItsOwnTests(t *testing.T) {
 	}
 }
 
-// readAll is the text of the files below the root that match the pattern.
+// readAll returns the concatenated contents of the files that match the pattern, relative to the repository root.
 func readAll(t *testing.T, pattern string) string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(rig.Root(), pattern))

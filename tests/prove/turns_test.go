@@ -17,13 +17,13 @@ import (
 
 const halfAnHour = budget(30 * time.Minute)
 
-// timeOfNumber is for pages whose commits are numbers.
+// timeOfNumber returns the time of a fake commit, whose id is that time as a number.
 func timeOfNumber(commit string) int64 {
 	n, _ := strconv.ParseInt(commit, 10, 64)
 	return n
 }
 
-// stage stands in for go test. A suite takes a minute, unless lasts says otherwise, and its tests pass.
+// stage is a fake `go test`. A suite takes a minute, unless `lasts` returns more, and its tests pass.
 type stage struct {
 	t     *testing.T
 	lasts func(*outcome) time.Duration
@@ -70,7 +70,7 @@ func (s *stage) leave(o *outcome) {
 	s.running = slices.DeleteFunc(s.running, func(other *outcome) bool { return other == o })
 }
 
-// halfHour is one run on a commit.
+// halfHour simulates one run with a budget of half an hour on the given commit.
 func (s *stage) halfHour(rows page, commit int) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Duration(halfAnHour))
 	defer cancel()
@@ -205,7 +205,7 @@ func TestFuzzing_TargetsTakeTurns(t *testing.T) {
 			return map[string]time.Duration{"./b": 24 * time.Hour}[o.suite.pkg]
 		}}
 		var got []string
-		last := "./a FuzzB" // it was removed
+		last := "./a FuzzB" // The last target of the previous run has since been removed.
 		for range 3 {
 			var turns []*turn
 			turns, last = fuzzInTurn(t.Context(), planFuzzing(targets, last), halfAnHour, s.run)

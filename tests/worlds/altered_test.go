@@ -14,13 +14,13 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// alterRecord has the disk of a leader alter the first record that it holds of a partition, while the broker runs. A consumer that
-// verifies no checksum, as librdkafka, then reads it.
+// alterRecord corrupts a partition's first batch on the leader's disk while the broker runs. A consumer that does
+// not verify checksums, like librdkafka, then reads the partition and must get intact records.
 func alterRecord(w *world, b blow) func() {
 	w.mu.Lock()
 	s := w.streams[slices.IndexFunc(w.streams, func(s *stream) bool { return s.topic == "orders" })]
 	w.mu.Unlock()
-	s.writeLot(60, b.dice) // the first few records wait in the broker's memory
+	s.writeLot(60, b.dice) // Write enough records, because the first few stay buffered in the broker's memory.
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	t, err := w.main.describe(ctx, s.topic)
@@ -46,14 +46,17 @@ func alterRecord(w *world, b blow) func() {
 	for _, r := range got {
 		s.identify("a consumer that verifies no checksum", r)
 	}
-	return func() { // where another broker led by then, nobody has met the damage, and the next fault could take the good copies
+	// Undo the corruption. If another broker led the partition by then, the damage is still undetected, and the
+	// next fault could destroy the good replicas.
+	return func() {
 		if err := leader.Ground.Disk.Corrupt(name, at, []byte{original}); err != nil {
 			w.note("the altered byte is gone: %v", err)
 		}
 	}
 }
 
-// alterOnDisk flips a bit in the last value of a file's first batch, once that is on the disk and not in memory.
+// alterOnDisk flips a bit in the last value of a file's first batch, after syncing the file and evicting it from
+// the page cache.
 func alterOnDisk(disk *vfs.Mem, name string) (at int64, original byte, err error) {
 	f, err := disk.OpenFile(name, vfs.Write)
 	if err != nil {
@@ -72,7 +75,7 @@ func alterOnDisk(disk *vfs.Mem, name string) (at int64, original byte, err error
 		return 0, 0, err
 	}
 	at = int64(h.Size()) - 2
-	<-time.After(100 * time.Millisecond) // a broker does not ask again about what was in memory a moment ago
+	<-time.After(100 * time.Millisecond) // The broker does not recheck data that was in the page cache a moment ago.
 	if f.Resident(at, 1) {
 		return 0, 0, errors.New("it is in memory again")
 	}

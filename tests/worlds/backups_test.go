@@ -23,7 +23,8 @@ func (w *world) archiveAt(c *ops.Conn) restore.Cluster {
 	return restore.Cluster{Conn: c, OnRetry: func(text string) { w.note("operator is told: %s", text) }}
 }
 
-// beginBackups restores a topic from some kept point now and then. In the end every kept point is read whole.
+// beginBackups periodically restores a topic from a retained restore point. At the end, every retained point is
+// read completely.
 func beginBackups(w *world) func() {
 	w.setHistory(w.store.history)
 	w.main.operate("archive init", w.dice("init"), func(ctx context.Context, c *ops.Conn) error {
@@ -73,7 +74,8 @@ func (w *world) setHistory(history time.Duration) {
 	})
 }
 
-// makePoint returns one that began after the command. The operator claims the archive where the status asks for that.
+// makePoint returns a restore point that began after the call. It claims the archive if the archive status requires
+// that.
 func (w *world) makePoint(dice *rand.Rand) (point archive.Head) {
 	asked := time.Now().Truncate(time.Millisecond)
 	call := archivecall.Call{Kind: archivecall.Point}
@@ -107,9 +109,10 @@ func (w *world) makeCompletePoint(dice *rand.Rand) (point archive.Head) {
 	return point
 }
 
-// claimIfDue uses force, because the newest point may have copies that the operator has deleted since.
+// claimIfDue claims the archive if the cluster is not its owner. It uses force, because the newest point may
+// contain restored topics that the operator has since deleted.
 func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
-	if !w.store.claiming.TryLock() { // two claims at one moment look like those of a cluster and its clone
+	if !w.store.claiming.TryLock() { // Two simultaneous claims would look like those of a cluster and its clone.
 		return nil
 	}
 	defer w.store.claiming.Unlock()
@@ -117,13 +120,13 @@ func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
 	if err != nil || status.Ownership == "owner" || w.store.isCloned() {
 		return err
 	}
-	w.histories.allow(status.History) // a recovery may have brought an earlier one back
+	w.histories.allow(status.History) // A cluster recovery may have brought back an earlier value of archive.history.ms.
 	w.note("operator: archive claim, because of the ownership %q", status.Ownership)
 	_, err = w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Claim, Force: true})
 	return err
 }
 
-// listPoints has those that are called complete.
+// listPoints returns the restore points that the cluster reports as complete.
 func (w *world) listPoints(dice *rand.Rand) (points []archive.Head) {
 	w.main.run("archive list", dice, func(ctx context.Context, c *ops.Conn) (err error) {
 		points, err = w.completePoints(ctx, c)
@@ -145,7 +148,8 @@ func (w *world) completePoints(ctx context.Context, c *ops.Conn) (points []archi
 	return points, err
 }
 
-// hasExpired fails the world if a complete point is gone before its history has passed, unless the store has lost it.
+// hasExpired reports whether a restore point is gone. It fails the world if a complete point was deleted before
+// archive.history.ms had passed, unless a fault damaged the point's object.
 func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point archive.Head) bool {
 	if w.store.hasSpoilt(point.Point + ".point") {
 		return true

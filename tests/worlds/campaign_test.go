@@ -22,33 +22,35 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// The variables that choose the worlds.
+// These environment variables select which worlds run. A world is one seeded simulation of a cluster with features
+// and faults.
 const (
 	countVariable   = "HOLDFAST_WORLDS"
-	seedVariable    = "HOLDFAST_WORLDS_SEED"   // of the first
+	seedVariable    = "HOLDFAST_WORLDS_SEED"   // seed of the first world
 	repeatVariable  = "HOLDFAST_WORLDS_REPEAT" // how often each seed runs
-	withVariable    = "HOLDFAST_WORLDS_WITH"   // features and faults that each world has
-	forVariable     = "HOLDFAST_WORLDS_FOR"    // no world begins after so long
-	keepVariable    = "HOLDFAST_WORLDS_KEEP"   // 1: worlds without a finding leave their traces, too
+	withVariable    = "HOLDFAST_WORLDS_WITH"   // features and faults that every world must have
+	forVariable     = "HOLDFAST_WORLDS_FOR"    // no new world starts after this duration
+	keepVariable    = "HOLDFAST_WORLDS_KEEP"   // "1" also keeps the traces of passing worlds
 	plantedVariable = "HOLDFAST_FAULT"
-	dirVariable     = "HOLDFAST_WORLD_DIR" // of the trace; only the process of a world has it
+	dirVariable     = "HOLDFAST_WORLD_DIR" // dirVariable names the trace directory. It is set only in a world's child process.
 )
 
 const (
 	worldsSmall, worldsFull = 6, 1000
-	// worldMax is real time. Only a world that spins reaches it, and then prints its goroutines.
+	// worldMax is the wall-clock limit of one world. Only a world in a busy loop reaches it, and then prints its
+	// goroutines.
 	worldMax = 3 * time.Minute
-	// findingsMax ends a campaign, because each finding leaves a trace.
+	// findingsMax is the number of failed worlds that ends a campaign, because each of them leaves a trace on disk.
 	findingsMax = 20
 )
 
-// campaign is many worlds, as many side by side as there are processors.
+// campaign runs many worlds, one per CPU at a time.
 type campaign struct {
 	first          uint64
 	count, repeats int
 	with           []string
 	planted        string
-	limit          time.Duration // 0: none
+	limit          time.Duration // 0 means no limit
 	findingsMax    int
 
 	mu       sync.Mutex
@@ -88,7 +90,8 @@ func campaignOfEnvironment(t *testing.T) *campaign {
 	return c
 }
 
-// TestWorlds: no world has a finding. In a campaign of full size, every pair of features and faults meets.
+// No seeded world may find a violation. In a full campaign, every pair of features and faults must occur together
+// in some world.
 func TestWorlds(t *testing.T) {
 	c, began := campaignOfEnvironment(t), time.Now()
 	c.run(t)
@@ -107,7 +110,7 @@ func TestWorlds(t *testing.T) {
 	rig.Record(t, result)
 }
 
-// again is the command that runs one of the worlds many times.
+// again returns the shell command that reruns the world with this seed 20 times.
 func (c *campaign) again(seed uint64) string {
 	variables, tags := fmt.Sprintf("%s=%d %s=1 %s=20", seedVariable, seed, countVariable, repeatVariable), ""
 	if len(c.with) > 0 {
@@ -145,13 +148,15 @@ func (c *campaign) nextSeed(began time.Time) (seed uint64, ok bool) {
 	return c.first + uint64((c.begun-1)/c.repeats), true
 }
 
-// runWorld gives the world one processor: on a fake clock a second one only spins.
+// runWorld runs one world in a child process with GOMAXPROCS=1, because under the fake clock a second CPU would
+// only spin.
 func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	dir, err := os.MkdirTemp("", fmt.Sprintf("holdfast-world-%d-", seed))
 	if err != nil {
 		return err
 	}
-	// The process gets no timer of its own, so Go sees at once when a mutex stops the bubble's clock.
+	// The timeout is enforced here and not by a timer in the child, so that Go detects the deadlock at once when a
+	// mutex stalls the synctest clock.
 	ctx, cancel := context.WithTimeout(t.Context(), worldMax)
 	defer cancel()
 	process := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestWorld$")
@@ -192,13 +197,13 @@ func readOutcome(dir string) (o outcome, _ error) {
 	return o, json.Unmarshal(text, &o)
 }
 
-// pair has met in a world where both have had an effect.
+// pair is two features or faults, and the number of worlds in which both had an effect.
 type pair struct {
 	one, other string
 	worlds     int
 }
 
-// pairs has all of them, the rarest first.
+// pairs returns all pairs of features and faults, the rarest first.
 func (c *campaign) pairs() (all []pair) {
 	names := allNames()
 	for i, one := range names {

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// beginClaims has new clusters on the same store claim the archive too early. The last one restores all, and takes it over.
+// beginClaims makes new clusters on the same object store try to claim the archive too early, which must be
+// refused. At the end, one cluster restores everything and takes over the archive.
 func beginClaims(w *world) func() {
 	count := 0
 	newHeir := func() *site {
@@ -36,7 +37,7 @@ func beginClaims(w *world) func() {
 	return func() { newHeir().takeOver(w.dice("last claim")) }
 }
 
-// claim reports whether the cluster may claim the archive without force.
+// claim runs `archive claim` without force and reports whether it was allowed.
 func (s *site) claim(dryRun bool, dice *rand.Rand) (isAllowed bool) {
 	s.run("archive claim", dice, func(ctx context.Context, c *ops.Conn) error {
 		_, err := s.w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Claim, DryRun: dryRun})
@@ -55,7 +56,8 @@ func (s *site) wantClaimRefused(who string, dice *rand.Rand) {
 	}
 }
 
-// restoreAndCancel may be refused, as while two clusters have written to the archive.
+// restoreAndCancel starts a restore of everything and cancels it by deleting the topics. The restore may be
+// refused, for example when two clusters have written to the archive.
 func (s *site) restoreAndCancel(dice *rand.Rand) {
 	w := s.w
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -94,7 +96,8 @@ func (s *site) restoreAndCancel(dice *rand.Rand) {
 	})
 }
 
-// takeOver ends with the first cluster as the owner again. No claim may cost a point.
+// takeOver restores everything into this cluster and claims the archive, and then makes the main cluster the owner
+// again. Neither claim may lose a restore point.
 func (s *site) takeOver(dice *rand.Rand) {
 	w := s.w
 	w.setHistory(time.Hour)
@@ -103,7 +106,7 @@ func (s *site) takeOver(dice *rand.Rand) {
 	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1, AllowIncomplete: true}}
 	s.operate("restore all", dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	s.awaitRestore(begun.Number, dice)
-	if !s.claim(false, dice) { // as for a partial copy that the point has
+	if !s.claim(false, dice) { // The claim may be refused, for example if the point contains a partly restored topic.
 		s.stop()
 		return
 	}

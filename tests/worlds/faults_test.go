@@ -13,11 +13,11 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// blow is where and for how long a fault strikes.
+// faultTarget is the broker that a fault hits, and the time until which the fault lasts.
 type blow struct {
 	broker *broker
 	dice   *rand.Rand
-	until  time.Time // it may last longer, while the operator asks
+	until  time.Time // The fault may last longer, while the operator's checks run.
 }
 
 func nothing() {}
@@ -48,7 +48,8 @@ func blackout(w *world, b blow) func() {
 	return nothing
 }
 
-// failDisk ends with a reboot, which loses the pages whose sync has failed.
+// failDisk makes the journal's writes and syncs fail. The fault ends with a power cut, which loses the pages whose
+// sync has failed.
 func failDisk(_ *world, b blow) func() {
 	b.broker.Ground.Disk.Inject(vfs.Fault{Op: vfs.OpSync | vfs.OpWrite, Path: "holdfast.journal"})
 	return func() { b.broker.PowerCut(b.dice.Uint64()) }
@@ -68,10 +69,11 @@ func delaySyncs(b *broker, delay func() time.Duration) (heal func()) {
 	return func() { b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync)) }
 }
 
-// usualSync is long enough for a crash to find one under way.
+// usualSync returns the normal fsync latency, which is long enough for a crash to hit an fsync in progress.
 func usualSync() time.Duration { return time.Millisecond }
 
-// delayOfSyncs leaves the operations alone that the page cache answers.
+// delayOfSyncs returns a latency function that delays syncs and direct writes, but not the operations that the page
+// cache serves.
 func delayOfSyncs(delay func() time.Duration) func(vfs.Op, string, int) time.Duration {
 	return func(op vfs.Op, name string, _ int) time.Duration {
 		direct := strings.HasSuffix(name, ".journal") || strings.HasSuffix(name, ".probe")
@@ -94,7 +96,7 @@ func (w *world) cut(one, other []string) (heal func()) {
 	return func() { w.ground.Network.Partition(one, other, false) }
 }
 
-// isolate leaves the broker to its clients.
+// isolate cuts the broker off from the other brokers. Clients can still reach it.
 func isolate(w *world, b blow) func() {
 	return w.cut(hostsOf(b.broker), hostsOf(w.main.others(b.broker)...))
 }
@@ -110,7 +112,8 @@ func cutLink(w *world, b blow) func() {
 	return func() { w.ground.Network.Cut(from, to, false) }
 }
 
-// refuseDials is a wrong rule at one broker, for one other or for all. Open connections may stay.
+// refuseDials simulates a wrong firewall rule, with which a broker refuses new connections from one other broker or
+// from all. Established connections may survive.
 func refuseDials(w *world, b blow) func() {
 	others, resets := w.main.others(b.broker), b.dice.IntN(2) == 0
 	if b.dice.IntN(2) == 0 {
@@ -132,7 +135,8 @@ func refuseDials(w *world, b blow) func() {
 
 const smallMTU = 1400
 
-// loseLargePackets loses those that a broker sends to the others, those that it is sent, or both.
+// loseLargePackets drops the large packets that a broker sends to the other brokers, that it receives from them, or
+// both.
 func loseLargePackets(w *world, b blow) func() {
 	which := oneOf(b.dice, "from", "from", "to", "from and to")
 	w.note("large packets %s %s are lost", which, b.broker.Host)
@@ -150,7 +154,8 @@ func loseLargePackets(w *world, b blow) func() {
 	return func() { limit(0) }
 }
 
-// delayMetadata has a broker hear the active controller late, but soon enough to keep its leaderships.
+// delayMetadata delays the active controller's traffic to a broker, but not so much that the broker loses its
+// leaderships.
 func delayMetadata(w *world, b blow) func() {
 	controller := w.main.others(b.broker)[0]
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -168,7 +173,7 @@ func delayMetadata(w *world, b blow) func() {
 	return func() { w.ground.Network.SetLink(controller.Host, late.Host, usualLink) }
 }
 
-// resetConnections breaks those of one broker again and again, with whatever is under way on them.
+// resetConnections repeatedly resets one broker's connections, which loses the data in flight.
 func resetConnections(w *world, b blow) func() {
 	others, dice := slices.Concat(hostsOf(w.main.others(b.broker)...), []string{clientHost}), diceOf(b.dice.Uint64(), "resets")
 	var resets sync.WaitGroup

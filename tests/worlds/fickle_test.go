@@ -14,47 +14,50 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// The topics and the group of a fickle source. Each topic has one partition.
+// These are the topics and the group of the unstable mirror source. Each topic has one partition.
 const (
 	plainTopic  = "fickle-plain"
 	keyedTopic  = "fickle-keyed"
 	fickleGroup = "fickle-readers"
-	// tombstonesKept is the least delete.retention.ms for which a standby has to notice that it was behind for longer.
+	// tombstonesKept is the lowest delete.retention.ms for which a standby must notice that it lagged for longer
+	// than that time.
 	tombstonesKept = time.Minute
 )
 
 var fickleTopics = []string{plainTopic, keyedTopic}
 
-// fickle is a source that loses, trims and compacts records, and makes its topics anew. One goroutine does all that, one step after
-// the other, so it knows what the source has at every time.
+// unstableSource is a mirror source that loses, trims and compacts records and recreates its topics. A single
+// goroutine performs these steps in sequence, so the test always knows what the source holds.
 type fickle struct {
 	*site
 	dice *rand.Rand
 	sent int
-	// logs are the acknowledged records that the source has not lost, by topic. Trims and compaction do not shorten them.
+	// logs has, by topic, the acknowledged records that the source has not lost. Trimmed and compacted records stay
+	// in the list.
 	logs map[string][]deed
-	// lost are the records that went with a disk. The copy may have them.
+	// lost has the records that the source lost with a disk. The mirror may still have them.
 	lost []deed
-	// commits are the offsets that the group has had in the plain topic; -1: none.
+	// commits is the history of the group's committed offset in the plain topic. -1 means no offset.
 	commits []commit
-	// hiddenFrom has the id of each mirror while the link is cut.
+	// hiddenFrom maps each topic to the id of its mirror while the link is cut.
 	hiddenFrom map[string]string
 }
 
-// deed is one acknowledged record.
+// sourceRecord is a record that the unstable source has acknowledged.
 type deed struct {
 	offset     int64
 	key, value string // a tombstone has no value
 	at         time.Time
 	trimmed    bool
-	// hiddenFrom is the mirror that cannot have copied it before it was trimmed.
+	// hiddenFrom is the id of the mirror that cannot have copied the record before it was trimmed.
 	hiddenFrom string
 }
 
 func startFickle(w *world) []string {
 	w.fickle = &fickle{site: w.newSite(sourceName+"-fickle", 1), dice: w.dice("fickle source"), logs: map[string][]deed{}}
 	w.fickle.start()
-	// Without the factor, a mirror that is made just after a recovery from one broker has one replica.
+	// Without a default replication factor, a mirror created just after a recovery from one broker would have only
+	// one replica.
 	return []string{"mirror.link." + fickleLink + ".bootstrap.servers", w.fickle.addresses[0], "default.replication.factor", "3"}
 }
 
@@ -67,7 +70,7 @@ func (f *fickle) create(topic string) {
 	f.write(topic, 1+f.dice.IntN(8))
 }
 
-// write has some tombstones among the records of the keyed topic.
+// write produces count records. In the keyed topic, some are tombstones.
 func (f *fickle) write(topic string, count int) {
 	var deeds []deed
 	for range count {
@@ -136,13 +139,13 @@ func (f *fickle) trim() {
 	f.w.tried("the source has trimmed")
 }
 
-// forget deletes a key, and has the cleaner pass twice: the second time it may remove the tombstone.
+// forget writes a tombstone and triggers two log cleaner runs. The second run may remove the tombstone.
 func (f *fickle) forget(pause time.Duration) {
 	f.w.note("the fickle source deletes a key, and compacts after %v", pause)
 	f.send(keyedTopic, deed{key: oneOf(f.dice, f.logs[keyedTopic]...).key})
 	for _, rest := range []time.Duration{pause, 3 * time.Second} {
 		var fillers []deed
-		for range 14 { // more than a segment
+		for range 14 { // enough to roll a segment
 			fillers = append(fillers, f.newDeed("filler"))
 		}
 		f.send(keyedTopic, fillers...)
@@ -164,7 +167,8 @@ func (f *fickle) makeAnew() {
 	f.w.tried("the source has made a topic anew")
 }
 
-// prepareRewind has the source take records and a commit, which the function that it returns takes away with the disk.
+// prepareRewind snapshots the source's disk and then writes records and commits an offset. The returned function
+// reverts to the snapshot, which loses both.
 func (f *fickle) prepareRewind() (rewind func()) {
 	b := f.broker(0)
 	disk := b.Ground.Disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep})
@@ -185,7 +189,7 @@ func (f *fickle) prepareRewind() (rewind func()) {
 	}
 }
 
-// expose ends the time in which nothing could be copied.
+// expose ends the period in which the link was cut, so that records that are not trimmed count as reachable again.
 func (f *fickle) expose() {
 	f.hiddenFrom = nil
 	for _, log := range f.logs {
@@ -197,7 +201,7 @@ func (f *fickle) expose() {
 	}
 }
 
-// leastCommit is the lowest offset that the group has had since a time.
+// leastCommit returns the lowest committed offset that the group has had since the given time.
 func (f *fickle) leastCommit(since time.Time) int64 {
 	least := int64(-1)
 	for _, c := range f.commits {

@@ -19,7 +19,7 @@ func groupSettings(*world) []string {
 		"group.consumer.min.session.timeout.ms", "6000", "group.consumer.session.timeout.ms", "6000"}
 }
 
-// work is the records that a group has been through.
+// work is the set of records that a group has processed.
 type work struct {
 	mu   sync.Mutex
 	done map[*entry]bool
@@ -39,7 +39,7 @@ func (k *work) has(e *entry) bool {
 	return k.done[e]
 }
 
-// covers fails for the first record that is not done.
+// covers returns an error for the first record of `due` that has not been processed.
 func (k *work) covers(due []*entry) error {
 	for _, e := range due {
 		if !k.has(e) {
@@ -49,7 +49,8 @@ func (k *work) covers(due []*entry) error {
 	return nil
 }
 
-// beginGroups has two members come and go. They commit what they have worked on, so the group must skip no record.
+// beginGroups makes two members repeatedly join and leave a group. They commit only what they have processed, so
+// the group must skip no record.
 func beginGroups(w *world) func() {
 	s, done := w.lasting("clicks", 3), newWork()
 	s.load()
@@ -91,7 +92,8 @@ func beginGroups(w *world) func() {
 	}
 }
 
-// commit sends the request itself. The client's own commit waits for a mutex during a rebalance, which stops the bubble's clock.
+// commit sends an OffsetCommit request directly. The client's own commit waits for a mutex during a rebalance,
+// which would stall the synctest clock.
 func (s *stream) commit(ctx context.Context, c *kgo.Client, group string, records []*kgo.Record) error {
 	q := kmsg.NewPtrOffsetCommitRequest()
 	q.Group = group
@@ -120,7 +122,7 @@ func (s *stream) commit(ctx context.Context, c *kgo.Client, group string, record
 	return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
 }
 
-// during runs a client for as long as something else takes.
+// during runs `client` in the background for as long as `do` takes.
 func (w *world) during(client func(context.Context), do func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -130,13 +132,13 @@ func (w *world) during(client func(context.Context), do func()) {
 	running.Wait()
 }
 
-// bookmark is a group without members, whose offset in the first partition of a stream only rises.
+// bookmark is a group without members, whose committed offset in partition 0 of a topic only increases.
 type bookmark struct {
 	*stream
 	group string
 
 	guard   sync.Mutex
-	commits []commit // that were acknowledged
+	commits []commit // acknowledged commits
 }
 
 type commit struct {
@@ -146,7 +148,7 @@ type commit struct {
 
 func (s *stream) newBookmark(group string) *bookmark { return &bookmark{stream: s, group: group} }
 
-// advance commits the end of what is acknowledged.
+// advance commits the offset after the last acknowledged record.
 func (b *bookmark) advance() {
 	var end int64
 	for _, e := range b.acknowledgedBefore(time.Now()) {
@@ -163,7 +165,8 @@ func (b *bookmark) advance() {
 	b.commits = append(b.commits, commit{end, time.Now()})
 }
 
-// check fails the world if the group at a site is behind a commit that the claim covers. No fault may last.
+// check fails the world if the group's offset at a site is below a commit that the claim covers. It must not be
+// called during a fault.
 func (b *bookmark) check(at *site, c claim) { b.judgeOffset(b.offsetAt(at), c) }
 
 func (b *bookmark) offsetAt(at *site) int64 {

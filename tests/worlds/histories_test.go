@@ -11,26 +11,27 @@ import (
 	"holdfast/internal/ops"
 )
 
-// histories are the values that archive.history.ms may have had.
+// histories tracks the values that archive.history.ms may have had over time.
 type histories struct {
 	mu    sync.Mutex
 	terms []term
 }
 
-// term is a value from before it was asked for until another was confirmed. until is zero while it may be in force.
+// term is the period in which a value of archive.history.ms may have applied: from before it was requested until
+// its successor was confirmed. until is zero while the value may still apply.
 type term struct {
 	history     time.Duration
 	from, until time.Time
 }
 
-// allow notes a value that may be in force from now on.
+// allow records a value of archive.history.ms that may apply from now on.
 func (h *histories) allow(history time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.terms = append(h.terms, term{history: history, from: time.Now()})
 }
 
-// confirm ends the values that were allowed before a time.
+// confirm ends the terms of all values that were allowed before the time `asked`.
 func (h *histories) confirm(asked time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -41,7 +42,8 @@ func (h *histories) confirm(asked time.Time) {
 	}
 }
 
-// mayHaveExpired reports whether a point has been older than a history while that was in force, also in a clone.
+// mayHaveExpired reports whether a restore point was ever older than a value of archive.history.ms while that value
+// applied, in the cluster or in a clone.
 func (w *world) mayHaveExpired(finished time.Time) bool {
 	w.histories.mu.Lock()
 	defer w.histories.mu.Unlock()
@@ -60,7 +62,8 @@ func (w *world) mayHaveExpired(finished time.Time) bool {
 	})
 }
 
-// beginHistories changes the history up and down, and looks after each change whether a point has gone too early.
+// beginHistories raises and lowers archive.history.ms, and checks after each change that no restore point was
+// deleted too early.
 func beginHistories(w *world) func() {
 	var known []archive.Head
 	judge := func(dice *rand.Rand) {

@@ -19,7 +19,7 @@ const (
 	standbyLink = "site"
 )
 
-// copying is a topic of the source with one group, and the link that copies both.
+// copying is a source topic with one consumer group, and the link that mirrors both.
 type copying struct {
 	*stream
 	link   string
@@ -45,7 +45,7 @@ func (m *copying) through(c *ops.Conn) cutover.Link {
 	return cutover.Link{Conn: c, Name: m.link, Wait: 5 * time.Second}
 }
 
-// writeWhileWatching has the clients of the source work until ctx ends, and the operator look at the copy meanwhile.
+// writeWhileWatching writes and commits at the source until ctx ends, while the operator checks the mirror.
 func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
 	m.w.during(func(writing context.Context) { m.writeUntil(writing, m.w.dice("load of "+m.topic)) }, func() {
 		for ctx.Err() == nil {
@@ -57,7 +57,8 @@ func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
 	m.mark.advance()
 }
 
-// look asks one question. A failure is no finding: the copy only has to be what an answer says.
+// checkOnce runs one status or verify command and checks its result against the mirror. A failed command is not a
+// violation, because only results must be true.
 func (m *copying) look(dice *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
@@ -66,7 +67,8 @@ func (m *copying) look(dice *rand.Rand) {
 	}
 }
 
-// checkCopy judges what the copy has when it reaches the ends that the product has named.
+// checkCopy waits until the mirror has the end offsets that Holdfast reported, and checks its records against the
+// claim.
 func (m *copying) checkCopy(c claim, ends func(partition int32) int64) {
 	for partition := range m.partitions {
 		m.check(c, partition, m.w.main.read(m.topic, partition, ends(partition)).records)
@@ -128,7 +130,7 @@ func (m *copying) create(dice *rand.Rand) {
 	})
 }
 
-// promote returns when the topic takes writes here.
+// promote promotes the mirror, and returns when the topic accepts writes in the main cluster.
 func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 	m.w.main.operate(fmt.Sprintf("mirror promote %s, force %t", m.link, how.Force), dice, func(ctx context.Context, c *ops.Conn) error {
 		if !how.Force {
@@ -153,8 +155,8 @@ func promoteOnce(ctx context.Context, link cutover.Link, how cutover.Promotion) 
 	return err
 }
 
-// acceptUnchecked is for a source that has compacted the copy's last record during an interruption. It loses no record, so no
-// range may say that it has.
+// acceptUnchecked accepts the unchecked ranges that arise when the source compacts the mirror's last record during
+// an interruption. This source loses no record, so a range that reports skipped records fails the world.
 func (m *copying) acceptUnchecked(ctx context.Context, link cutover.Link) error {
 	losses, err := link.Losses(ctx, cutover.TopicSelector{})
 	if err != nil {
@@ -168,7 +170,7 @@ func (m *copying) acceptUnchecked(ctx context.Context, link cutover.Link) error 
 	return link.Accept(ctx, slices.DeleteFunc(losses, func(x mirrorcall.Loss) bool { return x.Cause != mirrorcall.Unchecked }))
 }
 
-// judgePromoted demands records and offsets as promised.
+// judgePromoted checks that the promoted topic has the promised records and committed offsets.
 func (m *copying) judgePromoted(promise claim) {
 	m.checkCopy(promise, func(int32) int64 { return 0 })
 	m.mark.check(m.w.main, promise)
@@ -176,7 +178,7 @@ func (m *copying) judgePromoted(promise claim) {
 	m.judge()
 }
 
-// beginMirror moves a topic in at some time during the faults, without force.
+// beginMirror migrates a topic to the main cluster at some time during the faults, without force.
 func beginMirror(w *world) func() {
 	m, dice := w.newCopying(mirrorLink, "moving"), w.dice("mirror")
 	w.tasks.Go(func() {
@@ -192,7 +194,8 @@ func beginMirror(w *world) func() {
 	}
 }
 
-// beginStandby changes sites in the end: on purpose, or by force, which keeps what is older than the loss window.
+// beginStandby runs a standby and promotes it at the end, either planned or by force. A forced promotion must keep
+// everything older than the replication lag.
 func beginStandby(w *world) func() {
 	m, dice := w.newCopying(standbyLink, "guarded"), w.dice("standby")
 	w.tasks.Go(func() {
@@ -212,7 +215,8 @@ func beginStandby(w *world) func() {
 	}
 }
 
-// safeSince is where the loss window begins.
+// safeSince returns the time before which the standby must have everything, according to its reported replication
+// lag.
 func (m *copying) safeSince(dice *rand.Rand) (since time.Time) {
 	m.w.main.run("the standby has a loss window", dice, func(ctx context.Context, c *ops.Conn) error {
 		asked := time.Now()

@@ -14,10 +14,10 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// command is what one run of the program does, once it is connected.
+// command is the work of one CLI invocation after it has connected.
 type command func(context.Context, *ops.Conn) error
 
-// runOnce connects as the program does, to the brokers in a drawn order.
+// runOnce connects as the CLI does, with the brokers in random order, and runs the command once.
 func (s *site) runOnce(ctx context.Context, dice *rand.Rand, do command) error {
 	c := ops.DefaultClient()
 	c.Secured.Network = s.w.ground.Network.Host(clientHost)
@@ -37,7 +37,8 @@ func (s *site) run(what string, dice *rand.Rand, do command) {
 	s.w.insist(what, func(ctx context.Context) error { return s.runOnce(ctx, dice, do) })
 }
 
-// operate is run by a nervous operator, who may press Ctrl-C first, and may run the command once more when it has succeeded.
+// operate runs a command like a nervous operator, who may first interrupt it with Ctrl-C, and may run it again
+// after it has succeeded.
 func (s *site) operate(what string, dice *rand.Rand, do command) {
 	if dice.IntN(2) == 0 {
 		limit := between(dice, 5*time.Millisecond, 10*time.Millisecond) << dice.IntN(9)
@@ -55,7 +56,7 @@ func (s *site) operate(what string, dice *rand.Rand, do command) {
 	}
 }
 
-// removal says whether a deleted topic is kept.
+// removal selects whether a deleted topic is kept for undelete or purged.
 type removal int
 
 const (
@@ -63,7 +64,8 @@ const (
 	purging
 )
 
-// deleteTopic deletes the topic that has the name now. It goes by the id, so a request that arrives late takes no other.
+// deleteTopic deletes the topic that currently has the name. It deletes by topic id, so that a delayed request
+// cannot hit a later topic.
 func (s *site) deleteTopic(name string, how removal, dice *rand.Rand) {
 	var id [16]byte
 	s.w.insist("find "+name, func(ctx context.Context) error {

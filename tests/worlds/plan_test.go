@@ -9,17 +9,18 @@ import (
 	"time"
 )
 
-// feature is something that users do with a cluster.
+// feature is a workload or operation that users run on a cluster.
 type feature struct {
 	name  string
-	needs string // another feature, which is drawn with it
-	// prepare runs before the brokers start, and returns their settings as KEY, VALUE.
+	needs string // another feature that must be enabled too
+	// prepare runs before the brokers start, and returns broker settings as alternating keys and values.
 	prepare func(*world) []string
-	// begin starts the load. Its judge runs when faults and loads have ended, and calls meet if the feature has had an effect.
+	// begin starts the feature's load. The returned check runs after all faults and loads have ended, and calls
+	// world.meet if the feature had an effect.
 	begin func(*world) (judge func())
 }
 
-// features is in the order in which they begin. The first is in every world.
+// features returns all features in the order in which they start. The first is part of every world.
 func features() []feature {
 	return []feature{
 		{name: "writes", begin: beginWrites},
@@ -45,34 +46,37 @@ func features() []feature {
 	}
 }
 
-// fault is something that happens to a cluster.
+// fault is a failure that a world can inject into a cluster.
 type fault struct {
 	name  string
-	needs string // a feature, which is drawn with it
+	needs string // a feature that must be enabled too
 	reach reach
-	// noticed is how long health may take to fail while the fault lasts; 0: it need not.
+	// noticed is how long `cluster health` may take to report the fault. 0 means that health need not report it.
 	noticed time.Duration
-	// survived: as long as nothing else happens, writes go on beside it.
+	// survived is true if writes must continue during the fault, provided that it is the only one.
 	survived bool
-	// longest is how long it may last, if that is longer than usual.
+	// longest is the fault's maximum duration, if that is longer than usual.
 	longest time.Duration
-	// strike returns what ends the fault. Brokers that are down are started after that.
+	// strike injects the fault and returns the function that ends it. Brokers that are down are restarted after
+	// that.
 	strike func(*world, blow) (heal func())
 }
 
-// reach says what else may happen at the time of a fault.
+// reach specifies whether a fault may overlap with other faults.
 type reach int
 
 const (
-	withAnother reach = iota // on another broker
+	withAnother reach = iota // may overlap with a fault on another broker
 	alone
-	whileWhole // alone, and only while every broker has everything: no cluster can survive it otherwise
+	// A whileWhole fault runs alone, and only while every broker is fully in sync, because no cluster could survive
+	// it otherwise.
+	whileWhole
 )
 
 const (
 	atOnce = time.Nanosecond
 	soon   = 8 * time.Second
-	// untilDemoted is enough for all that the controller does about broken links.
+	// untilDemoted is long enough for all of the controller's reactions to broken peer links.
 	untilDemoted = 20 * time.Second
 )
 
@@ -108,10 +112,11 @@ func faults() []fault {
 	}
 }
 
-// questions are the verdicts that the operator asks for in every world. They count as features where the answer was yes.
+// questions are the checks that the operator runs in every world. Each counts as a feature in the worlds where it
+// gave a positive answer.
 var questions = []string{"health", "can-stop"}
 
-// allNames are those of everything that can meet.
+// allNames returns the names of all features, operator checks and faults.
 func allNames() (names []string) {
 	for _, f := range features() {
 		names = append(names, f.name)
@@ -123,7 +128,7 @@ func allNames() (names []string) {
 	return names
 }
 
-// plan is what a seed has drawn.
+// plan is the features and the fault rounds that a seed selects.
 type plan struct {
 	features []feature
 	rounds   []round
@@ -133,11 +138,11 @@ type plan struct {
 type round struct {
 	pause, lasts time.Duration
 	faults       []fault
-	brokers      []int // a different one for each fault
+	brokers      []int // a different broker index for each fault
 	asks         moment
 }
 
-// moment is when the operator asks the questions.
+// moment is the time in a round at which the operator runs `cluster health` and `cluster can-stop`.
 type moment string
 
 const (
@@ -151,7 +156,7 @@ const (
 	featureOneIn = 4
 )
 
-// diceOf gives each purpose numbers of its own, so that one more draw somewhere changes nothing else.
+// diceOf returns a separate random stream for each purpose, so that an extra draw in one place changes no other.
 func diceOf(seed uint64, purpose string) *rand.Rand {
 	h := fnv.New64()
 	h.Write([]byte(purpose))
@@ -164,7 +169,8 @@ func between(dice *rand.Rand, least, most time.Duration) time.Duration {
 
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
-// drawPlan adds the features that with names, and has a fault that it names in every round.
+// drawPlan derives a plan from the seed. The features named in `with` are always included, and if `with` names
+// faults, every round has one of them.
 func drawPlan(seed uint64, with []string) (p plan) {
 	wanted := append([]string{features()[0].name}, with...)
 	dice := diceOf(seed, "rounds")

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestWorlds_FindPlantedFaults: each fault in the brokers is found in the kind of world that it needs, by the judge that is there for it.
+// Each bug planted in the brokers must be found, in worlds with the features and faults that trigger it, and by the
+// check that is meant for it.
 func TestWorlds_FindPlantedFaults(t *testing.T) {
 	for _, plant := range []struct{ name, with, finding string }{
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},

@@ -22,16 +22,17 @@ func queueSettings(*world) []string {
 
 const deadLetters = "dlq.jobs"
 
-// queue is a share group that has to work every job off, or leave it in the dead letter topic.
+// queue is a share group that must accept every record or send it to the dead letter topic.
 type queue struct {
 	*stream
 	group    string
 	accepted *work
-	// confirmed has the jobs whose acceptance a broker has confirmed.
+	// confirmed has the records whose accept a broker has confirmed.
 	confirmed *work
 }
 
-// beginQueues has one group that lasts, and new ones all the time, whose first worker comes as soon as their settings are confirmed.
+// beginQueues runs one long-lived share group and keeps creating new ones, whose first consumer joins as soon as
+// the group's configs are confirmed.
 func beginQueues(w *world) func() {
 	s := w.lasting("jobs", brokersEach)
 	w.main.createTopic(deadLetters, 1, config.DeadLettersKey, "true")
@@ -71,7 +72,7 @@ func (s *stream) newQueue(group string) *queue {
 	return &queue{stream: s, group: group, accepted: newWork(), confirmed: newWork()}
 }
 
-// serve is one worker. It gives some jobs back, and rejects a few.
+// serve runs one share consumer, which releases some records and rejects a few.
 func (q *queue) serve(ctx context.Context, dice *rand.Rand) {
 	var refusals atomic.Int64
 	c := q.site.client(kgo.ShareGroup(q.group), kgo.ConsumeTopics(q.topic),
@@ -98,9 +99,10 @@ func (q *queue) serve(ctx context.Context, dice *rand.Rand) {
 	}
 }
 
-// settle reports whether the worker has accepted the job.
+// settle acknowledges a record with a random type, and reports whether it was accepted.
 func (q *queue) settle(r *kgo.Record, e *entry, dice *rand.Rand) bool {
-	// A deposed leader that does not know it yet may deliver what its successor has confirmed. That passes with the fault.
+	// A deposed leader that is not yet aware of it may redeliver a record whose accept its successor has confirmed.
+	// That must stop soon after the fault ends.
 	if q.confirmed.has(e) && q.w.calmFor() > soon {
 		q.w.fail("group %s gets %v again, after its acceptance was confirmed", q.group, e)
 	}
@@ -118,7 +120,7 @@ func (q *queue) settle(r *kgo.Record, e *entry, dice *rand.Rand) bool {
 	return status == kgo.AckAccept
 }
 
-// finish has a worker run until each of the jobs is accepted, or a dead letter.
+// finish runs a share consumer until each record of `due` is accepted or in the dead letter topic.
 func (q *queue) finish(due []*entry, dice *rand.Rand) {
 	q.w.during(func(ctx context.Context) { q.serve(ctx, dice) }, func() {
 		q.w.insist("group "+q.group+" finishes its jobs", func(ctx context.Context) error {
@@ -136,7 +138,7 @@ func (q *queue) finish(due []*entry, dice *rand.Rand) {
 	})
 }
 
-// jobOf is nil for the dead letter of another group.
+// originalOf returns the original record of a dead letter, or nil if the dead letter belongs to another group.
 func (q *queue) jobOf(letter *kgo.Record) *entry {
 	for _, h := range letter.Headers {
 		if h.Key == "__dlq.errors.group" && string(h.Value) != q.group {

@@ -13,11 +13,11 @@ import (
 // content is the committed records of a partition.
 type content struct {
 	records []*kgo.Record
-	// stable is below end while a transaction is open.
+	// stable is the LSO, which is below end while a transaction is open.
 	start, stable, end int64
 }
 
-// describe asks any broker, which may be behind.
+// describe fetches a topic's metadata from any broker, so the result may be stale.
 func (s *site) describe(ctx context.Context, topic string) (kmsg.MetadataResponseTopic, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
@@ -28,7 +28,8 @@ func (s *site) describe(ctx context.Context, topic string) (kmsg.MetadataRespons
 	return answer.Topics[0], kerr.ErrorForCode(answer.Topics[0].ErrorCode)
 }
 
-// read takes the first answer that reaches an offset which the product has named. A deposed leader may still answer, with less.
+// read reads a partition, and retries until the LSO is at least `reaches`, an offset that Holdfast has reported. A
+// deposed leader may still respond, with fewer records.
 func (s *site) read(topic string, partition int32, reaches int64) (c content) {
 	s.w.insist(fmt.Sprintf("read %s-%d", topic, partition), func(ctx context.Context) (err error) {
 		c, err = s.readOnce(ctx, topic, partition)
@@ -40,7 +41,8 @@ func (s *site) read(topic string, partition int32, reaches int64) (c content) {
 	return c
 }
 
-// readOnce fetches by itself: a consumer does not tell when it has passed offsets without a record.
+// readOnce reads a partition with raw Fetch requests, because a consumer does not report when it has passed offsets
+// without records.
 func (s *site) readOnce(ctx context.Context, topic string, partition int32) (c content, _ error) {
 	t, err := s.describe(ctx, topic)
 	if err != nil {

@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/cluster/rescue"
 )
 
-// replaceDisk is over only when the broker has everything again: until then the cluster could not afford the next fault.
+// replaceDisk gives a broker an empty disk. The fault ends only when the broker is fully in sync again, because the
+// cluster could not survive the next fault before that.
 func replaceDisk(w *world, b blow) func() {
 	b.broker.Kill(b.dice.Uint64())
 	w.giveNewDisk(b.broker)
@@ -18,7 +19,8 @@ func (w *world) refill() {
 	w.main.awaitWhole()
 }
 
-// recoverFromOne loses two disks of three. The survivor was in sync, so `cluster recover` has to keep every record.
+// recoverFromOne destroys two of the three disks. The surviving broker was in sync, so `cluster recover` must keep
+// every record.
 func recoverFromOne(w *world, b blow) func() {
 	blackout(w, b)
 	survivor := b.broker

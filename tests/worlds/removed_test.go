@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// removeReplicas takes a broker's replicas of the topics under load away, and gives them back: at once, while it may still keep
-// their files, or when those have gone.
+// removeReplicas reassigns the topics under load away from a broker, and then back. It assigns them back either at
+// once, while the broker may still retain their files, or after the files are deleted.
 func removeReplicas(w *world, b blow) func() {
 	streams := w.lastingStreams()
 	assign := func(to []*broker) {
@@ -47,7 +47,8 @@ func (s *stream) assign(ctx context.Context, to []*broker) error {
 	return errors.Join(err, answers.Error())
 }
 
-// checkNoSpare allows for an election, which assigns all brokers.
+// checkNotRetained returns an error if the broker still has the directory of a replica that is not assigned to it.
+// It consults the current assignment, because a concurrent election step assigns all brokers.
 func (s *stream) checkNoSpare(ctx context.Context, b *broker) error {
 	t, err := s.site.describe(ctx, s.topic)
 	for _, p := range t.Partitions {

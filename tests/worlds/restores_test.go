@@ -13,9 +13,10 @@ import (
 	"holdfast/internal/ops/restore"
 )
 
-// tryPoint restores a topic under another name, and judges the copy.
+// tryPoint restores a topic from a restore point under another name, and checks the restored records.
 func (w *world) tryPoint(point archive.Head, s *stream, as string, dice *rand.Rand) {
-	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 { // the topic may be younger than the point
+	// The topic may be newer than the restore point.
+	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 {
 		return
 	}
 	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic},
@@ -36,9 +37,9 @@ func (w *world) tryPoint(point archive.Head, s *stream, as string, dice *rand.Ra
 	}
 }
 
-// restoreElsewhere brings everything back in a new cluster of one broker, which has only the store.
+// restoreElsewhere restores everything into a new single-broker cluster that shares only the object store.
 func (w *world) restoreElsewhere(point archive.Head, dice *rand.Rand) {
-	w.setHistory(time.Hour) // a restore in another cluster does not keep its point
+	w.setHistory(time.Hour) // A restore in another cluster does not keep its restore point from expiring.
 	spare := w.newSite("spare", 1, "archive.url", storeDir)
 	spare.start()
 	defer spare.stop()
@@ -60,7 +61,8 @@ func (w *world) restoreElsewhere(point archive.Head, dice *rand.Rand) {
 
 var errRefused = errors.New("the restore is refused")
 
-// beginRestore leaves the plan of the restore in begun. That may be one that an earlier run has begun, or even finished.
+// beginRestore starts a restore and stores its plan in `begun`. The plan may be that of a restore which an earlier
+// call has started, or even finished.
 func (w *world) beginRestore(ctx context.Context, c *ops.Conn, r restore.Request, begun *restore.Plan) error {
 	archive := w.archiveAt(c)
 	plan, err := archive.Plan(ctx, r)
@@ -79,7 +81,7 @@ func (w *world) beginRestore(ctx context.Context, c *ops.Conn, r restore.Request
 	return err
 }
 
-// awaitRestore fails the world if the restore ends without all that its point has.
+// awaitRestore waits for a restore, and fails the world if it ends without all the data of its restore point.
 func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 	w := s.w
 	s.run(fmt.Sprint("follow restore ", number), dice, func(ctx context.Context, c *ops.Conn) error {
@@ -91,7 +93,8 @@ func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 			switch r, stage, err := watcher.Observe(status); {
 			case err != nil || stage == restore.Restored:
 				return err
-			case stage == restore.Damaged && w.store.hasSpoilt(""): // it goes on when the object is back
+			// The restore continues when the damaged object is put back.
+			case stage == restore.Damaged && w.store.hasSpoilt(""):
 				return fmt.Errorf("it has the stage %d: %v", stage, r.Troubles)
 			case stage != restore.Unseen && stage != restore.Running:
 				w.fail("restore %d has the stage %d: %+v", number, stage, r)
@@ -102,7 +105,7 @@ func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 
 func (w *world) judgeRestore(begun restore.Plan, s *stream, as string, dice *rand.Rand) {
 	w.main.awaitRestore(begun.Number, dice)
-	w.awaitCalm() // a deposed leader would show less than was restored
+	w.awaitCalm() // A deposed leader would return less than was restored.
 	w.main.checkRestored(begun, s, as)
 }
 
@@ -119,7 +122,8 @@ func (at *site) checkRestored(begun restore.Plan, s *stream, as string) {
 	}
 }
 
-// beginRestores purges a topic, restores it, cancels that by deleting the copy, and restores it again after the next point.
+// beginRestores repeatedly purges a topic, restores it, cancels the restore by deleting the topic, and restores it
+// again after the next restore point.
 func beginRestores(w *world) func() {
 	count := 0
 	w.repeat("restores", 3*time.Second, func(dice *rand.Rand) {
@@ -146,7 +150,8 @@ func beginRestores(w *world) func() {
 	return nothing
 }
 
-// restoreByName leaves the choice of the point to the product, which may refuse: the points with the topic expire.
+// restoreByName starts a restore of the topic and lets Holdfast choose the restore point. The restore may be
+// refused, because the points that contain the topic expire.
 func (w *world) restoreByName(s *stream, dice *rand.Rand) (begun restore.Plan, ok bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

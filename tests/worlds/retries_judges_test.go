@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/ops/resend"
 )
 
-// judgeIsolation knows of a delivery only that it was made after the job was sent, and after its worker was born.
+// judgeIsolation checks that an uncommitted record was not delivered under read_committed. The delivery's time is
+// only known to be after the record was sent and after its consumer started.
 func (x *retries) judgeIsolation(r *kgo.Record, j job, born time.Time) {
 	since := slices.MaxFunc([]time.Time{j.sent, born}, time.Time.Compare)
 	if !r.Attrs.IsTransactional() || x.isolation.couldBe("read_uncommitted", since, time.Now()) {
@@ -27,7 +28,8 @@ func (x *retries) judgeIsolation(r *kgo.Record, j job, born time.Time) {
 	x.w.tried("read committed")
 }
 
-// judgePauses goes by the attempts whose answers were confirmed. A deposed leader may deliver early, but can confirm nothing.
+// judgePauses checks the retry backoff between deliveries. It uses only attempts whose acknowledgement was
+// confirmed, because a deposed leader may deliver early but cannot confirm.
 func (x *retries) judgePauses() {
 	for p, all := range x.attempts {
 		confirmed := slices.DeleteFunc(slices.Clone(all), func(a *attempt) bool { return !a.isConfirmed })
@@ -49,7 +51,7 @@ func (x *retries) judgePauses() {
 	}
 }
 
-// letter is a dead letter.
+// deadLetter is a parsed record of a dead letter topic.
 type letter struct {
 	of      place
 	value   string
@@ -77,10 +79,11 @@ func (x *retries) readLetters(ctx context.Context, topic string) (letters []lett
 	return letters, err
 }
 
-// queueContent is the committed jobs, and the letters that were there afterwards.
+// queueContent is the committed records of the share group's topics, and the dead letters that were read after
+// them.
 type queueContent struct {
 	jobs    []*kgo.Record
-	letters map[string][]letter // by their topic
+	letters map[string][]letter // by dead letter topic
 }
 
 func (x *retries) read(ctx context.Context) (c queueContent, err error) {
@@ -102,7 +105,7 @@ func (x *retries) read(ctx context.Context) (c queueContent, err error) {
 	return c, nil
 }
 
-// judgeEnds demands a reason that the manual allows for each dead letter, and for each job that is given up.
+// judgeEnds checks that each record that was dead-lettered or dropped failed for a reason that the manual allows.
 func (x *retries) judgeEnds(finished time.Time) {
 	var c queueContent
 	x.w.insist("read the jobs and their letters", func(ctx context.Context) (err error) {
@@ -140,10 +143,11 @@ func (x *retries) judgeEnds(finished time.Time) {
 	}
 }
 
-// doomedAt is the first time, up to a limit, at which a job may have failed for good.
+// finalFailureAt returns the earliest time at which a record may have failed permanently, and whether that was no
+// later than `limit`.
 func (x *retries) doomedAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllowed bool) {
 	var times []time.Time
-	since := r.Timestamp // its last attempt has not begun before
+	since := r.Timestamp // The record's last delivery attempt did not begin before this time.
 	for _, a := range x.attempts[placeOf(r)] {
 		switch isLast := a.count >= x.limit.lowest(a.at, a.at.Add(lockMost)); {
 		case a.answer == kgo.AckReject, isLast && a.answer != kgo.AckAccept:
@@ -161,10 +165,11 @@ func (x *retries) doomedAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllow
 		return time.Time{}, false
 	}
 	first := slices.MinFunc(times, time.Time.Compare)
-	return first, !first.After(limit.Add(time.Millisecond)) // the time of a letter is rounded down
+	return first, !first.After(limit.Add(time.Millisecond)) // A dead letter's timestamp is rounded down to milliseconds.
 }
 
-// resend sends the letters of a topic back, beside a run that is killed, and demands what the command says that it has sent.
+// resend resends the dead letters of a topic while a concurrent resend is killed, and checks that the records
+// reported as sent have arrived.
 func (x *retries) resend(topic string, dice *rand.Rand) {
 	var report resend.Report
 	send := func(ctx context.Context, c *ops.Conn) (resend.Report, error) {
@@ -180,7 +185,8 @@ func (x *retries) resend(topic string, dice *rand.Rand) {
 		ctx, cancel := context.WithTimeout(context.Background(), lives)
 		defer cancel()
 		err := x.w.main.runOnce(ctx, rivalDice, func(ctx context.Context, c *ops.Conn) error {
-			defer context.AfterFunc(ctx, c.Client.Close)() // after Ctrl-C it would finish its lot
+			// Close the client, because after a plain Ctrl-C the command would finish its current batch.
+			defer context.AfterFunc(ctx, c.Client.Close)()
 			_, err := send(ctx, c)
 			return err
 		})
@@ -199,7 +205,8 @@ func (x *retries) resend(topic string, dice *rand.Rand) {
 	if called == 0 {
 		return
 	}
-	x.w.insist("the letters that are called sent are in their topics once", func(ctx context.Context) error { // a leader may be deposed
+	// Retry, because the read may hit a deposed leader.
+	x.w.insist("the letters that are called sent are in their topics once", func(ctx context.Context) error {
 		c, err := x.read(ctx)
 		if err != nil {
 			return err
@@ -212,7 +219,8 @@ func (x *retries) resend(topic string, dice *rand.Rand) {
 	x.w.tried("sent back")
 }
 
-// checkSentBack demands a new job for each of the sent letters, and allows one for every other. Letters of one origin may go as one.
+// checkSentBack requires a new record for each dead letter in `sent`, and allows one for every other dead letter.
+// Dead letters of the same original record may be resent as one.
 func (x *retries) checkSentBack(c queueContent, sent []letter) error {
 	copies, least, most := map[string]int{}, map[string]int{}, map[string]int{}
 	for _, r := range c.jobs {
@@ -237,7 +245,7 @@ func (x *retries) checkSentBack(c queueContent, sent []letter) error {
 	for value, j := range x.jobs {
 		back := copies[value]
 		if j.topic == tasksTopic {
-			back = max(0, back-1) // the first is the job itself
+			back = max(0, back-1) // The first occurrence is the original record.
 		}
 		if back < least[value] || back > most[value] {
 			return fmt.Errorf("job %s was sent back %d times; it has %d letters, and %d are called sent",

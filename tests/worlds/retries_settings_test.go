@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupSetting is a setting of the group of retries, with all the values that it has had.
+// groupSetting is a config of the retrying share group, with the history of its values.
 type groupSetting struct {
 	w   *world
 	key string
@@ -24,13 +24,14 @@ type groupSetting struct {
 }
 
 type settingValue struct {
-	text  string // empty: it is removed
+	text  string // empty if the config is removed
 	asked time.Time
-	// replaced is when the next change was answered, and forgotten when every broker had that. Until then they are zero.
+	// replaced is when the next change was acknowledged, and forgotten is when every broker had that change. Both
+	// are zero until then.
 	replaced, forgotten time.Time
 }
 
-// vary gives a setting one of the values, and others until the loads end.
+// vary sets a group config to one of the values, and keeps changing it at random until the loads end.
 func (x *retries) vary(key string, values ...string) *groupSetting {
 	s := &groupSetting{w: x.w, key: key}
 	s.change(oneOf(x.w.dice("first "+key), values...))
@@ -61,7 +62,7 @@ func (s *groupSetting) change(text string) {
 		s.w.insist(b.Host+" has "+s.key, func(ctx context.Context) error { return s.checkAt(ctx, b, text) })
 	}
 	s.stamp(&old.forgotten)
-	if tries > 1 { // a request that has failed may still arrive, and would undo the next change
+	if tries > 1 { // A failed request may still arrive and would undo the next change, so wait until no fault is active.
 		s.w.awaitCalm()
 	}
 }
@@ -93,7 +94,8 @@ func (s *groupSetting) checkAt(ctx context.Context, b *broker, text string) erro
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ConfigNames: []string{s.key}}}}
 	answer, err := q.RequestWith(ctx, s.w.main.raw.Broker(int(b.id)))
 	if err != nil {
-		_, _ = s.w.main.admin.BrokerMetadata(ctx) // the client may not know the broker; the next try tells
+		// Refresh the metadata, because the client may not know the broker yet. An error shows in the next try.
+		_, _ = s.w.main.admin.BrokerMetadata(ctx)
 		return err
 	}
 	got := answer.Resources[0]
@@ -106,7 +108,8 @@ func (s *groupSetting) checkAt(ctx context.Context, b *broker, text string) erro
 	return nil
 }
 
-// couldBe reports whether a step that goes by confirmed settings could have gone by a value between two times.
+// couldBe reports whether a broker that acts on confirmed configs could have used the value `text` between the two
+// times.
 func (s *groupSetting) couldBe(text string, from, to time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +118,7 @@ func (s *groupSetting) couldBe(text string, from, to time.Time) bool {
 	})
 }
 
-// lowest is the lowest number that any broker could have had between two times.
+// lowest returns the lowest numeric value that any broker could have had between the two times.
 func (s *groupSetting) lowest(from, to time.Time) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

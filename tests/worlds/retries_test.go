@@ -27,7 +27,7 @@ const (
 	bookingsTopic = "bookings"
 
 	pauseMost, lockMost = 3 * time.Second, 5 * time.Second
-	// headStart is how much earlier than its worker a broker may see a connection end.
+	// headStart is how much earlier than the share consumer a broker may see their connection close.
 	headStart = 100 * time.Millisecond
 )
 
@@ -36,34 +36,37 @@ var (
 	letterTopics = []string{"dlq.first", "dlq.second"}
 )
 
-// retriesSettings has a factor, or the ledger of a resend just after a recovery from one broker would have one replica.
+// retriesSettings adds a default replication factor. Without it, the ledger of a resend that runs just after a
+// recovery from one broker would have only one replica.
 func retriesSettings(w *world) []string {
 	return append(queueSettings(w), "default.replication.factor", "3")
 }
 
-// retries is a share group whose jobs fail, whose settings change while its workers run, and whose dead letters are sent back.
+// retries is a share group whose records fail, whose configs change while its consumers run, and whose dead letters
+// are resent.
 type retries struct {
 	w                                          *world
 	backoff, limit, isolation, letterTopicName *groupSetting
-	// isMended ends the poison. Two workers need a second for each crash, and a backlog of those would outlast the patience.
+	// isPoisonOff stops poison pills from crashing consumers. Two consumers need a second per crash, so a backlog
+	// of poison pills would exceed waitTimeout.
 	isMended atomic.Bool
 
 	mu       sync.Mutex
 	jobs     map[string]*job // by value
 	attempts map[place][]*attempt
-	// mishaps are when a worker was stopped, lost a connection or was slow to close.
-	// Just then it may have held a good job in its last attempt.
+	// disruptions are the times at which a consumer was stopped, lost a connection or was slow to close. At such a
+	// time it may have held a good record on its last delivery attempt.
 	mishaps []time.Time
 }
 
-// job is a value that was sent. A dead letter that is sent back has the same one.
+// job is a record value that was produced. A resent dead letter has the same value.
 type job struct {
 	topic      string
 	sent       time.Time
-	committing time.Time // zero: its transaction is open, or aborted
+	committing time.Time // committing is when the commit began. It is zero while the transaction is open, or if it was aborted.
 }
 
-// place is where a job is in its topic.
+// place is the topic, partition and offset of a record.
 type place struct {
 	topic     string
 	partition int32
@@ -76,7 +79,7 @@ func (p place) String() string {
 	return fmt.Sprintf("offset %d of %s-%d", p.offset, p.topic, p.partition)
 }
 
-// attempt is a delivery that a worker has seen. The worker answers at the same moment.
+// attempt is a delivery that a share consumer received. The consumer acknowledges it at the same instant.
 type attempt struct {
 	at          time.Time
 	count       int
@@ -84,7 +87,7 @@ type attempt struct {
 	isConfirmed bool
 }
 
-// dies is the answer to poison.
+// dies is the pseudo-acknowledgement of a consumer that crashes on a poison pill.
 const dies kgo.AckStatus = 0
 
 func beginRetries(w *world) func() {
@@ -120,7 +123,7 @@ func beginRetries(w *world) func() {
 			}
 			x.awaitFinished()
 			finished = time.Now()
-			<-time.After(3 * headStart) // the end of the workers excuses nothing
+			<-time.After(3 * headStart) // Wait, so that stopping the consumers cannot excuse a failed record.
 		})
 		x.judgePauses()
 		x.judgeEnds(finished)
@@ -152,7 +155,7 @@ func (x *retries) sendTasks() {
 	x.w.insist("the tasks are acknowledged", c.Flush)
 }
 
-// sendBookings is the life of one producer.
+// sendBookings runs one transactional producer until it fails or the loads end.
 func (x *retries) sendBookings(dice *rand.Rand) {
 	c := x.w.main.producer(kgo.TransactionalID("booker"), kgo.TransactionTimeout(10*time.Second))
 	defer c.Close()
@@ -189,7 +192,7 @@ func (x *retries) book(c *kgo.Client, dice *rand.Rand) error {
 	return c.EndTransaction(ctx, kgo.TryCommit)
 }
 
-// employ keeps two workers running.
+// runConsumers keeps two share consumers running until ctx ends.
 func (x *retries) employ(ctx context.Context) {
 	var workers sync.WaitGroup
 	for i := range 2 {
@@ -211,7 +214,8 @@ func (x *retries) noteMishap(what any) {
 	x.w.record("%s: a mishap: %v", retriesGroup, what)
 }
 
-// live is one life of a worker. Poison ends its connections without a word, or has it close its client.
+// runConsumer runs one share consumer until ctx ends or it gets a poison pill. On a poison pill, it either drops
+// its connections abruptly or closes its client.
 func (x *retries) live(ctx context.Context, dice *rand.Rand) {
 	life, die := context.WithCancel(context.Background())
 	born := time.Now()
@@ -229,14 +233,14 @@ func (x *retries) live(ctx context.Context, dice *rand.Rand) {
 	defer die()
 	for ctx.Err() == nil {
 		records := c.PollFetches(ctx).Records()
-		<-time.After(between(dice, 0, 300*time.Millisecond)) // the work, while the client fetches ahead
+		<-time.After(between(dice, 0, 300*time.Millisecond)) // Simulate processing, while the client fetches ahead.
 		before := refusals.Load()
 		answered, isPoisoned := x.work(records, born, dice)
 		if isPoisoned {
 			x.end(c, oneOf(dice, nothing, die))
 			return
 		}
-		flushes.Go(func() { // a worker that waited here would let the locks of what it has fetched ahead expire
+		flushes.Go(func() { // Flush in the background, because waiting here would let the locks of prefetched records expire.
 			x.confirm(answered, c.FlushAcks(life) == nil && life.Err() == nil && refusals.Load() == before)
 		})
 	}
@@ -261,7 +265,7 @@ func (x *retries) confirm(answered []*attempt, isConfirmed bool) {
 	}
 }
 
-// work answers up to the first poison.
+// work acknowledges the records up to the first poison pill.
 func (x *retries) work(records []*kgo.Record, born time.Time, dice *rand.Rand) (answered []*attempt, isPoisoned bool) {
 	for _, r := range records {
 		a := &attempt{at: time.Now(), count: int(r.DeliveryCount()), answer: x.answerTo(placeOf(r), dice)}
@@ -280,7 +284,8 @@ func (x *retries) work(records []*kgo.Record, born time.Time, dice *rand.Rand) (
 	return answered, false
 }
 
-// answerTo goes by the place, so a job that is sent back may succeed, or fail again.
+// answerTo chooses a record's acknowledgement by its position and not its value, so a resent record may succeed or
+// fail again.
 func (x *retries) answerTo(p place, dice *rand.Rand) kgo.AckStatus {
 	switch kind := x.w.dice(p.String()).IntN(16); {
 	case kind == 0 && !x.isMended.Load():
@@ -293,7 +298,7 @@ func (x *retries) answerTo(p place, dice *rand.Rand) kgo.AckStatus {
 	return kgo.AckAccept
 }
 
-// mortalNet has connections that end with a life.
+// killableNet creates connections that are closed when the context `life` ends.
 type mortalNet struct {
 	vnet.Net
 	life context.Context
@@ -309,7 +314,8 @@ func (m mortalNet) Dial(address string, limit time.Duration) (net.Conn, error) {
 	return mortalConn{conn, m.life, m.x}, nil
 }
 
-// mortalConn is a connection on which a worker that has died says no last word.
+// killableConn is a connection that rejects writes once its consumer has crashed, so that the client cannot shut
+// down cleanly.
 type mortalConn struct {
 	net.Conn
 	life context.Context
@@ -329,7 +335,7 @@ func (m mortalConn) Read(b []byte) (int, error) {
 	return n, m.noted(err)
 }
 
-// noted leaves out the errors that the client causes when it closes.
+// noted records a connection error as a disruption, unless the client caused it by closing, and returns err.
 func (m mortalConn) noted(err error) error {
 	if err != nil && m.life.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, os.ErrDeadlineExceeded) {
 		m.x.noteMishap(err)
@@ -337,7 +343,7 @@ func (m mortalConn) noted(err error) error {
 	return err
 }
 
-// awaitFinished waits until the group stands at the end of every partition.
+// awaitFinished waits until the share group's start offset is at the end of every partition.
 func (x *retries) awaitFinished() {
 	x.w.insist("group "+retriesGroup+" finishes its jobs", func(ctx context.Context) error {
 		ends, err := x.w.main.admin.ListEndOffsets(ctx, tasksTopic, bookingsTopic)

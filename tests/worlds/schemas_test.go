@@ -20,11 +20,11 @@ import (
 
 const (
 	registryPort = ":8081"
-	// restoresUnderLoad bounds the cost of a long world: each restore decodes all records again.
+	// restoresUnderLoad limits the cost of a long world, because each restore decodes all records again.
 	restoresUnderLoad = 4
 )
 
-// registries has one for each broker.
+// registries returns a schema registry client for each broker.
 func (s *site) registries() (all []schemacopy.Registry) {
 	for _, b := range s.brokers {
 		all = append(all, meanings.At(b.Host+registryPort, s.w.ground.Network.Host(clientHost).Dial))
@@ -44,7 +44,7 @@ func (s *site) newTyped(topic string) typed {
 	return typed{Ledger: &meanings.Ledger{Topic: topic}, w: s.w, site: s}
 }
 
-// unlessFinding fails the world for an answer that is wrong, and returns any other error.
+// unlessFinding fails the world if err is a wrong response of the registry, and returns any other error.
 func (t typed) unlessFinding(where string, err error) error {
 	if meanings.IsFinding(err) {
 		t.w.fail("%s: %v", where, err)
@@ -52,7 +52,8 @@ func (t typed) unlessFinding(where string, err error) error {
 	return err
 }
 
-// writeUntil takes a step that fails for no finding. No fault of a world excuses a lost id: the survivor of a recovery was in sync.
+// writeUntil registers schemas and writes records until ctx ends. A failed request is not a violation, but a lost
+// schema id always is, because the survivor of a recovery was in sync.
 func (t typed) writeUntil(ctx context.Context, dice *rand.Rand) {
 	c, brokers := t.site.producer(), t.site.registries()
 	defer c.Close()
@@ -79,7 +80,7 @@ func (t typed) writeUntil(ctx context.Context, dice *rand.Rand) {
 	t.w.insist("the writes to "+t.Topic+" are acknowledged", c.Flush)
 }
 
-// checkRecords demands that each decodes at a site.
+// checkRecords checks that each record decodes with the schema registry of the site `at`.
 func (t typed) checkRecords(at *site, what string, records []*kgo.Record) {
 	brokers := at.registries()
 	for i, r := range records {
@@ -90,7 +91,8 @@ func (t typed) checkRecords(at *site, what string, records []*kgo.Record) {
 	}
 }
 
-// checkIDs demands the ids that a claim covers. A later one may be missing, and comes back when it is registered again.
+// checkIDs checks that the site has every schema id that the claim covers. A later id may be missing, and must come
+// back when its schema is registered again.
 func (t typed) checkIDs(at *site, c claim) {
 	brokers := at.registries()
 	for i, e := range t.Entries() {
@@ -107,10 +109,11 @@ func (t typed) checkIDs(at *site, c claim) {
 	}
 }
 
-// beginSchemas registers, refers and deletes through all brokers. With backups, new clusters restore the topic meanwhile.
+// beginSchemas registers, references and deletes schemas through all brokers. If backups are enabled, new clusters
+// restore the topic meanwhile.
 func beginSchemas(w *world) func() {
 	t, restores := w.main.newTyped("typed"), 0
-	for i := range brokersEach { // one that waits for a broker which is cut off leaves the others at work
+	for i := range brokersEach { // Use several writers, so that the others continue while one waits for an isolated broker.
 		w.tasks.Go(func() { t.writeUntil(w.loading, w.dice(fmt.Sprint("schemas ", i))) })
 	}
 	tryRestore := func(dice *rand.Rand) error {
@@ -121,7 +124,8 @@ func beginSchemas(w *world) func() {
 		w.repeat("restores of schemas", 6*time.Second, func(dice *rand.Rand) {
 			if restores < restoresUnderLoad {
 				t.delayUploads(between(dice, 0, 4*time.Second))
-				w.note("operator: restore %s elsewhere: %v", t.Topic, tryRestore(dice)) // its point may expire, and its store fail
+				// The restore may fail, because its point may expire or the object store may fail.
+				w.note("operator: restore %s elsewhere: %v", t.Topic, tryRestore(dice))
 			}
 		})
 	}
@@ -138,7 +142,8 @@ func beginSchemas(w *world) func() {
 	}
 }
 
-// delayUploads has the next point take records that are written long after it has begun.
+// delayUploads blocks the topic's uploads for a while, so that the next restore point includes records written long
+// after the point began.
 func (t typed) delayUploads(delay time.Duration) {
 	t.w.insist("find "+t.Topic, func(ctx context.Context) error {
 		found, err := t.site.describe(ctx, t.Topic)
@@ -150,7 +155,7 @@ func (t typed) delayUploads(delay time.Duration) {
 	})
 }
 
-// restoreAt decodes each record as soon as a new cluster shows it.
+// restoreAt restores the topic into a new cluster, and decodes each record as soon as it is readable there.
 func (t typed) restoreAt(name string, dice *rand.Rand) error {
 	w := t.w
 	point := w.makeCompletePoint(dice)
@@ -182,7 +187,8 @@ func (t typed) restoreAt(name string, dice *rand.Rand) error {
 
 const schemasLink = "typed"
 
-// beginSchemaStandby registers at the source, and changes sites in the end: on purpose, or by force while its producer still works.
+// beginSchemaStandby registers schemas at the source, and promotes the standby at the end, either planned or by
+// force while the source's producer still runs.
 func beginSchemaStandby(w *world) func() {
 	t, dice := w.source.newTyped("followed"), w.dice("schema standby")
 	choice, err := cutover.ParseSelector(t.Topic)

@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// patientID is the client id of the producers that never give a record up.
+// retryingClientID is the client id of the producers that retry every record forever.
 const patientID = "patient"
 
-// judgeSigns demands that their retries leave nothing behind.
+// judgeDropEvidence checks that the cluster reports no dropped records for the producers that retry forever.
 func (w *world) judgeSigns() {
 	dice := w.dice("signs")
 	w.insist("no producer is said to drop records", func(ctx context.Context) error {

@@ -28,18 +28,18 @@ const (
 	clientHost  = "client"
 )
 
-// usualSettings shorten what would outlast a world.
+// usualSettings shorten the intervals that would otherwise be longer than a world.
 var usualSettings = []string{"admin.listen", "", "super.users", "User:ANONYMOUS", "offsets.topic.num.partitions", "2",
 	"transaction.state.log.num.partitions", "1", "log.retention.check.interval.ms", "1000", "log.segment.delete.delay.ms", "500",
 	"log.cleaner.backoff.ms", "1000", "replica.lag.time.max.ms", "4000"}
 
-// site is one cluster. Only the goroutine that plays the rounds touches its brokers.
+// site is one cluster of a world. Only the goroutine that runs the fault rounds may modify its brokers.
 type site struct {
 	w         *world
 	brokers   []*broker
 	addresses []string
 	admin     *kadm.Client
-	raw       *kgo.Client // that of admin
+	raw       *kgo.Client // the client underlying admin
 }
 
 type broker struct {
@@ -47,7 +47,7 @@ type broker struct {
 	id kafka.BrokerID
 }
 
-// newSite does not start it. The settings are KEY, VALUE.
+// newSite creates a cluster without starting it. `settings` are alternating keys and values.
 func (w *world) newSite(name string, size int, settings ...string) *site {
 	s, secret := &site{w: w}, auth.NewSecret(w.ground.Rand)
 	for i := range size {
@@ -86,7 +86,7 @@ func (w *world) giveNewDisk(b *broker) {
 
 func (s *site) broker(index int) *broker { return s.brokers[index%len(s.brokers)] }
 
-// others are all brokers but one.
+// others returns all brokers except b.
 func (s *site) others(b *broker) []*broker {
 	return slices.DeleteFunc(slices.Clone(s.brokers), func(other *broker) bool { return other == b })
 }
@@ -96,7 +96,7 @@ func (s *site) start() {
 	s.awaitWhole()
 }
 
-// startMissing starts the brokers that a fault has ended.
+// startMissing restarts the brokers that a fault has stopped.
 func (s *site) startMissing() {
 	s.checkProcesses()
 	for _, b := range s.brokers {
@@ -104,7 +104,7 @@ func (s *site) startMissing() {
 	}
 }
 
-// checkProcesses fails the world if a broker has ended by itself, or could not start.
+// checkProcesses fails the world if a broker has exited by itself or could not start.
 func (s *site) checkProcesses() {
 	for _, b := range s.brokers {
 		if _, err := b.Node(); err != nil && !errors.Is(err, flock.ErrDown) && !errors.Is(err, flock.ErrStarting) {
@@ -126,7 +126,7 @@ func (s *site) stop() {
 	all.Wait()
 }
 
-// client never gives a record up. The caller closes it.
+// client returns a client that retries records forever. The caller must close it.
 func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 	c, err := kgo.NewClient(slices.Concat(flock.Seeds(s.w.ground.Network.Host(clientHost), s.addresses), []kgo.Opt{
 		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0),
@@ -138,8 +138,8 @@ func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// producer has its id before it sends. The client would fetch that under a mutex, and a goroutine that waits for a mutex stops
-// the clock of the bubble.
+// producer returns a client that already has its producer id. Otherwise the client would fetch the id under a
+// mutex, and a goroutine that waits for a mutex stalls the synctest clock.
 func (s *site) producer(opts ...kgo.Opt) (c *kgo.Client) {
 	s.w.insist("a producer gets its id", func(ctx context.Context) (err error) {
 		c = s.client(append(opts, kgo.StopProducerOnDataLossDetected(), kgo.ClientID(patientID))...)
@@ -151,7 +151,7 @@ func (s *site) producer(opts ...kgo.Opt) (c *kgo.Client) {
 	return c
 }
 
-// createTopic gives it a replica on every broker. The settings are KEY, VALUE.
+// createTopic creates a topic with a replica on every broker. `settings` are alternating keys and values.
 func (s *site) createTopic(name string, partitions int32, settings ...string) {
 	configs := map[string]*string{}
 	for pair := range slices.Chunk(settings, 2) {
@@ -159,14 +159,14 @@ func (s *site) createTopic(name string, partitions int32, settings ...string) {
 	}
 	s.w.insist("create "+name, func(ctx context.Context) error {
 		_, err := s.admin.CreateTopic(ctx, partitions, int16(len(s.brokers)), configs, name)
-		if errors.Is(err, kerr.TopicAlreadyExists) { // the answer to an earlier try was lost
+		if errors.Is(err, kerr.TopicAlreadyExists) { // The response to an earlier attempt was lost.
 			return nil
 		}
 		return err
 	})
 }
 
-// awaitWhole waits until every broker runs, votes, and is in sync for every partition.
+// awaitInSync waits until every broker is running, is a caught-up voter, and is in the ISR of every partition.
 func (s *site) awaitWhole() {
 	s.w.insist("every broker has everything", func(ctx context.Context) error {
 		s.startMissing()
@@ -209,11 +209,13 @@ func (s *site) checkVoters(ctx context.Context, directories []kafka.DirectoryID)
 	return nil
 }
 
-// checkInSync goes by the metadata of one broker.
+// checkInSync returns an error unless broker b's metadata shows all brokers, and a leader and a full ISR for every
+// partition.
 func (s *site) checkInSync(ctx context.Context, b *broker) error {
 	answer, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, s.raw.Broker(int(b.id)))
 	if err != nil {
-		_, _ = s.admin.BrokerMetadata(ctx) // the client may not know the broker; the next try tells
+		// Refresh the metadata, because the client may not know the broker yet. An error shows in the next try.
+		_, _ = s.admin.BrokerMetadata(ctx)
 		return err
 	}
 	if len(answer.Brokers) < len(s.brokers) {

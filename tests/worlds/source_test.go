@@ -17,18 +17,19 @@ import (
 
 const sourceName = "source"
 
-// source is the cluster that links lead to. It has one broker, and nothing happens to it that would lose a record.
+// source is the single-broker cluster that mirror links read from. It never suffers a fault that loses records.
 type source struct{ *site }
 
-// answers says what becomes of those of a source on their way to a link.
+// responseFaults controls how a source's responses are altered on their way to a mirror link.
 type answers struct {
-	// empty: its fetches succeed without records, as those of a Kafka whose tiered storage is slow.
+	// empty makes fetches succeed without records, like those of a Kafka cluster with slow tiered storage.
 	empty atomic.Bool
-	// delay is how long each takes longer. What it says may be out of date by then.
+	// delay is added to each response, whose contents may be stale when it arrives.
 	delay atomic.Int64
 }
 
-// linkTo starts the source, unless another link has.
+// linkTo returns a feature's prepare function, which configures the named link and starts the source unless it is
+// running already.
 func linkTo(name string) func(*world) []string {
 	return func(w *world) []string {
 		if w.source == nil {
@@ -58,7 +59,7 @@ func lateAnswers(w *world, b blow) func() {
 	return func() { w.answers.delay.Store(0) }
 }
 
-// wayToSource is a broker's network, on which answers of the source can be emptied or delayed.
+// sourceNet is a broker's network on which the source's responses can be emptied or delayed.
 type wayToSource struct {
 	vnet.Net
 	w *world
@@ -72,11 +73,12 @@ func (n wayToSource) Dial(address string, timeout time.Duration) (net.Conn, erro
 	return &emptyingConn{Conn: conn, w: n.w}, nil
 }
 
-// emptyingConn relies on a client that writes one whole request at a time.
+// emptyingConn delays responses and removes the records from Fetch responses. It assumes that each Write is one
+// whole request.
 type emptyingConn struct {
 	net.Conn
 	w       *world
-	fetches sync.Map // the version of each fetch that has no answer yet, by its correlation id
+	fetches sync.Map // fetches maps the correlation id of each pending Fetch to its version.
 	unread  bytes.Buffer
 }
 
@@ -113,7 +115,7 @@ func (c *emptyingConn) nextAnswer() ([]byte, error) {
 	if !isFetch || !c.w.answers.empty.Load() {
 		return answer, nil
 	}
-	const header = 5 // the correlation id, and no tags
+	const header = 5 // the correlation id and an empty list of tagged fields
 	fetched := kmsg.FetchResponse{Version: version.(int16)}
 	c.w.must(fetched.ReadFrom(answer[header:]))
 	for _, t := range fetched.Topics {
@@ -121,6 +123,6 @@ func (c *emptyingConn) nextAnswer() ([]byte, error) {
 			t.Partitions[i].RecordBatches = []byte{}
 		}
 	}
-	<-time.After(500 * time.Millisecond) // Kafka waits so long for its store
+	<-time.After(500 * time.Millisecond) // Kafka waits this long for its tiered storage.
 	return fetched.AppendTo(answer[:header:header]), nil
 }

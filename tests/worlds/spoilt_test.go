@@ -24,11 +24,12 @@ import (
 
 const (
 	scrubInterval = 10 * time.Second
-	// namedWithin is the interval, the time of two scrubs, and a claim that may be due after an earlier fault.
+	// namedWithin is the time within which damage must be reported. It covers the scrub interval, two scrubs, and
+	// an archive claim that an earlier fault may have made necessary.
 	namedWithin = time.Minute
 )
 
-// ReadDir leaves out the objects that the store hides.
+// ReadDir lists a directory without the objects that a fault hides.
 func (s *store) ReadDir(dir string) ([]vfs.DirEntry, error) {
 	entries, err := s.Mem.ReadDir(dir)
 	s.mu.Lock()
@@ -42,7 +43,7 @@ func (s *store) list(name string, isListed bool) {
 	s.unlisted[name] = !isListed
 }
 
-// hasSpoilt reports whether an object whose name ends so was ever spoilt.
+// hasSpoilt reports whether a fault has ever damaged an object whose name has the suffix.
 func (s *store) hasSpoilt(suffix string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +52,7 @@ func (s *store) hasSpoilt(suffix string) bool {
 
 func (s *store) objects(kind string) (names []string) {
 	for dirs := []string{storeDir}; len(dirs) > 0; dirs = dirs[1:] {
-		entries, _ := s.Mem.ReadDir(dirs[0]) // it may just have gone
+		entries, _ := s.Mem.ReadDir(dirs[0]) // The directory may just have been deleted.
 		for _, e := range entries {
 			if name := path.Join(dirs[0], e.Name); e.IsDir {
 				dirs = append(dirs, name)
@@ -63,7 +64,8 @@ func (s *store) objects(kind string) (names []string) {
 	return names
 }
 
-// spoilObjects lasts until the damage is named and a sound point has followed. Then the operator puts the objects back.
+// spoilObjects damages archive objects. The fault lasts until the damage is reported and a verified restore point
+// has followed, and then the objects are put back.
 func spoilObjects(w *world, b blow) func() {
 	var putBacks []func()
 	for range 1 + b.dice.IntN(3) {
@@ -74,7 +76,8 @@ func spoilObjects(w *world, b blow) func() {
 	}
 	began := time.Now()
 	return func() {
-		w.main.startMissing() // the operator may have stopped one, and a partition without a leader makes points incomplete
+		// The operator may have stopped a broker, and a partition without a leader makes restore points incomplete.
+		w.main.startMissing()
 		w.awaitArchive("each point that is called complete can be read", began, b.dice, w.findsNoSecretDamage)
 		w.awaitSoundPoint(time.Now(), b.dice)
 		for _, putBack := range putBacks {
@@ -93,7 +96,7 @@ func spoilObjects(w *world, b blow) func() {
 func (w *world) spoil(name string, dice *rand.Rand) (putBack func()) {
 	s, how := w.store, oneOf(dice, "loses", "empties", "alters", "cannot read", "hides")
 	content, err := vfs.ReadFile(s.Mem, name, 1<<30)
-	if err != nil { // it has expired
+	if err != nil { // The object has expired.
 		return nothing
 	}
 	s.mu.Lock()
@@ -116,13 +119,14 @@ func (w *world) spoil(name string, dice *rand.Rand) (putBack func()) {
 		w.must(err)
 	}
 	return func() {
-		if err := vfs.WritePrivateFile(s.Mem, name, content); !errors.Is(err, fs.ErrNotExist) { // its topic may be purged
+		// The object's topic may have been purged.
+		if err := vfs.WritePrivateFile(s.Mem, name, content); !errors.Is(err, fs.ErrNotExist) {
 			w.must(err)
 		}
 	}
 }
 
-// awaitArchive is insist for what has to hold while a fault lasts.
+// awaitArchive retries `holds` until it succeeds. Unlike insist, its time limit also runs during a fault.
 func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, holds command) {
 	for ; ; <-time.After(time.Second) {
 		ctx, cancel := context.WithTimeout(context.Background(), namedWithin)
@@ -137,7 +141,8 @@ func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, hold
 	}
 }
 
-// findsNoSecretDamage reads the store itself, since the cluster would learn from a verification.
+// findsNoSecretDamage checks that the newest points reported as complete are readable. It reads the object store
+// directly, because a verification by the cluster would reveal the damage to the cluster.
 func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 	for _, p := range answer.Points[max(0, len(answer.Points)-pointsTried):] {
@@ -148,7 +153,7 @@ func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 	return err
 }
 
-// pointsTried bounds the time of a world with a long history.
+// pointsTried limits how many restore points are read, which bounds the run time of a world with a long history.
 const pointsTried = 6
 
 func (w *world) readAlone(ctx context.Context, point string) error {
@@ -158,7 +163,7 @@ func (w *world) readAlone(ctx context.Context, point string) error {
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		a := reader.Handle(ctx, call, "")
 		switch call.Position = a.Verified.Next; {
-		case a.Error != nil && a.Error.Cause == archivecall.Refused: // it has expired
+		case a.Error != nil && a.Error.Cause == archivecall.Refused: // The restore point has expired.
 			return nil
 		case a.Error != nil:
 			return fmt.Errorf("point %s: %w", point, a.Error)
@@ -171,7 +176,7 @@ func (w *world) readAlone(ctx context.Context, point string) error {
 	}
 }
 
-// awaitSoundPoint demands one that has begun after a time, and can be read.
+// awaitVerifiedPoint waits for a verified restore point that began after the given time and can be read.
 func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
 	w.awaitArchive("a sound point follows", after, dice, func(ctx context.Context, c *ops.Conn) error {
 		answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
@@ -184,7 +189,8 @@ func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
 	})
 }
 
-// trySound lets a point lack only the copies that are being restored, since their restores may wait for the damaged objects.
+// tryVerified checks that a verified restore point is readable. The point may lack only topics that are being
+// restored, because those restores may be waiting for the damaged objects.
 func (w *world) trySound(ctx context.Context, c *ops.Conn, point string) error {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
 	for _, t := range answer.Topics {
@@ -198,7 +204,8 @@ func (w *world) trySound(ctx context.Context, c *ops.Conn, point string) error {
 	return err
 }
 
-// refuseDeletions lasts until a sound point was made in spite of it.
+// refuseDeletions makes the object store reject deletions. The fault lasts until a verified restore point has been
+// made despite it.
 func refuseDeletions(w *world, b blow) func() {
 	heal := w.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 	return func() {

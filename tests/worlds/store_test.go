@@ -15,25 +15,26 @@ import (
 
 const (
 	storeDir = "/backups"
-	// chunkRead is how long the store needs for a read of records, so that a restore can be caught halfway.
+	// chunkRead is the latency of reading a chunk from the store. It is long enough for a restore to be interrupted
+	// halfway.
 	chunkRead = 40 * time.Millisecond
 )
 
-// store is the directory that all brokers have mounted for their backups.
+// store is the in-memory directory that all brokers mount as the object store for backups.
 type store struct {
 	*vfs.Mem
 	history  time.Duration
-	delay    atomic.Int64 // of each file that is opened or made
+	delay    atomic.Int64 // added to each file open or create
 	claiming sync.Mutex
 
 	mu     sync.Mutex
 	clones []cloneLife
-	// spoilt are the objects that were ever spoilt, and unlisted those that no listing has.
+	// spoilt has the objects that a fault has ever damaged, and unlisted has those hidden from listings.
 	spoilt   []string
 	unlisted map[string]bool
 }
 
-// cloneLife is from the snapshot to the end of a clone, which is zero while it runs.
+// cloneLife is the period from a clone's disk snapshot until the clone stops. `to` is zero while the clone runs.
 type cloneLife struct{ from, to time.Time }
 
 func (s *store) isCloned() bool {
@@ -42,7 +43,8 @@ func (s *store) isCloned() bool {
 	return len(s.clones) > 0 && s.clones[len(s.clones)-1].to.IsZero()
 }
 
-// vouchedUntil is up to when a point has the cluster's records. One that may be a clone's has only those of the snapshot.
+// vouchedUntil returns the time up to which a restore point that began at `began` must have the cluster's records.
+// A point that may come from a clone has only the records of the clone's snapshot.
 func (s *store) vouchedUntil(began time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +89,7 @@ func slowStore(w *world, b blow) func() {
 	return func() { w.store.delay.Store(0) }
 }
 
-// cloneCluster starts snapshots of all machines on a network of their own. They take the archive for theirs.
+// cloneCluster starts snapshots of all brokers on a separate network. The clone assumes that it owns the archive.
 func cloneCluster(w *world, b blow) func() {
 	w.store.mu.Lock()
 	defer w.store.mu.Unlock()
@@ -105,7 +107,7 @@ func cloneCluster(w *world, b blow) func() {
 		m.Start()
 	}
 	return func() {
-		<-time.After(soon) // it needs a while to come up and store a point
+		<-time.After(soon) // The clone needs time to start and to store a restore point.
 		for _, m := range clones {
 			m.Kill(b.dice.Uint64())
 		}

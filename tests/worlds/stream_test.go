@@ -16,20 +16,22 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// stream is a topic with all that its clients know of it. It judges the topic, and every copy of it.
+// stream is a topic together with everything that its clients know about it. It checks the topic and every mirrored
+// or restored copy.
 type stream struct {
 	w          *world
 	site       *site
 	topic      string
 	partitions int32
-	// keys is how many a compacted topic has; 0: it is not compacted.
+	// keys is the number of distinct keys of a compacted topic, and 0 for other topics.
 	keys int
-	// mayLack reports whether the topic's settings allow that a record was gone at a time; nil: they never do.
+	// mayLack reports whether the topic's configs allow record e to be gone at the given time. If it is nil, no
+	// record may be missing.
 	mayLack func(e *entry, at time.Time) bool
 
 	mu      sync.Mutex
 	checker *history.Checker
-	entries []*entry // in the order of their sending
+	entries []*entry // in the order in which they were sent
 	byValue map[history.Value]*entry
 	readers history.Reader
 }
@@ -43,9 +45,9 @@ type entry struct {
 	sent      time.Time
 
 	fate    fate
-	offset  int64     // once it is acknowledged
-	settled time.Time // when it was acknowledged or aborted
-	seenIn  string    // who has shown it as committed first; empty: nobody
+	offset  int64     // set once the record is acknowledged
+	settled time.Time // when the record was acknowledged or aborted
+	seenIn  string    // seenIn names the first reader that saw the record as committed, or is empty.
 }
 
 type fate int
@@ -64,13 +66,14 @@ func (e *entry) wasAcknowledgedBefore(t time.Time) bool {
 	return e.fate == acknowledged && e.settled.Before(t)
 }
 
-// newStream creates its topic. The settings are KEY, VALUE.
+// newStream creates a topic and returns its stream. `settings` are alternating keys and values.
 func (s *site) newStream(topic string, partitions int32, settings ...string) *stream {
 	s.createTopic(topic, partitions, settings...)
 	return &stream{w: s.w, site: s, topic: topic, partitions: partitions, checker: history.New(), byValue: map[history.Value]*entry{}}
 }
 
-// lasting is a stream of the main site that other features may work on: its topic stays.
+// lasting creates a stream in the main cluster whose topic is never deleted, so that other features may operate on
+// it.
 func (w *world) lasting(topic string, partitions int32, settings ...string) *stream {
 	s := w.main.newStream(topic, partitions, settings...)
 	w.mu.Lock()
@@ -89,7 +92,7 @@ func (s *stream) newWriter() history.Writer {
 	return s.checker.AddWriter(true)
 }
 
-// next is the writer's next record. A tombstone has its name in a header.
+// next returns the writer's next record. A tombstone carries its identifying value in a header.
 func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (*entry, *kgo.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +124,7 @@ func (s *stream) acknowledge(e *entry, offset int64) {
 	s.w.record("%s: %v is acknowledged", s.topic, e)
 }
 
-// send does not wait for the answer.
+// send produces one record asynchronously.
 func (s *stream) send(c *kgo.Client, writer history.Writer, partition int32, dice *rand.Rand) {
 	e, r := s.next(writer, partition, dice)
 	c.Produce(context.Background(), r, func(r *kgo.Record, err error) {
@@ -132,7 +135,7 @@ func (s *stream) send(c *kgo.Client, writer history.Writer, partition int32, dic
 	})
 }
 
-// writeUntil sends a few records at a time, and returns when all are acknowledged.
+// writeUntil sends a few records at a time until ctx ends, and returns when all are acknowledged.
 func (s *stream) writeUntil(ctx context.Context, dice *rand.Rand) {
 	c, writer := s.site.producer(), s.newWriter()
 	defer c.Close()
@@ -146,12 +149,12 @@ func (s *stream) writeUntil(ctx context.Context, dice *rand.Rand) {
 	s.w.insist("the writes to "+s.topic+" are acknowledged", c.Flush)
 }
 
-// load writes until the loads end.
+// load writes to the topic in the background until the world's loads end.
 func (s *stream) load() {
 	s.w.tasks.Go(func() { s.writeUntil(s.w.loading, s.w.dice("load of "+s.topic)) })
 }
 
-// writeLot returns when so many records for each partition are acknowledged.
+// writeRecords writes count records to each partition and waits until they are acknowledged.
 func (s *stream) writeLot(count int32, dice *rand.Rand) {
 	c, writer := s.site.producer(), s.newWriter()
 	defer c.Close()
@@ -161,9 +164,10 @@ func (s *stream) writeLot(count int32, dice *rand.Rand) {
 	s.w.insist("a lot for "+s.topic+" is acknowledged", c.Flush)
 }
 
-// follow has a consumer read the committed records until the loads end.
+// follow runs a read_committed consumer in the background until the world's loads end.
 func (s *stream) follow() {
-	// Without the markers, the client takes the leader epoch of the last record for theirs, and reports a loss after an election.
+	// Keep control records. Otherwise the client assumes the last record's leader epoch for the markers, and
+	// reports data loss after an election.
 	c := s.site.client(kgo.ConsumeTopics(s.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	reader := s.newReader()
 	s.w.tasks.Go(func() {
@@ -179,7 +183,8 @@ func (s *stream) follow() {
 	})
 }
 
-// poll fails the world if the client notices that records which it has read are gone.
+// poll returns the next records. It fails the world if the client detects that records which it has read were
+// truncated.
 func (s *stream) poll(ctx context.Context, c *kgo.Client) []*kgo.Record {
 	fetches := c.PollFetches(ctx)
 	for _, failed := range fetches.Errors() {
@@ -207,7 +212,8 @@ func nameOf(r *kgo.Record) (history.Value, error) {
 	return history.Decode(r.Value)
 }
 
-// identify fails the world unless a record that somebody shows as committed is one that was sent, in its place.
+// identify returns the entry of a record that `who` read as committed. It fails the world unless the record was
+// sent, was not aborted, and is at its acknowledged partition and offset.
 func (s *stream) identify(who string, r *kgo.Record) *entry {
 	value, err := nameOf(r)
 	s.mu.Lock()
@@ -227,21 +233,21 @@ func (s *stream) identify(who string, r *kgo.Record) *entry {
 	return e
 }
 
-// acknowledgedBefore are those records of all partitions.
+// acknowledgedBefore returns the records of all partitions that were acknowledged before t.
 func (s *stream) acknowledgedBefore(t time.Time) []*entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.entries), func(e *entry) bool { return !e.wasAcknowledgedBefore(t) })
 }
 
-// claim is what the product says of a copy: it has what was acknowledged before since, unless that may have been gone at until.
-// A copy that goes on following its original has no until.
+// claim is Holdfast's guarantee about a copy of a topic: the copy has every record acknowledged before `since`,
+// unless the record may have been deleted by `until`. A copy that keeps following its original has a zero `until`.
 type claim struct {
 	what         string
 	since, until time.Time
 }
 
-// check fails the world unless a copy of a partition is as claimed. It returns what the copy has.
+// check fails the world unless a copy of a partition satisfies the claim. It returns the entries that the copy has.
 func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*entry]bool {
 	has, newest := map[*entry]bool{}, map[string]*entry{}
 	for _, r := range records {
@@ -254,7 +260,7 @@ func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*ent
 	due, until := s.acknowledgedBefore(c.since), cmp.Or(c.until, time.Now())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	rewritten := s.keysWritten(c.since, until) // the copy may end before the record that compaction has kept
+	rewritten := s.keysWritten(c.since, until) // The copy may end before the newer record that compaction has kept.
 	for _, e := range due {
 		switch kept := newest[e.key]; {
 		case e.partition != partition || has[e]:
@@ -267,7 +273,8 @@ func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*ent
 	return has
 }
 
-// keysWritten are those with a record that was sent by until, and not acknowledged before since. The caller holds mu.
+// keysWritten returns the keys with a record that was sent by `until` and not acknowledged before `since`. The
+// caller must hold s.mu.
 func (s *stream) keysWritten(since, until time.Time) map[string]bool {
 	keys := map[string]bool{}
 	for _, e := range s.entries {
@@ -278,7 +285,7 @@ func (s *stream) keysWritten(since, until time.Time) map[string]bool {
 	return keys
 }
 
-// judge reads the topic itself, when nobody writes any more. It returns the records that are there.
+// judge reads and checks the topic itself after all writes have ended. It returns the records that the topic has.
 func (s *stream) judge() (all map[*entry]bool) {
 	all = map[*entry]bool{}
 	for partition := range s.partitions {
@@ -293,7 +300,7 @@ func (s *stream) judge() (all map[*entry]bool) {
 		for e := range s.check(claim{what: "the topic", since: time.Now()}, partition, c.records) {
 			all[e] = true
 		}
-		if s.keys == 0 { // history knows nothing of compaction
+		if s.keys == 0 { // The history checker does not support compaction.
 			s.showHistory(partition, c)
 		}
 	}
@@ -313,7 +320,8 @@ func (s *stream) showHistory(partition int32, c content) {
 	final.EndWithin(history.Coverage{Start: kafka.Offset(c.start), End: kafka.Offset(c.end), Whole: true})
 }
 
-// pace is the pause between two writes. A long world slows down, so that its cost stays near that of a short one.
+// pace returns a random pause between two writes. The pauses grow over time, so that a long world costs about as
+// much as a short one.
 func (w *world) pace(dice *rand.Rand) time.Duration {
 	return between(dice, 0, 400*time.Millisecond) * (1 + 3*(time.Since(w.began)/(45*time.Second)))
 }

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops"
 )
 
-// smallSegments has a segment end every few seconds.
+// smallSegments is a segment.bytes value with which a segment rolls every few seconds.
 const smallSegments = "4000"
 
 func beginWrites(w *world) func() {
@@ -29,7 +29,8 @@ func beginWrites(w *world) func() {
 	}
 }
 
-// judgeRemovals is the judge of a feature whose effect is that records go.
+// judgeRemovals returns the final check of a feature that deletes records. The feature counts as exercised if any
+// record is gone.
 func (s *stream) judgeRemovals(name string) func() {
 	return func() {
 		if len(s.judge()) < len(s.acknowledgedBefore(time.Now())) {
@@ -90,7 +91,8 @@ func beginCompaction(w *world) func() {
 
 var compacted = []string{"segment.bytes", smallSegments, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01"}
 
-// expectCompaction gives the records keys, and lets each go once its key is written again.
+// expectCompaction gives the records keys, and allows a record to be missing if it is a tombstone or its key was
+// written again.
 func (s *stream) expectCompaction() {
 	s.keys = 25
 	s.mayLack = func(e *entry, at time.Time) bool {
@@ -110,14 +112,15 @@ func beginElections(w *world) func() {
 	return nothing
 }
 
-// lastingStreams may be asked while features still begin.
+// lastingStreams returns the streams whose topics are never deleted. It is safe to call while features are still
+// starting.
 func (w *world) lastingStreams() []*stream {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.streams)
 }
 
-// elect puts a broker first among the replicas of all partitions, and has it lead them.
+// elect makes a broker the preferred replica of all partitions and elects it as leader.
 func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) error {
 	order := []int32{int32(leader.id)}
 	for _, b := range s.site.others(leader) {
@@ -142,7 +145,8 @@ func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) 
 	return err
 }
 
-// handLeadershipsTo has the judges read the replicas of one broker, which were mostly followers.
+// handLeadershipsTo makes broker b the leader, so that the final checks read its replicas, which were mostly
+// followers.
 func (w *world) handLeadershipsTo(b *broker) {
 	for _, s := range w.streams {
 		w.insist(fmt.Sprintf("%s leads %s", b.Host, s.topic), func(ctx context.Context) error { return s.elect(ctx, w.main.admin, b) })
@@ -179,7 +183,7 @@ func (s *stream) undelete(dice *rand.Rand) {
 		if err != nil || answer.ErrorCode == 0 {
 			return err
 		}
-		if _, err := s.site.describe(ctx, s.topic); err == nil { // an earlier run has done it
+		if _, err := s.site.describe(ctx, s.topic); err == nil { // An earlier run of the command has undeleted the topic.
 			return nil
 		}
 		return kerr.ErrorForCode(answer.ErrorCode)

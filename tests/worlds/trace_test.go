@@ -10,14 +10,15 @@ import (
 	"time"
 )
 
-// trace is the files of one world. Each line begins with the seconds since its start.
+// trace is the log files of one world. Each line begins with the seconds since the world started.
 type trace struct {
 	began time.Time
-	// events has the plan, faults, commands and the brokers' logs. It has no buffer, because a panic would take that along.
+	// events has the plan, the faults, the commands and the brokers' logs. It is unbuffered, because a panic would
+	// lose the buffer.
 	events *os.File
 
 	mu      sync.Mutex
-	history *bufio.Writer // what the clients have sent, were told and have read
+	history *bufio.Writer // what the clients sent, received and read
 }
 
 const (
@@ -25,7 +26,7 @@ const (
 	historyName = "history.log"
 )
 
-// newTrace leaves its files open until the process ends.
+// newTrace creates the trace files in dir. They stay open until the process ends.
 func newTrace(dir string) (*trace, error) {
 	events, err := os.Create(filepath.Join(dir, eventsName))
 	if err != nil {
@@ -37,12 +38,12 @@ func newTrace(dir string) (*trace, error) {
 
 func (t *trace) stamp(at time.Time) string { return fmt.Sprintf("%8.3f", at.Sub(t.began).Seconds()) }
 
-// note writes down what the world does.
+// note logs an action of the test to events.log.
 func (t *trace) note(format string, args ...any) {
 	fmt.Fprintf(t.events, "%s world: %s\n", t.stamp(time.Now()), fmt.Sprintf(format, args...))
 }
 
-// record writes down what a client does.
+// record logs an action of a client to history.log.
 func (t *trace) record(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,7 +56,7 @@ func (t *trace) flush() error {
 	return t.history.Flush()
 }
 
-// logOf is the log of a broker.
+// logOf returns a logger that writes a broker's log to events.log.
 func (t *trace) logOf(host string) *slog.Logger {
 	withoutTime := func(groups []string, a slog.Attr) slog.Attr {
 		if len(groups) == 0 && a.Key == slog.TimeKey {

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// beginTransactions has one producer commit, abort and crash. Its successor has the same transactional id.
+// beginTransactions runs a producer that commits, aborts and crashes. Each successor has the same transactional id.
 func beginTransactions(w *world) func() {
 	s := w.lasting("payments", 2)
 	s.follow()
@@ -44,7 +44,7 @@ func beginTransactions(w *world) func() {
 
 var errCrash = errors.New("it crashes on purpose")
 
-// transact writes one transaction to all partitions. After an error the producer is of no use.
+// transact writes one transaction to all partitions. After an error, the producer must be discarded.
 func (s *stream) transact(c *kgo.Client, writer history.Writer, dice *rand.Rand) (entries []*entry, _ error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
@@ -65,7 +65,7 @@ func (s *stream) transact(c *kgo.Client, writer history.Writer, dice *rand.Rand)
 	<-time.After(between(dice, 0, 200*time.Millisecond))
 	switch end := dice.IntN(12); {
 	case err != nil || end == 0:
-		s.abort(entries) // nobody will ask for its commit
+		s.abort(entries) // This transaction will never be committed.
 		return entries, errors.Join(err, errCrash)
 	case end < 4:
 		s.abort(entries)

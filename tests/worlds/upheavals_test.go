@@ -20,11 +20,13 @@ import (
 
 const (
 	fickleLink = "fickle"
-	// upheavalsLeast are drawn even if the faults end sooner. A round takes longer than most of those last.
+	// upheavalsLeast is the minimum number of disruptive steps at the source, even if the faults end sooner. A
+	// standby round takes longer than most faults.
 	upheavalsLeast = 5
 )
 
-// upheavals is a standby of a fickle source, with its operator. Nothing happens at the source while a verdict is tried.
+// upheavals is a standby of the unstable source, with its operator. The source does not change while a reported
+// result is being checked.
 type upheavals struct {
 	*fickle
 	dice *rand.Rand
@@ -61,7 +63,7 @@ func beginUpheavals(w *world) func() {
 	}
 }
 
-// linkCommand is a command about the link.
+// linkCommand is an operator command on the mirror link.
 type linkCommand func(context.Context, cutover.Link) error
 
 func (do linkCommand) connected(ctx context.Context, c *ops.Conn) error {
@@ -72,7 +74,7 @@ func (u *upheavals) operate(what string, do linkCommand) {
 	u.w.main.operate(what+" "+fickleLink, u.dice, do.connected)
 }
 
-// ask takes a failure for no finding: the copy only has to be what an answer says.
+// ask runs a command once. A failed command is not a violation, because only results must be true.
 func (u *upheavals) ask(question linkCommand) {
 	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
@@ -102,7 +104,8 @@ func (u *upheavals) step() {
 	)()
 }
 
-// missTombstone leaves a copy that has caught up and differs, which only a comparison of the records can find.
+// missTombstone makes the mirror miss a tombstone. The mirror then has caught up but differs from the source, which
+// only comparing the records can detect.
 func (u *upheavals) missTombstone() {
 	u.unseen(func() { u.forget(tombstonesKept + 5*time.Second) })
 	<-time.After(8 * time.Second)
@@ -110,7 +113,7 @@ func (u *upheavals) missTombstone() {
 	u.ask(u.tryVerify)
 }
 
-// unseen has things happen at the source while the link is cut.
+// whileCut runs the given actions at the source while the link is cut.
 func (u *upheavals) unseen(things ...func()) {
 	mirrors := map[string]string{}
 	for _, t := range u.status().Topics {
@@ -118,7 +121,7 @@ func (u *upheavals) unseen(things ...func()) {
 	}
 	u.w.note("the fickle source is cut off")
 	heal := u.w.cut(hostsOf(u.brokers...), hostsOf(u.w.main.brokers...))
-	<-time.After(6 * time.Second) // a fetch that waits at the source would still get the next record
+	<-time.After(6 * time.Second) // A fetch that is still waiting at the source would get the next record.
 	u.hiddenFrom = mirrors
 	for _, happen := range things {
 		happen()
@@ -149,7 +152,8 @@ func (u *upheavals) deleteGroup() {
 	})
 }
 
-// repair does what health advises.
+// repair follows the advice of `cluster health`: it deletes the mirrors whose source has diverged or was recreated,
+// and accepts the losses.
 func (u *upheavals) repair() {
 	status := u.status()
 	for _, t := range status.Topics {
@@ -173,13 +177,15 @@ func (u *upheavals) acceptLosses() {
 	})
 }
 
-// vouched is what a stated window holds for: everything that was acknowledged before since, but for what is named.
+// vouched is what a reported replication lag guarantees: everything acknowledged before `since`, except for the
+// resources in `named`.
 type vouched struct {
 	claim
 	named []string
 }
 
-// windowOf is nil where no window is stated, not even for a part.
+// windowOf returns the guarantee of a reported replication lag, or nil if none was reported, not even a partial
+// one.
 func windowOf(what string, asked time.Time, window, rest time.Duration, named []string) *vouched {
 	switch {
 	case window != mirrorcall.Never:
@@ -209,7 +215,8 @@ func (u *upheavals) tryWindow(ctx context.Context, l cutover.Link) error {
 	return nil
 }
 
-// readCopy waits for a leader that is current: one that is deposed may still answer, with less. It returns nil without a mirror.
+// readCopy returns a topic's mirror and its records, or nil if there is no mirror. It retries until a current
+// leader responds, because a deposed leader may return fewer records.
 func (u *upheavals) readCopy(topic string) (_ *mirrorcall.Topic, records []*kgo.Record) {
 	var mirror *mirrorcall.Topic
 	u.w.insist("read the copy of "+topic, func(ctx context.Context) error {
@@ -229,7 +236,7 @@ func (u *upheavals) readCopy(topic string) (_ *mirrorcall.Topic, records []*kgo.
 	return mirror, records
 }
 
-// demand fails the world unless every record that is vouched for is here, or in a stored range.
+// demand fails the world unless every guaranteed record is in the mirror or in a recorded loss range.
 func (u *upheavals) demand(v vouched) {
 	for _, topic := range fickleTopics {
 		if slices.Contains(v.named, topic) || slices.Contains(v.named, topic+"-0") {
@@ -251,7 +258,8 @@ func (u *upheavals) demandOffset(c claim) {
 	due := commit{u.leastCommit(c.since), c.since.Add(-time.Millisecond)}
 	mark := bookmark{stream: &stream{w: u.w, topic: plainTopic}, group: fickleGroup, commits: []commit{due}}
 	has := mark.offsetAt(u.w.main)
-	// A round may have set the group back since the claim. It has then taken the claim back before.
+	// A standby round may have moved the group's offset back since the claim. In that case the standby has
+	// withdrawn the claim first.
 	now, isOurs := u.status(), func(o mirrorcall.Omitted) bool { return o.Group == fickleGroup }
 	if now.Window != mirrorcall.Never || !slices.ContainsFunc(now.Omitted, isOurs) {
 		mark.judgeOffset(has, c)
@@ -261,7 +269,8 @@ func (u *upheavals) demandOffset(c claim) {
 func (u *upheavals) demandRecords(c claim, mirror *mirrorcall.Topic, records []*kgo.Record) {
 	here := valuesOf(records)
 	for _, d := range u.logs[plainTopic] {
-		// What the source has trimmed may have been copied and trimmed here, too, unless it was never in reach.
+		// A record that the source has trimmed may have been copied and then trimmed in the mirror too, unless the
+		// mirror could never reach it.
 		isDue := d.at.Before(c.since) && (!d.trimmed || mirror != nil && d.hiddenFrom == mirror.ID.String())
 		if isDue && here[d.offset] != d.value && !u.isStored(mirror, d.offset) {
 			u.w.fail("%s lacks offset %d of %s, acknowledged at %s, and no stored range has it: %+v", c.what, d.offset, plainTopic,
@@ -303,7 +312,7 @@ func valuesOf(records []*kgo.Record) map[int64]string {
 	return values
 }
 
-// newestOf has no entry for a key that is deleted.
+// newestOf returns the latest value of each key. Deleted keys are left out.
 func newestOf(records []*kgo.Record) map[string]string {
 	values := map[string]string{}
 	for _, r := range records {
@@ -329,7 +338,8 @@ func (u *upheavals) tryVerify(ctx context.Context, l cutover.Link) error {
 	return nil
 }
 
-// demandEqual reads both sides. The copy may still have what the source has trimmed.
+// demandEqual checks that the mirror equals the source. The mirror may still have records that the source has
+// trimmed.
 func (u *upheavals) demandEqual(what, topic string) {
 	there := u.read(topic, 0, u.end(topic))
 	_, records := u.readCopy(topic)
@@ -342,7 +352,7 @@ func (u *upheavals) demandEqual(what, topic string) {
 	}
 }
 
-// failOver loses the source for good, at any moment of a round.
+// failOver kills the source permanently at a random moment of a standby round, and promotes the standby by force.
 func (u *upheavals) failOver() {
 	u.step()
 	<-time.After(between(u.dice, 0, 12*time.Second))
@@ -354,7 +364,7 @@ func (u *upheavals) failOver() {
 		if err != nil {
 			return err
 		}
-		if plan.Standby != "" { // a second run finds none
+		if plan.Standby != "" { // A second run of the command finds no standby.
 			var named []string
 			for _, o := range plan.Missing {
 				named = append(named, o.Resource)
@@ -369,9 +379,9 @@ func (u *upheavals) failOver() {
 	}
 }
 
-// changeSites promotes without force, and does what each refusal advises.
+// changeSites promotes the standby without force, and follows the advice of each refusal.
 func (u *upheavals) changeSites() {
-	const tries = 30 // a source has diverged when it has been shorter for a minute
+	const tries = 30 // A source counts as diverged only after its log has been shorter for a minute.
 	for try := 0; ; try++ {
 		var plan cutover.PromotionPlan
 		u.operate("mirror promote", func(ctx context.Context, l cutover.Link) (err error) {

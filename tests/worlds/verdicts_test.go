@@ -21,13 +21,15 @@ import (
 )
 
 const (
-	// probes is a topic whose partitions begin with a leader on each broker.
+	// probes is a topic that initially has one partition led by each broker.
 	probes = "probes"
-	// resumesWithin is how soon a cluster that was called well has to take a write and a change of metadata.
+	// resumesWithin is the time within which a cluster that was reported healthy must accept a write and a metadata
+	// change.
 	resumesWithin = 20 * time.Second
 )
 
-// askQuestions tries each yes while the faults go on. They have lasted long enough to be noticed.
+// askQuestions runs `cluster health` and `cluster can-stop` while the faults in `lasting` continue, and tests each
+// positive answer. The faults must have lasted long enough to be detected.
 func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
 	w.askHealth(lasting, dice)
 	if len(lasting) == 1 && lasting[0].survived {
@@ -37,7 +39,7 @@ func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
 	w.askCanStop(oneOf(dice, w.main.brokers...), dice)
 }
 
-// judgeHealth fails with the reasons of a cluster that is not healthy.
+// judgeHealth runs the health check. If the cluster is unhealthy, it returns the reasons as an error.
 func (w *world) judgeHealth(ctx context.Context, dice *rand.Rand) (h health.Health, _ error) {
 	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) (err error) {
 		h, err = health.Check(ctx, c, kadm.NewClient(c.Client))
@@ -65,7 +67,7 @@ func (w *world) askHealth(lasting []fault, dice *rand.Rand) {
 	}
 	running := slices.DeleteFunc(slices.Clone(w.main.brokers), func(b *broker) bool {
 		_, err := b.Node()
-		return err != nil && !errors.Is(err, flock.ErrStarting) // it serves a moment before its start returns
+		return err != nil && !errors.Is(err, flock.ErrStarting) // A broker serves requests shortly before its start returns.
 	})
 	if len(running) < h.Brokers {
 		w.fail("health says healthy with %d brokers, and only %v run", h.Brokers, hostsOf(running...))
@@ -103,7 +105,8 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 	}
 }
 
-// demandService has a new client write a large record to each probe, and change the metadata.
+// demandService checks that a new client can write a large record to each partition of `probes` and change the
+// metadata.
 func (w *world) demandService(said string) {
 	c := w.main.client(kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(4*smallMTU))
@@ -119,7 +122,7 @@ func (w *world) demandService(said string) {
 		var err error
 		select {
 		case err = <-written:
-		case <-ctx.Done(): // the client does not give up a record that is under way
+		case <-ctx.Done(): // The client does not abandon a record in flight when ctx ends.
 			err = ctx.Err()
 		}
 		if err != nil {
@@ -148,7 +151,7 @@ func changeMetadata(ctx context.Context, c *kgo.Client) error {
 	return answers[0].Err
 }
 
-// awaitHealth demands that no alarm outlasts its cause.
+// awaitHealth waits until the cluster is healthy, which checks that no alarm outlasts its cause.
 func (w *world) awaitHealth() {
 	dice := w.dice("last health")
 	w.insist("the cluster is healthy", func(ctx context.Context) error {

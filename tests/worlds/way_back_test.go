@@ -13,12 +13,14 @@ import (
 
 const homeLink = "home"
 
-// beginWayBack moves a topic in, writes to it here, and returns it to the source, all during the faults.
+// beginFailback migrates a topic to the main cluster, writes to it there, and fails back to the source, all during
+// the faults.
 func beginWayBack(w *world) func() {
 	const topic = "returning"
 	choice, err := cutover.ParseSelector(topic)
 	w.must(err)
-	s, dice := w.source.newStream(topic, 2, "max.message.bytes", "3000"), w.dice("way back") // so that it needs many writes
+	// The small size limit makes the failback need many writes.
+	s, dice := w.source.newStream(topic, 2, "max.message.bytes", "3000"), w.dice("way back")
 	s.writeLot(3, dice)
 	m := &copying{stream: s, link: homeLink, choice: choice, mark: s.newBookmark("readers of " + topic)}
 	w.tasks.Go(func() {

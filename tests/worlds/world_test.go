@@ -19,46 +19,46 @@ import (
 	"holdfast/internal/platform/vnet"
 )
 
-// patience is how long anything may take while no fault lasts.
+// waitTimeout is how long any step may take while no fault is active.
 const patience = 2 * time.Minute
 
-// usualLink gives commands a duration, in which they can be cancelled.
+// usualLink adds network latency, so that commands take time and can be cancelled midway.
 var usualLink = vnet.Link{Latency: time.Millisecond}
 
-// world is a cluster with all that happens to it.
+// world is one seeded simulation: a cluster with its loads, faults and checks.
 type world struct {
 	seed    uint64
 	dir     string
-	planted string // faults in the brokers, in a build with the tag "faults"
+	planted string // bugs planted in the brokers, in a build with the tag "faults"
 	*trace
 	ground  *env.Test
 	main    *site
-	source  *source // nil without a link
-	fickle  *fickle // nil without upheavals
-	answers answers // of all sources
+	source  *source // nil without a mirror link
+	fickle  *fickle // nil without the feature "upheavals"
+	answers answers // applied to all mirror sources
 	store   *store  // nil without backups
 
 	histories histories
 
 	mark *bookmark // nil without groups
 
-	// loading ends after the last fault. A task then finishes what it has begun.
+	// loading is cancelled after the last fault. Each task then finishes its current step.
 	loading context.Context
 	tasks   sync.WaitGroup
-	sending chan struct{} // tells whoever waits at that moment that a record is sent
+	sending chan struct{} // sending signals to a goroutine that is waiting at that moment that a record is being sent.
 
 	mu        sync.Mutex
-	calmSince time.Time // zero while a fault lasts
-	streams   []*stream // of the main site, whose topics stay
+	calmSince time.Time // when the last fault ended; zero during a fault
+	streams   []*stream // the main cluster's topics that are never deleted
 	outcome   outcome
 }
 
-// outcome is what the process of a world leaves for the campaign.
+// outcome is the result that a world's process writes for the campaign.
 type outcome struct {
 	Finding string
-	// Met has the features that have had an effect, and the faults that have struck.
+	// Met has the features that had an effect and the faults that were injected.
 	Met map[string]bool
-	// Tried counts the verdicts that were put to the test, by their word.
+	// Tried counts, by name, the results reported by Holdfast that the world has verified.
 	Tried        map[string]int
 	Acknowledged int64
 	Lasted       time.Duration
@@ -66,7 +66,7 @@ type outcome struct {
 
 const outcomeName = "outcome.json"
 
-// TestWorld is the process of one world.
+// This test runs one world. TestWorlds starts it in a child process.
 func TestWorld(t *testing.T) {
 	dir := os.Getenv(dirVariable)
 	if dir == "" {
@@ -136,7 +136,7 @@ func (w *world) run(p plan) {
 	}
 	w.outcome.Lasted = time.Since(w.began)
 	w.note("no finding")
-	<-time.After(time.Minute) // a goroutine that is left after this fails the bubble
+	<-time.After(time.Minute) // synctest fails the test if a goroutine is still left after this wait.
 }
 
 func (w *world) play(r round, dice *rand.Rand) {
@@ -145,7 +145,7 @@ func (w *world) play(r round, dice *rand.Rand) {
 		w.main.awaitWhole()
 	}
 	w.awaitWrite(dice)
-	w.main.checkProcesses() // the next fault would hide that
+	w.main.checkProcesses() // The next fault would hide a broker that has crashed.
 	w.setCalm(time.Time{})
 	var heals []func()
 	for i, f := range r.faults {
@@ -170,7 +170,8 @@ func (w *world) play(r round, dice *rand.Rand) {
 	}
 }
 
-// awaitWrite returns while a record is on its way, if one is sent soon. At most other moments a fault would meet an idle cluster.
+// awaitWrite returns while a record is in flight, if one is sent within a second. At most other moments, a fault
+// would hit an idle cluster.
 func (w *world) awaitWrite(dice *rand.Rand) {
 	select {
 	case <-w.sending:
@@ -185,7 +186,7 @@ func (w *world) setCalm(since time.Time) {
 	w.calmSince = since
 }
 
-// calmFor is how long no fault has lasted.
+// calmFor returns the time since the last fault ended, or 0 during a fault.
 func (w *world) calmFor() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -197,7 +198,7 @@ func (w *world) calmFor() time.Duration {
 
 func (w *world) dice(purpose string) *rand.Rand { return diceOf(w.seed, purpose) }
 
-// repeat is a task that does one step after the other until the loads end.
+// repeat starts a task that calls step after random pauses until the loads end.
 func (w *world) repeat(purpose string, pauseMax time.Duration, step func(*rand.Rand)) {
 	dice := w.dice(purpose)
 	w.tasks.Go(func() {
@@ -207,7 +208,7 @@ func (w *world) repeat(purpose string, pauseMax time.Duration, step func(*rand.R
 	})
 }
 
-// rest reports whether the loads go on after a pause.
+// rest sleeps for the pause and reports whether the loads are still running.
 func (w *world) rest(pause time.Duration) bool {
 	select {
 	case <-w.loading.Done():
@@ -217,7 +218,7 @@ func (w *world) rest(pause time.Duration) bool {
 	}
 }
 
-// insist tries until it succeeds. The world fails if that takes too long without a fault.
+// insist retries `try` until it succeeds. The world fails if that takes longer than waitTimeout without a fault.
 func (w *world) insist(what string, try func(context.Context) error) {
 	began, told := time.Now(), ""
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
@@ -244,14 +245,14 @@ func (w *world) meet(name string) {
 	w.outcome.Met[name] = true
 }
 
-// tried counts a verdict that has turned out true.
+// tried counts a result reported by Holdfast that the world has verified.
 func (w *world) tried(verdict string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.outcome.Tried[verdict]++
 }
 
-// fail ends the process: the trace then ends where the fault has shown.
+// fail records a violation and exits the process, so that the trace ends where the violation showed.
 func (w *world) fail(format string, args ...any) {
 	w.mu.Lock()
 	w.outcome.Finding, w.outcome.Lasted = fmt.Sprintf(format, args...), time.Since(w.began)
@@ -262,7 +263,7 @@ func (w *world) fail(format string, args ...any) {
 	os.Exit(1)
 }
 
-// must is for what only a fault of the test itself can spoil.
+// must panics on an error that only a bug in the test itself can cause.
 func (w *world) must(err error) {
 	if err != nil {
 		panic(err)
@@ -280,7 +281,7 @@ func (w *world) storeOutcome() error {
 	return os.WriteFile(filepath.Join(w.dir, outcomeName), text, 0o644)
 }
 
-// awaitCalm waits until no fault has lasted for so long that every broker knows who leads.
+// awaitCalm waits until no fault has been active for a second, so that every broker knows the current leaders.
 func (w *world) awaitCalm() {
 	for w.calmFor() < time.Second {
 		<-time.After(250 * time.Millisecond)

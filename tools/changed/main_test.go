@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// list has a package low, high that imports it, user whose tests alone import high, and broken whose import is deleted.
+// list is a sample package listing. Package high imports low, only the tests of user import high, and broken
+// imports a deleted package.
 const list = `holdfast/internal/low,
 holdfast/internal/high,fmt,holdfast/internal/low
 holdfast/internal/user,fmt

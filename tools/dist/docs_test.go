@@ -19,7 +19,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// The program is a stand-in: nothing is compiled.
+// The binary is an empty placeholder, so nothing is compiled.
 func TestRelease_HasTheManual(t *testing.T) {
 	r, err := newRelease(t.TempDir())
 	check(t, err)
@@ -53,7 +53,8 @@ func TestRelease_HasTheManual(t *testing.T) {
 	}
 }
 
-// checkManual wants the pages that the program names, and a target for every link and picture.
+// checkManual checks that the packaged manual has the pages that the source code refers to, and the target of every
+// link and image.
 func checkManual(t *testing.T, r *release, top fs.FS) {
 	named, err := command(r.root, "git", "grep", "-ohE", `docs/[a-z0-9/_-]+\.md`, "--", "internal/*.go", ":!*_test.go", "deploy", assets)
 	check(t, err)

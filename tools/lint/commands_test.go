@@ -7,13 +7,16 @@ import (
 	"strconv"
 )
 
-// filledCommand is a command in backquotes into which a text is put.
+// filledCommand matches a holdfast command in backquotes that contains a format verb.
 var filledCommand = regexp.MustCompile("`holdfast [^`]*%(\\[\\d+\\])?[svq]")
 
-// checkCommands wants command lines with names to be made by package shell, which quotes them.
+// checkCommands requires suggested command lines that contain names to be built with package shell, which quotes
+// the names.
 func checkCommands(t *tree) (found []finding) {
 	for _, f := range t.shipped() {
-		seen := token.NoPos // the end of the last text, whose parts are visited after it
+		// seen is the end of the last reported expression, whose subexpressions are visited next and must be
+		// skipped.
+		seen := token.NoPos
 		f.inspect(func(n ast.Node, within string) {
 			e, ok := n.(ast.Expr)
 			if !ok || e.Pos() < seen || !filledCommand.MatchString(joined(e)) {
@@ -26,7 +29,7 @@ func checkCommands(t *tree) (found []finding) {
 	return found
 }
 
-// joined is a sum of texts, with %s for each part that is no literal.
+// joined returns the text of a string concatenation, with %s for each operand that is not a literal.
 func joined(e ast.Expr) string {
 	if sum, ok := e.(*ast.BinaryExpr); ok && sum.Op == token.ADD {
 		return joined(sum.X) + joined(sum.Y)

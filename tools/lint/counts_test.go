@@ -8,7 +8,7 @@ import (
 
 const countsFile = "tools/lint/counts.txt"
 
-// counts is counts.txt: by rule and name, how much there was of something before the rule came.
+// counts is the contents of counts.txt: the number of tolerated existing violations, by rule and name.
 type counts map[string]map[string]int
 
 func parseCounts(text string) (counts, error) {
@@ -27,8 +27,8 @@ func parseCounts(text string) (counts, error) {
 	return c, nil
 }
 
-// compare holds what a rule has counted, by name, to what is recorded. So many are free without a record. A record that
-// is too high is a finding too: it would leave room for new ones.
+// compare checks a rule's violations, by name, against the recorded counts. Up to `free` violations need no record.
+// A record that is too high is also reported, because it would leave room for new violations.
 func (c counts) compare(rule string, free int, counted map[string][]finding) (found []finding) {
 	for _, name := range sortedKeys(counted) {
 		if allowed := max(free, c[rule][name]); len(counted[name]) > allowed {

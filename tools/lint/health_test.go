@@ -10,13 +10,13 @@ import (
 	"testing"
 )
 
-// healthPage tells operators what each line of `cluster health` asks for.
+// healthPage is the page that tells operators what to do about each line of `cluster health`.
 const healthPage = "docs/reference/health.md"
 
 var healthLine = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 
-// checkHealthLines wants a row in the page for each check that a broker makes of itself, and
-// for each row a message that still reads like it.
+// checkHealthLines requires a row in the health page for each of a broker's self-checks, and for each row a
+// matching message in the code.
 func checkHealthLines(t *tree) (found []finding) {
 	page := (t.markdown[healthPage] + t.markdown["docs/reference/health-copies.md"])
 	if page == "" {
@@ -55,8 +55,8 @@ func checkHealthLines(t *tree) (found []finding) {
 
 var healthPackages = []string{"node", "healthcheck"}
 
-// healthChecks are the names of the checks of packages node and verdict: in a literal of type Check, or
-// the first argument of its small functions add and say.
+// healthChecks returns the names of the health checks in packages node and healthcheck. A name is the Name field of
+// a Check literal, or the first argument of the local helpers add and say.
 func (t *tree) healthChecks() map[string]*file {
 	checks := map[string]*file{}
 	take := func(f *file, e ast.Expr) {
@@ -86,7 +86,7 @@ func (t *tree) healthChecks() map[string]*file {
 	return checks
 }
 
-// messages are the strings of the packages that health comes from, one a line.
+// messages returns the string literals of the shipped packages, except tests and wire, one per line.
 func (t *tree) messages() string {
 	var all strings.Builder
 	for _, f := range t.shipped() {

@@ -13,12 +13,12 @@ const (
 	pathsPage = "docs/internals/paths.md"
 )
 
-// pathSpan is a code span that may be a package, a folder or a file.
+// pathSpan matches inline code that may name a package, a directory or a file.
 var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
 
-// checkHouseMap keeps the list of packages true: its tables name every package of layers.txt by its path, and each path in
-// them, in frontPage and in pathsPage exists. A file without a path is in the package that its row has named last. Each entry of internal/ says
-// what it is for.
+// checkHouseMap keeps the documented package list accurate. Its tables must name every package of layers.txt by
+// path, and each path in those tables, in frontPage and in pathsPage must exist. A bare file name belongs to the
+// package that its row named last. Each directory directly in internal/ must have a README.md or a doc.go.
 func checkHouseMap(t *tree) (found []finding) {
 	named, found := t.pathsOfPage(houseMap)
 	clients, missing := t.pathsOfPage(clientMap)
@@ -46,7 +46,7 @@ func checkHouseMap(t *tree) (found []finding) {
 	return found
 }
 
-// pathsOfPage lists what the tables of a page name, and finds what of that does not exist.
+// pathsOfPage returns the paths that the tables of a page name, and a finding for each path that does not exist.
 func (t *tree) pathsOfPage(page string) (named map[string]bool, found []finding) {
 	named = map[string]bool{}
 	for i, line := range strings.Split(t.markdown[page], "\n") {
@@ -80,7 +80,7 @@ func (t *tree) pathsOfRow(row string) (paths []string) {
 		case isPath || t.layers.paths[name] == name:
 			pkg = name
 		default:
-			continue // a word, such as the name of a setting
+			continue // an ordinary word, such as the name of a setting
 		}
 		paths = append(paths, name)
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// checkPlanted keeps the branches of planted faults out of the released program; package plant says how. A planted
-// fault is a constant of a type mutant or a switch in a struct Faults. Released code only passes it to Plants, unless
-// the seeded world sets it.
+// checkPlanted keeps the code of planted faults out of the released binary (see package plant). A planted fault is
+// a constant of a type named mutant, or a field of a struct named Faults. Released code may only pass it to Plants,
+// unless package sim sets it.
 func checkPlanted(t *tree) (found []finding) {
 	faults := t.plantedFaults()
 	for _, f := range t.shipped() {
@@ -35,10 +35,10 @@ func checkPlanted(t *tree) (found []finding) {
 	return found
 }
 
-// declared is a name in a package.
+// declared is an identifier together with the package that declares it.
 type declared struct{ pkg, name string }
 
-// plantedFaults lists the faults that the seeded world does not set.
+// plantedFaults returns the planted faults that package sim does not set.
 func (t *tree) plantedFaults() map[declared]bool {
 	faults := map[declared]bool{}
 	for _, f := range t.shipped() {
@@ -58,7 +58,8 @@ func (t *tree) plantedFaults() map[declared]bool {
 	return faults
 }
 
-// mutantsOf returns the constants of a group whose first has the type mutant. That first one stands for no fault.
+// mutantsOf returns the constants of a const group whose first constant has the type mutant. The first constant
+// means "no fault" and is left out.
 func mutantsOf(n ast.Node) (names []*ast.Ident) {
 	d, ok := n.(*ast.GenDecl)
 	if !ok || d.Tok != token.CONST || len(d.Specs) == 0 {
@@ -73,7 +74,7 @@ func mutantsOf(n ast.Node) (names []*ast.Ident) {
 	return names
 }
 
-// switchesOf returns the fields of a struct Faults.
+// switchesOf returns the field names of n if it declares a struct named Faults.
 func switchesOf(n ast.Node) (names []*ast.Ident) {
 	s, ok := n.(*ast.TypeSpec)
 	if !ok || s.Name.Name != "Faults" {
@@ -87,7 +88,7 @@ func switchesOf(n ast.Node) (names []*ast.Ident) {
 	return names
 }
 
-// faultsSetBy returns what a file sets in literals such as partition.Faults{AckEarly: true}.
+// faultsSetBy returns the faults that a file sets in literals such as partition.Faults{AckEarly: true}.
 func faultsSetBy(f *file) (set []declared) {
 	imports := f.imports()
 	f.inspect(func(n ast.Node, _ string) {

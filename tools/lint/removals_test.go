@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
-// keepers are the packages that can reach the files of partitions. quorum has the metadata log and journal has copies.
+// filePackages are the packages that can access the files of partitions. quorum and journal are not listed, because
+// they hold only the metadata log and copies of records.
 var keepers = []string{"log", "logfile", "logcheck", "datadir", "partition", "compactionsvc", "fetcher", "broker", "repair",
 	"groupsvc", "rescue", "node", "archivestore", "archivesvc", "restoresvc"}
 
 var (
-	// rawRemovals take files or their bytes away. A permit has its own: Delete, DeleteAll, Move and TruncateFile.
+	// rawRemovals are the calls that delete files or their contents. A permit has its own methods for that: Delete,
+	// DeleteAll, Move and TruncateFile.
 	rawRemovals = []string{"Remove", "RemoveAll", "Rename", "Truncate", "removeIfThere"}
-	// boundChanges take records out of a log and leave its files alone.
+	// boundChanges are the calls that remove records from a log without deleting its files.
 	boundChanges = []string{"storeBounds", "exchangeLocked", "raiseStartLocked", "overwrite"}
 )
 
-// checkRemovals refuses ways to remove records that pass by package permit. exemptions.txt lists the functions that
-// remove only what holds none.
+// checkRemovals reports code that removes records without going through package permit. exemptions.txt lists the
+// functions that remove only files without records.
 func checkRemovals(t *tree) (found []finding) {
 	for _, f := range t.shipped() {
 		if !isOneOf(f.top(), keepers...) {
@@ -62,7 +64,7 @@ func calleeOf(c *ast.CallExpr) string {
 	return ""
 }
 
-// takes reports whether a function has a parameter of a type of package permit.
+// takes reports whether a function has a parameter of the type permit.<name>.
 func takes(d *ast.FuncDecl, name string) bool {
 	return slices.ContainsFunc(d.Type.Params.List, func(p *ast.Field) bool {
 		from, member := member(map[string]string{"permit": "permit"}, p.Type)

@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// checkTestSleep wants tests on the real clock to wait for a condition: a fixed time is slow when it is long and flaky
-// when it is short. Under the fake clock of testing/synctest a sleep is exact and costs nothing. The rigs are free,
-// because how long a fault lasts is part of what they do.
+// checkTestSleep requires tests on the real clock to wait for a condition, because a long sleep is slow and a short
+// one is flaky. Under the fake clock of testing/synctest, a sleep is exact and costs nothing. Tests with the build
+// tag "rig" are exempt, because the duration of a fault is part of what they test.
 //
-// Old sleeps are counted by the name of their function alone, so that a test may move.
+// Tolerated existing sleeps are counted by function name only, so that a test can move to another file.
 func checkTestSleep(t *tree) []finding {
 	packages := map[string]testFunctions{}
 	for _, f := range t.files {
@@ -32,13 +32,14 @@ func checkTestSleep(t *tree) []finding {
 	return t.counts.compare("sleep", 0, counted)
 }
 
-// testFunction is a function or method of a test file. There are no types here: x.stop stands for every method stop.
+// testFunction is a function or method in a test file. The linter has no type information, so x.stop refers to
+// every method named stop.
 type testFunction struct {
 	file  *file
 	decl  *ast.FuncDecl
 	name  string          // "f", or ".m" for a method
-	names map[string]bool // what it mentions, in the same form
-	fake  bool            // it mentions synctest
+	names map[string]bool // the names that the function mentions, in the same form
+	fake  bool            // the function mentions synctest
 }
 
 func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
@@ -59,7 +60,7 @@ func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
 			}
 			return false
 		case *ast.Ident:
-			if n.Obj == nil || n.Obj.Kind == ast.Fun { // else it is a variable or a type of this file
+			if n.Obj == nil || n.Obj.Kind == ast.Fun { // Any other identifier is a variable or a type of this file.
 				fn.names[n.Name] = true
 			}
 		}
@@ -69,13 +70,14 @@ func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
 	return fn
 }
 
-// testFunctions are those of one package.
+// testFunctions are the functions in the test files of one package.
 type testFunctions []*testFunction
 
 var testEntry = regexp.MustCompile(`^(Test|Benchmark|Fuzz|Example)`)
 
-// onRealClock lists the tests that have no fake clock, and the helpers that only they reach. A function has one, as a
-// whole, if it mentions synctest or calls a plain function that has one.
+// onRealClock returns the tests that do not use the fake clock, and the helpers that only those tests reach. A
+// whole function counts as using the fake clock if it mentions synctest or calls a non-method function that uses
+// it.
 func (all testFunctions) onRealClock() testFunctions {
 	callsIt := func(known, fn *testFunction) bool { return known.decl.Recv == nil && fn.names[known.name] }
 	isCalled := func(known, fn *testFunction) bool { return known.names[fn.name] }
@@ -87,7 +89,8 @@ func (all testFunctions) onRealClock() testFunctions {
 
 func (all testFunctions) has(fn *testFunction) bool { return slices.Contains(all, fn) }
 
-// closure lists the functions that are first, and each that follows from one in the list.
+// closure returns the functions that satisfy `first`, and transitively every function that `follows` links to one
+// already in the result.
 func (all testFunctions) closure(first func(*testFunction) bool, follows func(known, fn *testFunction) bool) (list testFunctions) {
 	listed := map[*testFunction]bool{}
 	add := func(wanted func(*testFunction) bool) {
@@ -105,7 +108,7 @@ func (all testFunctions) closure(first func(*testFunction) bool, follows func(kn
 	return list
 }
 
-// bareSleeps finds the sleeps that are neither the pause of a loop that polls nor the timeout of a select.
+// bareSleeps returns the sleeps that are neither the pause of a polling loop nor the timeout of a select.
 func bareSleeps(fn *testFunction) (list []token.Pos) {
 	imports := fn.file.imports()
 	ast.PreorderStack(fn.decl, nil, func(n ast.Node, around []ast.Node) bool {
@@ -117,7 +120,8 @@ func bareSleeps(fn *testFunction) (list []token.Pos) {
 	return list
 }
 
-// isSleep knows time.Sleep(d), <-time.After(d), <-time.Tick(d) and <-time.NewTimer(d).C.
+// isSleep reports whether n is time.Sleep(d), <-time.After(d), <-time.Tick(d), or a receive from the channel of a
+// new timer or ticker.
 func isSleep(imports map[string]string, n ast.Node) bool {
 	calls := func(n ast.Node, names ...string) bool {
 		call, ok := n.(*ast.CallExpr)
@@ -137,7 +141,7 @@ func isSleep(imports map[string]string, n ast.Node) bool {
 	return calls(receive.X, "After", "Tick")
 }
 
-// isTimeout tells whether a receive is one of several cases of a select.
+// isTimeout reports whether a channel receive is one of several cases of a select.
 func isTimeout(receive ast.Node, around []ast.Node) bool {
 	for i, n := range around {
 		if c, ok := n.(*ast.CommClause); ok && receive.Pos() < c.Colon {
@@ -147,7 +151,8 @@ func isTimeout(receive ast.Node, around []ast.Node) bool {
 	return false
 }
 
-// isPause tells whether the innermost loop polls: it ends when something has come true, and not only after a count.
+// isPause reports whether the innermost enclosing loop polls, meaning that it ends on a condition and not only
+// after a fixed count.
 func isPause(around []ast.Node) bool {
 	for _, n := range slices.Backward(around) {
 		switch n := n.(type) {
@@ -162,7 +167,7 @@ func isPause(around []ast.Node) bool {
 	return false
 }
 
-// leavesEarly tells whether the body of a loop has a return, or a break that is not that of something inside.
+// leavesEarly reports whether a loop body has a return, or a break that leaves the loop and not a nested statement.
 func leavesEarly(body *ast.BlockStmt) (found bool) {
 	ast.PreorderStack(body, nil, func(n ast.Node, around []ast.Node) bool {
 		switch n := n.(type) {
@@ -186,7 +191,7 @@ func takesBreak(n ast.Node) bool {
 	return false
 }
 
-// asks tells whether a condition calls something other than len.
+// asks reports whether a condition calls a function other than len.
 func asks(condition ast.Expr) bool {
 	for n := range ast.Preorder(condition) {
 		if call, ok := n.(*ast.CallExpr); ok && calleeOf(call) != "len" {

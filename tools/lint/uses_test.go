@@ -2,9 +2,9 @@ package lint
 
 import "go/ast"
 
-// checkUses wants every unexported function to be called by what is shipped. One that is not may
-// be a feature that got lost on its way, and its tests pass all the same. The lists in wire are
-// there for the messages that are generated next.
+// checkUses requires every unexported function to be called by shipped code. An uncalled function may be a feature
+// that was never wired up, although its tests pass. Package wire is exempt, because its list helpers are there for
+// messages that are generated later.
 func checkUses(t *tree) (found []finding) {
 	type name struct{ pkg, name string }
 	declared := map[*ast.Ident]bool{}

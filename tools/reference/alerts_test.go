@@ -10,7 +10,7 @@ import (
 const (
 	alertRules = "deploy/prometheus/alerts.yml"
 	alertGuide = "docs/guide/alerts.md"
-	// alertRecipes has the expressions that the guide offers in the place of a rule's own, for promtool to test.
+	// alertRecipes has the alternative alert expressions that the guide offers, so that promtool can test them.
 	alertRecipes = "deploy/prometheus/recipes.yml"
 )
 
@@ -26,7 +26,7 @@ func TestAlerts_NameMetricsThatExist(t *testing.T) {
 	expressions = append(expressions, found("(?m)\\| `([^`]* > [^`]*)` \\|$", read(t, alertGuide))...)
 	expressions = append(expressions, foldedExpressions(read(t, alertRecipes))...)
 	for _, expression := range expressions {
-		// A word before a bracket is a function. "up" is Prometheus's own.
+		// A word before a parenthesis is a function. "up" is Prometheus's own metric.
 		names := slices.DeleteFunc(found(`\b(up\b|[a-z]+_\w+\(?)`, expression), func(w string) bool { return strings.HasSuffix(w, "(") })
 		if len(names) == 0 {
 			t.Errorf("%s names no metric on its first line", expression)
@@ -53,7 +53,7 @@ func TestAlerts_TheGuidesRecipesAreTheTestedOnes(t *testing.T) {
 	}
 }
 
-// foldedExpressions are those of several lines, each as one line.
+// foldedExpressions returns the multi-line `expr: >` expressions of a YAML text, each joined into one line.
 func foldedExpressions(text string) (list []string) {
 	for _, lines := range found(`expr: >\n((?: +.* > .*\n)+)`, text) {
 		list = append(list, strings.Join(strings.Fields(lines), " "))
@@ -61,7 +61,7 @@ func foldedExpressions(text string) (list []string) {
 	return list
 }
 
-// found is the first group of every match.
+// found returns the first capture group of every match of pattern in text.
 func found(pattern, text string) (groups []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 		groups = append(groups, m[1])

@@ -18,7 +18,7 @@ func TestReadme_HasTheMeasuredFigures(t *testing.T) {
 	}
 }
 
-// A run with every system puts other columns between those of Holdfast and Kafka.
+// A benchmark run with all systems has other columns between those of Holdfast and Kafka.
 func TestReadme_TakesKafkasColumn(t *testing.T) {
 	const page = "| load | figure | Holdfast | Holdfast without fsync | Kafka without fsync | Kafka with fsync |\n" +
 		"|---|---|--:|--:|--:|--:|\n| a (`a`) | records/s | 1 | 2 | 3 | 4 |\n|  | memory | 5 | 6 | 7 | 8 |\n\n" +

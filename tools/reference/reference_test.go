@@ -34,7 +34,7 @@ func TestPages_AreCurrent(t *testing.T) {
 		t.Run(filepath.Base(p.path), func(t *testing.T) {
 			text, err := render(p.write)
 			check(t, err)
-			// The last element tells a page that only ends sooner.
+			// The added last element exposes a page that differs only by ending earlier.
 			has, want := append(strings.Split(read(t, p.path), "\n"), "(the end)"), append(strings.Split(text, "\n"), "(the end)")
 			for i := range min(len(has), len(want)) {
 				if has[i] != want[i] {
@@ -46,7 +46,7 @@ func TestPages_AreCurrent(t *testing.T) {
 	}
 }
 
-// A metric that oneOfEverything does not bring about would be left out in silence.
+// A metric for which oneOfEverything produces no value would be silently missing from the page.
 func TestMetrics_PageHasAllThatTheCodeNames(t *testing.T) {
 	files, err := filepath.Glob(root + "/internal/serving/admin/*.go")
 	check(t, err)

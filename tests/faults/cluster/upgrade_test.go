@@ -24,7 +24,8 @@ func TestUpgradeNothingIsLost(t *testing.T) {
 	upgrade(t, rig.BinaryOf(t, rig.BeforeReleases), switchedOff)
 }
 
-// The rolling upgrade, rollback and final upgrade start from a version that lacks only pushes.
+// The rolling upgrade, rollback and final upgrade start from a version whose leaders cannot push records to
+// followers.
 func TestUpgradeToPushesNothingIsLost(t *testing.T) {
 	t.Parallel()
 	upgrade(t, rig.BinaryOf(t, rig.BeforePushes), switchedOff)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// sound has a job that is accepted, one that is rejected, one whose answer is lost, and one that was delivered too often.
+// validHistory has four records: one accepted, one rejected, one whose accept got no response, and one that
+// exceeded the delivery limit.
 func sound() *History {
 	return &History{
 		Jobs:    map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
@@ -34,7 +35,7 @@ func TestJudgeFindsEachFault(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		doctor func(*History)
-		says   string // empty: nothing is found
+		says   string // empty if no finding is expected
 	}{
 		{"nothing", adding(), ""},
 		{"a fetch that was under way", adding(again("A", 4)), ""},

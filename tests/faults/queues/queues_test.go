@@ -36,11 +36,11 @@ const (
 	patience              = time.Minute
 )
 
-// accidents take turns. A disk that can be slow needs FUSE, which only a full run asks for.
+// accidents are the faults, used round-robin. A slow disk needs FUSE, which only a full run requires.
 var accidents = []func(*stage){(*stage).killBroker, (*stage).cutPowerOfOne, (*stage).cutPowerOfAll,
 	sizetest.Pick((*stage).killBroker, (*stage).slowDisk)}
 
-// disk is a *rig.Volume in a full run, and else a *rig.Disk.
+// disk is a *rig.Volume in a full run, and a *rig.Disk otherwise.
 type disk interface {
 	Path() string
 	Cut() error
@@ -55,7 +55,8 @@ func newDisk(t *testing.T) disk {
 	return rig.NewDisk(t, mib)
 }
 
-// TestNoJobIsLost is the promise of share groups.
+// Despite kills and power cuts, every record must be accepted or reach the dead letter topic, and no record may be
+// delivered again after its accept was confirmed.
 func TestNoJobIsLost(t *testing.T) {
 	rounds, seed, began := rig.Rounds(t, 3, 20), rig.Seed(t), time.Now()
 	s := newStage(t, seed)
@@ -81,7 +82,7 @@ func TestNoJobIsLost(t *testing.T) {
 			s.crew.poisoned.Load())})
 }
 
-// stage is the brokers, the workers and the producer of a run.
+// stage holds the brokers, the share consumers and the producer of a run.
 type stage struct {
 	*cluster.Cluster
 	t      *testing.T
@@ -89,7 +90,7 @@ type stage struct {
 	disks  []disk
 	client *kgo.Client
 	crew   *crew
-	made   int // jobs
+	made   int // number of records produced
 
 	mu   sync.Mutex
 	jobs map[queues.RecordID]string
@@ -119,7 +120,7 @@ func (s *stage) must(err error) {
 	}
 }
 
-// configure gives the group its settings, and fails until every broker has them.
+// configure sets the share group's configs, and returns an error until every broker has them.
 func (s *stage) configure(ctx context.Context) error {
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	alter.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
@@ -144,7 +145,7 @@ func (s *stage) configure(ctx context.Context) error {
 	return nil
 }
 
-// round has an accident happen while jobs come and are accepted.
+// round injects a fault while records are produced and accepted.
 func (s *stage) round(jobs int, withPoison bool, accident func(*stage)) {
 	before, isProduced := s.crew.Accepted(), make(chan error, 1)
 	go func() { isProduced <- s.produce(jobs, withPoison) }()
@@ -164,7 +165,7 @@ func (s *stage) round(jobs int, withPoison bool, accident func(*stage)) {
 
 func (s *stage) pauseUpTo(d time.Duration) { time.Sleep(time.Duration(s.dice.Int64N(int64(d)))) }
 
-// produce sends jobs in steps, over about as long as an accident takes.
+// produce sends the records in steps, spread over roughly the duration of a fault.
 func (s *stage) produce(jobs int, withPoison bool) (failed error) {
 	const steps = 100
 	ctx, cancel := context.WithTimeout(s.t.Context(), rig.Limit(patience))
@@ -212,7 +213,7 @@ func (s *stage) slowDisk() {
 func (s *stage) cutPowerOfOne() { s.cutPower(1) }
 func (s *stage) cutPowerOfAll() { s.cutPower(len(s.Nodes)) }
 
-// cutPower lets the brokers run on for a moment on their dead disks.
+// cutPower cuts the power of random brokers, which keep running for a moment without a disk.
 func (s *stage) cutPower(machines int) {
 	victims := s.dice.Perm(len(s.Nodes))[:machines]
 	for _, i := range victims {
@@ -227,7 +228,7 @@ func (s *stage) cutPower(machines int) {
 	}
 }
 
-// finish waits until the group has finished every job, and gathers what has happened.
+// finish waits until the share group has finished every record, and returns the history of the run.
 func (s *stage) finish() *queues.History {
 	h := &queues.History{Jobs: s.jobs}
 	if len(s.jobs) != s.made {
@@ -250,7 +251,8 @@ func (s *stage) finish() *queues.History {
 	return h
 }
 
-// counts are in a tag of ours, which franz-go hands through.
+// counts returns the share group's record counts. They come in a Holdfast-specific tagged field, which franz-go
+// passes through.
 func (s *stage) counts(ctx context.Context) (c queues.Counts, err error) {
 	q := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	q.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}
@@ -299,7 +301,8 @@ func (s *stage) readLetters(ctx context.Context) (map[queues.RecordID]string, er
 	return found, ctx.Err()
 }
 
-// numberIn is -1 where a letter lacks the header: then its job has none.
+// numberIn returns the number in a dead letter's header. It returns -1 if the header is missing, so that the
+// original record counts as having no dead letter.
 func numberIn(letter *kgo.Record, name string) int64 {
 	for _, h := range letter.Headers {
 		if n, err := strconv.ParseInt(string(h.Value), 10, 64); err == nil && h.Key == "__dlq.errors."+name {

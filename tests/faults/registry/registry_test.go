@@ -36,20 +36,21 @@ const (
 	imageMiB = 3 << 10
 )
 
-// site is a cluster with the registries of its brokers.
+// site is a cluster together with a schema registry client for each broker.
 type site struct {
 	sites.Holdfast
 	registries []schemacopy.Registry
 }
 
-// stage is one run. Its load and its judges go to the cluster that is in use.
+// stage is the state of one run. The load and the checks go to the embedded site, which is the cluster currently in
+// use.
 type stage struct {
 	site
 	t     *testing.T
 	dice  *rand.Rand
 	book  *meanings.Ledger
 	disks []*rig.Disk
-	store string // the setting
+	store string // the archive.url setting
 }
 
 func TestAnIDKeepsItsMeaning(t *testing.T) {
@@ -82,7 +83,7 @@ func (s *stage) must(err error) {
 	}
 }
 
-// newSite does not start it.
+// newSite creates a cluster with schema registry listeners, but does not start it.
 func (s *stage) newSite(settings ...string) site {
 	x := site{Holdfast: sites.NewHoldfast(s.t, brokers)}
 	dial := func(address string, limit time.Duration) (net.Conn, error) {
@@ -96,7 +97,7 @@ func (s *stage) newSite(settings ...string) site {
 	return x
 }
 
-// underLoad has producers register schemas and write their records while something happens.
+// underLoad calls happen while producers register schemas and write records with them.
 func (s *stage) underLoad(happen func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	cl, registries := rig.NewClient(s.t, s.Addr(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), s.registries
@@ -131,7 +132,7 @@ func (s *stage) goesOn() {
 	})
 }
 
-// awaitInSync returns the index of the broker that leads the registry.
+// awaitInSync waits until the schemas topic has a full ISR, and returns the index of its leader.
 func (s *stage) awaitInSync() (leader int) {
 	cl := rig.NewClient(s.t, s.Addr())
 	defer cl.Close()
@@ -146,7 +147,7 @@ func (s *stage) awaitInSync() (leader int) {
 	return leader
 }
 
-// accident kills the registry's leader or all brokers, or takes their power.
+// accident kills the registry's leader or all brokers, with a power cut in every second round.
 func (s *stage) accident(round int) {
 	victims, isPowerCut := []int{s.awaitInSync()}, round%2 == 1
 	if round%4 >= 2 {
@@ -171,7 +172,7 @@ func (s *stage) accident(round int) {
 	s.goesOn()
 }
 
-// ask repeats a question at drawn brokers until one answers it.
+// ask retries a registry call on random brokers until it succeeds.
 func (s *stage) ask(question func(context.Context, schemacopy.Registry) error) {
 	s.t.Helper()
 	sites.Await(s.t, "the registry answers", func() error {
@@ -183,7 +184,8 @@ func (s *stage) ask(question func(context.Context, schemacopy.Registry) error) {
 	})
 }
 
-// checkIDs demands those that were answered before a time. It counts the later ones that came back by being registered again.
+// checkIDs checks that every schema id returned before `since` still resolves. It returns the number of later ids
+// that were lost and came back when their schemas were registered again.
 func (s *stage) checkIDs(since time.Time) (revived int) {
 	for _, e := range s.book.Entries() {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
@@ -229,7 +231,7 @@ func (s *stage) decodeRecords() (decoded int) {
 	return decoded
 }
 
-// makePoint returns the name of a complete one.
+// makePoint creates a complete restore point and returns its name.
 func (s *stage) makePoint() string {
 	var made struct{ Point struct{ Point string } }
 	sites.Await(s.t, "a point is complete", func() error {
@@ -237,13 +239,14 @@ func (s *stage) makePoint() string {
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
 		}
-		_, object, _ := strings.Cut(out, "{") // the command may have said what it waits for
+		_, object, _ := strings.Cut(out, "{") // The command may print a progress message before the JSON.
 		return sites.DecodeFirst("{"+object, &made)
 	})
 	return made.Point.Point
 }
 
-// recoverFromStaleDisk loses schemas. New ones are registered before the lost ones come back: a counter would give them their ids.
+// recoverFromStaleDisk recovers the cluster from a stale disk, which loses schemas. New schemas are registered
+// before the lost ones are restored, so that ids taken from a counter would be reused.
 func (s *stage) recoverFromStaleDisk() string {
 	var point string
 	var asked time.Time
@@ -259,7 +262,7 @@ func (s *stage) recoverFromStaleDisk() string {
 	if out, err := exec.Command(rig.Binary(s.t), "cluster", "recover", s.Places[2].DataDir, "--yes").CombinedOutput(); err != nil {
 		s.t.Fatalf("recover: %v\n%s", err, out)
 	}
-	s.StartOne(2) // first: two empty brokers would found a cluster of their own
+	s.StartOne(2) // Start the recovered broker first, or the two empty brokers would form a new cluster.
 	s.Start()
 	s.awaitInSync()
 	s.AwaitOutput("cluster-recovered", "loss", "list")
@@ -280,7 +283,8 @@ func (s *stage) recoverFromStaleDisk() string {
 	return fmt.Sprintf("a recovery lost %d ids, of which %d came from the backup and %d by registering again", lost, lost-revived, revived)
 }
 
-// restoreElsewhere takes a point that was made under load. The new cluster has producers of its own meanwhile.
+// restoreElsewhere restores a point that was made under load into a new cluster, which has its own producers during
+// the restore.
 func (s *stage) restoreElsewhere() string {
 	var point string
 	var asked time.Time
@@ -295,7 +299,7 @@ func (s *stage) restoreElsewhere() string {
 	return fmt.Sprintf("%d restored records decoded, and %d later ids came back", s.decodeRecords(), s.checkIDs(asked))
 }
 
-// besideOthers has the schemas of another topic registered while something happens.
+// besideOthers calls happen while producers register the schemas of another topic.
 func (s *stage) besideOthers(name string, happen func()) {
 	others := *s
 	others.book = &meanings.Ledger{Topic: name}
@@ -304,7 +308,8 @@ func (s *stage) besideOthers(name string, happen func()) {
 	others.checkIDs(time.Now())
 }
 
-// failOver loses the cluster under load, and demands of its standby what is older than the loss window.
+// failOver kills the cluster under load and promotes its standby, which must have every schema older than the
+// replication lag.
 func (s *stage) failOver() string {
 	const link = "site"
 	standby := s.newSite(sites.Link(link, s.Addr())...)

@@ -17,10 +17,12 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
-// trueAlert must fire, since the rig's certificate lasts for a day. That shows that the rules are evaluated.
+// trueAlert must fire, because the test certificate is valid for only a day. This proves that the alert rules are
+// evaluated.
 const trueAlert = "HoldfastCertificateExpires"
 
-// machineAlerts are about a disk that the rig shares with others. It cannot tell whether they are false, so it reports them.
+// machineAlerts concern a disk that the test shares with other programs. The test cannot tell whether they are
+// false alarms, so it only reports them.
 var machineAlerts = []string{"HoldfastDiskFilling", "HoldfastDiskSlow"}
 
 const prometheusConfig = `global: {scrape_interval: 15s, evaluation_interval: 15s}
@@ -30,7 +32,7 @@ scrape_configs:
   - {job_name: holdfast-standby, static_configs: [{targets: [%s]}]}
 `
 
-// prometheus watches both sites with the shipped rules.
+// prometheus is a Prometheus server that monitors the source and the standby with the shipped alert rules.
 type prometheus struct {
 	*stage
 	address string

@@ -22,7 +22,7 @@ import (
 const (
 	expiring = "expiring"
 	queue    = "queue"
-	copiers  = 2 // one for each version of transactions
+	copiers  = 2 // one for each transaction version
 )
 
 var (
@@ -46,7 +46,7 @@ func (s *stage) createTopics() {
 	s.source.Do("group", "config", "set", queue, "share.auto.offset.reset=earliest")
 }
 
-// load is all clients, and what they were told.
+// load holds all clients of the soak test and what the brokers have acknowledged to them.
 type load struct {
 	*stage
 	client       *kgo.Client
@@ -57,14 +57,16 @@ type load struct {
 	copiers      []*copier.Copier
 	members      map[string]*member
 	book         meanings.Ledger
-	fed          atomic.Int64  // records in each partition of the input
-	expiring     []*kgo.Record // acknowledged; the feeder owns them until it has stopped
+	fed          atomic.Int64 // records produced to each input partition
+	// expiring has the acknowledged records of the retention topic. Only the feeder goroutine may use it until the
+	// feeder has stopped.
+	expiring []*kgo.Record
 
 	stopFeeder, stopSchemas func()
 	stopCopiers             []func()
 }
 
-// repeat calls step until it is stopped, or the test ends.
+// repeat calls step in a background loop until stop is called or the test ends.
 func (s *stage) repeat(pause time.Duration, step func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
@@ -87,7 +89,7 @@ func (s *stage) repeat(pause time.Duration, step func(context.Context)) (stop fu
 func (s *stage) startLoad(seed uint64) *load {
 	l := &load{stage: s, ledger: rig.NewLedger(), book: meanings.Ledger{Topic: "typed"},
 		client: rig.NewClient(s.t, s.addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))}
-	context.AfterFunc(s.t.Context(), l.client.Close) // nothing else ends a write that is under way
+	context.AfterFunc(s.t.Context(), l.client.Close) // Only closing the client interrupts a produce in flight.
 	l.plain = rig.StartLoad(s.t, s.addr, l.ledger, seed,
 		[]rig.WriterSpec{{Name: "plain", Topics: []rig.Topic{plain}, SizeMin: 100, SizeMax: 1000, Window: 500, Rate: 10}})
 	l.plain.StopAskingForEnds()
@@ -118,7 +120,8 @@ func (s *stage) startLoad(seed uint64) *load {
 	return l
 }
 
-// feed gives each copier one transaction, and retention one record. A stop lets it finish, so that fed is exact.
+// feed produces one transaction's input for each copier, and one record for the retention topic. Stopping the
+// feeder does not interrupt the call, so l.fed is exact.
 func (l *load) feed() {
 	records := []*kgo.Record{{Topic: expiring, Value: fmt.Append(nil, len(l.expiring))}}
 	for i := range int32(copiers * copier.PerTransaction) {
@@ -132,7 +135,8 @@ func (l *load) feed() {
 	l.fed.Add(copier.PerTransaction)
 }
 
-// member reads the copiers' input for a group. Each poll commits or accepts the records of the poll before.
+// member is a group member that consumes the copiers' input. Each poll commits or accepts the records of the
+// previous poll.
 type member struct{ distinct atomic.Int64 }
 
 func (s *stage) startMember(group ...kgo.Opt) *member {

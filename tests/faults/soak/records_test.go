@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// judge ends the writes, and holds the source against all that was acknowledged.
+// judge stops the writes and checks the source cluster against everything that was acknowledged.
 func (l *load) judge() (r rig.Result) {
 	l.stopFeeder()
 	l.judgeRetention(&r)
@@ -107,7 +107,7 @@ func (l *load) judgeTransactions(r *rig.Result) {
 		stop()
 	}
 	verdict := l.readCopies()
-	// The markers of the last commit may follow its answer.
+	// The markers of the last commit may be written after its response.
 	for began := time.Now(); len(verdict[copier.Lost]) > 0 && time.Since(began) < patience; verdict = l.readCopies() {
 		time.Sleep(time.Second)
 	}

@@ -29,16 +29,16 @@ const (
 	brokers  = 3
 	link     = "main"
 	patience = 3 * time.Minute
-	// downMax is below the minute after which an alert would be right to fire.
+	// downMax is the longest downtime of a broker. It is below one minute, after which an alert would rightly fire.
 	downMax = 15 * time.Second
 )
 
-// stage is both sites of one run.
+// stage holds the source cluster and the standby of one run.
 type stage struct {
 	t               *testing.T
-	round           time.Duration // from one kill to the next
+	round           time.Duration // interval between kills
 	source, standby sites.Holdfast
-	addr            string // of the source's listeners with TLS
+	addr            string // addresses of the source's TLS listeners
 	registries      []schemacopy.Registry
 }
 
@@ -88,17 +88,19 @@ func (s *stage) must(err error) {
 	}
 }
 
-// housekeeping has files come and go many times in a run.
+// housekeeping has settings that make the brokers create and delete files many times during a run.
 var housekeeping = []string{"log.retention.check.interval.ms=5000", "log.cleaner.backoff.ms=5000", "log.segment.delete.delay.ms=1000",
 	"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "offsets.topic.segment.bytes=1048576",
 	"transaction.state.log.segment.bytes=1048576"}
 
 func (s *stage) freeAddress() string { return fmt.Sprint("127.0.0.1:", rig.FreePort(s.t)) }
 
-// withLogin is an address of the source for a URL. Its metrics and its registry need a login.
+// withLogin adds the test credentials to an address for use in a URL. The source's metrics and schema registry
+// require authentication.
 func withLogin(address string) string { return rig.User + ":" + rig.Password + "@" + address }
 
-// startSource leaves the first listener to the brokers and their administrator.
+// startSource starts the source cluster. Its PLAINTEXT listener is only for the brokers and the administrator, and
+// clients use SASL_SSL.
 func (s *stage) startSource() {
 	s.source = sites.NewHoldfast(s.t, brokers, "archive.url="+rig.TempDir(s.t),
 		fmt.Sprint("archive.interval.ms=", s.round.Milliseconds()/2))
@@ -140,7 +142,8 @@ func (s *stage) startStandby() {
 	s.standby.Do("mirror", "standby", link, "--topics", ".*", "--yes")
 }
 
-// checkAlive keeps a crash from passing for a kill.
+// checkAlive fails the test if a broker has exited by itself, so that a crash is not mistaken for a deliberate
+// kill.
 func (s *stage) checkAlive() {
 	for _, p := range slices.Concat(s.source.Processes(), s.standby.Processes()) {
 		if !p.Alive() {
@@ -157,7 +160,7 @@ func (s *stage) killAndRestart(dice *rand.Rand) {
 	s.source.StartOne(victim)
 }
 
-// sampleUntil takes the same number of samples in every round.
+// sampleUntil measures resource usage samplesPerRound times, evenly spaced until `end`.
 func (s *stage) sampleUntil(end time.Time, survivors []*usage) {
 	for left := time.Duration(samplesPerRound); left > 0; left-- {
 		time.Sleep(time.Until(end) / left)

@@ -16,14 +16,15 @@ import (
 
 const samplesPerRound = 4
 
-// resources may grow by a tenth and their slack: a survivor leads more partitions at some times, and the load adds schemas.
+// resources lists what is measured. Each may grow by 10 % plus its slack, because a surviving broker sometimes
+// leads more partitions and the load adds schemas.
 var resources = []struct {
 	name  string
 	slack int64
 	read  func(rig.Place) (int64, error)
 }{
 	{"MiB resident", 16, metric("process_resident_memory_bytes", 1<<20)},
-	{"MiB of heap", 8, metric("go_memstats_next_gc_bytes", 1<<20)}, // follows what is live, without the garbage
+	{"MiB of heap", 8, metric("go_memstats_next_gc_bytes", 1<<20)}, // The GC target tracks the live heap and excludes garbage.
 	{"goroutines", 15, metric("go_goroutines", 1)},
 	{"open files", 10, metric("process_open_fds", 1)},
 	{"files on disk", 15, countFiles},
@@ -38,7 +39,7 @@ func metric(name string, unit int64) func(rig.Place) (int64, error) {
 
 func countFiles(p rig.Place) (n int64, _ error) {
 	err := filepath.WalkDir(p.DataDir, func(path string, _ fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) && path != p.DataDir { // the broker has just removed it
+		if errors.Is(err, fs.ErrNotExist) && path != p.DataDir { // The broker has just deleted the file.
 			return nil
 		}
 		n++
@@ -47,11 +48,11 @@ func countFiles(p rig.Place) (n int64, _ error) {
 	return n, err
 }
 
-// usage is what a broker that is never killed has used.
+// usage is the resource usage over time of a broker that is never killed.
 type usage struct {
 	name    string
 	place   rig.Place
-	samples [][]int64 // each in the order of resources
+	samples [][]int64 // Each sample has one value per entry of `resources`.
 }
 
 func (u *usage) sample() (err error) {
@@ -65,7 +66,7 @@ func (u *usage) sample() (err error) {
 	return nil
 }
 
-// quarters are the medians of a resource in each quarter of the run.
+// quarters returns the median of a resource in each quarter of the run.
 func (u *usage) quarters(resource int) (medians []int64) {
 	for quarter := range slices.Chunk(u.samples, len(u.samples)/4) {
 		var values []int64
@@ -78,7 +79,7 @@ func (u *usage) quarters(resource int) (medians []int64) {
 	return medians
 }
 
-// judge compares the last quarter with the second. The first is for warming up.
+// judge checks for leaks by comparing the last quarter of the run with the second. The first quarter is warm-up.
 func (u *usage) judge(t *testing.T) string {
 	var figures []string
 	for i, r := range resources {

@@ -22,24 +22,26 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// patience bounds every wait. Apache Kafka needs minutes on a busy machine.
+// waitTimeout limits every wait. Apache Kafka needs minutes on a busy machine.
 const patience = 4 * time.Minute
 
-// stage is a cluster, and the runs of the command beside it.
+// stage is a cluster against which `holdfast verify` runs.
 type stage struct {
 	*cluster.Cluster
-	t      *testing.T
-	dir    string
-	seed   uint64
-	rng    *rand.Rand
-	disks  []*rig.Disk
-	lazy   bool // its brokers never sync what a start needs, so that is done for them: their records are the point
+	t     *testing.T
+	dir   string
+	seed  uint64
+	rng   *rand.Rand
+	disks []*rig.Disk
+	// lazy is true if the brokers do not fsync the files that they need to restart. The test then syncs the disks
+	// once, so that only records are lost.
+	lazy   bool
 	began  time.Time
 	runs   int
 	rounds int
 }
 
-// newStage starts brokers. With power, each has a disk of its own that can lose it.
+// newStage starts the brokers. If `power` is true, each broker has its own disk that can lose power.
 func newStage(t *testing.T, o cluster.Options, power bool) *stage {
 	_, apache := o.Target.(rig.ApacheKafka)
 	s := &stage{t: t, dir: rig.TempDir(t), seed: rig.Seed(t), lazy: apache || o.Fault != "", began: time.Now()}
@@ -60,7 +62,7 @@ func (s *stage) must(err error) {
 	}
 }
 
-// holdfast starts a command of the released program against the cluster.
+// holdfast starts a command of the regular holdfast binary against the cluster.
 func (s *stage) holdfast(log string, args ...string) *rig.Process {
 	p, err := rig.Start(rig.Command{Path: rig.Binary(s.t), Args: append(args, "-b", s.Addr()), Log: filepath.Join(s.dir, log),
 		Env: []string{"HOME=" + s.dir}})
@@ -69,14 +71,14 @@ func (s *stage) holdfast(log string, args ...string) *rig.Process {
 	return p
 }
 
-// run is one `holdfast verify` that writes.
+// run is a `holdfast verify` process that writes records.
 type run struct {
 	*rig.Process
 	s           *stage
 	topic, file string
 }
 
-// begin returns when every partition has acknowledged records.
+// begin starts `holdfast verify` and waits until every partition has acknowledged records.
 func (s *stage) begin(flags ...string) *run {
 	s.runs++
 	r := &run{s: s, topic: fmt.Sprintf("run-%d", s.runs)}
@@ -92,7 +94,7 @@ func (s *stage) begin(flags ...string) *run {
 	return r
 }
 
-// noted counts the acknowledgements in the file, by partition.
+// noted returns the number of acknowledgements in the run's file, by partition.
 func (r *run) noted() ([]int64, error) {
 	f, err := os.Open(r.file)
 	if err != nil {
@@ -122,7 +124,7 @@ func (r *run) awaitAcks() error {
 	var before []int64
 	for until := time.Now().Add(patience); r.Alive() && time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
 		counts, err := r.noted()
-		if err != nil { // the run has not begun
+		if err != nil { // The command has not created its file yet.
 			continue
 		}
 		if before == nil {
@@ -135,10 +137,10 @@ func (r *run) awaitAcks() error {
 	return fmt.Errorf("verify does not go on writing:\n%s\n%s", r.Tail(2000), r.s.Tails(1500))
 }
 
-// accident may leave brokers down.
+// accident injects a fault, and may leave brokers down.
 type accident func(*run) error
 
-// suffer makes one accident after the other. After each, all brokers come back and writes go on.
+// suffer injects the faults in order. After each fault, it restarts the brokers and waits until writes continue.
 func (r *run) suffer(accidents ...accident) error {
 	for _, happen := range accidents {
 		time.Sleep(time.Duration(r.s.rng.Int64N(int64(500 * time.Millisecond))))
@@ -160,7 +162,7 @@ func killSome(r *run) error { return cluster.KillRandom(r.s.Cluster, r.s.rng) }
 
 func killAll(r *run) error { return cluster.KillAll(r.s.Cluster, r.s.rng) }
 
-// cutPower takes it from so many brokers. They run on for a moment on their dead disks.
+// cutPower returns a fault that cuts the power of `dark` brokers, which keep running for a moment without a disk.
 func cutPower(dark int) accident {
 	return func(r *run) (err error) {
 		victims := r.s.rng.Perm(len(r.s.disks))[:dark]
@@ -178,7 +180,7 @@ func cutPower(dark int) accident {
 	}
 }
 
-// killLeaderAlone kills the leader of partition 0 after half a second in which its followers have copied nothing.
+// killLeaderAlone pauses the followers of partition 0 for half a second and then kills its leader.
 func killLeaderAlone(r *run) error {
 	c, first := r.s.Cluster, kafka.TopicPartition{Topic: r.topic}
 	if err := c.WaitISR(patience, r.topic); err != nil {
@@ -202,7 +204,7 @@ func killLeaderAlone(r *run) error {
 	return errors.Join(err, late)
 }
 
-// verdictOf waits for the end of a command, whose status must be that of its verdict.
+// verdictOf waits for a verify process to exit and returns its verdict. The exit status must match the verdict.
 func (s *stage) verdictOf(p *rig.Process) (v verifier.Verdict) {
 	s.t.Helper()
 	status, err := p.WaitExit(3 * patience)
@@ -219,14 +221,14 @@ func (s *stage) verdictOf(p *rig.Process) (v verifier.Verdict) {
 	return v
 }
 
-// checkAgain is the verdict on the file.
+// checkAgain runs `holdfast verify --check` on the run's acknowledgement file and returns the verdict.
 func (r *run) checkAgain() verifier.Verdict {
 	r.s.runs++
 	log := fmt.Sprintf("check-%d.log", r.s.runs)
 	return r.s.verdictOf(r.s.holdfast(log, "verify", "--check", r.file, "-O", "jsonl", "--wait", patience.String()))
 }
 
-// end presses Ctrl-C. The file must name the same records as lost that the run did.
+// end interrupts the run and returns its verdict. A second check from the file must report the same lost records.
 func (r *run) end() verifier.Verdict {
 	r.s.t.Helper()
 	r.Signal(os.Interrupt)
@@ -238,7 +240,7 @@ func (r *run) end() verifier.Verdict {
 	return v
 }
 
-// named are the offsets of one kind in a verdict.
+// named formats the verdict's offset ranges of one kind, such as "lost".
 func named(v verifier.Verdict, what string) string {
 	var list []string
 	for _, r := range v.Offsets {
@@ -249,7 +251,7 @@ func named(v verifier.Verdict, what string) string {
 	return strings.Join(list, ", ")
 }
 
-// awaitWhole waits until the cluster can lose a broker again.
+// awaitWhole waits until all replicas and voters are in sync, so that the cluster can lose a broker again.
 func (r *run) awaitWhole() error {
 	return errors.Join(r.s.WaitISR(patience, r.topic), r.s.WaitVoters(patience))
 }

@@ -15,10 +15,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-// loop is what Holdfast and Apache Kafka go through, again and again.
+// loop is the cycle of faults that is applied to both Holdfast and Apache Kafka.
 var loop = []accident{cutPower(3), killSome, cutPower(1), killAll}
 
-// TestVerifyFindsNothingLost is the promise, in the words of the command.
+// `holdfast verify` must find no lost or duplicated record after kills and power cuts.
 func TestVerifyFindsNothingLost(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, cluster.Options{Brokers: 3}, true)
@@ -35,7 +35,8 @@ func TestVerifyFindsNothingLost(t *testing.T) {
 		fmt.Sprintf("longest pause %d ms", v.LongestPause.Millis))
 }
 
-// TestVerifyKilledLeavesItsFile kills the command together with the broker. What its file says is there afterwards.
+// `holdfast verify` is killed together with the broker. Every record that its file lists as acknowledged must be
+// present afterwards.
 func TestVerifyKilledLeavesItsFile(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, cluster.Options{Brokers: 1}, false)
@@ -52,12 +53,13 @@ func TestVerifyKilledLeavesItsFile(t *testing.T) {
 	s.record("holdfast verify killed together with the broker, and its file checked", v, "")
 }
 
-// until repeats runs with these accidents until one names offsets of the kind, and returns the last verdict.
+// until repeats verify runs with the given faults until a verdict reports offsets of the kind `what`, and returns
+// that verdict.
 func (s *stage) until(what string, runs int, accidents []accident, flags ...string) verifier.Verdict {
 	for left := runs; ; left-- {
 		r := s.begin(flags...)
 		err := r.suffer(accidents...)
-		if err != nil { // a broker that has lost data may not come back; the verdict says what could be seen
+		if err != nil { // A broker that has lost data may fail to restart. The verdict still covers what could be read.
 			s.t.Logf("the accidents ended early: %v", err)
 		}
 		v := r.end()
@@ -70,7 +72,7 @@ func (s *stage) until(what string, runs int, accidents []accident, flags ...stri
 	}
 }
 
-// TestVerifyCatchesPlantedFaults proves the command on brokers that lie.
+// `holdfast verify` must detect brokers that have a deliberately planted bug.
 func TestVerifyCatchesPlantedFaults(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -85,7 +87,8 @@ func TestVerifyCatchesPlantedFaults(t *testing.T) {
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			t.Parallel()
-			// What is pushed to a paused follower waits in its socket, and is not lost with the leader.
+			// Disable push replication. Data pushed to a paused follower waits in its socket, and would survive the
+			// leader's death.
 			o := cluster.Options{Brokers: c.brokers, Fault: c.fault, Set: []string{"replica.push.enable=false"}}
 			s := newStage(t, o, c.fault == rig.FaultNoFsync)
 			v := s.until(c.what, 20, c.accidents)
@@ -103,7 +106,7 @@ func TestVerifyCatchesPlantedFaults(t *testing.T) {
 	})
 }
 
-// compacted is the verdict on a run after its topic was compacted.
+// compacted runs verify on a compacted topic, compacts it, and returns the verdict of a second check.
 func (s *stage) compacted() verifier.Verdict {
 	r := s.begin("--set", "cleanup.policy=compact")
 	r.Signal(os.Interrupt)
@@ -115,7 +118,8 @@ func (s *stage) compacted() verifier.Verdict {
 	return r.checkAgain()
 }
 
-// TestVerifySurvivesCompaction is the control of the planted fault: no key of a run replaces another.
+// This is the control for the planted compaction bug. A verify run uses each key once, so correct compaction
+// removes no record.
 func TestVerifySurvivesCompaction(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, cluster.Options{Brokers: 1}, false)
@@ -126,8 +130,8 @@ func TestVerifySurvivesCompaction(t *testing.T) {
 	s.record("holdfast verify on a topic that was compacted", v, "")
 }
 
-// TestVerifyNamesWhatApacheKafkaLoses is for comparison. Kafka's defaults leave records in the page cache, so a power
-// cut of all brokers loses some. It has three replicas and min.insync.replicas=2, as Holdfast has.
+// This test is for comparison. Kafka's defaults leave records in the page cache, so a power cut of all brokers
+// loses some. Like Holdfast, Kafka runs with three replicas and min.insync.replicas=2.
 func TestVerifyNamesWhatApacheKafkaLoses(t *testing.T) {
 	if !rig.Full() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
@@ -136,7 +140,7 @@ func TestVerifyNamesWhatApacheKafkaLoses(t *testing.T) {
 	v := s.until("lost", 3, loop)
 	lost := named(v, "lost")
 	t.Logf("lost: %s", lost)
-	v.Offsets = v.Offsets[:min(3, len(v.Offsets))] // lost ones come first
+	v.Offsets = v.Offsets[:min(3, len(v.Offsets))] // The lost ranges come first in the list.
 	s.record("for comparison: holdfast verify beside kill -9 and power cuts of three brokers of Apache Kafka in its default mode", v,
 		fmt.Sprintf("%d of %d acknowledged records lost, among them the offsets %s; all: %s",
 			v.Lost, v.Acknowledged, named(v, "lost"), lost))

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(browser.Main(m)) }
 
-// servePage serves a page at /, with a policy unless that is empty.
+// servePage serves html at / and returns the URL. A non-empty policy is sent as Content-Security-Policy.
 func servePage(t *testing.T, policy, html string) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -31,7 +31,7 @@ func servePage(t *testing.T, policy, html string) string {
 	return s.URL
 }
 
-// spy keeps what the harness holds against a test.
+// spy records the errors that the browser harness reports, instead of failing the test.
 type spy struct {
 	testing.TB
 	errors []string

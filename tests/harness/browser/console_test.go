@@ -53,7 +53,7 @@ func TestConsole_AUserWithoutRights(t *testing.T) {
 	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "salaries"); err != nil {
 		t.Fatal(err)
 	}
-	p := browser.Open(t, c.URL(0)+"/topics/salaries") // a link that somebody has shared
+	p := browser.Open(t, c.URL(0)+"/topics/salaries") // Open a deep link, as if another user had shared it.
 	consoleLogIn(p, "alice")
 	p.Await("h1", "You lack the right")
 	p.Press("1")
@@ -71,7 +71,8 @@ func TestConsole_AUserWithoutRights(t *testing.T) {
 	p.Await("main", "salaries")
 }
 
-// Another port is another origin, and the same site: the browser sends the session's cookie along.
+// A different port is a different origin but the same site, so the browser sends the session cookie. The console
+// must still reject the cross-origin POST.
 func TestConsole_AnotherOrigin(t *testing.T) {
 	t.Parallel()
 	var changes atomic.Int64
@@ -81,7 +82,8 @@ func TestConsole_AnotherOrigin(t *testing.T) {
 	}}}
 	c := consoletest.Start(t, consoletest.Options{Secure: true}, append(pages.All(), change)...)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprintf(w, `<!doctype html><link rel="icon" href="/"><a href="%[1]s/topics">link</a>`+ // the test sees what came
+		// A failed write shows up as a missing page element.
+		_, _ = fmt.Fprintf(w, `<!doctype html><link rel="icon" href="/"><a href="%[1]s/topics">link</a>`+
 			`<form method="post" action="%[1]s/probe"><button>send</button></form>`, c.URL(0))
 	}))
 	defer other.Close()
@@ -121,7 +123,7 @@ func TestConsole_KeyboardAndPhone(t *testing.T) {
 	}
 	p.Go(c.URL(0) + "/topics")
 	p.Press("/")
-	// The driver sends the character by itself, also after the page has taken the key.
+	// The browser driver types the "/" even though the page has handled the key, so clear the field.
 	p.AwaitTrue(`document.activeElement.name === "q" && (document.activeElement.value = "") === ""`)
 	p.Press("ord")
 	p.AwaitTrue(`location.search === "?q=ord" && !document.body.textContent.includes("longlong")`)
@@ -130,7 +132,7 @@ func TestConsole_KeyboardAndPhone(t *testing.T) {
 	p.Await("h1", "orders")
 }
 
-// All records are written before the browser comes, so a plot that begins with its visit would show zeros.
+// All records are written before the page is opened, so a chart that only started with the visit would show zeros.
 func TestConsole_PlotsShowWhatCameBefore(t *testing.T) {
 	t.Parallel()
 	c := recordsCluster(t, pages.All()...)

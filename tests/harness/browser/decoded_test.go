@@ -32,7 +32,9 @@ func TestRecords_ThreeFormatsAreReadableToTheLastDigit(t *testing.T) {
 		}
 	}
 	put()
-	for _, s := range samples { // on a busy machine the registry may be too slow for one page
+	// Retry until each sample decodes, because on a busy machine the registry may be too slow for a single page
+	// load.
+	for _, s := range samples {
 		c.Browser().Await("/topics/orders/records", s.JSON)
 	}
 	p := browser.Open(t, c.URL(0)+"/topics/orders/records?live=1")

@@ -16,11 +16,11 @@ import (
 
 const (
 	labPatience = 3 * time.Minute
-	// labNext is the button of a scenario while it takes a click.
+	// labNext selects a scenario's "next" button while it is enabled.
 	labNext = `#next[aria-disabled="false"]`
 )
 
-// labProcess runs holdfast lab with a home that must be empty at the end of the test.
+// labProcess runs `holdfast lab` with a temporary home directory, which must be empty at the end of the test.
 func labProcess(t *testing.T, args ...string) *rig.Process {
 	home := t.TempDir()
 	p, err := rig.Start(rig.Command{Path: rig.Binary(t), Args: append([]string{"lab"}, args...), Dir: home,
@@ -79,7 +79,7 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 		if note := p.Text("#lost-note"); step == "Write one more" && strings.Contains(note, "no promise is broken") {
 			t.Errorf("the new leader lacks record 4, and the counter says %q", note)
 		}
-		p.Press(browser.Enter) // the button keeps the focus
+		p.Press(browser.Enter) // The button keeps the keyboard focus.
 	}
 	p.Await("#verdict", "5 acknowledged, 4 present, 1 lost")
 	if got := p.Text(`#acknowledged, #present, #lost, #writer [data-is="lost"]`); got != "5 4 1 4" {

@@ -13,7 +13,8 @@ import (
 	"holdfast/tests/harness/browser"
 )
 
-// A newcomer creates a topic, finds out why its group lags, moves the group and deletes the topic, by clicks alone.
+// Using only the console, a new user creates a topic, finds out why its group lags, resets the group's offsets and
+// deletes the topic.
 func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	t.Parallel()
 	const group = "<img src=x onerror=alert(1)>\n/.."
@@ -50,7 +51,7 @@ func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	p.Go(c.URL(0) + "/change/delete-topic?topic=orders")
 	p.Await("main", "about 2 records")
 	p.AwaitTrue(`document.querySelector("form[method=post] button.danger").disabled`)
-	write() // which the group has not read
+	write() // A new unread record makes the displayed deletion plan out of date.
 	for _, answer := range []string{"this is not the plan that you were shown", "Topic orders was deleted"} {
 		p.Type("input[name=typed]", "orders")
 		p.ClickText("button", "Delete the topic")

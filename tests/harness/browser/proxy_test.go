@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/browser"
 )
 
-// The proxy fails the test if the browser asks for anything outside of the console's path.
+// The proxy fails the test if the browser requests anything outside the console's path.
 func TestProxy_TheConsoleUnderAPath(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{consoletest.WithRoot}}, pages.All()...)

@@ -19,7 +19,7 @@ import (
 	"holdfast/tests/harness/browser"
 )
 
-// recordsCluster has the topic orders, with 60 records in 3 partitions.
+// recordsCluster starts a cluster with the topic "orders", which has 60 records in 3 partitions.
 func recordsCluster(t *testing.T, families ...console.PageSet) *consoletest.Cluster {
 	t.Helper()
 	c := consoletest.Start(t, consoletest.Options{Set: []string{"transaction.state.log.num.partitions=1"}}, families...)
@@ -53,7 +53,7 @@ func TestRecords_ANewcomerFindsOneByItsKey_AndWritesOne(t *testing.T) {
 	p.Await("#rows pre", `"cents": 400`)
 	p.ClickText("#rows a", "Open this record")
 	p.Await("h2", "offset")
-	browser.Open(t, p.URL()).Await("pre", `"cents": 400`) // somebody else, with the link
+	browser.Open(t, p.URL()).Await("pre", `"cents": 400`) // The link must also work in another browser page.
 
 	p.ClickText("a", "Records from here on")
 	p.ClickText("a", "Write a record")
@@ -127,7 +127,7 @@ func recordsStayText(t *testing.T, p *browser.Page, selector string) {
 }
 
 func TestRecords_HostileOnesStayText_AlsoInALiveTail(t *testing.T) {
-	const hostile = recordsHostile + "\n\ndata: {}\n\n" // that would be an event of the stream
+	const hostile = recordsHostile + "\n\ndata: {}\n\n" // Unescaped, this suffix would be a separate server-sent event.
 	c := recordsCluster(t, recordpages.Pages(), txnpages.Pages())
 	p := browser.Open(t, c.URL(0)+"/topics/orders/records")
 	p.Size(390, 800)

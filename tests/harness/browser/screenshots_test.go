@@ -15,13 +15,13 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// shoot writes one of the README's pictures, once nothing moves any more.
+// shoot saves a screenshot for the README, once all finite animations have ended.
 func shoot(p *browser.Page, name string) {
 	p.AwaitTrue(`document.getAnimations().every(a => a.playState != "running" || a.effect.getTiming().iterations == Infinity)`)
 	p.Screenshot(filepath.Join(rig.Root(), "docs", "internals", "pictures", name))
 }
 
-// TestScreenshot_Console shows a partition whose leader was killed while records were written.
+// The screenshot shows a partition whose leader was killed while records were written.
 func TestScreenshot_Console(t *testing.T) {
 	places, err := rig.Cluster(rig.TempDir(t), 3)
 	if err != nil {
@@ -64,7 +64,7 @@ func TestScreenshot_Console(t *testing.T) {
 	shoot(p, "console.png")
 }
 
-// TestScreenshot_Lab shows the lab after the click that kills the leader.
+// The screenshot shows the lab after the click that kills the leader.
 func TestScreenshot_Lab(t *testing.T) {
 	p := browser.Open(t, labAddress(t, labProcess(t, "--listen", "127.0.0.1:0")))
 	p.Size(1440, 820)

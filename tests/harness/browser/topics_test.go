@@ -13,7 +13,7 @@ import (
 	"holdfast/tests/harness/browser"
 )
 
-// lanesAtTheMark is a script that counts the replicas whose green boxes end at the high watermark, as they are drawn.
+// lanesAtTheMark is a script that counts the replicas whose green bars are drawn up to the high watermark line.
 const lanesAtTheMark = `[...document.querySelectorAll("svg.lane:not(.scale)")].filter((lane) => {
 	const green = lane.querySelector(".fill-ok").getBoundingClientRect(), mark = lane.querySelector(".lane-mark")?.getBoundingClientRect();
 	return mark && green.width > 0 && Math.abs(green.right - mark.right) < 1;

@@ -45,7 +45,7 @@ func TestSeaweedFSConforms(t *testing.T) {
 	s := conforms(t, weed.Server)
 
 	weed.ExceedQuota()
-	sites.Await(t, "the quota counts", func() error { // SeaweedFS has no code for that, only InternalError
+	sites.Await(t, "the quota counts", func() error { // SeaweedFS reports an exceeded quota only as InternalError.
 		if err := s.Put(t.Context(), chunk+"b", make([]byte, 2<<20)); err == nil || !strings.Contains(err.Error(), "its own log says why") {
 			return fmt.Errorf("got error %v", err)
 		}
@@ -70,7 +70,7 @@ func open(t *testing.T, server *stores.Server, settings ...string) objects.Store
 func conforms(t *testing.T, server *stores.Server) objects.Store {
 	objectstest.Isolate(t)
 	s := open(t, server)
-	objectstest.Conform(t, s, 920) // with the directories, a few more than a page has
+	objectstest.Conform(t, s, 920) // Together with the directories, 920 objects slightly exceed one listing page.
 	if warnings := s.(objects.Warner).Warnings(t.Context()); len(warnings) > 0 {
 		t.Errorf("a plain bucket has the warnings %q", warnings)
 	}

@@ -18,8 +18,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestCluster_AStoppedGroup fills three small disks with a topic that waits for a group. Only that topic stops, and it goes on by
-// itself when the group reads again.
+// A topic whose retention waits for a stopped group fills three small disks. Only that topic may reject writes, and
+// it must accept them again by itself when the group resumes.
 func TestCluster_AStoppedGroup(t *testing.T) {
 	const diskMiB, records, size = 512, 1200, 512 << 10 // 600 MiB of records
 	began := time.Now()
@@ -53,7 +53,7 @@ func TestCluster_AStoppedGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if more := acknowledged.Load() - before; more > 1 { // one may have been under way
+	if more := acknowledged.Load() - before; more > 1 { // One record may have been in flight.
 		t.Errorf("the topic has taken %d more records", more)
 	}
 
@@ -84,7 +84,8 @@ func TestCluster_AStoppedGroup(t *testing.T) {
 		Figures: fmt.Sprintf("refused after %d MiB on disks of %d MiB", before*size>>20, diskMiB)})
 }
 
-// refusesFor is nil if some broker says that a topic refuses writes for the group.
+// refusesFor returns nil if any broker's status reports that a topic rejects writes because it keeps records for
+// the group.
 func refusesFor(ctx context.Context, c *cluster.Cluster, group string) error {
 	for _, n := range c.Nodes {
 		status, err := n.Get(ctx, "/v1/status")

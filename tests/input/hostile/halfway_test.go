@@ -19,8 +19,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// halfway are clients that stop on their way in. Each takes as many steps as it does and says
-// whether it came that far.
+// halfway lists clients that stall while connecting. Each `stop` function runs up to its stalling point and reports
+// whether it got there.
 var halfway = []struct {
 	name string
 	stop func(ctx context.Context, c net.Conn, hello []byte, encryption *tls.Config) bool
@@ -41,7 +41,7 @@ var halfway = []struct {
 	}},
 }
 
-// firstHello is what a client sends first. It is the same for all: the broker cannot know.
+// firstHello returns a TLS ClientHello. All stalling clients send the same bytes, which the broker cannot detect.
 func firstHello(t *testing.T, encryption *tls.Config) []byte {
 	t.Helper()
 	client, server := net.Pipe()
@@ -56,26 +56,26 @@ func firstHello(t *testing.T, encryption *tls.Config) []byte {
 	return hello[:n]
 }
 
-// TestHalfwayIn: clients that stop in the middle of a handshake or a login, more than the broker
-// takes at once, keep no new client out. A full run has 10,000, and a client that works may
-// need at most twice as long as while they do the same at another broker of the machine: what
-// the 10,000 themselves take of its processors is not the broker's doing.
+// Clients that stall during the TLS or SASL handshake must not lock out new clients, even if they exceed the
+// broker's connection limit. A full run has 10,000 of them. A working client may then take at most twice as long as
+// when they target another broker on the same machine, because their own CPU use is not the broker's fault.
 func TestHalfwayIn(t *testing.T) {
 	n, p, other := rig.Rounds(t, 300, 10_000), rig.NewPlace(t, t.TempDir()), rig.NewPlace(t, t.TempDir())
-	if !rig.Full() { // which has as many as a broker takes by default
+	if !rig.Full() { // A full run already reaches the default connection limit.
 		p.Set = []string{fmt.Sprintf("max.connections=%d", n*2/3)}
 	}
 	proc, p, g := startGoodAt(t, p.Secured(t))
 	if rig.Full() {
 		_, other, _ = startGoodAt(t, other.Secured(t))
 	}
-	_ = g.p99(2 * time.Second) // warm
+	_ = g.p99(2 * time.Second) // warm-up
 	encryption := rig.ClientTLS()
 	encryption.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	hello := firstHello(t, encryption)
 	for _, x := range halfway {
 		t.Run(x.name, func(t *testing.T) {
-			// among is the good client's p99 while the others are at the broker with the address.
+			// among measures the working client's p99 latency, and a new client's time to its first write, while
+			// the stalling clients connect to addr.
 			among := func(addr string) (p99, entry time.Duration) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var came atomic.Int64
@@ -84,7 +84,7 @@ func TestHalfwayIn(t *testing.T) {
 						came.Add(1)
 					}
 					_, _ = io.Copy(io.Discard, c)
-					pause(ctx, 5*time.Second+rand.N(10*time.Second)) // and try again, as programs do
+					pause(ctx, 5*time.Second+rand.N(10*time.Second)) // Wait and then reconnect, as real clients do.
 				})
 				defer wait()
 				defer cancel()
@@ -122,7 +122,7 @@ func TestHalfwayIn(t *testing.T) {
 	}
 }
 
-// enter is how long a new client needs until its first record is written.
+// enter returns the time that a new client needs to write its first record.
 func enter(t *testing.T, addr string) time.Duration {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

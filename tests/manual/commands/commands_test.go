@@ -21,13 +21,15 @@ var (
 	placeholder = regexp.MustCompile(`^[A-Z<]|\$|\.\.\.|…`)
 	commandName = regexp.MustCompile(`^[a-z][a-z-]*$`)
 	longFlag    = regexp.MustCompile(`^--([a-z][a-z-]*)(?:[ =]|$)`)
-	// otherProgram marks a page on which a flag that stands alone may be another program's.
+	// otherProgram matches a page that mentions another program. On such a page, a flag without a command may
+	// belong to that program.
 	otherProgram = regexp.MustCompile("(?m)(?:^ *|`|\\$ )(?:kafka-[a-z-]{4,}|rpk|helm|kubectl|docker|podman)\\b")
-	// lookalikes are lines of the log, and flags of systemctl and Docker.
+	// lookalikes matches text that only resembles holdfast commands or flags: log messages, and flags of systemctl
+	// and Docker.
 	lookalikes = regexp.MustCompile(`^(?:topic deleted|group deleted|log recovered|--no-block|--ulimit.*)$`)
 )
 
-// checker holds the commands of the program, and counts what it has looked at.
+// checker holds holdfast's command tree and counts the command lines that it has checked.
 type checker struct {
 	root    *cobra.Command
 	checked int
@@ -61,8 +63,8 @@ func (c *checker) faultsOf(page string) (faults []string) {
 	return faults
 }
 
-// isShortCall recognises a command without the program's name, such as `cluster health` or `produce --resume`.
-// Longer code without a flag is a message, such as `topic orders is full`.
+// isShortCall reports whether the words are a command without the program's name, such as `cluster health` or
+// `produce --resume`. More than two words without a flag are a message, such as `topic orders is full`.
 func (c *checker) isShortCall(words []string) bool {
 	if len(words) < 2 || !slices.ContainsFunc(c.root.Commands(), func(cmd *cobra.Command) bool { return cmd.Name() == words[0] }) {
 		return false
@@ -70,7 +72,8 @@ func (c *checker) isShortCall(words []string) bool {
 	return len(words) == 2 || slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(w, "-") })
 }
 
-// parse lets a sentence name a flag without its value. It does not count arguments, which sentences leave out, too.
+// parse checks a command line against holdfast's commands and flags. Inline code may name a flag without its value.
+// Positional arguments are not counted, because prose omits them too.
 func (c *checker) parse(words []string, isInline bool) error {
 	c.checked++
 	cmd, rest, err := c.root.Find(words)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// snippet is a line of a code block, or code within a sentence.
+// snippet is a line of a code block, or inline code in a sentence.
 type snippet struct {
 	line     int
 	text     string
@@ -14,10 +14,11 @@ type snippet struct {
 
 var (
 	inlineCode = regexp.MustCompile("`([^`]+)`")
-	// program finds holdfast where it is called, and not where it is a user, a directory or a word in a sentence.
+	// program matches "holdfast" where it is invoked as a command, and not where it is a user name, a directory or
+	// a word in a sentence.
 	program = regexp.MustCompile(`(?:^|[$|;&:] +|\(|bin/|\./|\b(?:sudo|do|if|until|while|then|time) |-- |` +
 		`exec (?:-\S+ )*\S+ |sudo -u \S+ |\b[A-Z_]+=\S+ )holdfast `)
-	// word also matches two spaces, which set an explanation apart from an example.
+	// word matches a shell word. It also matches two spaces, which separate an example from its explanation.
 	word = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|\$\([^)]*\)|<[\w-]+>|[^\s;)])+|[;)]|  `)
 	end  = regexp.MustCompile(`^(?:[;)(|&#]|\\\||\d?>|<$|<<|  )`)
 )
@@ -44,7 +45,7 @@ func snippetsOf(page string) (all []snippet) {
 	return all
 }
 
-// calls are the arguments of each call of the program.
+// calls returns the arguments of each holdfast invocation in the snippet.
 func (s snippet) calls() (all [][]string) {
 	for _, at := range program.FindAllStringIndex(s.text, -1) {
 		all = append(all, wordsOf(s.text[at[1]:]))
@@ -52,7 +53,8 @@ func (s snippet) calls() (all [][]string) {
 	return all
 }
 
-// wordsOf reads to the end of one command, and drops quotes and the brackets of what is optional. --a|--b is two flags.
+// wordsOf splits text into words up to the end of the first command, and strips quotes and the brackets around
+// optional parts. "--a|--b" counts as two flags.
 func wordsOf(text string) (words []string) {
 	for _, w := range word.FindAllString(strings.ReplaceAll(text, "|--", " --"), -1) {
 		if end.MatchString(w) {

@@ -12,7 +12,8 @@ import (
 
 func TestGuide_ShowsThisProgram(t *testing.T) { manualtest.WantShown(t, "exactly-once.md") }
 
-// The first run dies between writing its records and committing them. The second one copies everything, and nothing twice.
+// The first run stops between writing its records and committing them. The second run must copy every record
+// exactly once.
 func TestShout_CopiesEachRecordOnce(t *testing.T) {
 	b := manualtest.Start(t)
 	b.Run("", "topic", "create", "words", "shouts", "-p", "1")
@@ -44,7 +45,7 @@ func TestShout_CopiesEachRecordOnce(t *testing.T) {
 	}
 }
 
-// afterWrite is called when a batch is acknowledged.
+// afterWrite is a franz-go hook that is called when a batch is acknowledged.
 type afterWrite func()
 
 func (f afterWrite) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics) {

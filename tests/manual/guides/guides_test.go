@@ -45,7 +45,8 @@ func TestWriteAndRead(t *testing.T) { besideThreeBrokers(t).Type(t, "write-and-r
 //go:embed testdata/connect.xml
 var connect []byte
 
-// TestConnect has Kafka's jars from Maven, which lacks the scripts: one line stands for the one that starts the class.
+// Kafka's jars come from Maven, which lacks the start scripts, so the test writes a one-line replacement for
+// connect-distributed.sh.
 func TestConnect(t *testing.T) {
 	jars, s := rig.KafkaOf(t, connect), besideThreeBrokers(t)
 	s.Here = []string{"127.0.0.1:8083", fmt.Sprint("127.0.0.1:", rig.FreePort(t))}
@@ -58,7 +59,7 @@ func TestConnect(t *testing.T) {
 	s.Type(t, "connect.md")
 }
 
-// TestAlerts has Prometheus's own tool evaluate the shipped rules on series that should and should not fire them.
+// promtool evaluates the shipped alert rules on series that should and should not fire them.
 func TestAlerts(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		rig.Missing(t, "promtool", "install Debian's package prometheus")

@@ -16,14 +16,14 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// inScript is what a command gets, so that it asks nobody and comes to an end.
+// inScript has the extra flags that make a command run without prompts and terminate.
 var inScript = map[string]string{
 	"topic alter": "--yes", "topic trim": "--yes", "topic delete": "--yes", "group offset-delete": "--yes", "group delete": "--yes",
 	"txn abort": "--yes", "acl grant": "--yes", "acl delete": "--yes", "cluster balance": "--yes", "cluster upgrade": "--yes",
 	"cluster health": "--wait 1m", "consume orders": "-n 10", "bench --rate": "--duration 1s",
 }
 
-// TestTranslate runs the commands in the last column of the tables, in their order.
+// The test runs the holdfast commands in the tables of docs/guide/translate.md, in order.
 func TestTranslate(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", "translate.md"))
 	if err != nil {
@@ -44,7 +44,7 @@ func TestTranslate(t *testing.T) {
 			write(t, h, 200)
 		case "txn abort":
 			write(t, h, 1, kgo.TransactionalID("billing-1"))
-		case "group delete": // it has gone with its last offset
+		case "group delete": // Recreate the group, which was deleted together with its last offset.
 			h.Do("consume", "orders", "--group", "billing", "-n", "1")
 		case "consume orders":
 			whileWriting(t, h, words)
@@ -59,7 +59,8 @@ func TestTranslate(t *testing.T) {
 	}
 }
 
-// write leaves the transaction open, if the options ask for one.
+// write produces count records. If options for a transaction are given, it writes in a transaction and leaves it
+// open.
 func write(t *testing.T, h sites.Holdfast, count int, transaction ...kgo.Opt) {
 	cl := rig.NewClient(t, h.Addr(), append(transaction, kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	defer cl.Close()
@@ -75,11 +76,11 @@ func write(t *testing.T, h sites.Holdfast, count int, transaction ...kgo.Opt) {
 	}
 }
 
-// whileWriting runs a consumer, which may begin at the end.
+// whileWriting runs a consume command while it keeps producing, because the consumer may start at the end.
 func whileWriting(t *testing.T, h sites.Holdfast, words []string) {
 	done := make(chan string, 1)
 	go func() {
-		out, _ := h.Try(words...) // the records are the proof
+		out, _ := h.Try(words...) // The test checks the printed records instead of the error.
 		done <- out
 	}()
 	for len(done) == 0 {
@@ -91,7 +92,7 @@ func whileWriting(t *testing.T, h sites.Holdfast, words []string) {
 }
 
 func dumpLog(t *testing.T, h sites.Holdfast) {
-	dir := filepath.Join(h.Places[0].DataDir, "orders-0") // three brokers are left, so each has it
+	dir := filepath.Join(h.Places[0].DataDir, "orders-0") // Three brokers are left, so each has a replica.
 	if out, err := exec.CommandContext(t.Context(), rig.Binary(t), "log", "dump", dir).CombinedOutput(); err != nil {
 		t.Fatalf("log dump: %v\n%s", err, out)
 	}

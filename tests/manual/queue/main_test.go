@@ -14,7 +14,7 @@ import (
 
 func TestGuide_ShowsThisProgram(t *testing.T) { manualtest.WantShown(t, "queues.md") }
 
-// results fails its first write, and keeps the others.
+// results is an io.Writer that fails its first write and collects the later ones.
 type results struct {
 	hasFailed bool
 	lines     chan string
@@ -29,7 +29,7 @@ func (r *results) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// One job fails once, and one can never succeed. The commands are those of the guide.
+// One record fails once, and another can never be processed. The commands are taken from the guide.
 func TestWork_FinishesEveryJob(t *testing.T) {
 	b := manualtest.Start(t)
 	b.Run("", "topic", "create", "jobs")

@@ -14,9 +14,9 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// BenchmarkMemory gives two single brokers the same partitions and records, and compares the most memory that each has held.
-// One of them makes backups, reads them back, and is its own controller. Its second point finds every partition idle. The peak has
-// all garbage that Go has not collected by itself.
+// Two single brokers get the same partitions and records, and their peak memory is compared. One of them makes
+// backups, reads them back, and is its own controller. At its second restore point, every partition is idle. The
+// peak includes garbage that Go has not collected yet.
 func BenchmarkMemory(b *testing.B) {
 	for _, count := range []int{100, sizetest.Pick(300, 10_000)} {
 		b.Run(fmt.Sprint(count, "-partitions"), func(b *testing.B) {
@@ -43,7 +43,8 @@ func BenchmarkMemory(b *testing.B) {
 	}
 }
 
-// startInMemory spares the minutes in which a disk makes and removes 10,000 logs. Their files are not resident memory.
+// startInMemory starts a broker on an in-memory file system, which saves the minutes that a disk needs to create
+// and remove 10,000 logs. The files do not count as resident memory.
 func startInMemory(b *testing.B, store string) sites.Holdfast {
 	h := newCluster(b, 1, store)
 	h.Places[0].DataDir = filepath.Join(inMemory(b), "data")
@@ -51,7 +52,7 @@ func startInMemory(b *testing.B, store string) sites.Holdfast {
 	return h
 }
 
-// fill gives every partition a record, and ten of them enough for whole chunks.
+// fill writes one record to every partition, and enough for full archive chunks to ten partitions.
 func fill(b *testing.B, h sites.Holdfast, count int) {
 	p := newProducer(b, h)
 	defer p.cl.Close()
@@ -62,7 +63,7 @@ func fill(b *testing.B, h sites.Holdfast, count int) {
 	p.flood("topic-0", 10, sizetest.Pick(10_000, 400_000))
 }
 
-// objectsOfPartitions are ARCHIVE/TOPIC/PARTITION/NAME.
+// objectsOfPartitions lists the store's per-partition objects, whose paths are ARCHIVE/TOPIC/PARTITION/NAME.
 func objectsOfPartitions(b *testing.B, store string) []string {
 	names, err := filepath.Glob(filepath.Join(store, "*/*/*/*"))
 	must(b, err)

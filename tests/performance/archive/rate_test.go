@@ -57,7 +57,7 @@ func start(b *testing.B, brokers int, store string) sites.Holdfast {
 	return h
 }
 
-// do is quiet: a benchmark prints all that it logs.
+// do runs a holdfast command without logging it, because a benchmark prints everything that it logs.
 func do(b *testing.B, h sites.Holdfast, args ...string) {
 	b.Helper()
 	if out, err := h.Try(args...); err != nil {
@@ -65,7 +65,8 @@ func do(b *testing.B, h sites.Holdfast, args ...string) {
 	}
 }
 
-// status is `archive status`, which may fail for what it shows.
+// status returns the output of `archive status`. It ignores the exit status, which also reflects the archive's
+// health.
 func status(b *testing.B, h sites.Holdfast) (s archivecall.Status) {
 	b.Helper()
 	out, failed := h.Try("archive", "status", "--output", "json")
@@ -75,7 +76,7 @@ func status(b *testing.B, h sites.Holdfast) (s archivecall.Status) {
 	return s
 }
 
-// readMB is how much the brokers have read back so far.
+// readMB returns the megabytes that the brokers have read back from the archive so far.
 func readMB(b *testing.B, h sites.Holdfast) (sum float64) {
 	for _, w := range status(b, h).Brokers {
 		sum += float64(w.ReadBytes) / 1e6
@@ -83,14 +84,14 @@ func readMB(b *testing.B, h sites.Holdfast) (sum float64) {
 	return sum
 }
 
-// timePoint returns the seconds until a new point is stored, and those from then until it is read back.
+// timePoint returns the seconds until a new restore point is stored, and the further seconds until it is verified.
 func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
 	began := time.Now()
 	do(b, h, "archive", "point")
 	storedAt, pause := time.Now(), 200*time.Millisecond
 	for wanted := status(b, h).Watch.Newest.Point; ; pause = min(pause*5/4, 5*time.Second) {
 		s := status(b, h)
-		sound, _ := archive.ParsePointID(s.Reading.Verified) // zero without one
+		sound, _ := archive.ParsePointID(s.Reading.Verified) // zero if no point is verified yet
 		if id, _ := archive.ParsePointID(wanted); sound.Compare(id) >= 0 {
 			return storedAt.Sub(began).Seconds(), time.Since(storedAt).Seconds()
 		}
@@ -101,7 +102,7 @@ func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
 	}
 }
 
-// producer writes large batches without compression, when it has the records for them.
+// producer writes uncompressed batches, which are large whenever enough records are queued.
 type producer struct {
 	b     *testing.B
 	cl    *kgo.Client
@@ -117,7 +118,7 @@ func newProducer(b *testing.B, h sites.Holdfast) producer {
 	return p
 }
 
-// create returns when every partition has taken a record.
+// create creates a topic and writes one record to each partition.
 func (p producer) create(topic string, partitions int32, backedUp bool) {
 	adm := kadm.NewClient(p.cl)
 	adm.SetTimeoutMillis(120_000)
@@ -126,7 +127,7 @@ func (p producer) create(topic string, partitions int32, backedUp bool) {
 	p.flood(topic, partitions, int(partitions))
 }
 
-// flood returns MB/s.
+// flood produces the records as fast as possible and returns the throughput in MB/s.
 func (p producer) flood(topic string, partitions int32, records int) float64 {
 	began, first := time.Now(), kgo.AbortingFirstErrPromise(p.cl)
 	for i := range records {
@@ -140,7 +141,8 @@ func rateOf(records int, since time.Time) float64 {
 	return float64(records) * recordBytes / 1e6 / time.Since(since).Seconds()
 }
 
-// pace writes 15 MB/s, and returns the 99th percentile in ms. A record waits from when it was due.
+// pace produces 15 MB/s and returns the p99 latency in ms. A record's latency is measured from its scheduled send
+// time.
 func (p producer) pace(topic string, d time.Duration) float64 {
 	const each = time.Second / 15_000
 	var answers sync.WaitGroup
@@ -165,10 +167,10 @@ func percentile(values []float64, n int) float64 {
 	return slices.Sorted(slices.Values(values))[len(values)*n/100]
 }
 
-// BenchmarkProducers takes turns on three brokers between a topic with backups and one without, and reports medians.
-// A point is made every second, so that chunks are read back during the flood: read-MB is how much. catch-up-s is how long a point
-// takes after a flood, and read-back-s how long its reading then takes. Work that was merely put off shows there, and is over before
-// the next turn.
+// On three brokers, the benchmark alternates between a topic with backups and one without, and reports medians. A
+// restore point is made every second, so that chunks are read back during the flood, and read-MB is the amount.
+// catch-up-s is the time to store a point after a flood, and read-back-s is the time to verify it. Deferred work
+// shows in those two figures and is finished before the next round.
 func BenchmarkProducers(b *testing.B) {
 	h := start(b, 3, inMemory(b))
 	do(b, h, "archive", "init", "--yes")
@@ -179,7 +181,7 @@ func BenchmarkProducers(b *testing.B) {
 	p.flood("warm-up", partitions, sizetest.Pick(1000, 100_000))
 	for round := range sizetest.Pick(2, 6) {
 		backedUp, mode := false, "off"
-		if round%4 == 1 || round%4 == 2 { // neither is always the later one
+		if round%4 == 1 || round%4 == 2 { // The order is off, on, on, off, so that neither mode always runs second.
 			backedUp, mode = true, "on"
 		}
 		topic := fmt.Sprint("round-", round)
@@ -202,8 +204,9 @@ func BenchmarkProducers(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// BenchmarkRestore times the whole command in a new cluster, against a producer in that cluster. Neither is backed up there.
-// empty-s is the part of that time which a topic with three records takes, too.
+// The benchmark times the whole restore command in a new cluster and compares it with a producer in that cluster.
+// The new cluster backs up neither topic. empty-s is the fixed overhead, measured by restoring a topic with three
+// records.
 func BenchmarkRestore(b *testing.B) {
 	store, records := inMemory(b), sizetest.Pick(20_000, 2_000_000)
 	lost := start(b, 3, store)

@@ -21,7 +21,7 @@ const (
 	records = 500_000
 )
 
-// BenchmarkAvro has each reader decode the same records of one partition, from its start to its exit.
+// Each reader decodes the same records of one partition, and is timed from process start to exit.
 func BenchmarkAvro(b *testing.B) {
 	place, registry, count := rig.NewPlace(b, rig.TempDir(b)), decodetest.NewRegistry(b).URL, fmt.Sprint(records)
 	rig.RunBroker(b, rig.DefaultTarget(b), place)
@@ -35,7 +35,7 @@ func BenchmarkAvro(b *testing.B) {
 	holdfast := func(format string) *exec.Cmd {
 		cmd := place.Tool(b.Context(), rig.Binary(b), "consume", topic, "-n", count, "-f", format,
 			"--decode", "--schema-registry", registry)
-		cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=") // as users run it
+		cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=") // Use Go's default GC settings, as users do.
 		return cmd
 	}
 	b.Run("holdfast", func(b *testing.B) { measure(b, func() *exec.Cmd { return holdfast(`%v\n`) }) })
@@ -52,7 +52,8 @@ func BenchmarkAvro(b *testing.B) {
 	})
 }
 
-// measure runs a reader that prints a line for each record. A record that did not decode would be named on stderr.
+// measure times a reader that prints one line per record. It fails if stderr reports a record that could not be
+// decoded.
 func measure(b *testing.B, reader func() *exec.Cmd) {
 	var cpu float64
 	for b.Loop() {

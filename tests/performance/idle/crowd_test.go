@@ -26,7 +26,7 @@ const (
 	watched = 12 * time.Second
 )
 
-// BenchmarkThirtyBrokersAtRest has a topic of 3,000 partitions that nobody uses.
+// The benchmark measures the CPU use of thirty brokers with an unused topic of 3,000 partitions.
 func BenchmarkThirtyBrokersAtRest(b *testing.B) {
 	own, err := rig.Build("./cmd/holdfast", "")
 	if err != nil {
@@ -85,7 +85,7 @@ func coresAtRest(b *testing.B, binary string) float64 {
 	return (secondsUsed(b, procs) - before) / time.Since(began).Seconds()
 }
 
-// secondsUsed are the processor seconds of the brokers so far.
+// secondsUsed returns the CPU seconds that the brokers have used so far.
 func secondsUsed(b *testing.B, procs []*rig.Process) (seconds float64) {
 	for _, p := range procs {
 		proc, err := procfs.NewProc(p.PID())

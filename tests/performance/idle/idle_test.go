@@ -17,14 +17,14 @@ import (
 
 const (
 	few, many = 10, 5000
-	// visitsMax is how often in an hour something may run for a partition that nobody uses. Some
-	// directories are looked at every second, each with a handful of files, and every five
-	// minutes each log for records that are too old.
+	// visitsMax is how many times per hour a block of code may run for an idle partition. Every second the broker
+	// inspects a few directories, each with a handful of files, and every five minutes it checks each log's
+	// retention.
 	visitsMax = 100
 )
 
-// TestIdlePartitionsAreLeftAlone runs brokers in memory, compiled so that every block of code
-// counts how often it runs.
+// The test runs in-memory brokers with coverage counters, and limits how often any block of code runs per idle
+// partition.
 func TestIdlePartitionsAreLeftAlone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "brokers")
 	build := exec.Command("go", "test", "-c", "-covermode=atomic", "-coverpkg=holdfast/internal/...", "-o", program,
@@ -47,24 +47,24 @@ func TestIdlePartitionsAreLeftAlone(t *testing.T) {
 	}
 }
 
-// visited is a block of code, and how often an hour it runs for each partition.
+// visited is a block of code and the number of times per hour that it runs for each partition.
 type visited struct {
 	place  string
 	visits float64
 }
 
-// growth lists what runs more often with more partitions, the most frequent first.
+// growth lists the blocks of code that run more often with more partitions, the most frequent first.
 func growth(t *testing.T, program string, brokers int) (found []visited) {
 	hour := func(partitions int) map[string]int {
 		all := count(t, program, partitions, brokers, "1h1s")
-		for place, n := range count(t, program, partitions, brokers, "1s") { // starts and stops
+		for place, n := range count(t, program, partitions, brokers, "1s") { // Subtract the counts of startup and shutdown.
 			all[place] -= n
 		}
 		return all
 	}
 	before := hour(few)
 	for place, n := range hour(many) {
-		ours := !strings.HasPrefix(place, "holdfast/internal/platform/vfs/") // the disk is part of the test
+		ours := !strings.HasPrefix(place, "holdfast/internal/platform/vfs/") // The simulated disk is test infrastructure.
 		if x := float64(n-before[place]) / (many - few); x > 0 && ours {
 			found = append(found, visited{place, x})
 		}
@@ -73,7 +73,7 @@ func growth(t *testing.T, program string, brokers int) (found []visited) {
 	return found
 }
 
-// count says how often each block ran.
+// count runs idle brokers and returns how often each block of code ran.
 func count(t *testing.T, program string, partitions, brokers int, idle string) map[string]int {
 	t.Helper()
 	profile := filepath.Join(t.TempDir(), "profile")
@@ -88,7 +88,7 @@ func count(t *testing.T, program string, partitions, brokers int, idle string) m
 	}
 	defer f.Close()
 	all := map[string]int{}
-	for lines := bufio.NewScanner(f); lines.Scan(); { // file:line.column,line.column statements count
+	for lines := bufio.NewScanner(f); lines.Scan(); { // Each line is "file:line.column,line.column statements count".
 		words := strings.Fields(lines.Text())
 		if n, err := strconv.Atoi(words[len(words)-1]); err == nil && len(words) == 3 {
 			all[words[0]] = n

@@ -53,7 +53,8 @@ func newClient(b *testing.B, addr string, more ...kgo.Opt) (*kgo.Client, *kadm.C
 	return cl, adm
 }
 
-// BenchmarkFirstCopy copies one topic from one broker of Kafka to the same three of Holdfast, with three replicas.
+// A mirror link and MirrorMaker 2 each copy one topic from a single Kafka broker to the same three Holdfast
+// brokers, with three replicas.
 func BenchmarkFirstCopy(b *testing.B) {
 	jars, kafka := rig.KafkaOf(b, mirrorMaker), startKafka(b)
 	fill(b, kafka.Addr())
@@ -64,7 +65,7 @@ func BenchmarkFirstCopy(b *testing.B) {
 	})
 	runs := 0
 	withMirrorMaker := func(b *testing.B, more ...string) {
-		runs++ // under another name, it knows nothing of earlier runs
+		runs++ // A new cluster alias keeps MirrorMaker from resuming an earlier run.
 		from, dir := fmt.Sprint("run", runs), rig.TempDir(b)
 		config := sites.WriteProperties(b, dir, append(more, "clusters="+from+",here", from+".bootstrap.servers="+kafka.Addr(),
 			"here.bootstrap.servers="+here.Addr(), from+"->here.enabled=true", from+"->here.topics="+topic, "tasks.max=2",
@@ -80,7 +81,7 @@ func BenchmarkFirstCopy(b *testing.B) {
 	})
 }
 
-// fill writes batches of the size that Java's producer makes by default, without compression.
+// fill writes uncompressed batches of the Java producer's default size.
 func fill(b *testing.B, addr string) {
 	cl, adm := newClient(b, addr, kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerLinger(5*time.Millisecond))
@@ -93,15 +94,16 @@ func fill(b *testing.B, addr string) {
 	must(b, errors.Join(err, first.Err()))
 }
 
-// sample is how far a copy had come, and the processor time of those who make it.
+// sample is a copy's progress at one moment, and the CPU time of the processes that do the copying.
 type sample struct {
 	at      time.Time
 	records int64
 	cpu     float64
 }
 
-// measureCopy counts from the first record that has arrived, so the start of a JVM is left out. The second half shows it warm.
-// The processor time is that of the brokers here and of the copier, if there is one. The source's is not counted.
+// measureCopy measures from the arrival of the first record, which excludes JVM startup. The figures for the second
+// half show the warmed-up rate. CPU time includes the Holdfast brokers and the copier process, if any, but not the
+// source.
 func measureCopy(b *testing.B, here sites.Holdfast, name string, copier ...*rig.Process) {
 	_, adm := newClient(b, here.Addr())
 	var first, half, last sample
@@ -110,7 +112,7 @@ func measureCopy(b *testing.B, here sites.Holdfast, name string, copier ...*rig.
 			b.Fatalf("the copy has stopped at %d records", last.records)
 		}
 		ends, err := adm.ListEndOffsets(b.Context(), name)
-		if err != nil || ends.Error() != nil { // the topic is not there yet
+		if err != nil || ends.Error() != nil { // The topic does not exist yet.
 			continue
 		}
 		last = sample{at: time.Now()}
@@ -134,10 +136,10 @@ func measureCopy(b *testing.B, here sites.Holdfast, name string, copier ...*rig.
 	}
 	_, err := adm.DeleteTopic(b.Context(), name)
 	must(b, err)
-	time.Sleep(5 * time.Second) // until the disk is at rest
+	time.Sleep(5 * time.Second) // Let the disk settle.
 }
 
-// used is the processor seconds so far, and the resident bytes now.
+// used returns the processes' CPU seconds so far and their current resident bytes.
 func used(b *testing.B, all ...*rig.Process) (seconds, bytes float64) {
 	for _, p := range all {
 		proc, err := procfs.NewProc(p.PID())

@@ -14,10 +14,11 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-const idleTopics, idlePartitions = 100, 100 // of each topic
+const idleTopics, idlePartitions = 100, 100 // idlePartitions is per topic
 
-// BenchmarkIdleLink compares three single brokers that run at the same time, and lead the same partitions with one record
-// each: as ordinary ones, as mirrors, and as those of a standby. Each is also its controller.
+// The benchmark compares three single brokers that run at the same time and lead the same partitions, with one
+// record each. The partitions are ordinary on the first broker, mirrors on the second, and a standby's on the
+// third. Each broker is also its own controller.
 func BenchmarkIdleLink(b *testing.B) {
 	kafka, plain := startKafka(b), sites.StartHoldfast(b, 1)
 	makeIdle(b, kafka.Addr())
@@ -33,7 +34,7 @@ func BenchmarkIdleLink(b *testing.B) {
 			return isCopied(s)
 		})
 	}
-	time.Sleep(time.Minute) // the first checkpoint of new logs is work, too
+	time.Sleep(time.Minute) // Wait for the first checkpoint of the new logs, so that it is not measured.
 
 	const seconds = 60
 	before, most, began := map[string]float64{}, map[string]float64{}, time.Now()
@@ -50,7 +51,8 @@ func BenchmarkIdleLink(b *testing.B) {
 		}
 	}
 	b.ReportMetric(0, "ns/op")
-	for _, name := range []string{"mirror", "standby"} { // a link that has paused would be cheap
+	// Check that the links still run, because a paused link would look cheap.
+	for _, name := range []string{"mirror", "standby"} {
 		s, err := all[name].Status(linkName)
 		must(b, err)
 		must(b, isCopied(s))

@@ -17,25 +17,27 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// crew is the workers of one group. Each is a client of its own, and accepts the jobs of a poll with the next poll.
+// crew is the share consumers of one group. Each is a separate client, and accepts the records of a poll with its
+// next poll.
 type crew struct {
 	*system
-	name    string // in the figures
+	name    string // label in the reported metrics
 	group   string
 	workers []*kgo.Client
-	each    time.Duration           // that a job takes
-	fails   func(offset int64) bool // nil: no job does
+	each    time.Duration           // processing time per record
+	fails   func(offset int64) bool // fails selects the records to release. If it is nil, all records succeed.
 
 	jobs     atomic.Int64 // first deliveries
-	repeated atomic.Int64 // later ones
-	refused  atomic.Int64 // acknowledgements of a partition
+	repeated atomic.Int64 // redeliveries
+	refused  atomic.Int64 // acknowledgements that the broker rejected
 }
 
 func (s *system) hire(b *testing.B, group string, workers int, opts ...kgo.Opt) *crew {
 	c := &crew{system: s, name: s.name, group: group}
 	for range workers {
 		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(s.Addr(), ",")...), kgo.DisableClientMetrics(),
-			kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500 * time.Millisecond), // as in Java
+			// the Java client's default
+			kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500 * time.Millisecond),
 			kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 				if !results.Ok() {
 					c.refused.Add(1)
@@ -47,12 +49,12 @@ func (s *system) hire(b *testing.B, group string, workers int, opts ...kgo.Opt) 
 	return c
 }
 
-// awaitAssignments returns when every worker has heard of its group's last assignment.
+// awaitAssignments waits until every share consumer has received its group's final assignment.
 func awaitAssignments(b *testing.B, crews []*crew) {
 	for _, c := range crews {
 		c.awaitMembers(b)
 	}
-	time.Sleep(6 * time.Second) // Kafka's next assignment, and a heartbeat
+	time.Sleep(6 * time.Second) // Wait for Kafka's next assignment and one heartbeat.
 }
 
 func (c *crew) awaitMembers(b *testing.B) {
@@ -68,7 +70,7 @@ func (c *crew) awaitMembers(b *testing.B) {
 	})
 }
 
-// work lets all workers poll for a time, or until they have taken the most jobs.
+// work lets all consumers poll until the time limit, or until they have received `most` new records.
 func (c *crew) work(limit time.Duration, most int64) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()

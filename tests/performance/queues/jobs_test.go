@@ -22,19 +22,19 @@ var (
 
 const (
 	turn        = 2 * time.Second
-	warmingTurn = 15 * time.Second // a warm Kafka may use up the backlog soon after
+	warmingTurn = 15 * time.Second // A warmed-up Kafka may exhaust the backlog in not much more than this time.
 )
 
-// appetites are how much a worker asks for.
+// fetchSizes are the settings for how many records a share consumer fetches at once.
 var appetites = []struct {
 	name string
 	opts []kgo.Opt
 }{
-	{"batches", nil}, // about 500 jobs, the default of all clients
+	{"batches", nil}, // about 500 records, the default of all clients
 	{"single", []kgo.Opt{kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict()}},
 }
 
-// BenchmarkJobs works off the same backlog with a new group for each row.
+// Each sub-benchmark consumes the same backlog with a new share group.
 func BenchmarkJobs(b *testing.B) {
 	systems := startSystems(b)
 	for _, s := range systems {
@@ -51,7 +51,7 @@ func BenchmarkJobs(b *testing.B) {
 	b.Run("slow", func(b *testing.B) { measureExpiry(b, systems) })
 }
 
-// warm gives the JVM's compiler both kinds of work.
+// warm runs consumers of both fetch sizes to warm up the JVM's JIT compiler.
 func warm(b *testing.B, s *system) {
 	var all sync.WaitGroup
 	for _, a := range appetites {
@@ -75,13 +75,14 @@ func measureRate(b *testing.B, systems []*system, workers int, opts []kgo.Opt) {
 	takeTurns(b, crews, turns, backlog)
 }
 
-// takeTurns measures the rates so that whatever else the machine does falls on all crews.
+// takeTurns measures the groups in short alternating turns, so that other load on the machine affects all of them
+// equally.
 func takeTurns(b *testing.B, crews []*crew, turns int, backlog int64) {
 	share := backlog / int64(turns+1)
 	sums := make([]struct{ jobs, seconds, serving, compiling float64 }, len(crews))
 	for round := range turns + 1 {
 		for i, c := range crews {
-			if round == 0 { // opens the sessions
+			if round == 0 { // The first round only opens the share sessions.
 				c.work(turn/2, share/4)
 				continue
 			}
@@ -108,14 +109,15 @@ func takeTurns(b *testing.B, crews []*crew, turns int, backlog int64) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// measureExpiry runs at ten times the speed of life: a lock lasts 3 s, and 500 jobs take a third or two thirds of it. Nothing is
-// released and nobody leaves, so each repeated delivery is a lock that has expired. The workers mostly sleep, so all run at once.
+// measureExpiry counts expired acquisition locks, with times scaled down tenfold: a lock lasts 3 s, and 500 records
+// take one or two thirds of that. No record is released and no member leaves, so each redelivery is an expired
+// lock. The consumers mostly sleep, so all groups run at once.
 func measureExpiry(b *testing.B, systems []*system) {
 	var crews []*crew
 	for _, each := range []time.Duration{2 * time.Millisecond, 4 * time.Millisecond} {
 		for _, workers := range []int{2, 6, 16} {
 			for _, s := range systems {
-				// One fetch for each poll, as in Java: nothing is acquired ahead.
+				// Fetch once per poll, as the Java client does, so that no records are acquired in advance.
 				c := s.hire(b, s.newGroup(b, "share.record.lock.duration.ms=3000"), workers, kgo.MaxConcurrentFetches(0))
 				defer c.dismiss()
 				c.each, crews = each, append(crews, c)

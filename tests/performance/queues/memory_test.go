@@ -13,8 +13,8 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// BenchmarkIdle has ten groups accept one job in each of 1,000 partitions of one broker. The heap is measured while their workers wait
-// for more, and when they have left.
+// Ten share groups each accept one record in each of 1,000 partitions of one broker. The heap is measured while
+// their consumers wait for more, and again after they have left.
 func BenchmarkIdle(b *testing.B) {
 	const groups, partitions = 10, 1000
 	s := newSystem(b, "holdfast", sites.NewHoldfast(b, 1).Cluster)
@@ -24,10 +24,10 @@ func BenchmarkIdle(b *testing.B) {
 		if c.work(time.Minute, partitions); c.jobs.Load() != partitions {
 			b.Fatalf("%d of %d jobs have come", c.jobs.Load(), partitions)
 		}
-		c.work(100*time.Millisecond, 1) // accepts the last ones
+		c.work(100*time.Millisecond, 1) // One more poll accepts the last records.
 		return c
 	}
-	workOff().dismiss() // what the first group costs, such as __consumer_offsets, is not counted
+	workOff().dismiss() // The first group's one-time costs, such as __consumer_offsets, are not counted.
 	before := s.heap(b)
 	var crews []*crew
 	for range groups {
@@ -41,10 +41,10 @@ func BenchmarkIdle(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// heap is the bytes that the first broker's heap holds at rest.
+// heap returns the live heap bytes of the first broker after an idle period.
 func (s *system) heap(b *testing.B) (bytes float64) {
 	time.Sleep(3 * time.Second)
-	for range 2 { // pools are emptied by the second collection
+	for range 2 { // The second collection empties the sync.Pools.
 		resp, err := (&http.Client{Timeout: time.Minute}).Get("http://" + s.Places[0].Admin + "/debug/pprof/heap?gc=1&debug=1")
 		must(b, err)
 		text, err := io.ReadAll(resp.Body)

@@ -9,10 +9,10 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// BenchmarkPaused has a million jobs pause in 200 partitions of one broker, which coordinates their group too. Then that group
-// takes turns with one that has no paused job, on the same later jobs.
+// A million records wait in retry backoff in 200 partitions of one broker, which also coordinates their group. That
+// group is then compared, on the same later records, with a group that has no records in backoff.
 func BenchmarkPaused(b *testing.B) {
-	const partitions, each = 200, 10_000 // half of these fail
+	const partitions, each = 200, 10_000 // Half of each partition's records fail.
 	for _, layout := range []struct {
 		name  string
 		fails func(offset int64) bool
@@ -30,7 +30,7 @@ func BenchmarkPaused(b *testing.B) {
 				if c.work(5*time.Minute, partitions*each); c.jobs.Load() != partitions*each {
 					b.Fatalf("%d of %d jobs have come", c.jobs.Load(), partitions*each)
 				}
-				c.work(2*time.Second, 1) // answers for the last ones
+				c.work(2*time.Second, 1) // One more poll acknowledges the last records.
 				return c
 			}
 			plain := workOff("plain", nil)

@@ -32,13 +32,14 @@ const (
 	topic      = "jobs"
 	partitions = 6
 	jobBytes   = 100
-	batchBytes = 5600 // fifty jobs
+	batchBytes = 5600 // fifty records
 
-	// shortLocks only allows them. Every group but those of slow workers has the default.
+	// shortLocks only permits short acquisition locks. All groups except those with slow consumers use the default
+	// duration.
 	shortLocks = "group.share.min.record.lock.duration.ms=1000"
 )
 
-// system is a cluster with the topic of jobs.
+// system is a cluster under test, with the topic that the share groups consume.
 type system struct {
 	*sites.Cluster
 	name   string
@@ -60,7 +61,8 @@ func newSystem(b *testing.B, name string, c *sites.Cluster) *system {
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerLinger(5*time.Millisecond))}
 }
 
-// startSystems returns Holdfast first. Kafka has its default durability: three replicas, and no fsync.
+// startSystems starts the clusters to compare, with Holdfast first. Kafka has its default durability: three
+// replicas and no fsync.
 func startSystems(b *testing.B) []*system {
 	all := []*system{newSystem(b, "holdfast", sites.NewHoldfast(b, 3, shortLocks).Cluster)}
 	if *withoutKafka {
@@ -74,11 +76,12 @@ func startSystems(b *testing.B) []*system {
 		return append(all, newSystem(b, *against, earlier.Cluster))
 	}
 	return append(all, newSystem(b, "kafka", sites.NewKafka(b, sites.Kafka{Release: sites.Kafka44, Brokers: 3,
-		JVM: append([]string{"-XX:-UseDynamicNumberOfCompilerThreads"}, sites.Measured...), // an ended thread tells no time
+		// Keep the compiler threads alive, because the CPU time of an exited thread cannot be read.
+		JVM: append([]string{"-XX:-UseDynamicNumberOfCompilerThreads"}, sites.Measured...),
 		Set: []string{shortLocks, "min.insync.replicas=2", "broker.heartbeat.interval.ms=2000", "broker.session.timeout.ms=60000"}})))
 }
 
-// fill creates the topic, and spreads the jobs evenly over it.
+// fill creates the topic and spreads the records evenly over its partitions.
 func (s *system) fill(b *testing.B, partitions int32, jobs int64) {
 	adm := kadm.NewClient(s.client)
 	adm.SetTimeoutMillis(120_000)
@@ -95,7 +98,8 @@ func (s *system) add(b *testing.B, jobs int64) {
 	must(b, errors.Join(err, first.Err()))
 }
 
-// newGroup returns the name of a group that begins at the first job. Settings are key=value.
+// newGroup configures a new share group that starts at the earliest offset, and returns its name. `set` has further
+// configs as key=value.
 func (s *system) newGroup(b *testing.B, set ...string) string {
 	s.groups++
 	group := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig,
@@ -112,7 +116,8 @@ func (s *system) newGroup(b *testing.B, set ...string) string {
 	return group.ResourceName
 }
 
-// cpu is the processor time of all brokers so far, in seconds. That of a JVM's compilers is told apart: it ends when Kafka is warm.
+// cpu returns the CPU seconds of all brokers so far. The time of the JVM's compiler threads is returned separately,
+// because it stops growing once Kafka is warm.
 func (s *system) cpu(b *testing.B) (serving, compiling float64) {
 	for _, p := range s.Processes() {
 		proc, err := procfs.NewProc(p.PID())
@@ -123,7 +128,8 @@ func (s *system) cpu(b *testing.B) (serving, compiling float64) {
 		threads, err := procfs.AllThreads(p.PID())
 		must(b, err)
 		for _, thread := range threads {
-			if stat, err := thread.Stat(); err == nil && strings.Contains(stat.Comm, "Compiler") { // others may have ended
+			// Other threads may have exited, so errors are ignored.
+			if stat, err := thread.Stat(); err == nil && strings.Contains(stat.Comm, "Compiler") {
 				compiling += stat.CPUTime()
 			}
 		}

@@ -20,9 +20,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestRestartWithManyPartitions kills one of three brokers right after a record was written to
-// each of its partitions. It says how long the broker takes until it acknowledges a write, and
-// until it is in sync everywhere, and demands that it has every record then.
+// One of three brokers is killed right after a record was written to each of its partitions. The test reports how
+// long the restarted broker takes to acknowledge a write and to rejoin every ISR, and checks that it then has every
+// record.
 func TestRestartWithManyPartitions(t *testing.T) {
 	const each, limit = 500, 5 * time.Minute
 	partitions := 2000
@@ -30,7 +30,7 @@ func TestRestartWithManyPartitions(t *testing.T) {
 		partitions = 15_000
 	}
 	if most := config.LogsMax(vfs.OS{}.OpenFiles()); most > 0 {
-		partitions = min(partitions, most-100) // groups have a topic, too
+		partitions = min(partitions, most-100) // Leave room for the partitions of __consumer_offsets.
 	}
 	began := time.Now()
 	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t)})
@@ -57,7 +57,7 @@ func TestRestartWithManyPartitions(t *testing.T) {
 	must(victim.Launch())
 	must(c.Await(limit, func(ctx context.Context) error { return writeOne(ctx, victim, own) }))
 	written := time.Since(started)
-	must(rig.WaitReady(rig.Holdfast{}, victim.Place, victim.Process(), limit)) // it is when it is in sync
+	must(rig.WaitReady(rig.Holdfast{}, victim.Place, victim.Process(), limit)) // A broker is ready once it is in sync.
 	inSync := time.Since(started)
 	proc, err := procfs.NewProc(victim.PID())
 	must(err)
@@ -84,7 +84,7 @@ func TestRestartWithManyPartitions(t *testing.T) {
 		Figures: figures, Rounds: 1, Seconds: time.Since(began).Seconds()})
 }
 
-// onlyOn makes a topic whose only replica is on one broker.
+// onlyOn creates a topic whose only replica is on broker n.
 func onlyOn(t *testing.T, c *cluster.Cluster, n *cluster.Node) (topic string) {
 	t.Helper()
 	q := kmsg.NewPtrCreateTopicsRequest()
@@ -97,7 +97,7 @@ func onlyOn(t *testing.T, c *cluster.Cluster, n *cluster.Node) (topic string) {
 	return "own"
 }
 
-// isOut fails as long as a topic of one partition has a leader.
+// isOut returns an error as long as the single-partition topic has a leader.
 func isOut(ctx context.Context, c *cluster.Cluster, topic string) error {
 	list, err := c.Partitions(ctx, topic, c.Nodes[0])
 	if err == nil && list[0].Leader != kafka.NoBroker {
@@ -106,7 +106,7 @@ func isOut(ctx context.Context, c *cluster.Cluster, topic string) error {
 	return err
 }
 
-// writeOne tries for a moment, with a client that has learnt no patience from earlier failures.
+// writeOne tries one write for 200 ms. It uses a new client, which has no retry backoff from earlier failures.
 func writeOne(ctx context.Context, n *cluster.Node, topic string) error {
 	cl, err := kgo.NewClient(rig.Options(n.Place.Addr, kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))...)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// quorumLines passes on what brokers log about the leader of the metadata quorum.
+// quorumLines is a log handler that passes on only the messages about the leadership of the metadata quorum.
 type quorumLines struct{ slog.Handler }
 
 func (q quorumLines) Handle(ctx context.Context, r slog.Record) error {
@@ -24,7 +24,8 @@ func (q quorumLines) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return quorumLines{q.Handler.WithAttrs(attrs)}
 }
 
-// logDelays says when a goroutine that does nothing has had to wait for a processor: a controller's did so, too.
+// logDelays logs long scheduling delays of an idle goroutine. The controller's goroutines will have had the same
+// delays.
 func logDelays(t *testing.T) {
 	const every, worth = 100 * time.Millisecond, 500 * time.Millisecond
 	ended := make(chan struct{})

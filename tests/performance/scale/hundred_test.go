@@ -38,16 +38,16 @@ var (
 const (
 	hundredBrokers = 100
 	hundredRacks   = 3
-	hundredWidth   = 1000 // partitions of a topic
+	hundredWidth   = 1000 // partitions per topic
 )
 
-// hundred are real brokers in one process, with their disks and their network in memory.
+// hundred is a cluster of 100 real brokers in one process, with in-memory disks and network.
 type hundred struct {
 	t        *testing.T
 	machines []*flock.Machine
 	client   *kgo.Client
 	topics   []string
-	// acknowledged has the value of each record, by its place.
+	// acknowledged has the value of each acknowledged record, by topic, partition and offset.
 	acknowledged map[recordPlace]string
 }
 
@@ -57,8 +57,9 @@ type recordPlace struct {
 	offset    int64
 }
 
-// TestHundredBrokersOutliveARack: they form, lose the controller's rack to a power cut, get it back, and even out their leaders.
-// Under the fake clock work takes no time, so only -realtime shows that no controller is deposed by it.
+// A hundred brokers form a cluster, lose the controller's rack to a power cut, get it back, and return to their
+// preferred leaders. Work takes no time under the fake clock, so only -realtime shows that this work deposes no
+// controller.
 func TestHundredBrokersOutliveARack(t *testing.T) {
 	if *hundredRealTime {
 		logDelays(t)
@@ -113,7 +114,7 @@ func startHundred(t *testing.T) *hundred {
 			Options: node.Options{Config: settings, DataDir: "/data", Version: "test", Secret: secret,
 				Log: slog.New(quorumLines{slog.NewTextHandler(os.Stderr, nil)}).With("host", host)}})
 	}
-	t.Cleanup(func() { // all at once: the last ones would use the processors up in search of the first
+	t.Cleanup(func() { // Kill all brokers at once, or the survivors would use up the CPUs trying to reach the dead ones.
 		var kills sync.WaitGroup
 		for _, m := range h.machines {
 			kills.Go(func() { m.Kill(1) })
@@ -131,7 +132,7 @@ func startHundred(t *testing.T) *hundred {
 	var err error
 	h.client, err = kgo.NewClient(append(flock.Seeds(world.Host("client", 0).Net, seeds), kgo.DisableClientMetrics(), kgo.ConsumeTopics(),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second), kgo.RequestTimeoutOverhead(time.Minute),
-		kgo.UnknownTopicRetries(-1))...) // on the real clock, the last broker knows of a topic seconds after the first
+		kgo.UnknownTopicRetries(-1))...) // On the real clock, the last broker learns of a topic seconds after the first.
 	h.must(err)
 	t.Cleanup(h.client.Close)
 	return h
@@ -152,8 +153,8 @@ func (h *hundred) awaitStart(m *flock.Machine) {
 	h.must(err)
 }
 
-// bringBack starts a few at a time on the real clock. All at once they take the processors from every goroutine of the process for
-// up to two seconds, and the voters hear nothing of each other.
+// bringBack restarts the rack's brokers, a few at a time on the real clock. Starting all at once starves every
+// goroutine of the process for up to two seconds, so that the voters lose contact.
 func (h *hundred) bringBack(rack []*flock.Machine) {
 	atOnce := len(rack)
 	if *hundredRealTime {
@@ -169,7 +170,7 @@ func (h *hundred) bringBack(rack []*flock.Machine) {
 	}
 }
 
-// create makes one topic at a time: all brokers open their logs with the processors of one machine.
+// create creates the topics one at a time, because all brokers open their logs on the CPUs of one machine.
 func (h *hundred) create(partitions int) {
 	admin := kadm.NewClient(h.client)
 	admin.SetTimeoutMillis(120_000)
@@ -180,7 +181,8 @@ func (h *hundred) create(partitions int) {
 	}
 }
 
-// hundredState counts partitions, but for brokers.
+// hundredState counts the brokers, and the partitions that have no leader, an incomplete ISR, or a leader other
+// than the preferred one.
 type hundredState struct{ brokers, leaderless, behind, lent int }
 
 func (h *hundred) state() (s hundredState, _ error) {
@@ -236,7 +238,7 @@ func (h *hundred) controller() (id, epoch int32) {
 	return p.LeaderID, p.LeaderEpoch
 }
 
-// write has a record in each partition of the first and the last topic.
+// write produces a record to each partition of the first and the last topic.
 func (h *hundred) write(value string) {
 	ctx, cancel := context.WithTimeout(h.t.Context(), 2*time.Minute)
 	defer cancel()

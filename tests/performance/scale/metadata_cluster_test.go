@@ -25,19 +25,19 @@ const (
 	paperBrokers = 100
 	paperRacks   = 3
 	paperMemory  = 4 << 30
-	paperBatch   = 1000 // changes of one command
+	paperBatch   = 1000 // changes per command
 )
 
 func paperPartitions() int { return sizetest.Pick(20_000, 1_000_000) }
 
-// decider carries commands out: the controller alone, or a quorum.
+// decider executes controller commands. It is either a bare controller or a quorum.
 type decider interface {
-	// submit also returns how long the command has taken.
+	// submit executes a command and also returns how long that took.
 	submit(controller.Command) (controller.Reply, time.Duration, error)
 	image() *meta.Image
 }
 
-// bareController decides, encodes, decodes and applies as a quorum's leader does.
+// bareController decides, encodes, decodes and applies commands as the quorum's leader does, but without a quorum.
 type bareController struct {
 	now    *meta.Image
 	inputs controller.Inputs
@@ -68,25 +68,26 @@ func (c *bareController) submit(command controller.Command) (reply controller.Re
 	return reply, took, err
 }
 
-// goroutineTime is the CPU time of f, with the help that it gives the garbage collector. It does not grow on a busy machine.
+// goroutineTime returns the CPU time of f, including GC assists. Unlike wall time, it does not grow on a busy
+// machine.
 func goroutineTime(f func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	var before, after unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // Linux and macOS have this clock
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // This cannot fail, because Linux and macOS have this clock.
 	f()
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
 	return time.Duration(after.Nano() - before.Nano())
 }
 
-// paperCluster has brokers that exist only as the commands that they would send.
+// paperCluster is a cluster whose brokers are simulated by the controller commands that they would send.
 type paperCluster struct {
 	decider
 	t     testing.TB
 	times map[string][]time.Duration // by kind of command
 }
 
-// newPaperCluster has topics of the given width, with three replicas in three racks.
+// newPaperCluster creates topics of `width` partitions, each with three replicas in three racks.
 func newPaperCluster(t testing.TB, d decider, width int) *paperCluster {
 	before := debug.SetMemoryLimit(paperMemory)
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
@@ -152,7 +153,7 @@ func (c *paperCluster) startRack() {
 	}
 }
 
-// rejoins are the commands by which the leaders take every replica back into the ISR.
+// rejoins returns the AlterISR commands with which the leaders add every replica back to the ISR.
 func (c *paperCluster) rejoins() (commands []controller.AlterISR) {
 	changes := map[kafka.BrokerID][]controller.ISRChange{}
 	for t, p := range c.image().Unsettled() {
@@ -170,7 +171,7 @@ func (c *paperCluster) rejoins() (commands []controller.AlterISR) {
 	return commands
 }
 
-// evenOut asks as lifecycle.LeaderBalancer does.
+// evenOut requests preferred leader elections the way lifecycle.LeaderBalancer does.
 func (c *paperCluster) evenOut() {
 	var away []kafka.TopicPartition
 	image := c.image()
@@ -184,7 +185,8 @@ func (c *paperCluster) evenOut() {
 	}
 }
 
-// offers claim an archive if there is none, and are the commands that give every partition its next manifest.
+// offers returns the commands that give every partition its next archive manifest. It first claims an archive if
+// there is none.
 func (c *paperCluster) offers() (commands []controller.OfferManifests) {
 	if c.image().Archive() == nil {
 		c.must("claim", controller.TakeArchive{Claim: controller.Claim{Archive: "paper", Generation: 1}})
@@ -216,7 +218,7 @@ func (c *paperCluster) archive() {
 	}
 }
 
-// count is of the partitions that are not settled, and of those among them without a leader.
+// count returns the number of unsettled partitions, and how many of them have no leader.
 func (c *paperCluster) count() (unsettled, leaderless int) {
 	for _, p := range c.image().Unsettled() {
 		unsettled++
@@ -227,13 +229,13 @@ func (c *paperCluster) count() (unsettled, leaderless int) {
 	return unsettled, leaderless
 }
 
-// median is of one kind of command, in milliseconds.
+// median returns the median duration of one kind of command, in milliseconds.
 func (c *paperCluster) median(kind string) float64 {
 	times := slices.Sorted(slices.Values(c.times[kind]))
 	return times[len(times)/2].Seconds() * 1000
 }
 
-// report prints the times since the last report.
+// report logs the command durations since the last report.
 func (c *paperCluster) report(phase string) {
 	for _, kind := range slices.Sorted(maps.Keys(c.times)) {
 		times := c.times[kind]

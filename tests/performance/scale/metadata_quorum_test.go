@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// paperQuorum is real voters on the real disk, which hand each other their messages.
+// paperQuorum is a quorum of real voters on the real disk, which pass their messages in memory.
 type paperQuorum struct {
 	t       testing.TB
 	voters  []quorum.Voter
@@ -49,7 +49,7 @@ func newPaperQuorum(t testing.TB, voters int) *paperQuorum {
 
 func (w *paperQuorum) open(n int) {
 	settings := config.Default()
-	settings.Role = kafka.RoleController // a broker would take its own limit of open files for that of all
+	settings.Role = kafka.RoleController // In the broker role, the node would apply its own open file limit to all brokers.
 	q, err := quorum.Open(quorum.Options{Env: env.NewReal(), Dir: w.dirs[n], Self: w.voters[n].Node, DirectoryID: w.voters[n].Directory,
 		ClusterID: kafka.ClusterID{1}, Voters: w.voters, Transport: paperTransport{w, n}, Config: settings,
 		Log: slog.New(slog.DiscardHandler)})
@@ -78,7 +78,8 @@ func (w *paperQuorum) await(what string, is func() bool) {
 
 func (w *paperQuorum) image() *meta.Image { return w.leader.Image() }
 
-// submit fails once the first leader is deposed: nothing is forwarded.
+// submit executes a command on the original leader. It fails once that leader is deposed, because commands are not
+// forwarded.
 func (w *paperQuorum) submit(command controller.Command) (controller.Reply, time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -87,14 +88,15 @@ func (w *paperQuorum) submit(command controller.Command) (controller.Reply, time
 	return reply, time.Since(began), err
 }
 
-// longestStall is the longest time that a call has waited for the leader's loop while f ran.
+// longestStall returns the longest time that a call waited for the leader's event loop while f ran.
 func (w *paperQuorum) longestStall(f func()) (longest time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var probe sync.WaitGroup
 	probe.Go(func() {
 		for ; ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
 			began := time.Now()
-			_ = w.leader.LeaderAlive(context.Background(), kafka.NoBroker) // it changes nothing, and goes through the loop
+			// This call changes nothing, but passes through the event loop.
+			_ = w.leader.LeaderAlive(context.Background(), kafka.NoBroker)
 			longest = max(longest, time.Since(began))
 		}
 	})
@@ -116,7 +118,7 @@ func (x paperTransport) Send(messages []quorum.Message) {
 		if m.Snapshot {
 			go x.sendSnapshot(to, m)
 		} else if to != nil {
-			_ = to.Receive(m.Bytes) // a quorum has encoded it
+			_ = to.Receive(m.Bytes) // Decoding cannot fail, because a quorum encoded the message.
 		}
 	}
 }

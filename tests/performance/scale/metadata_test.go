@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TestMetadata_ControllerAlone prints the CPU time in which each kind of command is decided and applied.
+// The test logs the CPU time needed to decide and apply each kind of controller command.
 func TestMetadata_ControllerAlone(t *testing.T) {
 	c := newPaperCluster(t, newBareController(t), 1000)
 	c.outliveRack()
@@ -26,8 +26,9 @@ func TestMetadata_ControllerAlone(t *testing.T) {
 	runtime.KeepAlive(c)
 }
 
-// TestMetadata_ThreeVoters: the same, and no leader is deposed by its own work. Then a voter misses the manifests of all partitions,
-// and gets them in a snapshot. The times are those on the wall, with the commit.
+// A quorum of three voters handles the loss and return of a rack, and the leader must not be deposed by its own
+// workload. Then a voter misses the manifests of all partitions and receives them in a snapshot. The logged times
+// are wall-clock times and include the commit.
 func TestMetadata_ThreeVoters(t *testing.T) {
 	w := newPaperQuorum(t, 3)
 	term := w.leader.Describe().Term
@@ -69,9 +70,9 @@ func (c *paperCluster) outliveRack() {
 	}
 }
 
-// awaitSnapshot makes small entries until the leader has begun and ended a snapshot.
+// awaitSnapshot appends small metadata entries until the leader has started and finished a new snapshot.
 func (c *paperCluster) awaitSnapshot(w *paperQuorum) {
-	from := w.image().Offset() + 2000 // the entries shortly before a snapshot are kept
+	from := w.image().Offset() + 2000 // The log keeps the entries shortly before a snapshot, so go well past them.
 	command := controller.AllocateProducerIDs{Broker: 1, Epoch: c.epoch(1)}
 	var all sync.WaitGroup
 	for range 16 {
@@ -87,7 +88,8 @@ func (c *paperCluster) awaitSnapshot(w *paperQuorum) {
 	all.Wait()
 }
 
-// BenchmarkMetadata_Apply applies 1,000 changes of the ISR while no partition is settled, and offers 1,000 manifests while all have one.
+// The benchmark applies 1,000 ISR changes while every partition is unsettled, and offers 1,000 manifests while
+// every partition already has one.
 func BenchmarkMetadata_Apply(b *testing.B) {
 	for _, width := range []int{10, 1000, 100_000} {
 		b.Run(fmt.Sprint("topics of ", width), func(b *testing.B) {
@@ -129,7 +131,7 @@ func BenchmarkMetadata_Apply(b *testing.B) {
 	}
 }
 
-// BenchmarkMetadata_Commands decides and applies what brokers ask for when they start, stop and die.
+// The benchmark decides and applies the commands for brokers that start, stop and die.
 func BenchmarkMetadata_Commands(b *testing.B) {
 	bare := newBareController(b)
 	c := newPaperCluster(b, bare, 1000)
@@ -166,7 +168,8 @@ func BenchmarkMetadata_Commands(b *testing.B) {
 	}
 }
 
-// BenchmarkMetadata_Snapshot reports the longest stall of the quorum's loop while it takes a snapshot with manifests.
+// The benchmark reports the longest stall of the quorum's event loop while it takes a snapshot that includes
+// manifests.
 func BenchmarkMetadata_Snapshot(b *testing.B) {
 	w := newPaperQuorum(b, 1)
 	c := newPaperCluster(b, w, 1000)

@@ -23,7 +23,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// servingBroker is one broker whose topics t0, t1 and so on nobody writes to.
+// servingBroker is a single broker with idle topics named t0, t1 and so on.
 type servingBroker struct {
 	b     *testing.B
 	place rig.Place
@@ -56,7 +56,7 @@ func startServing(b *testing.B, topics, partitions int) servingBroker {
 	return servingBroker{b, places[0], proc}
 }
 
-// cost is the broker's processor seconds during do, and by how many bytes its memory has risen at most.
+// cost returns the broker's CPU seconds during `do`, and the peak growth of its resident memory in bytes.
 func (s servingBroker) cost(do func()) (seconds, bytes float64) {
 	read := func() (float64, procfs.ProcStatus) {
 		stat, err := s.proc.Stat()
@@ -69,7 +69,8 @@ func (s servingBroker) cost(do func()) (seconds, bytes float64) {
 		}
 		return stat.CPUTime(), status
 	}
-	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.proc.PID), []byte("5"), 0); err != nil { // resets the peak
+	// This resets the process's peak RSS.
+	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.proc.PID), []byte("5"), 0); err != nil {
 		s.b.Fatal(err)
 	}
 	began, rest := read()
@@ -91,7 +92,7 @@ func sendRequest(c net.Conn, q kmsg.Request) error {
 	return err
 }
 
-// readReply returns the body of a reply of a flexible version.
+// readReply reads a response of a flexible protocol version and returns its body.
 func readReply(c net.Conn) ([]byte, error) {
 	var head [9]byte
 	if _, err := io.ReadFull(c, head[:]); err != nil {
@@ -102,7 +103,7 @@ func readReply(c net.Conn) ([]byte, error) {
 	return body, err
 }
 
-// BenchmarkScrapeOfTenThousandPartitions asks for gzip, as Prometheus does.
+// The scrape requests gzip, as Prometheus does.
 func BenchmarkScrapeOfTenThousandPartitions(b *testing.B) {
 	s := startServing(b, 10, 1000)
 	seconds, bytes := s.cost(func() {
@@ -119,7 +120,7 @@ func BenchmarkScrapeOfTenThousandPartitions(b *testing.B) {
 	b.ReportMetric(bytes/1e6, "MB-more")
 }
 
-// BenchmarkTwoHundredRequestsForAllPartitions sends all of them before it reads the first reply.
+// All 200 Metadata requests are sent before the first response is read.
 func BenchmarkTwoHundredRequestsForAllPartitions(b *testing.B) {
 	s := startServing(b, 10, 1000)
 	clients := make([]net.Conn, 200)
@@ -143,7 +144,7 @@ func BenchmarkTwoHundredRequestsForAllPartitions(b *testing.B) {
 	b.ReportMetric(bytes/1e6, "MB-more")
 }
 
-// BenchmarkIdleConsumers compares 5,000 consumers of 50 partitions with 500.
+// The benchmark compares the broker's CPU use for 500 and for 5,000 idle consumers of 50 partitions.
 func BenchmarkIdleConsumers(b *testing.B) {
 	const partitions, watched = 50, 10 * time.Second
 	s := startServing(b, 1, partitions)
@@ -162,7 +163,8 @@ func BenchmarkIdleConsumers(b *testing.B) {
 		consumers += more
 		fetches.Store(0)
 		seconds, _ := s.cost(func() { <-time.After(watched) })
-		// A busy machine answers fewer than two a second for each, which must not look like a lower cost.
+		// A busy machine serves fewer than two fetches a second per consumer. Scale by the share served, so that
+		// this does not look like a lower cost.
 		served := float64(fetches.Load()) / (2 * watched.Seconds() * float64(consumers))
 		b.Logf("%d consumers: %.2f processor seconds for %.0f %% of their fetches", consumers, seconds, 100*served)
 		cores = append(cores, seconds/watched.Seconds()/served)
@@ -172,7 +174,8 @@ func BenchmarkIdleConsumers(b *testing.B) {
 	b.ReportMetric(cores[1]/cores[0], "times")
 }
 
-// pollIdly fetches from t0 until the connection ends. Like Java's consumer, it asks for a session until it has one.
+// pollIdly fetches from t0 until the connection closes. Like the Java consumer, it requests a fetch session until
+// it gets one.
 func pollIdly(c net.Conn, partitions int, fetches *atomic.Int64) {
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.MaxWaitMillis, q.MinBytes, q.SessionEpoch, q.Topics = 12, 500, 1, 0, []kmsg.FetchRequestTopic{{Topic: "t0"}}
@@ -187,7 +190,8 @@ func pollIdly(c net.Conn, partitions int, fetches *atomic.Int64) {
 			return
 		}
 		fetches.Add(1)
-		if id := int32(binary.BigEndian.Uint32(body[6:])); id != 0 { // behind the throttle and the error
+		// The session id follows the throttle time and the error code.
+		if id := int32(binary.BigEndian.Uint32(body[6:])); id != 0 {
 			q.SessionID, q.SessionEpoch, q.Topics = id, q.SessionEpoch+1, nil
 		}
 	}

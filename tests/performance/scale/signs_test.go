@@ -17,8 +17,9 @@ import (
 	"holdfast/internal/serving/telemetry/pushtest"
 )
 
-// BenchmarkShortLivedProducers has 100,000 clients with random ids connect, be refused for good and for now, push their metrics
-// and leave. They come from 600 addresses, so that the broker's tables fill up, and not only one host's share.
+// 100,000 clients with random ids each connect, get one permanent and one retriable rejection, push their metrics
+// and disconnect. They use 600 addresses, so that the broker's tables fill up completely and not only to the limit
+// of one host.
 func BenchmarkShortLivedProducers(b *testing.B) {
 	s := startServing(b, 1, 1)
 	hello := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: drop.Java, ClientSoftwareVersion: "4.1.0"}
@@ -43,7 +44,8 @@ func BenchmarkShortLivedProducers(b *testing.B) {
 	b.ReportMetric(float64(bytes.Count(scraped, []byte("\nholdfast_producer_dropped_records"))), "series")
 }
 
-// refusedTwice has a batch in a format from before Kafka 0.11, and one with a wrong checksum.
+// refusedTwice returns a produce request with one batch in a format from before Kafka 0.11, and one with a wrong
+// checksum.
 func refusedTwice(producer int64) kmsg.Request {
 	t := kmsg.ProduceRequestTopic{Topic: "t0"}
 	for _, magic := range []int8{1, 2} {

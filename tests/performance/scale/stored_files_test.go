@@ -17,16 +17,17 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Batches of 16 KiB get an index entry each, and 65,536 of them fill a segment. Here a tiny batch with an entry stands for one.
+// A real batch of 16 KiB gets one index entry, and 65,536 such batches fill a segment. The test represents each by
+// a tiny batch with its own index entry.
 const (
-	storedBatches      = 6_000_000_000_000 / (16 << 10) // of 6 TB
+	storedBatches      = 6_000_000_000_000 / (16 << 10) // batches in 6 TB
 	storedSegmentFull  = 1 << 30 / (16 << 10)
-	storedFetchBatches = 1 << 20 / (16 << 10) // in a consumer's fetch of one partition
+	storedFetchBatches = 1 << 20 / (16 << 10) // batches in a consumer's fetch of one partition
 	storedPartitions   = 20
 	storedTopic        = "history"
 )
 
-// storedShape is what a broker holds.
+// storedShape describes the data on a broker: the number of batches, in total and per segment.
 type storedShape struct {
 	name                string
 	batches, perSegment int
@@ -39,7 +40,7 @@ func (s storedShape) String() string {
 	return fmt.Sprintf("%s (%d index entries in %d segments)", s.name, s.perPartition()*storedPartitions, segments)
 }
 
-// storedBatch has one record, and is as small as a batch can be.
+// storedBatch returns a minimal batch with one record.
 func storedBatch(base kafka.Offset, ts kafka.Timestamp) []byte {
 	b := record.NewBuilder(record.Options{BaseOffset: base})
 	b.Append(ts, nil, []byte("x"))
@@ -50,7 +51,8 @@ func storedBatch(base kafka.Offset, ts kafka.Timestamp) []byte {
 	return out
 }
 
-// generate fills the empty logs of a broker that is stopped. Timestamps rise, so that the time index has as many entries.
+// generate fills the empty logs of a stopped broker. Timestamps increase, so that the time index gets as many
+// entries as the offset index.
 func (s storedShape) generate(t *testing.T, dataDir string) {
 	t.Helper()
 	const atOnce = 4096

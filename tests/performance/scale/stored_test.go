@@ -21,19 +21,23 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// The demands.
+// These are the limits that the broker must meet.
 const (
 	storedResidentMax = 512 << 20
-	storedGrowthMax   = 1.2 // of the heap: with ten times the bytes, and after a reader has gone
-	// storedGivenBack is the time in which the cache forgets a reader: two checkpoints, and some slack.
+	// storedGrowthMax limits the heap's growth factor, both with ten times the stored bytes and after a reader has
+	// left.
+	storedGrowthMax = 1.2
+	// storedGivenBack is the time within which the cache must evict a reader's data: two checkpoints and some
+	// slack.
 	storedGivenBack = 75 * time.Second
 )
 
-// storedCost is what a broker took.
+// storedCost is a broker's startup time and memory use.
 type storedCost struct {
-	ready                  time.Duration
-	started, reading, left int64 // live heap: after the first writes, when the reader ends, and when it has gone
-	resident               int64 // at most
+	ready time.Duration
+	// These are the live heap after the first writes, when the reader finishes, and after the reader has left.
+	started, reading, left int64
+	resident               int64 // peak resident bytes
 }
 
 func (c storedCost) String() string {
@@ -42,8 +46,8 @@ func (c storedCost) String() string {
 		c.ready.Round(time.Millisecond), float64(c.started)/mib, float64(c.reading)/mib, float64(c.left)/mib, c.resident/mib)
 }
 
-// TestStoredBytesCostNoHeap runs a broker on a part of the index entries and segments that 6 TB have, and on ten times as much.
-// At full size that takes 3.3 GB of disk, and a third run has all the segments of 6 TB.
+// A broker runs on a fraction of the index entries and segments of 6 TB, and then on ten times as many. Its heap
+// must barely grow. A full run takes 3.3 GB of disk, and adds a third case with all the segments of 6 TB.
 func TestStoredBytesCostNoHeap(t *testing.T) {
 	began := time.Now()
 	shapes := []storedShape{{"a thousandth of 6 TB", storedBatches / 1000, storedSegmentFull},
@@ -72,7 +76,7 @@ func TestStoredBytesCostNoHeap(t *testing.T) {
 		Rounds: len(shapes), Seconds: time.Since(began).Seconds()})
 }
 
-// run starts a broker on generated logs, writes to each, and reads all of them.
+// run starts a broker on generated logs, writes to each log, reads all of them, and returns the measurements.
 func (s storedShape) run(t *testing.T) (c storedCost) {
 	place := rig.NewPlace(t, rig.TempDir(t))
 	proc := rig.RunBroker(t, rig.Holdfast{}, place)
@@ -117,10 +121,11 @@ func (s storedShape) write(t *testing.T, addr string) {
 	}
 }
 
-// readAll demands every batch, in order. It looks at headers only: decoding the records would take longer than all else.
+// readAll fetches every batch and checks the order. It parses only batch headers, because decoding the records
+// would dominate the run time.
 func (s storedShape) readAll(t *testing.T, addr string) {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // the last one that names topics
+	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // the last Fetch version that uses topic names
 	cl := rig.NewClient(t, addr, kgo.MaxVersions(versions))
 	defer cl.Close()
 	next, end := make([]kafka.Offset, storedPartitions), kafka.Offset(s.perPartition()+1)
@@ -151,7 +156,8 @@ func (s storedShape) readAll(t *testing.T, addr string) {
 	}
 }
 
-// storedHeap is the broker's live heap. The second collection empties the pools.
+// storedHeap returns the broker's live heap. It collects garbage twice, because the second collection empties the
+// sync.Pools.
 func storedHeap(t *testing.T, place rig.Place) (bytes int64) {
 	var profile []byte
 	for range 2 {

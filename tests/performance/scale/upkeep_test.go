@@ -22,7 +22,7 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// awaitEvenLeaders returns how long that has taken.
+// awaitEvenLeaders waits until every partition is led by its preferred leader, and returns the time that this took.
 func awaitEvenLeaders(tb testing.TB, c *cluster.Cluster, limit time.Duration) time.Duration {
 	tb.Helper()
 	began, admin := time.Now(), kadm.NewClient(rig.NewClient(tb, c.Addr()))
@@ -44,7 +44,8 @@ func awaitEvenLeaders(tb testing.TB, c *cluster.Cluster, limit time.Duration) ti
 	}
 }
 
-// TestRollingRestartLeavesLeadersEven, with default settings and under load.
+// After a rolling restart under load and with default settings, every partition must return to its preferred
+// leader.
 func TestRollingRestartLeavesLeadersEven(t *testing.T) {
 	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t)})
 	topics := []rig.Topic{{Name: "wide", Partitions: sizetest.Pick[int32](300, 3000), Replicas: 3}}
@@ -73,11 +74,11 @@ func TestRollingRestartLeavesLeadersEven(t *testing.T) {
 	t.Logf("%d partitions: the leaders are even %v after the last start. %s", topics[0].Partitions, took.Round(time.Second), report)
 }
 
-// memoryOf reads a figure of a broker's Go runtime after a collection, such as HeapAlloc.
+// memoryOf returns a Go runtime statistic of a broker, such as HeapAlloc, after garbage collection.
 func memoryOf(tb testing.TB, n *cluster.Node, figure string) (bytes int64) {
 	tb.Helper()
 	var profile []byte
-	for range 2 { // pools are emptied by the second
+	for range 2 { // The second collection empties the sync.Pools.
 		r, err := (&http.Client{Timeout: time.Minute}).Get("http://" + n.Place.Admin + "/debug/pprof/heap?gc=1&debug=1")
 		if err == nil {
 			profile, err = io.ReadAll(r.Body)
@@ -101,7 +102,7 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-// createOn makes a topic whose partitions have these replicas.
+// createOn creates a topic with the replica assignment that replicasOf returns.
 func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int32, replicasOf func(partition int32) []int32) {
 	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}}
@@ -116,7 +117,8 @@ func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int32, r
 	must(b, c.WaitISR(2*time.Minute, name))
 }
 
-// BenchmarkCatchUp is the heap of a broker that has copied the same 150 MB from one leader, and from ten.
+// The benchmark reports the heap of a broker that has replicated 150 MB from one leader, and the same amount from
+// ten.
 func BenchmarkCatchUp(b *testing.B) {
 	const partitions, records = 100, 1500
 	for _, leaders := range []int{1, 10} {
@@ -137,7 +139,8 @@ func BenchmarkCatchUp(b *testing.B) {
 	}
 }
 
-// BenchmarkDrain is what the controller allocates for the same 100 moves, beside 1,000 other partitions and beside 10,000.
+// The benchmark reports the controller's allocations for the same 100 reassignments, with 1,000 and with 10,000
+// other partitions.
 func BenchmarkDrain(b *testing.B) {
 	for _, others := range []int32{1000, 10_000} {
 		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: 4, Set: []string{"move.disk.max.percent=98"}})

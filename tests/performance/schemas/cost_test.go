@@ -11,7 +11,8 @@ import (
 	"holdfast/tests/harness/schemas"
 )
 
-// BenchmarkCost compares a broker that has 10,000 schemas with a broker that has one. Memory is resident memory.
+// The benchmark compares the resident memory and the startup time of a broker with 10,000 schemas and a broker with
+// one.
 func BenchmarkCost(b *testing.B) {
 	few, many := newSpecimen(b, 1), newSpecimen(b, schemaCount)
 	for range rounds {

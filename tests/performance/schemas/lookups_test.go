@@ -24,11 +24,13 @@ import (
 )
 
 const (
-	// askedCount is how many ids the comparison asks for. Apicurio holds only these, which keeps the run short.
+	// askedCount is the number of schema ids that the comparison looks up. Apicurio holds only these, which keeps
+	// the run short.
 	askedCount = 1000
 	warmUp     = 5 * time.Minute
 	roundTime  = 2 * time.Second
-	// settleTime keeps the compiler and the collector of one server out of the next one's turn.
+	// settleTime is a pause that keeps one server's JIT compilation and garbage collection out of the next server's
+	// measurement.
 	settleTime = time.Second
 )
 
@@ -82,8 +84,8 @@ func leaderOf(b *testing.B, broker schemas.Broker) int {
 	return int(id)
 }
 
-// rate is how many look-ups of random ids are answered in a second. It writes the requests itself, because http.Client would
-// take more of the processors that it shares with the server.
+// rate returns the lookups of random schema ids per second. It writes the HTTP requests itself, because http.Client
+// would use more of the CPUs that it shares with the server.
 func (r registry) rate(b *testing.B, d time.Duration) float64 {
 	server, err := url.Parse(r.url)
 	check(b, err)

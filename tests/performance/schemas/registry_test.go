@@ -28,7 +28,7 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 func recordName(n int) string { return fmt.Sprintf("Order%05d", n) }
 
-// avroText has 1 to 2 KB.
+// avroText returns the nth test schema, which is 1 to 2 KB in size.
 func avroText(n int) schemas.Text {
 	fields := make([]string, 10+n%10)
 	for i := range fields {
@@ -39,14 +39,14 @@ func avroText(n int) schemas.Text {
 		Schema: fmt.Sprintf(`{"type":"record","name":%q,"namespace":"shop","fields":[%s]}`, recordName(n), strings.Join(fields, ","))}
 }
 
-// registry is a server, with the ids of avroText(0) and so on.
+// registry is a schema registry under test. ids[n] is the id of avroText(n).
 type registry struct {
 	client *http.Client
 	url    string
 	ids    []uint32
 }
 
-// fill gives every schema a subject of its own.
+// fill registers count schemas, each under its own subject.
 func fill(b *testing.B, url string, count int) registry {
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: connections, DisableCompression: true}, Timeout: time.Minute}
 	r := registry{client, url, make([]uint32, count)}

@@ -63,7 +63,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fill leaves every group one record behind in every partition.
+// fill creates a topic and groups, so that every group lags by one record in every partition.
 func fill(t *testing.T, address string) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	must(t, err)
@@ -82,7 +82,8 @@ func fill(t *testing.T, address string) {
 	}
 }
 
-// look asks until the viewer has seen the page with all its lags. Each has an address of its own, so they share no cache.
+// viewPage requests a console page until it shows all lags. Each viewer has its own source address, so viewers
+// share no cache.
 func look(t *testing.T, viewer int, url string) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(2+viewer))}}
 	client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}, Timeout: time.Minute}

@@ -16,12 +16,12 @@ import (
 const (
 	few, many = 10, 10_000
 	rounds    = 200
-	// moreMax is how much more often something may run in a round with many. Each of some 650 look-ups
-	// of a topic takes seven comparisons more.
+	// moreMax is how many more times a block of code may run per round with `many` partitions than with `few`. Each
+	// of about 650 topic lookups needs seven more comparisons.
 	moreMax = many * 3 / 5
 )
 
-// counted are the packages that answer requests and keep the metadata.
+// counted lists the instrumented packages, which serve requests and maintain the metadata.
 var counted = []string{"serving/admin", "serving/api", "serving/server", "serving/session", "coordinator/groupsvc", "coordinator/group",
 	"cluster/controller", "cluster/lifecycle", "cluster/meta", "cluster/quorum", "cluster/healthcheck"}
 
@@ -47,7 +47,7 @@ func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	t.Logf("no block runs more than %d times more in a round", most)
 }
 
-// count says how often each block of code ran during the rounds.
+// count returns how often each block of code ran during the rounds.
 func count(t *testing.T, program string, partitions int) map[string]int {
 	t.Helper()
 	counts, profile := t.TempDir(), filepath.Join(t.TempDir(), "profile")
@@ -66,7 +66,8 @@ func count(t *testing.T, program string, partitions int) map[string]int {
 	for line := range strings.Lines(string(text)) {
 		var place string
 		var statements, n int
-		if _, err := fmt.Sscan(line, &place, &statements, &n); err == nil { // the first line has the mode
+		// The profile's first line has the coverage mode and does not parse.
+		if _, err := fmt.Sscan(line, &place, &statements, &n); err == nil {
 			all[place] = n
 		}
 	}

@@ -18,7 +18,8 @@ const (
 	withRole    = inBucket + `,archive.keys=role,serviceAccount.annotations.eks\.amazonaws\.com/role-arn=arn:one`
 )
 
-// storeOf is what a broker makes of its file and its variables. A Secret's value is given as NAME/KEY.
+// storeOf returns the object store config that a broker derives from the chart's properties file and environment. A
+// value from a Secret is represented as NAME/KEY.
 func storeOf(t *testing.T, r release) config.Store {
 	t.Helper()
 	settings := map[string]string{}
@@ -39,7 +40,7 @@ func storeOf(t *testing.T, r release) config.Store {
 	return store
 }
 
-// mountedAt is the volume in a directory of the brokers' container.
+// mountedAt returns the volume that is mounted at dir in the broker container.
 func mountedAt(t *testing.T, r release, dir string) (core.Volume, core.VolumeMount) {
 	t.Helper()
 	pod := r.sets[0].Spec.Template.Spec

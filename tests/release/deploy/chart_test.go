@@ -1,7 +1,6 @@
-// Package deploy tries the files that people deploy Holdfast with: the chart is linted and
-// decoded strictly into the types of Kubernetes, the Compose file into those of Compose, and
-// the pods of the chart run as processes in namespaces. It is a module of its own, so that
-// nothing of this is the product's.
+// Package deploy tests the files with which users deploy Holdfast. The Helm chart is linted and decoded strictly
+// into Kubernetes types, the Compose file is decoded into Compose types, and the chart's pods run as processes in
+// Linux namespaces. The package is a separate module, so that the product does not inherit its dependencies.
 package deploy
 
 import (
@@ -33,7 +32,8 @@ const (
 	namespace   = "logs"
 )
 
-// render is `helm template test CHART --namespace logs --set VALUE ...`, by file.
+// render does what `helm template test CHART --namespace logs --set VALUE ...` does, and returns the output by file
+// name.
 func render(t *testing.T, sets ...string) map[string]string {
 	t.Helper()
 	files, err := tryRender(t, sets...)
@@ -43,7 +43,7 @@ func render(t *testing.T, sets ...string) map[string]string {
 	return files
 }
 
-// tryRender is render for values that the chart may refuse.
+// tryRender is like render, but returns an error if the chart rejects the values.
 func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 	t.Helper()
 	c, err := loader.Load(chart)
@@ -52,7 +52,7 @@ func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 	}
 	values := map[string]any{}
 	for _, set := range sets {
-		if strings.HasSuffix(set, "\n") { // a file, as with -f
+		if strings.HasSuffix(set, "\n") { // a YAML values file, as with -f
 			err = yaml.Unmarshal([]byte(set), &values)
 		} else {
 			err = strvals.ParseInto(set, values)
@@ -68,7 +68,7 @@ func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 	return engine.Render(c, all)
 }
 
-// release is what the chart makes.
+// release holds the Kubernetes objects that the chart renders.
 type release struct {
 	sets     []apps.StatefulSet
 	services []core.Service
@@ -80,7 +80,7 @@ type release struct {
 	others   map[string]string // manifests by their kind
 }
 
-// install decodes the manifests of the chart. An unknown field fails.
+// install renders the chart and decodes its manifests. An unknown field fails the test.
 func install(t *testing.T, sets ...string) (r release) {
 	t.Helper()
 	r.others = map[string]string{}
@@ -137,7 +137,7 @@ func decode[T any](t *testing.T, document string) (object T) {
 	return object
 }
 
-// TestChart_Lint is `helm lint --strict`.
+// The chart must pass the equivalent of `helm lint --strict`.
 func TestChart_Lint(t *testing.T) {
 	found := lint.RunAll(chart, nil, namespace)
 	for _, m := range found.Messages {
@@ -147,7 +147,7 @@ func TestChart_Lint(t *testing.T) {
 	}
 }
 
-// TestVersions: the chart and the Compose file take the image of this version.
+// The chart and the Compose file must use the image of the current version.
 func TestVersions(t *testing.T) {
 	text, err := os.ReadFile("../../../internal/cli/version.go")
 	if err != nil {
@@ -174,7 +174,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestChart_RefusesValues that mean nothing, or that a pod says itself.
+// The chart must reject invalid or unknown values, and settings that each pod determines itself.
 func TestChart_RefusesValues(t *testing.T) {
 	c, err := loader.Load(chart)
 	if err != nil {
@@ -191,8 +191,8 @@ func TestChart_RefusesValues(t *testing.T) {
 	}
 }
 
-// TestChart_Manifests: whatever the values, Kubernetes knows every field, and what one object
-// names is there in another.
+// For each set of values, the manifests must have only fields that Kubernetes knows, and every reference between
+// objects must resolve.
 func TestChart_Manifests(t *testing.T) {
 	for name, c := range map[string]struct {
 		values  []string
@@ -231,7 +231,7 @@ func TestChart_Manifests(t *testing.T) {
 	}
 }
 
-// checkMounts looks whether every mount has a volume, and every volume its content.
+// checkMounts checks that every mount has a volume, and that every volume has its ConfigMap or Secret.
 func checkMounts(t *testing.T, r release) {
 	t.Helper()
 	set := r.sets[0]

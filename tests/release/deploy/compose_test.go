@@ -11,8 +11,7 @@ import (
 	"holdfast/internal/config"
 )
 
-// TestCompose: Compose knows every word of the file, and each service is a broker of one
-// cluster with a volume of its own.
+// Compose must accept the whole file, and each service must be a broker of the same cluster with its own volume.
 func TestCompose(t *testing.T) {
 	options, err := cli.NewProjectOptions([]string{composeFile}, cli.WithEnv([]string{"HOLDFAST_SECRET=x"}))
 	if err != nil {

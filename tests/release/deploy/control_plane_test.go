@@ -15,15 +15,15 @@ import (
 	"time"
 )
 
-// Where the control plane listens: on loopback, below the ports that the kernel hands out.
+// The control plane listens on loopback, on ports below the kernel's ephemeral range.
 const (
 	etcdURL     = "http://127.0.0.1:28710"
 	etcdPeerURL = "http://127.0.0.1:28711"
 	apiPort     = "28712"
 )
 
-// controlPlane is Kubernetes' own API server, scheduler and StatefulSet controller. Nodes are
-// only objects: pods are placed, and never run.
+// controlPlane is a real Kubernetes API server, scheduler and StatefulSet controller. Nodes are only API objects,
+// so pods are scheduled but never run.
 type controlPlane struct {
 	t   *testing.T
 	dir string
@@ -54,7 +54,7 @@ func newControlPlane(t *testing.T) *controlPlane {
 		"--secure-port="+apiPort, "--cert-dir=certs", "--token-auth-file=tokens", "--authorization-mode=RBAC",
 		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24", "--service-account-issuer=https://test.invalid",
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
-		"--feature-gates=PodTopologyLabelsAdmission=true", // the default from 1.35 on
+		"--feature-gates=PodTopologyLabelsAdmission=true", // enabled by default from Kubernetes 1.35
 		"--disable-admission-plugins=ServiceAccount,TaintNodesByCondition")
 	c.await("ok", "get", "--raw", "/readyz")
 	common := []string{"--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false"}
@@ -69,7 +69,7 @@ func (c *controlPlane) write(name, text string) {
 	}
 }
 
-// command knows no other cluster than that of the test.
+// command returns a command whose environment gives it access only to the test's Kubernetes cluster.
 func (c *controlPlane) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(c.t.Context(), program, args...)
 	cmd.Env = []string{"HOME=" + c.dir, "KUBECONFIG=" + filepath.Join(c.dir, "kubeconfig")}
@@ -84,7 +84,7 @@ func (c *controlPlane) serve(program string, args ...string) {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() {
-		if _ = cmd.Wait(); c.t.Failed() { // the end of the test has killed it
+		if _ = cmd.Wait(); c.t.Failed() { // Wait returns an error, because the end of the test kills the process.
 			c.t.Logf("%s: ...%s", program, said.String()[max(0, said.Len()-600):])
 		}
 	})
@@ -99,12 +99,12 @@ func (c *controlPlane) kubectl(args ...string) string {
 	return string(out)
 }
 
-// await asks until the words of the answer, sorted, are those of want.
+// await repeats a kubectl command until the sorted words of its output equal `want`.
 func (c *controlPlane) await(want string, args ...string) {
 	c.t.Helper()
 	var out []byte
 	for range 180 {
-		out, _ = c.command("kubectl", args...).CombinedOutput() // an error is one more wrong answer
+		out, _ = c.command("kubectl", args...).CombinedOutput() // An error counts as wrong output and is retried.
 		if strings.Join(slices.Sorted(strings.FieldsSeq(string(out))), " ") == want {
 			return
 		}
@@ -118,7 +118,7 @@ func (c *controlPlane) awaitPods(release, field, want string) {
 	c.await(want, "get", "pods", "-l", "app.kubernetes.io/instance="+release, "-o", "jsonpath={.items[*]"+field+"}")
 }
 
-// helm installs or upgrades a release. With a refusal, it has to fail with those words.
+// helm installs or upgrades a release. If `refusal` is not empty, the command must fail with that text.
 func (c *controlPlane) helm(release, refusal string, args ...string) {
 	c.t.Helper()
 	out, err := c.command("helm", append([]string{"upgrade", "--install", "--reuse-values", release, chart}, args...)...).CombinedOutput()
@@ -127,7 +127,8 @@ func (c *controlPlane) helm(release, refusal string, args ...string) {
 	}
 }
 
-// furnish adds volumes and nodes of very different sizes. One is tainted, as those of a control plane are.
+// furnish creates persistent volumes, and nodes of very different sizes. One node is tainted, as control plane
+// nodes are.
 func (c *controlPlane) furnish() {
 	var all strings.Builder
 	for name, cpus := range map[string]int{"large": 256, "small1": 8, "small2": 8, "tainted": 8} {
@@ -143,13 +144,14 @@ func (c *controlPlane) furnish() {
 	c.kubectl("taint", "node", "tainted", "reserved:NoSchedule")
 }
 
-// TestControlPlane installs and changes releases with Helm itself.
+// The test installs and upgrades releases with the real Helm against a real control plane.
 func TestControlPlane(t *testing.T) {
 	c := newControlPlane(t)
 	c.furnish()
 
 	c.helm("plain", "")
-	c.awaitPods("plain", ".spec.nodeName", "large small1 small2") // without zones
+	// The pods must spread over the nodes even without zone labels.
+	c.awaitPods("plain", ".spec.nodeName", "large small1 small2")
 	c.helm("strict", "", "--set=replicas=4,sameNode=DoNotSchedule")
 	c.awaitPods("strict", ".status.conditions[0].status", "False True True True")
 	c.awaitPods("strict", ".spec.nodeName", "large small1 small2")
@@ -169,7 +171,7 @@ func TestControlPlane(t *testing.T) {
 	c.await(before, password...)
 }
 
-// scale takes the release plain to five brokers, back to three, and to four.
+// scale scales the release "plain" to five brokers, back to three, and then to four.
 func (c *controlPlane) scale() {
 	set := func(field string) []string {
 		return []string{"get", "statefulset", "plain-holdfast", "-o", "jsonpath={" + field + "}"}
@@ -182,7 +184,7 @@ func (c *controlPlane) scale() {
 			"conditions": [{"type": "Ready", "status": "True"}], "containerStatuses": [{"name": "holdfast", "ready": true}]}}`)
 	}
 
-	c.helm("plain", "pre-upgrade", "--set=replicas=3", "--timeout=2s") // nobody runs the job
+	c.helm("plain", "pre-upgrade", "--set=replicas=3", "--timeout=2s") // The hook times out, because no node runs its job.
 	c.await("5", set(".spec.replicas")...)
 	args := c.kubectl("get", "job", "plain-holdfast-decommission", "-o", "jsonpath={..args}")
 	if !strings.Contains(args, `"decommission","3","4",`) {

@@ -23,7 +23,7 @@ import (
 
 const asAdmin = "--command-config=/etc/holdfast/settings/admin.properties"
 
-// issue is the Secret that cert-manager would make for the Certificate of the chart with these values.
+// issue returns the Secret that cert-manager would create for the chart's Certificate with these values.
 func issue(t *testing.T, name string, sets ...string) core.Secret {
 	t.Helper()
 	var asked struct{ Spec struct{ DNSNames []string } }
@@ -51,7 +51,7 @@ func issue(t *testing.T, name string, sets ...string) core.Secret {
 	return s
 }
 
-// logIn makes the commands of the test those of a user at port 9093.
+// logIn makes the test's later commands authenticate as the user, over SASL_SSL on port 9093.
 func (k *kubelet) logIn(certificate core.Secret, mechanism, user, password string) {
 	authority := filepath.Join(k.dir, "ca.crt")
 	k.write(authority, string(certificate.Data["ca.crt"]), 0, 0o644)
@@ -59,7 +59,7 @@ func (k *kubelet) logIn(certificate core.Secret, mechanism, user, password strin
 		"-X", "sasl.mechanism=" + mechanism, "-X", "sasl.username=" + user, "-X", "sasl.password=" + password}
 }
 
-// refused runs a command that has to fail.
+// refused runs a holdfast command that must fail with the text `why`.
 func (k *kubelet) refused(why string, args ...string) {
 	k.t.Helper()
 	if out, err := k.command(args...).CombinedOutput(); err == nil || !strings.Contains(string(out), why) {
@@ -67,8 +67,8 @@ func (k *kubelet) refused(why string, args ...string) {
 	}
 }
 
-// TestPods_SecuredAsInTheGuide runs the lines of the guide's section while a client writes: first
-// without a login, and from step 3 on as the user that the guide creates.
+// The test runs the commands of the guide's section "Secure a running cluster" while a client writes. The client is
+// unauthenticated at first, and from step 3 on is the user that the guide creates.
 func TestPods_SecuredAsInTheGuide(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)
@@ -107,13 +107,13 @@ func TestPods_SecuredAsInTheGuide(t *testing.T) {
 	}
 	k.expect(before, w.finish())
 	k.refused("AUTHORIZATION_FAILED", "consume", "salaries", "-o", ":end")
-	k.exec("cluster", "health", "--wait", "1m") // with the brokers' secret alone
+	k.exec("cluster", "health", "--wait", "1m") // This command authenticates with the broker secret alone.
 	k.port, k.login = "9092", nil
 	k.refused("9092", "topic", "list")
 }
 
-// TestPods_ScaleDown takes two of five brokers away, with replicas and most of the votes on them,
-// while a client writes, and adds one again. The cluster has everything that the chart can add.
+// Two of five brokers, which hold replicas and most of the quorum's votes, are removed while a client writes, and
+// one is added again. The chart's optional features are enabled.
 func TestPods_ScaleDown(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)
@@ -137,7 +137,7 @@ func TestPods_ScaleDown(t *testing.T) {
 	_, err := k.job(three, "decommission")
 	k.must(err)
 	k.apply(three)
-	for _, p := range k.pods[3:] { // at once, and without the handover of an orderly stop
+	for _, p := range k.pods[3:] { // Kill the pods at once, without a controlled shutdown.
 		k.signal(p, syscall.SIGKILL)
 	}
 	all := k.pods
@@ -151,7 +151,7 @@ func TestPods_ScaleDown(t *testing.T) {
 		t.Errorf("the cluster no longer chooses its voters:\n%s", said)
 	}
 
-	four := with("replicas=4,scaleUp.from=3") // on the volume that has stayed
+	four := with("replicas=4,scaleUp.from=3") // The fourth broker reuses its old volume.
 	k.apply(four)
 	k.pods = all[:4]
 	_, err = k.job(four, "readmit")
@@ -172,7 +172,7 @@ func TestPods_ScaleDown(t *testing.T) {
 	}
 }
 
-// TestPods_NodePorts: each broker sends outside clients to the port of its own Service.
+// Each broker must advertise the node port of its own Service to external clients.
 func TestPods_NodePorts(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// TestPods_MoveInAsInTheGuide installs the guide's first values, and runs its mirror commands. A broker of Holdfast is the source.
+// The test installs the first values of the migration guide and runs the guide's mirror commands. The source is a
+// Holdfast broker.
 func TestPods_MoveInAsInTheGuide(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)
@@ -25,13 +26,13 @@ func TestPods_MoveInAsInTheGuide(t *testing.T) {
 	}
 	page := strings.NewReplacer("my-cluster-kafka-bootstrap.kafka.svc:9092", source, "'", "").Replace(string(guide))
 	values := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
-	install(t, values[1][1]) // those with TLS are only rendered
+	install(t, values[1][1]) // The values with TLS are only rendered, not run.
 	k := newKubelet(t, install(t, values[0][1]))
 	binary := filepath.Join(k.dir, "holdfast")
 	old := exec.CommandContext(t.Context(), binary, "server", "--data-dir", t.TempDir(), "--admin-listen", "none",
 		"--listeners", "PLAINTEXT://"+source)
 	k.must(old.Start())
-	t.Cleanup(func() { _ = old.Wait() }) // it is killed
+	t.Cleanup(func() { _ = old.Wait() }) // Wait returns an error, because the process is killed.
 	k.run(binary, "cluster", "health", "--wait", "1m", "-b", source)
 	k.run(binary, "topic", "create", "orders", "-b", source)
 	k.run("sh", "-c", `seq 0 999 | "$0" produce orders -b "$1"`, binary, source)

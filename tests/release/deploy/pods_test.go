@@ -23,16 +23,15 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// outside is the domain under which pods are known outside of Kubernetes.
+// outside is the DNS domain of the pods for clients outside Kubernetes.
 const outside = "kafka.example"
 
-// inside says to the test that it runs in namespaces of its own.
+// inside is the environment variable that tells the test that it already runs in its own Linux namespaces.
 const inside = "HOLDFAST_TEST_INSIDE"
 
-// TestPods_RollingUpdate runs the pods of the chart as processes: with their command line,
-// variables, user, mounts and names, each in its own network. Then it updates them as a
-// StatefulSet does, the last one first and the next one when /readyz says yes, while records
-// are written. No write fails, and every record is there once.
+// The chart's pods run as processes, each in its own network namespace and with its real command line, environment,
+// user, mounts and host names. While records are written, the pods restart as in a StatefulSet update: the last one
+// first, and the next one once /readyz succeeds. No write may fail, and every record must be stored once.
 func TestPods_RollingUpdate(t *testing.T) {
 	if os.Getenv(inside) == "" {
 		enter(t)
@@ -50,7 +49,7 @@ func TestPods_RollingUpdate(t *testing.T) {
 	}
 }
 
-// writer writes numbers to the topic orders, from 0 on.
+// writer is a `holdfast produce` process that writes the numbers 0, 1, 2, ... to the topic "orders".
 type writer struct {
 	t     *testing.T
 	cmd   *exec.Cmd
@@ -69,7 +68,7 @@ func (k *kubelet) startWriting() *writer {
 	return w
 }
 
-// finish says how many records were written. None may have failed.
+// finish stops the writer, checks that no write failed, and returns the number of records written.
 func (w *writer) finish() int {
 	w.t.Helper()
 	close(w.stop)
@@ -80,7 +79,8 @@ func (w *writer) finish() int {
 	return n
 }
 
-// expect reads the topic orders, which has to hold once what each writer has counted.
+// expect checks that the topic "orders" holds each writer's numbers exactly once. `counts` has the number of
+// records of each writer.
 func (k *kubelet) expect(counts ...int) {
 	k.t.Helper()
 	var got, want []int
@@ -102,7 +102,7 @@ func (k *kubelet) expect(counts ...int) {
 	k.t.Logf("all %d records are there", len(want))
 }
 
-// enter runs the test again, in namespaces that end with it.
+// enter runs the test again in new network, mount and pid namespaces, which end with the test.
 func enter(t *testing.T) {
 	if os.Geteuid() != 0 && slices.Contains(strings.Split(os.Getenv("HOLDFAST_ALLOW_MISSING"), ","), "root") {
 		t.Skip("NOT SHOWN: only root makes networks for pods")
@@ -119,14 +119,14 @@ func enter(t *testing.T) {
 	}
 }
 
-// writeLines writes numbers from 0 on until it is stopped, and returns how many.
+// writeLines writes the numbers 0, 1, 2, ... as lines until stop is closed, and returns their count.
 func writeLines(to io.WriteCloser, stop <-chan struct{}) (n int) {
 	defer to.Close()
 	w := bufio.NewWriter(to)
 	for {
 		select {
 		case <-stop:
-			_ = w.Flush() // produce says what it has got
+			_ = w.Flush() // A failed flush shows in the count that `produce` reports.
 			return n
 		case <-time.After(time.Millisecond):
 		}
@@ -138,15 +138,15 @@ func writeLines(to io.WriteCloser, stop <-chan struct{}) (n int) {
 	}
 }
 
-// kubelet runs the pods of a StatefulSet.
+// kubelet imitates a Kubernetes kubelet. It runs the pods of a StatefulSet as local processes.
 type kubelet struct {
 	t    *testing.T
 	dir  string
 	spec core.PodSpec
 	pods []*pod
-	// files are the ConfigMaps and Secrets, by name and key.
+	// files has the contents of the ConfigMaps and Secrets, by object name and key.
 	files map[string]map[string]string
-	// port and login say how command connects.
+	// port and login are the port and the client options that the method `command` uses.
 	port  string
 	login []string
 }
@@ -157,12 +157,13 @@ type pod struct {
 	log                 string
 }
 
-// newKubelet starts the pods of a release, beside Secrets that exist already, and waits until they are ready.
+// newKubelet starts the pods of a release and waits until they are ready. `existing` are Secrets that were created
+// before the release.
 func newKubelet(t *testing.T, r release, existing ...core.Secret) *kubelet {
 	set := r.sets[0]
 	k := &kubelet{t: t, dir: t.TempDir(), files: map[string]map[string]string{}, port: "9092"}
 	k.apply(release{sets: r.sets, configs: r.configs, secrets: slices.Concat(existing, r.secrets)})
-	k.run("mount", "-t", "tmpfs", "tmpfs", "/run") // for the names of networks
+	k.run("mount", "-t", "tmpfs", "tmpfs", "/run") // `ip netns` stores the namespace names in /run.
 	k.run("ip", "link", "add", "nodes", "type", "bridge")
 	k.run("ip", "address", "add", "10.99.0.1/24", "dev", "nodes")
 	k.run("ip", "link", "set", "nodes", "up")
@@ -183,7 +184,7 @@ func newKubelet(t *testing.T, r release, existing ...core.Secret) *kubelet {
 		k.run("ip", "-n", p.name, "link", "set", "lo", "up")
 	}
 	k.write(filepath.Join(k.dir, "hosts"), hosts, 0, 0o644)
-	k.run("mount", "--bind", filepath.Join(k.dir, "hosts"), "/etc/hosts") // for clients
+	k.run("mount", "--bind", filepath.Join(k.dir, "hosts"), "/etc/hosts") // This lets the test's clients resolve the pod names.
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", filepath.Join(k.dir, "holdfast"), "./cmd/holdfast")
 	build.Dir, build.Env = "../../..", append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -198,7 +199,8 @@ func newKubelet(t *testing.T, r release, existing ...core.Secret) *kubelet {
 	return k
 }
 
-// apply takes the objects of a release. A Secret stays as it was made, as with the chart's lookup.
+// apply installs the objects of a release. An existing Secret keeps its contents, as it does with the chart's
+// `lookup`.
 func (k *kubelet) apply(r release) {
 	k.spec = r.sets[0].Spec.Template.Spec
 	for _, c := range r.configs {
@@ -215,7 +217,7 @@ func (k *kubelet) apply(r release) {
 	}
 }
 
-// roll restarts the pods as a StatefulSet does.
+// roll restarts the pods one at a time, the last first, as a StatefulSet does.
 func (k *kubelet) roll() {
 	k.t.Helper()
 	for i := len(k.pods) - 1; i >= 0; i-- {
@@ -225,8 +227,8 @@ func (k *kubelet) roll() {
 	}
 }
 
-// fill makes the file system of the image, and the volumes as Kubernetes makes them for a pod
-// with a group. A volume is the directory beside the root that has its name.
+// fill creates the image's file system at root, and the volumes as Kubernetes creates them for a pod with an
+// fsGroup. Each volume is a sibling directory of root, named root.NAME.
 func (k *kubelet) fill(root string, spec core.PodSpec) {
 	group := int(*spec.SecurityContext.FSGroup)
 	if _, err := os.Stat(root); err != nil {
@@ -236,7 +238,7 @@ func (k *kubelet) fill(root string, spec core.PodSpec) {
 		k.must(os.Link(filepath.Join(k.dir, "holdfast"), filepath.Join(root, "usr/bin/holdfast")))
 		k.must(os.Link(filepath.Join(k.dir, "hosts"), filepath.Join(root, "etc/hosts")))
 		k.must(os.Mkdir(root+".data", 0o755))
-		k.must(os.Mkdir(root+".data/lost+found", 0o700)) // as in a new file system
+		k.must(os.Mkdir(root+".data/lost+found", 0o700)) // A newly formatted volume has this directory.
 		k.must(os.Chown(root+".data", 0, group))
 		k.must(os.Chmod(root+".data", 0o775|os.ModeSetgid))
 	}
@@ -253,7 +255,7 @@ func (k *kubelet) fill(root string, spec core.PodSpec) {
 	}
 }
 
-// content is the files of a volume, and their mode.
+// content returns the files of a volume and their mode.
 func (k *kubelet) content(v core.Volume) (files map[string]string, mode int32) {
 	switch {
 	case v.ConfigMap != nil:
@@ -279,7 +281,8 @@ func (k *kubelet) content(v core.Volume) (files map[string]string, mode int32) {
 	return files, *v.Projected.DefaultMode
 }
 
-// container is the program as process 1, in a file system that fill has made, and in the network of pod i.
+// container returns a command that runs holdfast as pid 1, in a root directory prepared by fill and in the network
+// of pod i.
 func (k *kubelet) container(i int, root string, spec core.PodSpec, arguments []string) *exec.Cmd {
 	k.t.Helper()
 	p, c := k.pods[i], spec.Containers[0]
@@ -337,7 +340,7 @@ func (k *kubelet) start(i int) {
 	k.must(p.cmd.Start())
 }
 
-// exec is `kubectl exec` in the first pod.
+// exec runs a holdfast command in the first pod, like `kubectl exec`.
 func (k *kubelet) exec(args ...string) string {
 	k.t.Helper()
 	out, err := k.container(0, k.pods[0].root, k.spec, args).CombinedOutput()
@@ -347,7 +350,7 @@ func (k *kubelet) exec(args ...string) string {
 	return string(out)
 }
 
-// job runs one of the jobs that Helm runs before or after an upgrade.
+// job runs one of the chart's pre-upgrade or post-upgrade hook jobs.
 func (k *kubelet) job(r release, name string) (string, error) {
 	k.t.Helper()
 	at := slices.IndexFunc(r.jobs, func(j batch.Job) bool { return strings.HasSuffix(j.Name, "-"+name) })
@@ -361,7 +364,7 @@ func (k *kubelet) job(r release, name string) (string, error) {
 	return string(out), err
 }
 
-// awaitReady asks as the readiness probe does, only more often.
+// awaitReady polls the pod's readiness probe, more often than Kubernetes would, until it succeeds.
 func (k *kubelet) awaitReady(i int) {
 	k.t.Helper()
 	p, c := k.pods[i], k.spec.Containers[0]
@@ -369,7 +372,8 @@ func (k *kubelet) awaitReady(i int) {
 	scheme := strings.ToLower(string(c.ReadinessProbe.HTTPGet.Scheme))
 	url := fmt.Sprintf("%s://%s:%d%s", scheme, p.address, port, c.ReadinessProbe.HTTPGet.Path)
 	client := http.Client{Timeout: time.Duration(c.ReadinessProbe.TimeoutSeconds) * time.Second}
-	client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // as a kubelet
+	// A real kubelet does not verify the certificate either.
+	client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	last := ""
 	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(20 * time.Millisecond) {
 		reply, err := client.Get(url)
@@ -387,7 +391,7 @@ func (k *kubelet) awaitReady(i int) {
 	k.t.Fatalf("%s is not ready after a minute: %s\n%s", p.name, last, k.tail(p))
 }
 
-// signal goes to process 1 of a pod.
+// signal sends a signal to pid 1 of a pod.
 func (k *kubelet) signal(p *pod, signal syscall.Signal) {
 	k.t.Helper()
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.cmd.Process.Pid))
@@ -397,7 +401,7 @@ func (k *kubelet) signal(p *pod, signal syscall.Signal) {
 	k.must(syscall.Kill(pid, signal))
 }
 
-// stop ends a pod within its time of grace.
+// stop terminates a pod, which must exit cleanly within its grace period.
 func (k *kubelet) stop(i int) {
 	k.t.Helper()
 	p := k.pods[i]
@@ -416,7 +420,7 @@ func (k *kubelet) tail(p *pod) string {
 	return string(text[max(0, len(text)-4000):])
 }
 
-// command is a client's, who knows the names of the brokers.
+// command returns a holdfast client command that bootstraps from the brokers' DNS names.
 func (k *kubelet) command(args ...string) *exec.Cmd {
 	domain := "test-holdfast-brokers." + namespace + ".svc.cluster.local"
 	if k.port == "9094" {

@@ -59,7 +59,8 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 	}
 }
 
-// TestChart_OlderValues: with --reuse-values, the values that an older chart lacked have no defaults.
+// With --reuse-values, values that an older chart lacked get no defaults from values.yaml, so the templates must
+// supply the same defaults.
 func TestChart_OlderValues(t *testing.T) {
 	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null",
 		"scaleDown=null,scaleUp=null,archive=null,serviceAccount=null")
@@ -68,7 +69,7 @@ func TestChart_OlderValues(t *testing.T) {
 	}
 }
 
-// TestChart_Jobs: what runs when the number of brokers changes, in Helm's order.
+// When the number of brokers changes, the expected hook jobs must run, in Helm's order.
 func TestChart_Jobs(t *testing.T) {
 	const (
 		leave   = "cluster decommission 3 4 --yes --ignore-unknown --wait=4m"
@@ -116,7 +117,7 @@ func TestChart_IngressHasThePathOfTheConsole(t *testing.T) {
 	}
 }
 
-// TestChart_Services lead to ports that brokers have, and never to a job.
+// Every Service must target ports that the brokers have, and must never select a job's pod.
 func TestChart_Services(t *testing.T) {
 	r := install(t, everything, "scaleDown.from=4")
 	broker := r.sets[0].Spec.Template.Spec.Containers[0]
@@ -141,7 +142,7 @@ func TestChart_Services(t *testing.T) {
 	}
 }
 
-// Helm reads the numbers of a values file as floating point, which rounds Java's "for ever" up.
+// Helm parses the numbers of a values file as floating point, which rounds Java's Long.MAX_VALUE up.
 func TestChart_TheLargestNumberStays(t *testing.T) {
 	c, err := loader.Load(chart)
 	if err != nil {
@@ -158,7 +159,7 @@ func TestChart_TheLargestNumberStays(t *testing.T) {
 	}
 }
 
-// Replicas fill their disks together, and then no pod is ready.
+// Replicas fill their disks at the same time, and then no pod is ready. The Services must still reach the brokers.
 func TestChart_ServicesLeadToBrokersThatAreNotReady(t *testing.T) {
 	r := install(t, secured, "external.enabled=true,external.domain=kafka.example")
 	for _, s := range r.services {

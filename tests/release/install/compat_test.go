@@ -19,7 +19,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// program is x-program of a set-up; testdata/README.md has its meaning.
+// program is the x-program section of a test's Compose file. testdata/README.md explains its fields.
 type program struct {
 	Host, Network, Fails string
 	Creates              bool
@@ -27,17 +27,17 @@ type program struct {
 	Topics               map[string]int
 }
 
-// setUp is a Compose file on the engine.
+// setUp is a Compose file that runs on the container engine.
 type setUp struct {
 	t             *testing.T
 	engine        *engine.Engine
 	file          string
 	program       program
-	brokers, jobs []string // services
+	brokers, jobs []string // Compose service names
 }
 
-// newSetUp puts the compat image into a file. It leaves out services with other images, which only a registry has,
-// and mounts of this machine's files.
+// newSetUp rewrites a Compose file to use the compat image. It drops the services with other images, which would
+// need a registry, and all bind mounts.
 func newSetUp(t *testing.T, e *engine.Engine, file []byte) *setUp {
 	t.Helper()
 	var parsed struct {
@@ -93,7 +93,7 @@ func (s *setUp) await(service, what string, met func(c engine.Container, log str
 func (s *setUp) up() {
 	s.t.Helper()
 	if len(s.jobs) > 0 {
-		s.compose("up --detach") // --wait takes the end of a job for a failure
+		s.compose("up --detach") // --wait would treat a job's exit as a failure.
 	}
 	s.compose("up --wait --no-recreate", s.brokers...)
 	for _, name := range s.jobs {
@@ -103,7 +103,7 @@ func (s *setUp) up() {
 	}
 }
 
-// job runs a script in a new container, and returns what it prints.
+// job runs a script in a new container and returns its output.
 func (s *setUp) job(script string) string {
 	s.t.Helper()
 	return s.engine.Podman(s.t, "run", "--rm", "--timeout", "120", "--network", "sample_default", compatImage, "bash", "-ec", script)
@@ -114,7 +114,8 @@ func (s *setUp) kcat(input string, args ...string) string {
 	return kcat(s.t, s.engine, s.program.Host, input, args...)
 }
 
-// write is a program's first write, from each place that the set-up has an address for.
+// write produces a first record from a container and from the host, as far as the Compose file has an address for
+// each.
 func (s *setUp) write() (want []string) {
 	s.t.Helper()
 	tools := " --bootstrap-server " + s.program.Network + " --topic events"
@@ -169,7 +170,7 @@ func (s *setUp) checkCluster() {
 	}
 }
 
-// awaitReady waits until each broker has ended, or has printed its ready lines so many times.
+// awaitReady waits until each broker has exited or has logged its ready line the given number of times.
 func (s *setUp) awaitReady(times int) {
 	s.t.Helper()
 	for _, name := range s.brokers {
@@ -179,7 +180,7 @@ func (s *setUp) awaitReady(times int) {
 	}
 }
 
-// restart stops and starts the brokers. One that gets its signal ends with status 0.
+// restart stops and starts the brokers. A broker that receives the stop signal must exit with status 0.
 func (s *setUp) restart() {
 	s.t.Helper()
 	s.compose("stop --timeout 120", s.brokers...)
@@ -192,7 +193,7 @@ func (s *setUp) restart() {
 	s.awaitReady(2)
 }
 
-// try reports whether the set-up works. earlier are records that its volumes have.
+// try reports whether the Compose file works. `earlier` are the records that its volumes already hold.
 func (s *setUp) try(earlier ...string) bool {
 	if want := s.program.Fails; want != "" {
 		s.compose("up --detach")
@@ -209,7 +210,7 @@ func (s *setUp) try(earlier ...string) bool {
 	return !s.t.Failed()
 }
 
-// TestComposeFiles brings up set-ups that were written for Kafka's images, with the compat image in their place.
+// Compose files that were written for Kafka's images must work with the compat image instead.
 func TestComposeFiles(t *testing.T) {
 	e, began := engineWith(t, compatImage), time.Now()
 	files, err := filepath.Glob("testdata/*/*.yaml")
@@ -235,8 +236,8 @@ func TestComposeFiles(t *testing.T) {
 		Figures: fmt.Sprintf("%d of %d sampled ones with one broker work unchanged on %s", worked["one"], tried["one"], e.Version(t))})
 }
 
-// TestComposeFilesWithoutASecret: files with three brokers start at most one until they get the lines that the others name.
-// What was written to that one is then in the cluster of all three.
+// Without the broker secret, a Compose file with three brokers starts at most one, and the others must print which
+// lines to add. Records written to that one broker must survive once all three form a cluster.
 func TestComposeFilesWithoutASecret(t *testing.T) {
 	e, began := engineWith(t, compatImage), time.Now()
 	for name, running := range map[string]int{"three-voters": 0, "three-and-three": 0, "three-of-zookeeper": 1} {

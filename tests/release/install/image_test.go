@@ -22,13 +22,14 @@ const (
 	compatImage = plainImage + "-compat"
 )
 
-// secret is the variable from which Compose files take the brokers' secret.
+// secret is the environment variable from which Compose files take the broker secret.
 var secret = []string{"HOLDFAST_SECRET=" + strings.Repeat("5e", 32)}
 
-// podman is the engine of all tests; TestMain closes it.
+// podman is the container engine that all tests share. TestMain closes it.
 var podman *engine.Engine
 
-// engineWith is the engine, with one of the release's images. Containers and volumes end with the test.
+// engineWith returns the container engine with the given release image loaded. Containers and volumes are removed
+// when the test ends.
 func engineWith(t *testing.T, image string) *engine.Engine {
 	t.Helper()
 	if podman == nil {
@@ -45,7 +46,7 @@ func engineWith(t *testing.T, image string) *engine.Engine {
 	return podman
 }
 
-// kcat is a program on the engine's host. With -E it tries again while a broker starts, as programs do.
+// kcat runs kcat on the engine's host. The flag -E makes it retry while a broker starts, as applications do.
 func kcat(t *testing.T, e *engine.Engine, brokers, input string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -59,7 +60,7 @@ func kcat(t *testing.T, e *engine.Engine, brokers, input string, args ...string)
 	return said
 }
 
-// TestImage runs the image without settings and without privileges.
+// The image must run without any settings or privileges.
 func TestImage(t *testing.T) {
 	e, began := engineWith(t, plainImage), time.Now()
 	e.Podman(t, "run", "--detach", "--name", "broker", "--cap-drop", "all", "--read-only", "--volume", "records:"+data, plainImage)
@@ -77,8 +78,8 @@ func TestImage(t *testing.T) {
 		Rounds: 1, Seconds: time.Since(began).Seconds()})
 }
 
-// TestOurComposeFile: the brokers of deploy/compose.yaml keep their records when one is killed, when all are killed,
-// and when their containers are replaced.
+// The brokers of deploy/compose.yaml must keep their records when one is killed, when all are killed, and when
+// their containers are replaced.
 func TestOurComposeFile(t *testing.T) {
 	e, began := engineWith(t, plainImage), time.Now()
 	compose := func(line string) {

@@ -35,8 +35,8 @@ const (
 	settings = "/etc/holdfast/server.properties"
 )
 
-// TestDebianPackage is the life of an installation: installed, used, upgraded while it
-// runs, restarted on what an older version wrote, and removed with the data left.
+// The Debian package is installed, used, upgraded while the broker runs, restarted on an older version's data, and
+// removed. Removal must leave the data in place.
 func TestDebianPackage(t *testing.T) {
 	began := time.Now()
 	deb := find(t, release(t), "_"+runtime.GOARCH+".deb")
@@ -63,7 +63,7 @@ func TestDebianPackage(t *testing.T) {
 	s.want(t, "500", "holdfast consume first -o :end -f '%v\\n' | sort -u | wc -l")
 	s.stop(t, unit)
 
-	// What a broker of an older version left after kill -9: see make.sh beside it.
+	// This is the data directory that an older broker left after kill -9. See make.sh next to the archive.
 	s.run(t, "rm -r "+data+"/*")
 	s.copyIn(t, filepath.Join(rig.Root(), "tests/brokers/testdata/level3/level3.tar.gz"), "/older.tar.gz")
 	s.run(t, "tar -xzf /older.tar.gz -C "+data+" && chown -R holdfast: "+data)
@@ -85,7 +85,7 @@ func TestDebianPackage(t *testing.T) {
 	})
 }
 
-// configure does what the comments of the configuration say, and returns it.
+// configure edits server.properties as its comments suggest, and returns the new contents.
 func (s *system) configure(t *testing.T) string {
 	port, admin := rig.FreePort(t), rig.FreePort(t)
 	s.address = fmt.Sprintf("127.0.0.1:%d", port)
@@ -98,7 +98,7 @@ func (s *system) configure(t *testing.T) string {
 	return s.read(t, settings)
 }
 
-// start is `systemctl start`.
+// start imitates `systemctl start`.
 func (s *system) start(t *testing.T) *rig.Process {
 	t.Helper()
 	p := s.launch(t)
@@ -106,7 +106,7 @@ func (s *system) start(t *testing.T) *rig.Process {
 	return p
 }
 
-// launch runs the command line of the unit as the unit's user.
+// launch runs the systemd unit's ExecStart command as the unit's user.
 func (s *system) launch(t *testing.T) *rig.Process {
 	t.Helper()
 	unit := s.read(t, "/usr/lib/systemd/system/holdfast.service")
@@ -121,7 +121,7 @@ func (s *system) launch(t *testing.T) *rig.Process {
 		t.Fatalf("the unit does not wait for READY=1:\n%s", unit)
 	}
 	address := s.path("/run/notify")
-	_ = os.Remove(address) // of an earlier start
+	_ = os.Remove(address) // Remove the socket of an earlier start, if there is one.
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: address, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func (s *system) launch(t *testing.T) *rig.Process {
 	return s.spawn(t, setting("User"), strings.Fields(setting("ExecStart")), "NOTIFY_SOCKET=/run/notify")
 }
 
-// awaitReady waits until the broker tells systemd that it serves.
+// awaitReady waits for the broker's READY=1 notification to systemd.
 func (s *system) awaitReady(t *testing.T, p *rig.Process) {
 	t.Helper()
 	if got := s.hear(t, p); got != "READY=1" {
@@ -142,7 +142,7 @@ func (s *system) awaitReady(t *testing.T, p *rig.Process) {
 	}
 }
 
-// stop is `systemctl stop`.
+// stop imitates `systemctl stop`.
 func (s *system) stop(t *testing.T, p *rig.Process) {
 	t.Helper()
 	if err := p.Terminate(time.Minute); err != nil {

@@ -15,14 +15,15 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// built is where the release is that all tests take; TestMain removes it.
+// built is the release build that all tests share. TestMain removes it.
 var built struct {
 	once     sync.Once
 	dir      string
 	complete bool
 }
 
-// release builds the release for this machine, unless HOLDFAST_RIG_DIST names the directory of one.
+// release returns the directory of the release files. It builds them once for this machine, unless
+// HOLDFAST_RIG_DIST names an existing directory.
 func release(t *testing.T) string {
 	t.Helper()
 	if dir := os.Getenv("HOLDFAST_RIG_DIST"); dir != "" {
@@ -57,7 +58,7 @@ func dist(t *testing.T, dir, before string) string {
 	return filepath.Join(dir, "dist")
 }
 
-// find is the only file of a release with that ending.
+// find returns the path of the only release file whose name has the given ending.
 func find(t *testing.T, dir, ending string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dir, "*"+ending))
@@ -67,7 +68,7 @@ func find(t *testing.T, dir, ending string) string {
 	return found[0]
 }
 
-// TestOtherSystems: the program builds for every system that a release is for.
+// holdfast must build for the other operating systems that a release supports.
 func TestOtherSystems(t *testing.T) {
 	for _, system := range []string{"darwin", "windows"} {
 		cmd := exec.Command("go", "build", "-trimpath", "-o", os.DevNull, "./cmd/holdfast")
@@ -78,7 +79,7 @@ func TestOtherSystems(t *testing.T) {
 	}
 }
 
-// TestSameBytes: two people who build one commit in their own places get the same files.
+// Two builds of the same commit, in different directories and environments, must produce identical files.
 func TestSameBytes(t *testing.T) {
 	began := time.Now()
 	one, two := release(t), dist(t, rig.TempDir(t), "umask 077; export TZ=Asia/Tokyo LC_ALL=C.UTF-8")

@@ -15,14 +15,14 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// system is a file system with programs of its own, below a directory.
+// system is an operating system's root file system in a directory, in which commands run with chroot.
 type system struct {
 	root    string
-	address string        // of its broker
-	systemd *net.UnixConn // hears what the broker tells systemd
+	address string        // address of the system's broker
+	systemd *net.UnixConn // receives the broker's notifications to systemd
 }
 
-// newDebian is a Debian with nothing but what every Debian has.
+// newDebian unpacks a minimal Debian system.
 func newDebian(t *testing.T) *system {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -58,7 +58,7 @@ func (s *system) copyIn(t *testing.T, from, to string) {
 	}
 }
 
-// run runs a command line as root, and returns what it prints.
+// run runs a shell command as root in the system, and returns its output.
 func (s *system) run(t *testing.T, line string) string {
 	t.Helper()
 	cmd := exec.Command("timeout", "120", "chroot", s.root, "/bin/sh", "-ec", line)
@@ -81,7 +81,7 @@ func (s *system) want(t *testing.T, want, line string) {
 	}
 }
 
-// spawn starts a program of the system as one of its users.
+// spawn starts a program in the system as the given user.
 func (s *system) spawn(t *testing.T, user string, line []string, env ...string) *rig.Process {
 	t.Helper()
 	id, err := strconv.Atoi(s.run(t, "id -u "+user))

@@ -26,7 +26,7 @@ var modules = []struct {
 	{"node", "npm", "npm install --no-audit --no-fund --no-package-lock --silent && npx tsc", "node main.js", 1},
 }
 
-// TestTestcontainers gives the compat image to the real Kafka modules of Testcontainers.
+// The real Kafka modules of Testcontainers must work with the compat image.
 func TestTestcontainers(t *testing.T) {
 	e, began := engineWith(t, compatImage), time.Now()
 	for _, m := range modules {
@@ -48,7 +48,8 @@ func TestTestcontainers(t *testing.T) {
 			defer cancel()
 			run := e.OnHost(ctx, "sh", "-c", "exec "+m.run+" "+compatImage)
 			run.Dir = dir
-			run.Env = append(run.Env, "TESTCONTAINERS_RYUK_DISABLED=true", // its image is in a registry
+			// Ryuk's image would have to be pulled from a registry.
+			run.Env = append(run.Env, "TESTCONTAINERS_RYUK_DISABLED=true",
 				"TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1", "TESTCONTAINERS_CONNECTION_MODE=docker_host")
 			said, err := run.CombinedOutput()
 			if err != nil || strings.Count(string(said), "read: hello\n") != m.containers {

@@ -17,8 +17,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestPackageServes starts the command of the unit from the files of the .deb, with only its places and ports changed.
-// It needs no root, so CI runs it.
+// The test starts the systemd unit's command from the unpacked .deb, with only paths and ports changed. It needs no
+// root, so CI runs it.
 func TestPackageServes(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		rig.Missing(t, "dpkg", "dpkg-deb unpacks the package")
@@ -66,7 +66,7 @@ func TestPackageServes(t *testing.T) {
 		Seconds: time.Since(began).Seconds()})
 }
 
-// replaceIn replaces lines of a file, which must have them all.
+// replaceIn applies text replacements to a file, and fails the test if a text is missing.
 func replaceIn(t *testing.T, name string, changes map[string]string) {
 	t.Helper()
 	content, err := os.ReadFile(name)
@@ -85,7 +85,7 @@ func replaceIn(t *testing.T, name string, changes map[string]string) {
 	}
 }
 
-// commandOfUnit is what systemd would start, with every path below root.
+// commandOfUnit returns the systemd unit's ExecStart command, with root prepended to every absolute path.
 func commandOfUnit(t *testing.T, root string) []string {
 	t.Helper()
 	unit, err := os.ReadFile(root + "/usr/lib/systemd/system/holdfast.service")

@@ -16,7 +16,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestPackageUpgradesCluster follows docs/guide/upgrade.md with the .deb, on three Debians, while clients write and read.
+// The test follows docs/guide/upgrade.md with the .deb on three Debian systems, while clients write and read.
 func TestPackageUpgradesCluster(t *testing.T) {
 	for version, commit := range map[string]string{"0.2.0": rig.LastRelease, "0.3.0-dev": rig.BeforeLinks} {
 		t.Run(commit[:8], func(t *testing.T) { upgradeCluster(t, version, commit) })
@@ -47,7 +47,7 @@ func upgradeCluster(t *testing.T, version, commit string) {
 		s.run(t, "holdfast upgrade-check --wait 100s")
 		s.run(t, "dpkg --refuse-downgrade -i /new.deb")
 		s.want(t, debianVersion(cli.Version), "dpkg-query -W -f '${Version}' holdfast")
-		s.wantVersions(t, version, 3-i) // installing restarts nothing
+		s.wantVersions(t, version, 3-i) // Installing the package must not restart the broker.
 		s.stop(t, units[i])
 		units[i] = s.start(t)
 		s.wantVersions(t, cli.Version, i+1)
@@ -69,7 +69,8 @@ func upgradeCluster(t *testing.T, version, commit string) {
 	rig.Record(t, result)
 }
 
-// installCluster gives three Debians an older version and the settings of one cluster. The release is their /new.deb.
+// installCluster installs an older version on three Debian systems and configures them as one cluster. Each has the
+// new release as /new.deb.
 func installCluster(t *testing.T, version, commit string) (machines []*system, brokers string) {
 	var addresses []string
 	for range 3 {
@@ -91,8 +92,8 @@ func installCluster(t *testing.T, version, commit string) (machines []*system, b
 	return machines, brokers
 }
 
-// installOlder installs a package with the program, the unit, the settings and the scripts of a commit.
-// Its other files are those of /new.deb, which saves building a whole release.
+// installOlder installs a package with the binary, systemd unit, settings and maintainer scripts of a commit. The
+// other files come from /new.deb, which saves building a whole release.
 func (s *system) installOlder(t *testing.T, version, commit string) {
 	s.run(t, "dpkg-deb -R /new.deb /old && rm /old/DEBIAN/md5sums")
 	s.copyIn(t, rig.BinaryOf(t, commit), "/old/usr/bin/holdfast")
@@ -108,7 +109,7 @@ func (s *system) installOlder(t *testing.T, version, commit string) {
 	s.run(t, "dpkg-deb -Znone -b /old /old.deb && dpkg -i /old.deb")
 }
 
-// wantVersions waits for a healthy cluster, in which so many brokers must run the version.
+// wantVersions waits for a healthy cluster and checks that the given number of brokers run the version.
 func (s *system) wantVersions(t *testing.T, version string, brokers int) {
 	t.Helper()
 	s.run(t, "holdfast cluster health --wait 100s")
@@ -117,7 +118,7 @@ func (s *system) wantVersions(t *testing.T, version string, brokers int) {
 	}
 }
 
-// debianVersion sorts a pre-release before its release.
+// debianVersion converts a version so that Debian sorts a pre-release before its release.
 func debianVersion(version string) string { return strings.Replace(version, "-", "~", 1) }
 
 func must(t *testing.T, err error) {

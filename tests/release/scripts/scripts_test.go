@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// unpack puts the scripts into a directory, which takes the place of their own.
+// unpack copies the compat image's scripts into a temporary directory, and rewrites their paths to point there.
 func unpack(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -31,7 +31,8 @@ func unpack(t *testing.T) string {
 	return dir
 }
 
-// The broker must be the process that was started: otherwise every `docker stop` is a crash.
+// The scripts must exec the broker, so that it keeps the started pid. Otherwise every `docker stop` would be a
+// crash.
 func TestStartScripts(t *testing.T) {
 	const server = " server --config /etc/holdfast/server.properties"
 	for line, want := range map[string]string{
