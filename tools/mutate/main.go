@@ -6,7 +6,8 @@
 // In a program that is built with the overlay, HOLDFAST_MUTANT=7 breaks condition 7. If HOLDFAST_MUTANT_NOTES names a file,
 // the program appends "7 reached" to it, and "7 differs" if the condition ever has another value than its replacement.
 //
-// kinds.txt lists the code, and conditionsOf has the rule by which a condition is broken.
+// kinds.txt lists the code, and conditionsOf has the rule by which a condition is broken. With -since COMMIT, the
+// conditions come from all product code that was added after that commit, which counts as one kind.
 package main
 
 import (
@@ -28,14 +29,15 @@ func main() {
 	seed := flag.Uint64("seed", 1, "the same seed and code give the same conditions")
 	each := flag.Int("each", 10, "how many conditions of each kind are drawn")
 	out := flag.String("out", "", "the folder for the overlay, outside the repository")
+	since := flag.String("since", "", "a commit: draw from all product code that was added after it, instead of from kinds.txt")
 	flag.Parse()
-	if err := run(os.Stdout, *seed, *each, *out); err != nil {
+	if err := run(os.Stdout, *seed, *each, *out, *since); err != nil {
 		fmt.Fprintln(os.Stderr, "mutate:", err)
 		os.Exit(1)
 	}
 }
 
-func run(w io.Writer, seed uint64, each int, out string) error {
+func run(w io.Writer, seed uint64, each int, out, since string) error {
 	if out == "" {
 		return errors.New("name a folder for the overlay with -out")
 	}
@@ -51,7 +53,7 @@ func run(w io.Writer, seed uint64, each int, out string) error {
 	if inside, err := filepath.Rel(repo, out); err == nil && filepath.IsLocal(inside) {
 		return fmt.Errorf("%s is in the repository: give -out a folder outside it", out)
 	}
-	kinds, err := readKinds(os.DirFS(repo), kindsList)
+	kinds, err := readCandidates(repo, since)
 	if err != nil {
 		return err
 	}
@@ -68,4 +70,12 @@ func run(w io.Writer, seed uint64, each int, out string) error {
 		}
 	}
 	return nil
+}
+
+// readCandidates returns the conditions to draw from, by kind.
+func readCandidates(repo, since string) (map[string][]condition, error) {
+	if since != "" {
+		return readAdded(repo, since)
+	}
+	return readKinds(os.DirFS(repo), kindsList)
 }

@@ -63,7 +63,7 @@ func TestRun_RefusesMistakes(t *testing.T) {
 		each      int
 		out, want string
 	}{{10, "", "name a folder"}, {10, "bin/mutants", "in the repository"}, {0, t.TempDir(), "-each"}, {251, t.TempDir(), "-each"}} {
-		if err := run(io.Discard, 1, c.each, c.out); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := run(io.Discard, 1, c.each, c.out, ""); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("-each %d -out %q: %v, want %q", c.each, c.out, err, c.want)
 		}
 	}
