@@ -1,0 +1,39 @@
+package failbacksteps
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/failback"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/protocol/kafka"
+)
+
+// A Fetch for one partition yields records only if the response has exactly one topic. A throttled broker sends none.
+func TestFetchedOf_TakesRecordsOnlyFromAResponseWithOneTopic(t *testing.T) {
+	topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{{RecordBatches: []byte("batch")}}}
+	for topics, want := range []string{"", "batch", ""} {
+		got, err := fetchedOf(&kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{topic, topic}[:topics]})
+		if err != nil || string(got.Batches) != want {
+			t.Errorf("%d topics: got %q and the error %v, want %q", topics, got.Batches, err, want)
+		}
+	}
+}
+
+// A failback copies what was written after the promotion, so it needs the offset at which each partition was promoted.
+func TestUnfit_RefusesATopicWhoseEndsAtThePromotionAreUnknown(t *testing.T) {
+	const allRights = -1
+	both := clusterView{cluster: mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {Partitions: make([]mirrorsource.Partition, 1)}}}}
+	for _, c := range []struct {
+		ends    []kafka.Offset
+		refused bool
+	}{{[]kafka.Offset{5}, false}, {[]kafka.Offset{kafka.NoOffset}, true}, {nil, true}} {
+		topic := mirrorcall.Topic{Name: "orders", Ends: c.ends, Failback: mirrorcall.FailbackState{Epochs: []kafka.LeaderEpoch{1}}}
+		why := Failback{}.unfit(&failbackSnapshot{here: both, there: both}, topic, allRights)
+		if (why != nil) != c.refused || why != nil && why.Cause != failback.Diverged {
+			t.Errorf("the ends %v: got the obstacle %v, want refused to be %t", c.ends, why, c.refused)
+		}
+	}
+}
