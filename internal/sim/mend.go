@@ -21,12 +21,12 @@ type repairAttempt struct {
 // repair requests the batches of the replica's corrupt range from another, randomly chosen replica.
 func (r *replica) repair() {
 	w := r.n.w
-	wound, err := r.l.Wound(r.rot)
+	corrupt, err := r.l.Wound(r.rot)
 	if err != nil || r.mending {
 		w.note("%s is not mended yet: %v", r, err)
 		return
 	}
-	if wound == nil {
+	if corrupt == nil {
 		r.rot, r.scrubbed = nil, log.ScrubPlace{}
 		r.n.mayNotFail(r, r.p.ResumeStable())
 		return
@@ -36,8 +36,8 @@ func (r *replica) repair() {
 		return
 	}
 	if from := w.node(state.Replicas[w.r.IntN(len(state.Replicas))]); from != r.n {
-		m := repairAttempt{r, from, wound}
-		m.copy(wound.From, int(wound.Size), m.fill)
+		m := repairAttempt{r, from, corrupt}
+		m.copy(corrupt.From, int(corrupt.Size), m.fill)
 	}
 }
 

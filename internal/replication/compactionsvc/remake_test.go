@@ -35,9 +35,9 @@ func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 	must(r.t, r.disk.FlipBit(path.Join(dir, first.Name), 500))
 	_, err = r.log.ReadVerified(1, 2, 0, true)
 	rot, _ := errors.AsType[*log.CorruptionError](err)
-	wound, err := r.log.Wound(rot)
+	corruptRange, err := r.log.Wound(rot)
 	must(r.t, err)
-	rewrite, err := r.log.Remake(wound, donor.log.CompactionState())
+	rewrite, err := r.log.Remake(corruptRange, donor.log.CompactionState())
 	for err == nil && rewrite.Remaining().From < rewrite.Remaining().To {
 		rng, failed := donor.log.Read(rewrite.Remaining().From, donor.log.End(), 1<<20, true)
 		b := make([]byte, rng.Length)

@@ -41,8 +41,8 @@ func (x *examination) rangeAround(from, to border, islands []island) Wound {
 	return w
 }
 
-func partsOf(wounds []Wound) (all []Wound) {
-	for _, w := range wounds {
+func partsOf(ranges []Wound) (all []Wound) {
+	for _, w := range ranges {
 		if w.parts == nil {
 			all = append(all, w)
 		} else {

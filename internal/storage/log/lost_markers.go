@@ -194,10 +194,10 @@ func (m *markerSearch) read(s segmentPart) error {
 	defer w.Close()
 	behind := int64(-1) // the position after the last processed batch; a batch at this position must have the next offset
 	sound := border{s.at, s.base}
-	for wounds := s.corrupt; !m.isDone(); {
-		for ; len(wounds) > 0 && wounds[0].Position <= w.Position; wounds = wounds[1:] {
-			w.Position = max(w.Position, min(wounds[0].end(), s.size))
-			sound = border{w.Position, wounds[0].To}
+	for ranges := s.corrupt; !m.isDone(); {
+		for ; len(ranges) > 0 && ranges[0].Position <= w.Position; ranges = ranges[1:] {
+			w.Position = max(w.Position, min(ranges[0].end(), s.size))
+			sound = border{w.Position, ranges[0].To}
 		}
 		at := w.Position
 		h, err := w.Next()

@@ -32,22 +32,22 @@ func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error)
 }
 
 // searchCorrupt runs the search for lost transaction markers over the given corrupt ranges of an open log.
-func (t *Transactions) searchCorrupt(wounds []Wound, m *markerSearch) ([]loss, error) {
+func (t *Transactions) searchCorrupt(ranges []Wound, m *markerSearch) ([]loss, error) {
 	l := t.l
 	l.takeTurn()
 	l.mu.Lock()
 	segments, start := l.mu.segments, l.mu.start
-	matters := slices.ContainsFunc(wounds, func(w Wound) bool { return floorSegment(segments, w.From).transactions != nil })
+	matters := slices.ContainsFunc(ranges, func(w Wound) bool { return floorSegment(segments, w.From).transactions != nil })
 	l.mu.Unlock()
 	if !matters || t.Plants(swallowMarkers) {
 		l.endTurn()
 		return nil, nil
 	}
-	table, _ := l.loadTable(wounds[0].From, segments[0].base)
+	table, _ := l.loadTable(ranges[0].From, segments[0].base)
 	l.endTurn()
 	m.mayStayOpen = t.isOpen
 	m.begin(table, start)
-	for _, w := range wounds {
+	for _, w := range ranges {
 		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
 	}
 	known := l.Destroyed()

@@ -104,11 +104,11 @@ func TestRead_WhatComesFromTheDiskIsVerifiedEachTime(t *testing.T) {
 		w.wantAllBut(50)
 		w.evict()
 		w.wantAllBut(50)
-		wounds := w.l.Wounds()
-		if len(wounds) != 1 || wounds[0].From != 50 || wounds[0].To != 51 {
-			w.t.Fatalf("wounds: %+v", wounds)
+		corruptRanges := w.l.Wounds()
+		if len(corruptRanges) != 1 || corruptRanges[0].From != 50 || corruptRanges[0].To != 51 {
+			w.t.Fatalf("wounds: %+v", corruptRanges)
 		}
-		must(w.t, w.l.Heal(&wounds[0], w.data[50]))
+		must(w.t, w.l.Heal(&corruptRanges[0], w.data[50]))
 		w.wantAllBut(-1)
 	})
 }

@@ -81,12 +81,12 @@ func (w *flipped) repair(t *testing.T) error {
 		_, err := w.l.Wound(rot)
 		must(t, err)
 	}
-	for _, wound := range w.l.Wounds() {
+	for _, corruptRange := range w.l.Wounds() {
 		var batches []byte
-		for at := wound.From; at < wound.To; at++ {
+		for at := corruptRange.From; at < corruptRange.To; at++ {
 			batches = append(batches, w.sound[at]...)
 		}
-		must(t, w.l.Heal(&wound, batches))
+		must(t, w.l.Heal(&corruptRange, batches))
 	}
 	if _, err := w.l.Transactions().Resume(&sync.Mutex{}); err != nil {
 		return err
