@@ -31,11 +31,11 @@ func TestLastCopy_FewerReplicasDoNotDropTheOnlyGoodOne(t *testing.T) {
 	for _, isLost := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
 			var good int32
-			var rotten []int32
+			var corrupt []int32
 			f, c, leader := altered(t, 64, func(leader *box, held []int32) []int32 {
 				good = int32(leader.id)%3 + 1
-				rotten = slices.DeleteFunc(held, func(id int32) bool { return id == good })
-				return rotten
+				corrupt = slices.DeleteFunc(held, func(id int32) bool { return id == good })
+				return corrupt
 			})
 			defer f.stopAll()
 			defer c.Close()
@@ -43,10 +43,10 @@ func TestLastCopy_FewerReplicasDoNotDropTheOnlyGoodOne(t *testing.T) {
 			f.awaitISR(c, "orders", 0, 2)
 			f.readAll("orders", 0, 5)
 			f.readInVain("orders", 5)
-			f.wantKept(c, rotten...)
+			f.wantKept(c, corrupt...)
 			want := numbers(0, 20)
 			if isLost {
-				f.giveUpReplicas(c, leader, rotten...)
+				f.giveUpReplicas(c, leader, corrupt...)
 				if text := goOn(t, c, int32(leader.id), "three disks", true); text != "0 offset 5" {
 					t.Fatalf("it does not go on: %s", text)
 				}
@@ -56,7 +56,7 @@ func TestLastCopy_FewerReplicasDoNotDropTheOnlyGoodOne(t *testing.T) {
 				t.Fatal(err)
 			} else {
 				<-time.After(time.Minute)
-				f.move(kadm.NewClient(c), "orders", rotten...)
+				f.move(kadm.NewClient(c), "orders", corrupt...)
 			}
 			wantValues(t, f.readAll("orders", 0, len(want)), want)
 		})

@@ -20,14 +20,14 @@ import (
 
 // oneGoodCopy starts a cluster in which record 5 of orders-0 is corrupt on two brokers, and no broker has detected
 // that yet.
-func oneGoodCopy(t *testing.T) (f *flock, c *kgo.Client, good *box, rotten []int32) {
+func oneGoodCopy(t *testing.T) (f *flock, c *kgo.Client, good *box, corrupt []int32) {
 	var id int32
 	f, c, _ = altered(t, 65, func(leader *box, held []int32) []int32 {
 		id = int32(leader.id)%3 + 1
-		rotten = slices.DeleteFunc(held, func(other int32) bool { return other == id })
-		return rotten
+		corrupt = slices.DeleteFunc(held, func(other int32) bool { return other == id })
+		return corrupt
 	})
-	return f, c, f.boxes[id-1], rotten
+	return f, c, f.boxes[id-1], corrupt
 }
 
 func (b *box) hasOrders() bool { return len(b.files("orders-0", ".log")) > 0 }
@@ -49,12 +49,12 @@ func TestSpare_TheOnlyGoodCopyStaysAndRepairsTheOthers(t *testing.T) {
 	for name, course := range courses {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				f, c, good, rotten := oneGoodCopy(t)
+				f, c, good, corrupt := oneGoodCopy(t)
 				defer f.stopAll()
 				defer c.Close()
 				course(good, func() {
 					<-time.After(20 * time.Second)
-					f.move(kadm.NewClient(c), "orders", rotten...)
+					f.move(kadm.NewClient(c), "orders", corrupt...)
 					<-time.After(10 * time.Second)
 				}, func() {
 					if err := good.start(t.Context()); err != nil {
@@ -63,12 +63,12 @@ func TestSpare_TheOnlyGoodCopyStaysAndRepairsTheOthers(t *testing.T) {
 				})
 				f.produce(c, "orders", 0, 20, 25)
 				<-time.After(5 * time.Minute)
-				good.wantSpare(t, fmt.Sprintf("holdfast topic move orders -p 0 --to %d,%d,%d", rotten[0], rotten[1], good.id))
-				f.move(kadm.NewClient(c), "orders", append(rotten, int32(good.id))...)
+				good.wantSpare(t, fmt.Sprintf("holdfast topic move orders -p 0 --to %d,%d,%d", corrupt[0], corrupt[1], good.id))
+				f.move(kadm.NewClient(c), "orders", append(corrupt, int32(good.id))...)
 				f.awaitISR(c, "orders", 0, 3)
 				<-time.After(time.Minute)
 				wantValues(t, f.readAll("orders", 0, 25), numbers(0, 25))
-				f.move(kadm.NewClient(c), "orders", rotten...)
+				f.move(kadm.NewClient(c), "orders", corrupt...)
 				<-time.After(time.Minute)
 				if reason := good.check("removed replicas").Reason + good.check("directories").Reason; good.hasOrders() || reason != "" {
 					t.Errorf("after the repair the copy stays: %v; health says %q", good.hasOrders(), reason)
@@ -110,10 +110,10 @@ func (f *flock) setForAll(c *kgo.Client, key, value string) {
 
 func TestSpare_GoesWithItsTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f, c, good, rotten := oneGoodCopy(t)
+		f, c, good, corrupt := oneGoodCopy(t)
 		defer f.stopAll()
 		defer c.Close()
-		f.move(kadm.NewClient(c), "orders", rotten...)
+		f.move(kadm.NewClient(c), "orders", corrupt...)
 		<-time.After(time.Minute)
 		good.wantSpare(t, "orders-0")
 		f.setForAll(c, config.DeletedKeptForKey, "0")
@@ -137,10 +137,10 @@ func TestSpare_NoRecordIsGivenUpThatItMayHave(t *testing.T) {
 // kilobytes.
 func giveUpBesideSpare(t *testing.T, kilobytes int) {
 	bubble(t, func(t *testing.T) {
-		f, c, good, rotten := oneGoodCopy(t)
+		f, c, good, corrupt := oneGoodCopy(t)
 		defer f.stopAll()
 		defer c.Close()
-		f.move(kadm.NewClient(c), "orders", rotten...)
+		f.move(kadm.NewClient(c), "orders", corrupt...)
 		for n := range kilobytes {
 			quota := kadm.AlterClientQuotaEntry{Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}},
 				Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new(fmt.Sprint(n, strings.Repeat("x", 990)))}}}
@@ -153,7 +153,7 @@ func giveUpBesideSpare(t *testing.T, kilobytes int) {
 			t.Fatalf("after a restart, health says %q", good.check("directories").Reason)
 		}
 		<-time.After(10 * time.Second)
-		leader, back := int32(f.leader(c, "orders", 0).id), fmt.Sprintf("--to %d,%d,%d", rotten[0], rotten[1], good.id)
+		leader, back := int32(f.leader(c, "orders", 0).id), fmt.Sprintf("--to %d,%d,%d", corrupt[0], corrupt[1], good.id)
 		for _, do := range []bool{false, true} {
 			if text := goOn(t, c, leader, "two disks", do); !strings.HasPrefix(text, "44 ") || !strings.Contains(text, back) {
 				t.Fatalf("the answer is %s", text)

@@ -129,7 +129,7 @@ func (s DamagedReplicas) NoteMissed(self kafka.BrokerID, p *partition.Partition,
 // is corrupt and can be rebuilt from another replica. Other failures may be temporary and are not recorded.
 func (s DamagedReplicas) NoteOpenFailed(self kafka.BrokerID, id kafka.TopicIDPartition, state meta.Partition, image *meta.Image,
 	err error) bool {
-	if _, rot := errors.AsType[*log.CorruptionError](err); !rot && !vfs.BadSector(err) || len(state.Replicas) < 2 {
+	if _, corrupt := errors.AsType[*log.CorruptionError](err); !corrupt && !vfs.BadSector(err) || len(state.Replicas) < 2 {
 		return false
 	}
 	if !s.IsClosed(id) {

@@ -31,7 +31,7 @@ func TestGoOn_TellsOfCorruptionWithoutOffsets(t *testing.T) {
 		}
 		for _, do := range []bool{false, true} {
 			_, err := r.GoOn(t.Context(), id, broker.Decision{Reason: "burnt"}, do)
-			if _, isRot := errors.AsType[*log.CorruptionError](err); !isRot {
+			if _, isCorrupt := errors.AsType[*log.CorruptionError](err); !isCorrupt {
 				t.Errorf("do %v: %v", do, err)
 			}
 		}

@@ -34,8 +34,8 @@ func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 	first := entries[slices.IndexFunc(entries, func(e vfs.DirEntry) bool { return strings.HasSuffix(e.Name, ".log") })]
 	must(r.t, r.disk.FlipBit(path.Join(dir, first.Name), 500))
 	_, err = r.log.ReadVerified(1, 2, 0, true)
-	rot, _ := errors.AsType[*log.CorruptionError](err)
-	corruptRange, err := r.log.Wound(rot)
+	corruption, _ := errors.AsType[*log.CorruptionError](err)
+	corruptRange, err := r.log.Wound(corruption)
 	must(r.t, err)
 	rewrite, err := r.log.Remake(corruptRange, donor.log.CompactionState())
 	for err == nil && rewrite.Remaining().From < rewrite.Remaining().To {

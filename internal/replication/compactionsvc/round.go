@@ -348,13 +348,13 @@ func (r *Round) reassess() (assessment, error) {
 func handleReadError(p Replica, err error) error {
 	if wrong, ok := errors.AsType[*corruptBatchError](err); ok {
 		// A verified read makes the log diagnose the corruption.
-		rng, rot := p.Log().ReadVerified(wrong.from, wrong.to, 0, true)
+		rng, corrupt := p.Log().ReadVerified(wrong.from, wrong.to, 0, true)
 		if rng.Source != nil {
 			rng.Source.Release()
 		}
-		err = errors.Join(err, rot)
+		err = errors.Join(err, corrupt)
 	}
-	if _, rot := errors.AsType[*log.CorruptionError](err); rot {
+	if _, corrupt := errors.AsType[*log.CorruptionError](err); corrupt {
 		p.ReportUnreadable(err)
 	}
 	if errors.Is(err, log.ErrOffsetOutOfRange) {

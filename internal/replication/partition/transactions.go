@@ -135,8 +135,8 @@ func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable && !r.Mends {
 		// Corruption holds the LSO back. Return an error, because clients take an empty response for the end of the
 		// partition.
-		if rot := t.p.log.Transactions().Damage(); rot != nil {
-			t.p.tellUnreadable(rot)
+		if corruption := t.p.log.Transactions().Damage(); corruption != nil {
+			t.p.tellUnreadable(corruption)
 			empty.Code = kafka.ErrKafkaStorageError
 			return empty
 		}

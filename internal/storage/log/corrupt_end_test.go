@@ -69,8 +69,8 @@ func TestWound_NoIntactBatchIsGivenUp(t *testing.T) {
 		}
 		l, _, err = log.Open(o, log.Replay{Clean: true})
 		must(t, err)
-		for rot := scrubAll(t, l)[0]; rot.Position < int64(batches*size); rot.Position += logfile.BlockSize {
-			_, err = l.Wound(rot)
+		for corruption := scrubAll(t, l)[0]; corruption.Position < int64(batches*size); corruption.Position += logfile.BlockSize {
+			_, err = l.Wound(corruption)
 			must(t, err)
 		}
 		for n := range 3 {

@@ -181,7 +181,7 @@ func (l *Log) reindex(s *Segment, size int64, end kafka.Offset) (fresh segmentSt
 			fresh.noteTime()
 			return fresh, whole, nil
 		}
-		if _, rot := errors.AsType[*CorruptionError](err); rot {
+		if _, corrupt := errors.AsType[*CorruptionError](err); corrupt {
 			var r run
 			var found bool
 			if r, found, err = behind.find(at, fresh.end, end, end); err == nil && !found {

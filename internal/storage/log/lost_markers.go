@@ -207,12 +207,12 @@ func (m *markerSearch) read(s segmentPart) error {
 				err = w.Corrupt(h.BaseOffset, logfile.ErrChecksum)
 			}
 		}
-		_, rot := errors.AsType[*CorruptionError](err)
+		_, corrupt := errors.AsType[*CorruptionError](err)
 		isMisplaced := err == nil && (h.BaseOffset > max(m.next, sound.next) || at == behind && h.BaseOffset != m.next)
-		if (rot || isMisplaced) && len(m.newCorruption) < woundsMax {
+		if (corrupt || isMisplaced) && len(m.newCorruption) < woundsMax {
 			m.newCorruption = append(m.newCorruption, &CorruptionError{File: s.name, Position: at, Walked: at - max(sound.at, behind)})
 		}
-		if rot {
+		if corrupt {
 			w.Position = at
 			if found, err := w.Resume(); err != nil || !found {
 				return err

@@ -78,8 +78,8 @@ func (t *Transactions) searchCorrupt(ranges []Wound, m *markerSearch) ([]loss, e
 var ErrMoreCorruption = errors.New("more damage was found just now: try again")
 
 func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
-	for _, rot := range odd {
-		_, err := l.Wound(rot)
+	for _, corruption := range odd {
+		_, err := l.Wound(corruption)
 		if _, isDeleted := errors.AsType[*CorruptionError](err); err != nil && !isDeleted {
 			return err
 		}

@@ -40,8 +40,8 @@ func (w *txnWorld) damage() string {
 
 // dropCorrupt replaces every corrupt range with a gap.
 func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
-	for _, rot := range scrubAll(t, w.l) {
-		_, err := w.l.Wound(rot)
+	for _, corruption := range scrubAll(t, w.l) {
+		_, err := w.l.Wound(corruption)
 		must(t, err)
 	}
 	if err := w.l.Transactions().CheckLostMarkers(chosen); err != nil {

@@ -86,14 +86,14 @@ func (t *tableRebuild) catchUp() error {
 		if inside {
 			first = s.base.Add(int64(e.Last) + 1)
 		}
-		rot, err := t.replaySegment(logfile.NewWalk(s, s.name, int64(e.Position), size), s.base, first, end)
+		corruption, err := t.replaySegment(logfile.NewWalk(s, s.name, int64(e.Position), size), s.base, first, end)
 		if err != nil {
 			return err
 		}
-		if rot != nil {
-			t.noteMissed(end, rot)
+		if corruption != nil {
+			t.noteMissed(end, corruption)
 			l.mu.Lock()
-			s.unsaid = rot
+			s.unsaid = corruption
 			l.mu.Unlock()
 		}
 	}
@@ -102,17 +102,17 @@ func (t *tableRebuild) catchUp() error {
 
 // noteMissed records that corruption hides the batches between the end offset of the producer table and the offset
 // `to`.
-func (t *tableRebuild) noteMissed(to kafka.Offset, rot *CorruptionError) {
+func (t *tableRebuild) noteMissed(to kafka.Offset, corruption *CorruptionError) {
 	switch {
 	case to <= t.End() || t.hole != nil:
 	case !t.transactional:
 		if t.skipped == nil && to > t.l.Start() {
-			t.skipped = &hole{segment: t.s, end: to, corruption: rot}
+			t.skipped = &hole{segment: t.s, end: to, corruption: corruption}
 		}
 	case to <= t.l.Start(): // transactions below the log start offset have ended, but their markers may be in the corrupt range
 		*t.Table = *producer.NewAt(to)
 	default:
-		t.hole = &hole{segment: t.s, stable: t.End(), end: to, corruption: rot}
+		t.hole = &hole{segment: t.s, stable: t.End(), end: to, corruption: corruption}
 		if first, open := t.FirstUnstable(t.End()); open {
 			t.hole.stable = first
 		}
@@ -123,12 +123,12 @@ func (t *tableRebuild) noteMissed(to kafka.Offset, rot *CorruptionError) {
 // an indexed batch within the segment, `first` is the end offset of that batch. Corrupt bytes are skipped, which
 // loses the producer state for those batches but keeps the partition online. A retry of a skipped batch before the
 // repair is appended again, because the original is unreadable.
-func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
+func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Offset) (corruption *CorruptionError, err error) {
 	defer w.Close()
 	for {
 		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
-			return rot, nil
+			return corruption, nil
 		}
 		base := h.BaseOffset
 		if first != kafka.NoOffset {
@@ -143,23 +143,23 @@ func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Off
 				h.Count, h.BaseOffset, h.End(), end))
 		}
 		if c, ok := errors.AsType[*CorruptionError](err); ok {
-			rot, next = c, kafka.NoOffset
+			corruption, next = c, kafka.NoOffset
 			t.ForgetUnknown()
 			if found, err := w.Resume(); err != nil || !found {
-				return rot, err
+				return corruption, err
 			}
 			continue
 		}
 		if err != nil {
-			return rot, err
+			return corruption, err
 		}
 		if h.BaseOffset != base { // the batch checksum does not cover the base offset
-			rot = &CorruptionError{File: w.Name, Position: w.Position - int64(h.Size()), Offset: base,
+			corruption = &CorruptionError{File: w.Name, Position: w.Position - int64(h.Size()), Offset: base,
 				Cause: fmt.Errorf("the batch says that it begins at %d", h.BaseOffset)}
 			h.BaseOffset = base
 		}
-		if rot != nil {
-			t.noteMissed(h.BaseOffset, rot)
+		if corruption != nil {
+			t.noteMissed(h.BaseOffset, corruption)
 		}
 		next = h.End()
 		// one empty batch has replaced several batches, some of which the table already covers

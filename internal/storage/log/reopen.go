@@ -30,11 +30,11 @@ func (l *Log) truncateFile(allowed permit.Permit, s *Segment, size int64) error 
 	}
 	s.position.size, s.position.allocated, s.position.reserved = size, size, false
 	// corruption is repaired when a reader hits it, and the block gets no checksum until then
-	_, rot := errors.AsType[*CorruptionError](err)
-	if err != nil && !rot {
+	_, corrupt := errors.AsType[*CorruptionError](err)
+	if err != nil && !corrupt {
 		return err
 	}
-	if rot || !s.position.sums.cut(size, rest) {
+	if corrupt || !s.position.sums.cut(size, rest) {
 		l.forgetSums(s, size)
 	}
 	return l.recountTimestamp(s)
@@ -74,7 +74,7 @@ func (l *Log) recountTimestamp(s *Segment) error {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if _, rot := errors.AsType[*CorruptionError](err); rot { // skip corruption, which is repaired when a reader hits it
+		if _, corrupt := errors.AsType[*CorruptionError](err); corrupt { // skip corruption, which is repaired when a reader hits it
 			if found, err := w.Resume(); err != nil || !found {
 				return err
 			}

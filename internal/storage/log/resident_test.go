@@ -80,7 +80,7 @@ func (w *written) wantAllBut(altered int) {
 	w.t.Helper()
 	for i, want := range w.data {
 		r, err := w.l.Read(kafka.Offset(i), kafka.Offset(i+1), 1<<20, true)
-		if _, rot := errors.AsType[*log.CorruptionError](err); rot && i == altered {
+		if _, isCorrupt := errors.AsType[*log.CorruptionError](err); isCorrupt && i == altered {
 			continue
 		}
 		must(w.t, err)

@@ -315,7 +315,7 @@ func TestManifest_Lost(t *testing.T) {
 			mustCheck(t, m, testDir)
 			continue
 		}
-		if _, rot := errors.AsType[*log.CorruptionError](err); !rot {
+		if _, corrupt := errors.AsType[*log.CorruptionError](err); !corrupt {
 			t.Errorf("%s: %v", what, err)
 		}
 		if !bytes.Equal(before, disk(t, m)) {
@@ -453,8 +453,8 @@ func TestRemake_NeedsEveryOffset(t *testing.T) {
 	m, o, all := mendable(t)
 	must(t, m.FlipBit(segmentFile(0, ".log"), int64(behind(all, 150)+70)))
 	l, _ := mustOpen(t, o, log.Replay{Clean: true})
-	rot := scrubAll(t, l)
-	w, err := l.Wound(rot[0])
+	corrupt := scrubAll(t, l)
+	w, err := l.Wound(corrupt[0])
 	must(t, err)
 	for what, answer := range map[string][]byte{
 		"the first batch is missing":     all[behind(all, 1):behind(all, 300)],

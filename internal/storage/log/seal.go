@@ -54,11 +54,11 @@ func (x *sealTask) write(all logfile.Epochs, durable bool) ([]byte, error) {
 		return nil, err
 	}
 	parked := l.parkedSums(s)
-	missing, rot, err := l.missingSums(s)
+	missing, corruption, err := l.missingSums(s)
 	if err != nil {
 		return nil, err
 	}
-	x.corruption = rot
+	x.corruption = corruption
 	l.mu.Lock()
 	offsets, times := &s.index.offsets, &s.index.times
 	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,

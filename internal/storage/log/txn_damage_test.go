@@ -77,8 +77,8 @@ func (w *flipped) checkReaders() error {
 
 // repair restores the corrupt batches as another replica would, and verifies that the log has fully recovered.
 func (w *flipped) repair(t *testing.T) error {
-	for _, rot := range scrubAll(t, w.l) {
-		_, err := w.l.Wound(rot)
+	for _, corruption := range scrubAll(t, w.l) {
+		_, err := w.l.Wound(corruption)
 		must(t, err)
 	}
 	for _, corruptRange := range w.l.Wounds() {
@@ -114,7 +114,7 @@ func (w *flipped) expire() error {
 }
 
 // exploreCorruption runs a range of seeds and returns the first violation.
-func exploreRot(t *testing.T, first, seeds uint64, mutant uint8) error {
+func exploreCorruption(t *testing.T, first, seeds uint64, mutant uint8) error {
 	for seed := first; seed < first+seeds; seed++ {
 		w := newFlipped(t, seed, mutant)
 		err := w.checkReaders()
@@ -135,7 +135,7 @@ func exploreRot(t *testing.T, first, seeds uint64, mutant uint8) error {
 // A flipped bit must not hide an open transaction, hold back readers of a log without transactions, or stop
 // retention.
 func TestTransactions_DamageModel(t *testing.T) {
-	if err := exploreRot(t, 0, sizetest.Pick[uint64](48, 5000), 0); err != nil {
+	if err := exploreCorruption(t, 0, sizetest.Pick[uint64](48, 5000), 0); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []struct {
@@ -147,7 +147,7 @@ func TestTransactions_DamageModel(t *testing.T) {
 		{log.KeepHole, 21, "retention stops"},
 		{suspectMarkers, 0, "holds its readers back"},
 	} {
-		err := exploreRot(t, m.first, 1000, m.mutant)
+		err := exploreCorruption(t, m.first, 1000, m.mutant)
 		if !strings.Contains(fmt.Sprint(err), m.shows) {
 			t.Errorf("mutant %d must show as %q: %v", m.mutant, m.shows, err)
 		}

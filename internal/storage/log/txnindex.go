@@ -250,7 +250,7 @@ func (t *Transactions) restore(s *Segment) error {
 		return nil
 	}
 	_, err := t.rebuild(s)
-	if _, rot := errors.AsType[*CorruptionError](err); rot {
+	if _, corrupt := errors.AsType[*CorruptionError](err); corrupt {
 		return nil
 	}
 	return err
