@@ -48,7 +48,7 @@ func (v vault) removeAll(suffix string) {
 	}
 }
 
-func (v vault) wantMended(call archivecall.Call, want ...string) {
+func (v vault) wantRepaired(call archivecall.Call, want ...string) {
 	v.t.Helper()
 	if got := v.call(call).Repaired; !slices.Equal(got, want) {
 		v.t.Errorf("%s has put back %q, want %q", call.Kind, got, want)
@@ -59,7 +59,7 @@ func (v vault) wantBackupsToGoOn() {
 	v.t.Helper()
 	v.produce(v.admin, "orders", 0, 3, 6)
 	v.wantRestored("orders", v.point().Point, v.records("orders"))
-	v.wantMended(initCall)
+	v.wantRepaired(initCall)
 }
 
 func TestArchive_TheControllerPutsTheMarkerBack(t *testing.T) {
@@ -77,7 +77,7 @@ func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
 		v.removeAll(v.point().Point + ".point")
 		lose()
 		v.awaitTrouble(objects.NoMarker, trouble.Warning)
-		v.wantMended(initCall, "marker")
+		v.wantRepaired(initCall, "marker")
 		v.wantBackupsToGoOn()
 	})
 }
@@ -98,7 +98,7 @@ func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
 		if got := w.records("orders"); !slices.Equal(got, want) {
 			v.t.Errorf("got %q, want %q", got, want)
 		}
-		w.wantMended(claimCall, "marker")
+		w.wantRepaired(claimCall, "marker")
 		w.wantBackupsToGoOn()
 	})
 }
@@ -128,7 +128,7 @@ func TestArchive_ALostClaimHasACure(t *testing.T) {
 		v.point()
 		v.removeAll(".claim")
 		v.point()
-		v.wantMended(initCall, "claim")
+		v.wantRepaired(initCall, "claim")
 		v.removeAll(".claim")
 		v.removeAll(".point")
 		v.call(archivecall.Call{Kind: archivecall.Point})

@@ -49,7 +49,7 @@ type retries struct {
 	backoff, limit, isolation, letterTopicName *groupSetting
 	// isPoisonOff stops poison pills from crashing consumers. Two consumers need a second per crash, so a backlog
 	// of poison pills would exceed waitTimeout.
-	isMended atomic.Bool
+	isPoisonOff atomic.Bool
 
 	mu       sync.Mutex
 	jobs     map[string]*job // by value
@@ -114,7 +114,7 @@ func beginRetries(w *world) func() {
 	})
 	return func() {
 		x.backoff.change("0")
-		time.AfterFunc(5*time.Second, func() { x.isMended.Store(true) })
+		time.AfterFunc(5*time.Second, func() { x.isPoisonOff.Store(true) })
 		var finished time.Time
 		w.during(x.employ, func() {
 			x.awaitFinished()
@@ -288,7 +288,7 @@ func (x *retries) work(records []*kgo.Record, born time.Time, dice *rand.Rand) (
 // fail again.
 func (x *retries) answerTo(p place, dice *rand.Rand) kgo.AckStatus {
 	switch kind := x.w.dice(p.String()).IntN(16); {
-	case kind == 0 && !x.isMended.Load():
+	case kind == 0 && !x.isPoisonOff.Load():
 		return dies
 	case kind == 1:
 		return kgo.AckReject

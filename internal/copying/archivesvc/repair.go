@@ -43,7 +43,7 @@ func (s *Service) findOwnerEvidence(ctx context.Context, a archivestore.Archive)
 
 // repairOwnership is the part of `archive init` that rewrites the owner's lost marker and claim objects. It returns
 // the names of the objects that it rewrote.
-func (s *Service) repairOwnership(ctx context.Context, a archivestore.Archive) (mended []string, _ error) {
+func (s *Service) repairOwnership(ctx context.Context, a archivestore.Archive) (repaired []string, _ error) {
 	_, unmarked := a.Marker(ctx)
 	if unmarked != nil && objects.CauseOf(unmarked) != objects.NoMarker {
 		return nil, nil // The next step of `archive init` reports this error.
@@ -61,19 +61,19 @@ func (s *Service) repairOwnership(ctx context.Context, a archivestore.Archive) (
 		if err := s.restoreMarker(ctx, a, found, image); err != nil {
 			return nil, err
 		}
-		mended = append(mended, "marker")
+		repaired = append(repaired, "marker")
 	}
 	// If a claim after the first is gone along with all its restore points, the store may have been rolled back.
 	// The claim is not rewritten then, because only `archive claim` checks the store's contents.
 	isFirst := of.IsOwned() && of.Generation == 1 && found.newestPoint
 	isWhole := found.claim && !archivestore.IsDamage(a.CheckClaim(ctx, found.inventory, of))
 	if isWhole || !found.anyPoint && !isFirst {
-		return mended, nil
+		return repaired, nil
 	}
 	if err := a.PutOwnership(ctx, archive.KindClaim, of.Generation, of.Claim, image.ClusterID()); err != nil {
-		return mended, fmt.Errorf("put the claim back: %w", err)
+		return repaired, fmt.Errorf("put the claim back: %w", err)
 	}
-	return append(mended, "claim"), nil
+	return append(repaired, "claim"), nil
 }
 
 // lostClaimFix returns advice for a store that does not list this cluster's ownership claim. `archive claim` is

@@ -84,16 +84,16 @@ func (l *Log) LacksUpTo(from kafka.Offset) kafka.Offset {
 func (w *Wound) isAt(other Wound) bool { return w.Position == other.Position && w.Size == other.Size }
 
 // rest returns the part of the corrupt range w that remains after a repair up to the given border.
-func (w *Wound) rest(mended border) Wound {
+func (w *Wound) rest(repaired border) Wound {
 	r := *w
-	r.From, r.Position, r.Size, r.Deleted, r.parts = mended.next, mended.at, w.end()-mended.at, false, nil
+	r.From, r.Position, r.Size, r.Deleted, r.parts = repaired.next, repaired.at, w.end()-repaired.at, false, nil
 	for _, part := range w.parts {
 		switch {
-		case part.end() <= mended.at:
-		case part.To <= mended.next: // the other replica's offsets contradict the intact-looking batch after this part
+		case part.end() <= repaired.at:
+		case part.To <= repaired.next: // the other replica's offsets contradict the intact-looking batch after this part
 			return r
-		case part.Position <= mended.at:
-			r.parts = append(r.parts, part.rest(mended))
+		case part.Position <= repaired.at:
+			r.parts = append(r.parts, part.rest(repaired))
 		default:
 			r.parts = append(r.parts, part)
 		}
@@ -103,7 +103,7 @@ func (w *Wound) rest(mended border) Wound {
 
 // withoutRepaired returns the list of corrupt ranges after w has been repaired up to the given border. The range w
 // may be an element of the list or a part of an element.
-func withoutRepaired(list []Wound, w *Wound, mended border) []Wound {
+func withoutRepaired(list []Wound, w *Wound, repaired border) []Wound {
 	list = slices.Clone(list)
 	if i := slices.IndexFunc(list, func(k Wound) bool { return slices.ContainsFunc(k.parts, w.isAt) }); i >= 0 {
 		list = slices.Replace(list, i, i+1, list[i].parts...)
@@ -112,8 +112,8 @@ func withoutRepaired(list []Wound, w *Wound, mended border) []Wound {
 	switch {
 	case i < 0:
 		return list
-	case mended.at < w.end():
-		return slices.Replace(list, i, i+1, list[i].rest(mended))
+	case repaired.at < w.end():
+		return slices.Replace(list, i, i+1, list[i].rest(repaired))
 	}
 	return slices.Delete(list, i, i+1)
 }
