@@ -11,12 +11,12 @@ import (
 )
 
 // damagedChunk returns a damage report for a chunk that holds offsets 0 to 4 of manifest m.
-func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundDamage {
+func damagedChunk(m meta.Manifest, name string, in meta.PointID) controller.FoundDamage {
 	return controller.FoundDamage{Made: m.Version, DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: name},
 		To: 5, Blocks: 1, In: in}}
 }
 
-func (w *world) noteFlaws(all ...controller.FoundDamage) {
+func (w *world) noteDamage(all ...controller.FoundDamage) {
 	w.t.Helper()
 	w.mustDo(controller.NoteDamage{Claim: firstClaim, Objects: all})
 }
@@ -41,8 +41,8 @@ func TestHorizon_KeepsTheNewestSoundPoint(t *testing.T) {
 	second, third := w.addPoint(2000), w.addUnread(3000)
 	w.wantHorizon("with an unread point", 9999, 2)
 	w.readBack(third)
-	f := chunkFlaw(m, "a", third)
-	w.noteFlaws(f)
+	f := damagedChunk(m, "a", third)
+	w.noteDamage(f)
 	w.wantHorizon("while any point may have the damage", 9999, 0)
 	w.trace(f.DamageKey, meta.OpenEnded, second.Number, 4)
 	w.addPoint(4000)
@@ -50,7 +50,7 @@ func TestHorizon_KeepsTheNewestSoundPoint(t *testing.T) {
 	w.trace(f.DamageKey, meta.Bounded, second.Number, 4)
 	w.wantHorizon("before the sound point is old", 4099, 1)
 	w.mustDo(controller.ExpirePoints{Claim: firstClaim, Horizon: 4, At: 4100})
-	if w.noteFlaws(chunkFlaw(m, "b", third)); len(slices.Collect(w.image.DamagedObjects())) > 0 {
+	if w.noteDamage(damagedChunk(m, "b", third)); len(slices.Collect(w.image.DamagedObjects())) > 0 {
 		t.Errorf("expired points have flaws:\n%s", w.image)
 	}
 }
@@ -60,7 +60,7 @@ func TestHorizon_StandsUntilAnUnreadablePointExpires(t *testing.T) {
 	w.addPoint(1000)
 	second := w.addPoint(2000)
 	w.addPoint(3000)
-	w.noteFlaws(controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{Name: "point"}, In: second}})
+	w.noteDamage(controller.FoundDamage{DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{Name: "point"}, In: second}})
 	w.wantHorizon("below it", 3099, 0)
 	w.wantHorizon("above it", 3100, 3)
 }
@@ -76,19 +76,19 @@ func TestNoteFlaws_OnlyALeaderThatKnowsAllRepairs(t *testing.T) {
 		return n
 	}
 	unaware := next()
-	w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}))
+	w.noteDamage(damagedChunk(m, "a", meta.PointID{}))
 	knowsOne := next()
-	w.noteFlaws(chunkFlaw(m, "b", meta.PointID{}))
+	w.noteDamage(damagedChunk(m, "b", meta.PointID{}))
 	if w.image.Manifest(m.ID).State != meta.PartlyDamaged || w.accepts(unaware) || w.accepts(knowsOne) || !w.accepts(next()) {
 		t.Errorf("got\n%s", w.image)
 	}
 	oldManifest := controller.FoundDamage{Made: m.Version,
 		DamagedObject: meta.DamagedObject{DamageKey: meta.DamageKey{ID: m.ID, Name: "old"}}}
-	if w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}), oldManifest); w.image.Manifest(m.ID).State != meta.Following {
+	if w.noteDamage(damagedChunk(m, "a", meta.PointID{}), oldManifest); w.image.Manifest(m.ID).State != meta.Following {
 		t.Error("what the manifest no longer lists has it repaired")
 	}
 	oldManifest.Name, oldManifest.Made = "present", m.Version+1
-	if w.noteFlaws(oldManifest); w.image.Manifest(m.ID).State != meta.Damaged {
+	if w.noteDamage(oldManifest); w.image.Manifest(m.ID).State != meta.Damaged {
 		t.Error("a damaged manifest is trusted")
 	}
 }
@@ -96,9 +96,9 @@ func TestNoteFlaws_OnlyALeaderThatKnowsAllRepairs(t *testing.T) {
 func TestSettleFlaws_AListThatIsBackHasItsPointsReadAgain(t *testing.T) {
 	w := archiving(t)
 	first, second := w.addPoint(1000), w.addPoint(2000)
-	chunk, page := chunkFlaw(w.nextManifest(), "chunk", first), chunkFlaw(w.nextManifest(), "page", second)
+	chunk, page := damagedChunk(w.nextManifest(), "chunk", first), damagedChunk(w.nextManifest(), "page", second)
 	page.Blocks = 0
-	w.noteFlaws(chunk, page)
+	w.noteDamage(chunk, page)
 	w.trace(page.DamageKey, meta.OpenEnded, 2, 3)
 	w.mustDo(controller.SettleDamage{Claim: firstClaim, Healed: []meta.DamageKey{chunk.DamageKey, page.DamageKey}})
 	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.Scrub, Stage: meta.WalkIdle}, Read: second, At: 1})
@@ -112,11 +112,11 @@ func TestNoteFlaws_BeyondTheirLimitAllPointsAreInDoubt(t *testing.T) {
 	var all []controller.FoundDamage
 	var keys []meta.DamageKey
 	for i := range controller.DamagedObjectsMax + 1 {
-		all = append(all, chunkFlaw(m, fmt.Sprint(i), first))
+		all = append(all, damagedChunk(m, fmt.Sprint(i), first))
 		all[i].Found, keys = 5000, append(keys, all[i].DamageKey)
 	}
 	for some := range slices.Chunk(all, controller.ArchiveStep) {
-		w.noteFlaws(some...)
+		w.noteDamage(some...)
 	}
 	if n := len(w.image.DamagedObjectsOf(m.ID)); n != controller.DamagedObjectsMax || w.image.Manifest(m.ID).State != meta.Damaged {
 		t.Errorf("%d flaws, and %+v", n, w.image.Manifest(m.ID))

@@ -241,10 +241,10 @@ func (a *applier) applyBackup(r Record) error {
 	b := &a.next.backups
 	if x, is := r.(*Archive); is {
 		if old := b.archive; old == nil || old.ID != x.ID || old.Generation != x.Generation {
-			flaws := b.damaged
+			damaged := b.damaged
 			// A new claim of the same archive inherits the older restore points, so it keeps their damaged objects.
 			if *b = newBackups(x); old != nil && old.ID == x.ID {
-				b.damaged = flaws
+				b.damaged = damaged
 			}
 			clear(a.manifests)
 		}

@@ -53,20 +53,20 @@ func TestFlaws_WaitForTheirLevelAndOutliveASnapshot(t *testing.T) {
 }
 
 func TestSoundness(t *testing.T) {
-	flaw := func(name string, generation int64, trace meta.Trace, first, until int64) meta.Record {
+	damage := func(name string, generation int64, trace meta.Trace, first, until int64) meta.Record {
 		return &meta.DamagedObject{DamageKey: meta.DamageKey{Name: name}, In: meta.PointID{Generation: generation}, Trace: trace,
 			First: first, Until: until}
 	}
 	// want has a letter for each restore point 1 to 8: s verified, d damaged, ? unknown
-	for want, flaws := range map[string][]meta.Record{
-		"ssssssss": {flaw("a", 1, meta.Untraced, 2, 3)},
-		"?d??????": {flaw("a", 2, meta.Untraced, 2, 3)},
-		"ssdd????": {flaw("a", 2, meta.OpenEnded, 3, 5)},
-		"sddddsds": {flaw("a", 2, meta.Bounded, 7, 8), flaw("b", 2, meta.Bounded, 2, 6), flaw("c", 2, meta.Bounded, 3, 4)},
-		"???sssss": {flaw(meta.DamageOverflow.Name, 2, meta.Bounded, 0, 4)},
+	for want, damages := range map[string][]meta.Record{
+		"ssssssss": {damage("a", 1, meta.Untraced, 2, 3)},
+		"?d??????": {damage("a", 2, meta.Untraced, 2, 3)},
+		"ssdd????": {damage("a", 2, meta.OpenEnded, 3, 5)},
+		"sddddsds": {damage("a", 2, meta.Bounded, 7, 8), damage("b", 2, meta.Bounded, 2, 6), damage("c", 2, meta.Bounded, 3, 4)},
+		"???sssss": {damage(meta.DamageOverflow.Name, 2, meta.Bounded, 0, 4)},
 	} {
 		i, _ := archived(t)
-		i, _ = mustApply(t, i, 2, append([]meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelSound}}, flaws...)...)
+		i, _ = mustApply(t, i, 2, append([]meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelSound}}, damages...)...)
 		got, s := []byte("????????"), i.Verification()
 		for n := range got {
 			p := &meta.Point{ID: meta.PointID{Generation: 2, Number: int64(n + 1)}}

@@ -24,13 +24,13 @@ type Repair struct {
 
 // RepairOf plans the repair of the manifest `m`, given all damage records of its partition. It also returns the
 // names of the damaged chunks and pages that the manifest may list.
-func RepairOf(m *meta.Manifest, flaws []*meta.DamagedObject) (r Repair, names []string) {
+func RepairOf(m *meta.Manifest, damaged []*meta.DamagedObject) (r Repair, names []string) {
 	r.From = math.MaxInt64
-	for _, f := range flaws {
+	for _, f := range damaged {
 		if made, _ := VersionOf(f.Name); f.Version != m.Version || made < m.Whole || f.To <= m.Start {
 			continue
 		}
-		r.From, r.DueAt, names = min(r.From, f.From), max(r.DueAt, repairDueAt(f, flaws)), append(names, f.Name)
+		r.From, r.DueAt, names = min(r.From, f.From), max(r.DueAt, repairDueAt(f, damaged)), append(names, f.Name)
 	}
 	return r, names
 }

@@ -137,10 +137,10 @@ func EntryOf(f *meta.DamagedObject) archive.Entry {
 
 // ReadableAgain re-reads objects that are recorded as damaged, and returns the keys of the objects that are intact
 // again.
-func (a Archive) ReadableAgain(ctx context.Context, flaws []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
-	errs := make([]error, len(flaws))
-	failed := inParallel(len(flaws), func(i int) error {
-		switch f := flaws[i]; {
+func (a Archive) ReadableAgain(ctx context.Context, damaged []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
+	errs := make([]error, len(damaged))
+	failed := inParallel(len(damaged), func(i int) error {
+		switch f := damaged[i]; {
 		case f.IsPoint():
 			_, errs[i] = a.Point(ctx, f.In)
 		case f.IsChunk():
@@ -156,7 +156,7 @@ func (a Archive) ReadableAgain(ctx context.Context, flaws []*meta.DamagedObject)
 	})
 	for i, err := range errs {
 		if err == nil {
-			healed = append(healed, flaws[i].DamageKey)
+			healed = append(healed, damaged[i].DamageKey)
 		}
 	}
 	return healed, failed

@@ -117,16 +117,16 @@ func (l *life) write() {
 // checks that they are replaced.
 func (l *life) upload() {
 	state := archive.LogState{Start: l.start, Stable: l.log.End(), End: l.log.End(), Matches: true}
-	var flaws []*meta.DamagedObject
+	var damages []*meta.DamagedObject
 	var flawed []string
 	if l.m != nil && l.dice.IntN(3) == 0 {
 		for _, e := range l.listed(archive.ObjectOf(l.m)) {
 			if e.To > 0 && archive.Sum([]byte(e.Name))%5 == 0 {
-				flaws = append(flaws, l.flawOf(e, meta.PointID{}))
+				damages = append(damages, l.damageOf(e, meta.PointID{}))
 			}
 		}
 		l.m.State = oneOf(l.dice, meta.PartlyDamaged, meta.PartlyDamaged, meta.PartlyDamaged, meta.Damaged)
-		state.Repair, flawed = archive.RepairOf(l.m, flaws)
+		state.Repair, flawed = archive.RepairOf(l.m, damages)
 	}
 	task := archive.NextTask(l.m, state, archive.UploadTarget{Start: oneOf(l.dice, 0, l.start), End: state.End}, false, 1000)
 	task.Chunks = 1000
@@ -147,7 +147,7 @@ func (l *life) upload() {
 			l.t.Fatalf("%s was stored for nothing", name)
 		}
 	}
-	for _, f := range flaws {
+	for _, f := range damages {
 		if _, is := listed[f.Name]; is {
 			l.t.Fatalf("%s is not replaced", f.Name)
 		}
@@ -156,7 +156,7 @@ func (l *life) upload() {
 
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
-func (l *life) flawOf(e archive.Entry, in meta.PointID) *meta.DamagedObject {
+func (l *life) damageOf(e archive.Entry, in meta.PointID) *meta.DamagedObject {
 	return &meta.DamagedObject{DamageKey: meta.DamageKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From,
 		To: e.To, Blocks: e.Blocks, Version: l.m.Version, In: in}
 }
@@ -239,17 +239,17 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 func TestTrace_FindsJustThePointsThatListAnObject(t *testing.T) {
 	for seed := range uint64(30) {
 		l := newLife(t, seed)
-		flaws, want := map[string]*meta.DamagedObject{}, map[string]archivestore.Span{}
+		damages, want := map[string]*meta.DamagedObject{}, map[string]archivestore.Span{}
 		for i, listed := range l.lists {
 			for name, e := range listed {
 				span, isKnown := want[name]
 				if !isKnown {
-					span.First, flaws[name] = l.points[i].Number, l.flawOf(e, l.points[i])
+					span.First, damages[name] = l.points[i].Number, l.damageOf(e, l.points[i])
 				}
 				want[name] = archivestore.Span{First: span.First, Until: l.points[i].Number + 1}
 			}
 		}
-		all := slices.SortedFunc(maps.Values(flaws), func(x, y *meta.DamagedObject) int { return x.Compare(y.DamageKey) })
+		all := slices.SortedFunc(maps.Values(damages), func(x, y *meta.DamagedObject) int { return x.Compare(y.DamageKey) })
 		spans, err := (&archivestore.Tracer{Archive: l.Archive}).Trace(ctx, l.points, int64(len(l.points)+1), all)
 		must(t, err)
 		for i, f := range all {

@@ -41,15 +41,15 @@ type Span struct{ First, Until int64 }
 // Trace returns, for each damaged object, the range of restore points that list it. `points` must be of one
 // ownership generation, oldest first, and the damaged objects must be sorted by key. `end` is the number that
 // stands for "after the last point".
-func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, flaws []*meta.DamagedObject) ([]Span, error) {
+func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, damaged []*meta.DamagedObject) ([]Span, error) {
 	var edges []*boundary
-	for _, f := range flaws {
+	for _, f := range damaged {
 		edges = append(edges, &boundary{f, among, end}, &boundary{f, after, end})
 	}
 	if err := t.narrow(ctx, points, edges); err != nil {
 		return nil, err
 	}
-	spans := make([]Span, len(flaws))
+	spans := make([]Span, len(damaged))
 	for i := range spans {
 		spans[i] = Span{edges[2*i].number, edges[2*i+1].number}
 	}

@@ -26,11 +26,11 @@ func (p *auditPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) err
 		if err != nil {
 			return err
 		}
-		var flaws []controller.FoundDamage
+		var reports []controller.FoundDamage
 		for _, d := range damaged {
-			flaws = append(flaws, p.s.currentDamage(id, d))
+			reports = append(reports, p.s.currentDamage(id, d))
 		}
-		if err := p.s.reportDamage(ctx, p.claim, flaws...); err != nil {
+		if err := p.s.reportDamage(ctx, p.claim, reports...); err != nil {
 			return err
 		}
 		// At higher feature levels the metadata records the damage, and the status reports it from there.

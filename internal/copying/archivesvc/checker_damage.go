@@ -27,12 +27,12 @@ const (
 // since.
 func (c *checkerState) trace(ctx context.Context) (bool, error) {
 	image := c.image()
-	flaws, end := untraced(image)
-	if len(flaws) == 0 {
+	damaged, end := untraced(image)
+	if len(damaged) == 0 {
 		return false, nil
 	}
-	generation, from := flaws[0].In.Generation, end
-	for _, f := range flaws {
+	generation, from := damaged[0].In.Generation, end
+	for _, f := range damaged {
 		if from = min(from, f.Until); f.Trace == meta.Untraced {
 			from = 0
 		}
@@ -48,12 +48,12 @@ func (c *checkerState) trace(ctx context.Context) (bool, error) {
 	}
 	points = slices.DeleteFunc(points, func(id meta.PointID) bool { return id.Generation != generation || !isReadable(image, id) })
 	tracer := archivestore.Tracer{Archive: c.a, Unreadable: map[meta.PointID]error{}}
-	spans, err := tracer.Trace(ctx, points, end, flaws)
+	spans, err := tracer.Trace(ctx, points, end, damaged)
 	if err = cmp.Or(err, c.reportPoints(ctx, tracer.Unreadable)); err != nil {
 		return false, err
 	}
 	command := controller.SettleDamage{Claim: c.claim}
-	for i, f := range flaws {
+	for i, f := range damaged {
 		command.Traced = append(command.Traced, traced(f, spans[i], generation == c.claim.Generation && spans[i].Until == end))
 	}
 	return true, c.s.submit(ctx, command)
@@ -61,17 +61,17 @@ func (c *checkerState) trace(ctx context.Context) (bool, error) {
 
 // untraced returns a batch of damaged objects, all from one ownership generation, for which restore points remain
 // to be searched. `end` is the number after the newest stored point.
-func untraced(image *meta.Image) (flaws []*meta.DamagedObject, end int64) {
+func untraced(image *meta.Image) (damaged []*meta.DamagedObject, end int64) {
 	if newest := newestStored(image); newest != nil {
 		end = newest.ID.Number + 1
 	}
 	for f := range image.DamagedObjects() {
 		isDue := f.Trace == meta.Untraced || f.Trace == meta.OpenEnded && (f.Until < end || f.In.Generation != image.Archive().Generation)
-		if isDue && len(flaws) < damageBatch && (len(flaws) == 0 || f.In.Generation == flaws[0].In.Generation) {
-			flaws = append(flaws, f)
+		if isDue && len(damaged) < damageBatch && (len(damaged) == 0 || f.In.Generation == damaged[0].In.Generation) {
+			damaged = append(damaged, f)
 		}
 	}
-	return flaws, end
+	return damaged, end
 }
 
 // traced merges `span` into the range of restore points already known to list the damaged object `f`. `lasts` is
@@ -90,13 +90,13 @@ func traced(f *meta.DamagedObject, span archivestore.Span, lasts bool) controlle
 // reportPoints records the given restore points as damaged. It skips points whose write to the store was never
 // confirmed.
 func (c *checkerState) reportPoints(ctx context.Context, damaged map[meta.PointID]error) error {
-	var flaws []controller.FoundDamage
+	var reports []controller.FoundDamage
 	for id, err := range damaged {
 		if p := c.image().Point(id.Number); id.Generation != c.claim.Generation || p != nil && p.Stored != 0 {
-			flaws = append(flaws, pointDamage(id, err))
+			reports = append(reports, pointDamage(id, err))
 		}
 	}
-	return c.s.reportDamage(ctx, c.claim, flaws...)
+	return c.s.reportDamage(ctx, c.claim, reports...)
 }
 
 // recheck re-reads damaged objects, and clears the damage record of each object that is readable again, because the
@@ -106,19 +106,19 @@ func (c *checkerState) recheck(ctx context.Context) (bool, error) {
 	if began.Before(c.recheckAt) {
 		return false, nil
 	}
-	var flaws []*meta.DamagedObject
+	var damaged []*meta.DamagedObject
 	for f := range c.image().DamagedObjects() {
-		if f.Compare(c.rechecked) > 0 && f.Trace != meta.Untraced && f.DamageKey != meta.DamageOverflow && len(flaws) < rechecksAtOnce {
-			flaws = append(flaws, f)
+		if f.Compare(c.rechecked) > 0 && f.Trace != meta.Untraced && f.DamageKey != meta.DamageOverflow && len(damaged) < rechecksAtOnce {
+			damaged = append(damaged, f)
 		}
 	}
-	if c.rechecked = (meta.DamageKey{}); len(flaws) == 0 {
+	if c.rechecked = (meta.DamageKey{}); len(damaged) == 0 {
 		return false, nil
 	}
-	if len(flaws) == rechecksAtOnce {
-		c.rechecked = flaws[len(flaws)-1].DamageKey
+	if len(damaged) == rechecksAtOnce {
+		c.rechecked = damaged[len(damaged)-1].DamageKey
 	}
-	healed, err := c.a.ReadableAgain(ctx, flaws)
+	healed, err := c.a.ReadableAgain(ctx, damaged)
 	isAnyBack := len(healed) > 0
 	healed = slices.DeleteFunc(healed, func(key meta.DamageKey) bool {
 		f := c.image().DamagedObject(key)

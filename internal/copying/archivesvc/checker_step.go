@@ -121,22 +121,22 @@ func (c *checkerState) round(ctx context.Context, image *meta.Image, w *walker) 
 	readers := c.readers(image)
 	w.openTasks(min(tasksPerBroker*len(readers), meta.WalkCursorsMax))
 	outcomes := c.dispatch(ctx, image, readers, w)
-	var flaws []controller.FoundDamage
+	var reports []controller.FoundDamage
 	for i, o := range outcomes {
 		j := w.plan.open[i]
 		for _, d := range o.Damaged {
-			flaws = append(flaws, objectDamage(j.topic, j.ID, w.Point, d))
+			reports = append(reports, objectDamage(j.topic, j.ID, w.Point, d))
 		}
 		for _, d := range o.DamagedBaseline {
-			flaws = append(flaws, objectDamage(j.topic, j.ID, w.plan.baseline, d))
+			reports = append(reports, objectDamage(j.topic, j.ID, w.plan.baseline, d))
 		}
 	}
-	if err := c.s.reportDamage(ctx, c.claim, flaws...); err != nil {
+	if err := c.s.reportDamage(ctx, c.claim, reports...); err != nil {
 		return err
 	}
 	// The restore point has expired, so the damage was not recorded. Discard this progress, because later points
 	// may list the same objects.
-	if len(flaws) > 0 && !c.image().Archive().Keeps(w.Point) {
+	if len(reports) > 0 && !c.image().Archive().Keeps(w.Point) {
 		return nil
 	}
 	return w.applyResults(outcomes)

@@ -82,15 +82,15 @@ func (m *pointBuilder) checkManifests(ctx context.Context, a archivestore.Archiv
 // again. The restore point then waits for those partitions again.
 func (m *pointBuilder) reupload(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
 	var all []controller.ManifestVersion
-	var flaws []controller.FoundDamage
+	var reports []controller.FoundDamage
 	for id, why := range damaged {
 		if d, is := archivestore.DamageOf(why); is { // Record the damage, because earlier restore points may list the same manifest.
-			flaws = append(flaws, m.s.currentDamage(id, d))
+			reports = append(reports, m.s.currentDamage(id, d))
 		}
 		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})
 		delete(m.settled, id)
 	}
-	if err := m.s.reportDamage(ctx, m.k.claim, flaws...); err != nil {
+	if err := m.s.reportDamage(ctx, m.k.claim, reports...); err != nil {
 		return err
 	}
 	for some := range slices.Chunk(all, controller.ArchiveStep) {

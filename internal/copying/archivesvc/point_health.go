@@ -95,17 +95,17 @@ func addPointHealth(ctx context.Context, image *meta.Image, from archivestore.Ar
 // reportFound records in the metadata the damaged objects that a List, Show or Verify call has found in the
 // cluster's own archive.
 func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Reply) error {
-	var flaws []controller.FoundDamage
+	var reports []controller.FoundDamage
 	for _, x := range slices.Concat(a.Points, a.Skipped) {
 		if id, _ := archive.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {
-			flaws = append(flaws, pointDamage(id, x.Error))
+			reports = append(reports, pointDamage(id, x.Error))
 		}
 	}
 	for i, x := range a.Verified.FailedReads {
 		if d, is := archivestore.DamageOf(x.Err); is {
 			in, _ := archive.ParsePointID(a.Point.Point)
-			flaws = append(flaws, objectDamage(a.Verified.Damaged[i].Topic, x.ID, in, d))
+			reports = append(reports, objectDamage(a.Verified.Damaged[i].Topic, x.ID, in, d))
 		}
 	}
-	return s.reportDamage(ctx, claim, flaws...)
+	return s.reportDamage(ctx, claim, reports...)
 }
