@@ -208,8 +208,8 @@ func (t *trials) mark(stage meta.Stage, nodes []*node) {
 // requires a rebalance onto a fourth broker to unblock the writes.
 func (t *trials) fillAndRescue() {
 	w := t.w
-	last, spare := w.nodes[2], w.nodes[3:]
-	t.mark(meta.Draining, spare)
+	last, extra := w.nodes[2], w.nodes[3:]
+	t.mark(meta.Draining, extra)
 	isSmall := func(r *replica) bool { return !r.isInternal() && r.l.Size() < rescueBytes }
 	for until := w.now + growthMax; slices.ContainsFunc(last.order, isSmall); t.runFor(time.Second) {
 		if w.now > until {
@@ -225,13 +225,13 @@ func (t *trials) fillAndRescue() {
 	t.runFor(2 * time.Second)
 	t.fill(last)
 	t.holdsWrites = true
-	t.mark(meta.Staying, spare[:1])
+	t.mark(meta.Staying, extra[:1])
 	w.submitUntil(controller.SetBalancing{On: true}, func() bool { return w.check.newest.IsBalancing() })
 	w.await("STALLED: a new broker does not rescue the full cluster", func() string {
 		waits := slices.ContainsFunc(w.load.producers, func(p *producer) bool { return len(p.window) > 0 })
 		return unless(!waits && !w.check.newest.IsBalancing(), "writes wait, or the balance goes on")
 	})
-	t.mark(meta.Staying, spare)
+	t.mark(meta.Staying, extra)
 }
 
 // leadAll makes the broker the leader of every partition of the topic.

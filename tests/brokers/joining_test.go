@@ -16,13 +16,13 @@ import (
 
 // withRetainedReplica starts a cluster with twenty records on a leader, a follower, and a removed replica whose log
 // is retained.
-func withSpare(t *testing.T) (f *flock, c *kgo.Client, leader, follower, spare *box) {
+func withRetainedReplica(t *testing.T) (f *flock, c *kgo.Client, leader, follower, retained *box) {
 	f, c, leader = altered(t, 71, func(*box, []int32) []int32 { return nil })
-	follower, spare = f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
+	follower, retained = f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
 	f.setForAll(c, config.MoveRateKey, "1024")
 	f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(follower.id))
 	<-time.After(5 * time.Second)
-	return f, c, leader, follower, spare
+	return f, c, leader, follower, retained
 }
 
 func spoilRecord(t *testing.T, offset int64, on ...*box) {
@@ -36,16 +36,16 @@ func spoilRecord(t *testing.T, offset int64, on ...*box) {
 
 func TestJoining_ReadsOnBehindRotInDeletedRecords(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f, c, leader, good, spare := withSpare(t)
+		f, c, leader, good, retained := withRetainedReplica(t)
 		defer f.stopAll()
 		defer c.Close()
-		spoilRecord(t, 2, spare)
-		spoilRecord(t, 18, spare, leader)
+		spoilRecord(t, 2, retained)
+		spoilRecord(t, 18, retained, leader)
 		trim := kadm.Offsets{"orders": {0: {Topic: "orders", At: 5}}}
 		if answers, err := kadm.NewClient(c).DeleteRecords(t.Context(), trim); err != nil || answers.Error() != nil {
 			t.Fatal(answers, err)
 		}
-		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(spare.id))
+		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(retained.id))
 		if <-time.After(time.Minute); good.hasOrders() {
 			t.Error("the move has not ended")
 		}
@@ -55,19 +55,19 @@ func TestJoining_ReadsOnBehindRotInDeletedRecords(t *testing.T) {
 
 func TestJoining_HealthSaysWhatItWaitsFor(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f, c, leader, good, spare := withSpare(t)
+		f, c, leader, good, retained := withRetainedReplica(t)
 		defer f.stopAll()
 		defer c.Close()
-		spoilRecord(t, 18, spare, leader)
+		spoilRecord(t, 18, retained, leader)
 		_ = good.stop()
-		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(spare.id))
+		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(retained.id))
 		<-time.After(time.Minute)
-		if said := spare.check("added replicas").Reason; !strings.Contains(said, "orders-0 (cannot read offset 18") {
+		if said := retained.check("added replicas").Reason; !strings.Contains(said, "orders-0 (cannot read offset 18") {
 			t.Errorf("health says %q", said)
 		}
 		f.startAll()
 		<-time.After(time.Minute)
-		if said := spare.check("added replicas").Reason; said != "" {
+		if said := retained.check("added replicas").Reason; said != "" {
 			t.Errorf("after the repair, health says %q", said)
 		}
 		wantValues(t, f.readAll("orders", 0, 20), numbers(0, 20))

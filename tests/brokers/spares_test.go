@@ -32,7 +32,7 @@ func oneGoodCopy(t *testing.T) (f *flock, c *kgo.Client, good *box, corrupt []in
 
 func (b *box) hasOrders() bool { return len(b.files("orders-0", ".log")) > 0 }
 
-func (b *box) wantSpare(t *testing.T, words string) {
+func (b *box) wantRetained(t *testing.T, words string) {
 	t.Helper()
 	if reason := b.check("removed replicas").Reason; !b.hasOrders() || !strings.Contains(reason, words) {
 		t.Fatalf("broker %d has its copy: %v; health says %q", b.id, b.hasOrders(), reason)
@@ -63,7 +63,7 @@ func TestSpare_TheOnlyGoodCopyStaysAndRepairsTheOthers(t *testing.T) {
 				})
 				f.produce(c, "orders", 0, 20, 25)
 				<-time.After(5 * time.Minute)
-				good.wantSpare(t, fmt.Sprintf("holdfast topic move orders -p 0 --to %d,%d,%d", corrupt[0], corrupt[1], good.id))
+				good.wantRetained(t, fmt.Sprintf("holdfast topic move orders -p 0 --to %d,%d,%d", corrupt[0], corrupt[1], good.id))
 				f.move(kadm.NewClient(c), "orders", append(corrupt, int32(good.id))...)
 				f.awaitISR(c, "orders", 0, 3)
 				<-time.After(time.Minute)
@@ -115,7 +115,7 @@ func TestSpare_GoesWithItsTopic(t *testing.T) {
 		defer c.Close()
 		f.move(kadm.NewClient(c), "orders", corrupt...)
 		<-time.After(time.Minute)
-		good.wantSpare(t, "orders-0")
+		good.wantRetained(t, "orders-0")
 		f.setForAll(c, config.DeletedKeptForKey, "0")
 		if _, err := kadm.NewClient(c).DeleteTopic(t.Context(), "orders"); err != nil {
 			t.Fatal(err)
@@ -128,14 +128,14 @@ func TestSpare_GoesWithItsTopic(t *testing.T) {
 }
 
 func TestSpare_NoRecordIsGivenUpThatItMayHave(t *testing.T) {
-	t.Run("the removal is told again", func(t *testing.T) { giveUpBesideSpare(t, 0) })
-	t.Run("the removal is in a snapshot", func(t *testing.T) { giveUpBesideSpare(t, 100) })
+	t.Run("the removal is told again", func(t *testing.T) { dropBesideRetained(t, 0) })
+	t.Run("the removal is in a snapshot", func(t *testing.T) { dropBesideRetained(t, 100) })
 }
 
 // dropBesideRetained checks that a corrupt record is not recorded as lost while a removed but retained replica may
 // have it. It adds `kilobytes` of metadata, because a stopping broker writes a snapshot only after more than a few
 // kilobytes.
-func giveUpBesideSpare(t *testing.T, kilobytes int) {
+func dropBesideRetained(t *testing.T, kilobytes int) {
 	bubble(t, func(t *testing.T) {
 		f, c, good, corrupt := oneGoodCopy(t)
 		defer f.stopAll()
@@ -292,8 +292,8 @@ func TestSpare_ThatReturnsIsNoNewCopy(t *testing.T) {
 			f, c, leader := altered(t, 71, func(*box, []int32) []int32 { return nil })
 			defer f.stopAll()
 			defer c.Close()
-			good, spare := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
-			for _, b := range []*box{leader, spare} {
+			good, retained := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
+			for _, b := range []*box{leader, retained} {
 				if err := b.ground.Disk.FlipBit(path.Join(dataDir, b.files("orders-0", ".log")[0]), 1_850_000); err != nil {
 					t.Fatal(err)
 				}
@@ -301,10 +301,10 @@ func TestSpare_ThatReturnsIsNoNewCopy(t *testing.T) {
 			f.setForAll(c, config.MoveRateKey, "1024")
 			f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(good.id))
 			if <-time.After(5 * time.Second); restarts {
-				_ = spare.stop()
+				_ = retained.stop()
 				f.startAll()
 			}
-			f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(spare.id))
+			f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(retained.id))
 			<-time.After(time.Minute)
 			if good.hasOrders() {
 				t.Error("the move has not ended")

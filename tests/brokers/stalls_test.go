@@ -37,13 +37,13 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 		g.createTopic(g.c, "orders", 1, 3)
 		adm := kadm.NewClient(g.c)
 		to := g.replicas(adm, "orders")
-		spare := g.boxes[slices.IndexFunc(g.boxes, func(b *box) bool { return !slices.Contains(to, int32(b.id)) })]
-		if err := spare.stop(); err != nil {
+		unused := g.boxes[slices.IndexFunc(g.boxes, func(b *box) bool { return !slices.Contains(to, int32(b.id)) })]
+		if err := unused.stop(); err != nil {
 			g.t.Fatal(err)
 		}
 		<-time.After(5 * time.Second)
 		var move kadm.AlterPartitionAssignmentsReq
-		move.Assign("orders", 0, append(to[:2], int32(spare.id)))
+		move.Assign("orders", 0, append(to[:2], int32(unused.id)))
 		if r, err := adm.AlterPartitionAssignments(context.Background(), move); err != nil || r.Error() != nil {
 			g.t.Fatal(err, r)
 		}

@@ -27,7 +27,7 @@ func removeReplicas(w *world, b blow) func() {
 	return func() {
 		w.setCalm(b.until)
 		for _, s := range streams {
-			w.insist("the files of "+s.topic+" go", func(ctx context.Context) error { return s.checkNoSpare(ctx, b.broker) })
+			w.insist("the files of "+s.topic+" go", func(ctx context.Context) error { return s.checkNotRetained(ctx, b.broker) })
 		}
 		assign(w.main.brokers)
 		w.refill()
@@ -49,7 +49,7 @@ func (s *stream) assign(ctx context.Context, to []*broker) error {
 
 // checkNotRetained returns an error if the broker still has the directory of a replica that is not assigned to it.
 // It consults the current assignment, because a concurrent election step assigns all brokers.
-func (s *stream) checkNoSpare(ctx context.Context, b *broker) error {
+func (s *stream) checkNotRetained(ctx context.Context, b *broker) error {
 	t, err := s.site.describe(ctx, s.topic)
 	for _, p := range t.Partitions {
 		dir := path.Join(dataDir, s.at(p.Partition).String())

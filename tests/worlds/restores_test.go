@@ -40,21 +40,21 @@ func (w *world) tryPoint(point archive.Head, s *stream, as string, dice *rand.Ra
 // restoreElsewhere restores everything into a new single-broker cluster that shares only the object store.
 func (w *world) restoreElsewhere(point archive.Head, dice *rand.Rand) {
 	w.setHistory(time.Hour) // A restore in another cluster does not keep its restore point from expiring.
-	spare := w.newSite("spare", 1, "archive.url", storeDir)
-	spare.start()
-	defer spare.stop()
+	target := w.newSite("spare", 1, "archive.url", storeDir)
+	target.start()
+	defer target.stop()
 	var begun restore.Plan
 	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1}}
-	spare.operate("restore all", dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
-	spare.awaitRestore(begun.Number, dice)
+	target.operate("restore all", dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
+	target.awaitRestore(begun.Number, dice)
 	if begun.Point.Began < point.Began {
 		w.fail("a restore of all takes point %s, although %s is newer and complete", begun.Point.Point, point.Point)
 	}
 	for _, s := range w.streams {
-		spare.checkRestored(begun, s, s.topic)
+		target.checkRestored(begun, s, s.topic)
 	}
 	if w.mark != nil {
-		w.mark.check(spare, claim{what: "a restored cluster", since: timeOf(begun.Point.Began)})
+		w.mark.check(target, claim{what: "a restored cluster", since: timeOf(begun.Point.Began)})
 	}
 	w.tried("complete, by a restore of all")
 }

@@ -159,29 +159,29 @@ func (t typed) delayUploads(delay time.Duration) {
 func (t typed) restoreAt(name string, dice *rand.Rand) error {
 	w := t.w
 	point := w.makeCompletePoint(dice)
-	spare := w.newSite(name, 1, "archive.url", storeDir)
-	spare.start()
-	defer spare.stop()
+	target := w.newSite(name, 1, "archive.url", storeDir)
+	target.start()
+	defer target.stop()
 	ctx, cancel := context.WithTimeout(context.Background(), patience/4)
 	defer cancel()
 	var begun restore.Plan
 	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{t.Topic},
 		Options: archivecall.RestoreOptions{As: "copy", Replicas: 1}}
-	err := spare.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
+	err := target.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
 	if err != nil {
 		return err
 	}
 	for seen := 0; int64(seen) < begun.Offsets(); <-time.After(250 * time.Millisecond) {
-		c, err := spare.readOnce(ctx, "copy", 0)
+		c, err := target.readOnce(ctx, "copy", 0)
 		if ctx.Err() != nil {
 			return errors.Join(errors.New("the restore has not ended"), err)
 		}
 		if err == nil {
-			t.checkRecords(spare, "a restored record", c.records[seen:])
+			t.checkRecords(target, "a restored record", c.records[seen:])
 			seen = len(c.records)
 		}
 	}
-	t.checkIDs(spare, claim{what: "a restored registry", since: w.store.vouchedUntil(timeOf(point.Began))})
+	t.checkIDs(target, claim{what: "a restored registry", since: w.store.vouchedUntil(timeOf(point.Began))})
 	return nil
 }
 

@@ -202,8 +202,8 @@ func (j *stopChecker) voters(c *Cluster) {
 // updateHeadroom lowers Headroom if needed, for an ISR or quorum that requires `need` of the members `left`. `what`
 // describes the outage that would occur with fewer.
 func (j *stopChecker) updateHeadroom(left []kafka.BrokerID, need int, what func() string) {
-	if spare := len(left) - need; j.Tightest == "" || spare < j.Headroom {
-		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: spare + 1, Of: union(left, nil)})
+	if headroom := len(left) - need; j.Tightest == "" || headroom < j.Headroom {
+		j.Headroom, j.Tightest = headroom, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: headroom + 1, Of: union(left, nil)})
 	}
 }
 

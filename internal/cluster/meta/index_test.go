@@ -54,7 +54,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 			}
 			checkFates(t, h.image)
 			checkPartitionIndexes(t, h.image)
-			tight += checkSpareCopies(t, h.image)
+			tight += checkNeedingAllReplicas(t, h.image)
 			unsettled += len(want)
 			for factor, sum := -1, 0; factor < 6; factor++ {
 				if got := h.image.TopicsBelow(factor); got != sum {
@@ -100,7 +100,7 @@ func checkPartitionIndexes(t *rapid.T, image *meta.Image) {
 
 // checkNeedingAllReplicas compares Image.NeedingAllReplicas with a full scan, and returns the number of such
 // topics.
-func checkSpareCopies(t *rapid.T, image *meta.Image) int {
+func checkNeedingAllReplicas(t *rapid.T, image *meta.Image) int {
 	want := slices.DeleteFunc(slices.Collect(image.EachTopic()), func(topic *meta.Topic) bool {
 		return topic.Deleted != nil || !config.NeedsAllReplicas(topic.Partitions[0].MinISR, topic.Partitions[0].TargetReplicas)
 	})

@@ -177,7 +177,7 @@ func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 		{func(q *request) { q.InstanceID, q.MemberEpoch = new("i0"), epochLeave }, kafka.ErrFencedInstanceID, "group.instance.id"},
 		{func(q *request) { q.MemberID = strings.Repeat("m", 40_000) }, kafka.ErrInvalidRequest, "32,767"},
 		{func(q *request) { q.SubscribedTopicNames = []string{strings.Repeat("t", room)} }, kafka.ErrGroupMaxSizeReached, "one write"},
-		{func(*request) { c.spare = 100 }, kafka.ErrGroupMaxSizeReached, "memory limit"},
+		{func(*request) { c.freeMemory = 100 }, kafka.ErrGroupMaxSizeReached, "memory limit"},
 		{func(*request) { c.settings.MaxSize = 2 }, kafka.ErrGroupMaxSizeReached, "group.consumer.max.size"},
 	} {
 		q := joining("new", "t")

@@ -59,7 +59,7 @@ type shard struct {
 	topics            topics
 	now               kafka.Timestamp
 	current, writable bool
-	spare             int64
+	freeMemory        int64
 	g                 *Group
 	job               *Job
 	batches           [][]effect.Record
@@ -67,13 +67,13 @@ type shard struct {
 
 func newShard(t topics) *shard {
 	settings := Settings{MaxSize: math.MaxInt32, Assignors: []string{"uniform", "range"}, Upgrade: true}
-	return &shard{settings: settings, topics: t, now: 1_000_000, current: true, writable: true, spare: 1 << 40, g: New("g", 0)}
+	return &shard{settings: settings, topics: t, now: 1_000_000, current: true, writable: true, freeMemory: 1 << 40, g: New("g", 0)}
 }
 
 func (c *shard) do(call func(s *Step)) {
 	s := &Step{
 		Settings: c.settings, Now: c.now, Wall: c.now, Session: session, Interval: interval, Metadata: c.topics,
-		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, FreeMemory: c.spare,
+		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, FreeMemory: c.freeMemory,
 	}
 	call(s)
 	if len(s.Records) > 0 {

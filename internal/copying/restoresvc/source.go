@@ -187,7 +187,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.
 	if f.Scope != mirrorsvc.SessionlessFetch {
 		l.expireBackoffs(point, f.Partitions)
 	}
-	spare := l.cached
+	cached := l.cached
 	l.cached = map[pieceKey]archivestore.Piece{}
 	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirrorsvc.IncrementalFetch
 	for n := range f.Partitions {
@@ -200,7 +200,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.
 		for from := w.From; answer.Error == nil && !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
 			asked := now.Now()
 			var err error
-			piece, isRead := spare[pieceKey{idOf(w), from}]
+			piece, isRead := cached[pieceKey{idOf(w), from}]
 			if !isRead {
 				piece, err = l.readPiece(ctx, l.cursor(point, w), from, room)
 			}

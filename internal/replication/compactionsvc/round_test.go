@@ -189,8 +189,8 @@ func TestLittleRoom(t *testing.T) {
 	r.put("gone")
 	r.put(slices.Repeat([]string{"hot=1"}, 40)...)
 	must(t, r.log.Roll())
-	before, spare := r.log.Size(), int64(400)
-	r.job.WritableBytes = func() (int64, error) { return spare, nil }
+	before, writable := r.log.Size(), int64(400)
+	r.job.WritableBytes = func() (int64, error) { return writable, nil }
 	for range 3 {
 		if _, err := r.clean(); !errors.Is(err, compactionsvc.ErrNoRoom) {
 			t.Fatalf("without room: %v", err)
@@ -198,7 +198,7 @@ func TestLittleRoom(t *testing.T) {
 		r.now += 2000
 	}
 	r.want(slices.Concat([]string{"gone=1"}, want, []string{"gone", "hot=1"})...)
-	spare += before - r.log.Size()
+	writable += before - r.log.Size()
 	r.settle()
 	r.want(append(want, "gone", "hot=1")...)
 }

@@ -15,7 +15,7 @@ func (r *rig) demoted(d Demotion, epoch kafka.PartitionEpoch, isr ...kafka.Broke
 
 // wrongDemotions enumerates the states of four replicas, of which the last is demoted. It counts the states in
 // which that replica is removed from the ISR although it is needed, or kept although it is not.
-func wrongSpares(mutant Mutant) (wrong int) {
+func wrongDemotions(mutant Mutant) (wrong int) {
 	subsets := [][]kafka.BrokerID{{}, {1}, {2}, {1, 2}}
 	for state := range 4 * 4 * 4 * 4 * 2 {
 		isr, live, going := subsets[state&3], subsets[state>>2&3], subsets[state>>4&3]
@@ -38,7 +38,7 @@ func wrongSpares(mutant Mutant) (wrong int) {
 }
 
 func TestDemotion_LeavesEnoughCopies(t *testing.T) {
-	if wrong, ofMutant := wrongSpares(func(*Leader) {}), wrongSpares(SpareAlways); wrong > 0 || ofMutant == 0 {
+	if wrong, ofMutant := wrongDemotions(func(*Leader) {}), wrongDemotions(SpareAlways); wrong > 0 || ofMutant == 0 {
 		t.Errorf("%d states are wrong, and %d of the mutant's", wrong, ofMutant)
 	}
 }
