@@ -76,14 +76,14 @@ func listsOtherNodes(w rawSettings, controllers Setting) bool {
 // error if the broker nevertheless seems to be one of several, because the broker cannot find its peers.
 func (x *script) checkStandalone(w rawSettings, hasSecret bool) {
 	zookeeper, shared := w.first("zookeeper.connect")
-	key, sign, lines, alone := zookeeper.Key, "", []string{x.bootstrapLine(w)}, spelledAs(zookeeper.Origin, zookeeper.Key)
+	key, hint, lines, alone := zookeeper.Key, "", []string{x.bootstrapLine(w)}, spelledAs(zookeeper.Origin, zookeeper.Key)
 	switch {
 	case x.container.Secret != "":
-		key, sign, alone = SecretVariable, "it has a secret to share", SecretVariable
+		key, hint, alone = SecretVariable, "it has a secret to share", SecretVariable
 	case shared:
-		sign = multiBrokerHint(w)
+		hint = multiBrokerHint(w)
 	}
-	if sign == "" {
+	if hint == "" {
 		x.refuseReplicatedTopics()
 		return
 	}
@@ -92,7 +92,7 @@ func (x *script) checkStandalone(w rawSettings, hasSecret bool) {
 		lines, advice = append(lines, secretLine), makeSecret
 	}
 	x.refuse(key, fmt.Sprintf("this broker seems to be one of several, because %s. Holdfast does not use ZooKeeper, so it cannot "+
-		"find the others.%s%s\n\nIf it is the only broker, remove %s instead", sign, addLines(lines...), advice, alone))
+		"find the others.%s%s\n\nIf it is the only broker, remove %s instead", hint, addLines(lines...), advice, alone))
 }
 
 // bootstrapLine returns an example HOLDFAST_BOOTSTRAP line for error messages. The example begins with this

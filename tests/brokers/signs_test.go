@@ -31,7 +31,7 @@ type signed struct {
 	c *kgo.Client
 }
 
-func withSigns(t *testing.T, test func(signed)) {
+func withDropRig(t *testing.T, test func(signed)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 91, 3, config.DropTimeoutKey, "20000", config.DropRetentionKey, "600000")
 		f.startAll()
@@ -44,7 +44,7 @@ func withSigns(t *testing.T, test func(signed)) {
 	})
 }
 
-func signsInWords(r drop.Report) string {
+func formatDrops(r drop.Report) string {
 	var words []string
 	for _, p := range r.Producers {
 		for _, s := range p.Signs {
@@ -63,20 +63,20 @@ func signsInWords(r drop.Report) string {
 	return strings.Join(words, ", ")
 }
 
-func wantSigns(t *testing.T, c *kgo.Client, after time.Duration, want string) {
+func wantDrops(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 	t.Helper()
 	<-time.After(after)
 	var r drop.Report
 	body, err := reportOf(t, c, kafka.NoBroker, admin.ProducersRoute)
-	if err != nil || json.Unmarshal(body, &r) != nil || signsInWords(r) != want {
-		t.Fatalf("the report has %q, not %q: %v\n%s", signsInWords(r), want, err, body)
+	if err != nil || json.Unmarshal(body, &r) != nil || formatDrops(r) != want {
+		t.Fatalf("the report has %q, not %q: %v\n%s", formatDrops(r), want, err, body)
 	}
 }
 
 func (s signed) wantAccepted(want string) {
 	s.t.Helper()
-	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, drop.Filter{}); err != nil || signsInWords(r) != want {
-		s.t.Fatalf("accepted are %q, not %q: %v", signsInWords(r), want, err)
+	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, drop.Filter{}); err != nil || formatDrops(r) != want {
+		s.t.Fatalf("accepted are %q, not %q: %v", formatDrops(r), want, err)
 	}
 }
 
@@ -89,27 +89,27 @@ func (s signed) sendTooLarge(opts ...kgo.Opt) {
 }
 
 func TestSigns_OutliveAPowerCutUntilAcceptedOrExpired(t *testing.T) {
-	withSigns(t, func(s signed) {
+	withDropRig(t, func(s signed) {
 		const both = "orders/shop: 1 lost, orders/shop: 1 refused"
 		s.sendTooLarge()
 		s.sendTooLarge(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
 		s.boxes[0].powerCut(1)
-		wantSigns(s.t, s.c, 10*time.Second, "1 silent")
+		wantDrops(s.t, s.c, 10*time.Second, "1 silent")
 		s.wantAccepted("1 silent")
 		s.startAll()
-		wantSigns(s.t, s.c, 10*time.Second, both)
+		wantDrops(s.t, s.c, 10*time.Second, both)
 		s.wantAccepted(both)
 		s.boxes[0].powerCut(2)
 		s.startAll()
-		wantSigns(s.t, s.c, 10*time.Second, "")
+		wantDrops(s.t, s.c, 10*time.Second, "")
 		s.sendTooLarge()
-		wantSigns(s.t, s.c, 9*time.Minute, "orders/shop: 1 refused")
-		wantSigns(s.t, s.c, 2*time.Minute, "")
+		wantDrops(s.t, s.c, 9*time.Minute, "orders/shop: 1 refused")
+		wantDrops(s.t, s.c, 2*time.Minute, "")
 	})
 }
 
 func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
-	withSigns(t, func(s signed) {
+	withDropRig(t, func(s signed) {
 		patient, hasty := s.client(kgo.ClientID("patient")), s.client(kgo.ClientID("hasty"))
 		defer patient.Close()
 		s.produce(patient, "orders", 0, 0, 1)
@@ -126,31 +126,31 @@ func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
 		}
 		<-time.After(15 * time.Second)
 		hasty.Close()
-		wantSigns(s.t, s.c, 30*time.Second, "orders/hasty: 1 waiting, orders/patient: 1 waiting, 3 silent")
+		wantDrops(s.t, s.c, 30*time.Second, "orders/hasty: 1 waiting, orders/patient: 1 waiting, 3 silent")
 		s.startAll()
-		wantSigns(s.t, s.c, 90*time.Second, "orders/hasty: 1 given-up")
+		wantDrops(s.t, s.c, 90*time.Second, "orders/hasty: 1 given-up")
 	})
 }
 
 func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
-	withSigns(t, func(s signed) {
+	withDropRig(t, func(s signed) {
 		b := s.boxes[0]
 		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*" + dropsvc.FileName + "*"})
 		s.sendTooLarge()
 		s.produce(s.c, "orders", 0, 0, 1)
-		wantSigns(s.t, s.c, 0, "orders/shop: 1 refused, 1 unsaved")
+		wantDrops(s.t, s.c, 0, "orders/shop: 1 refused, 1 unsaved")
 		heal()
-		wantSigns(s.t, s.c, 3*time.Second, "orders/shop: 1 refused")
+		wantDrops(s.t, s.c, 3*time.Second, "orders/shop: 1 refused")
 		if err := b.ground.Disk.FlipBit(path.Join(dataDir, dropsvc.FileName), 50); err != nil {
 			s.t.Fatal(err)
 		}
 		for seed := range uint64(2) {
 			b.kill(seed)
 			s.startAll()
-			wantSigns(s.t, s.c, 10*time.Second, "1 unreadable")
+			wantDrops(s.t, s.c, 10*time.Second, "1 unreadable")
 		}
 		s.wantAccepted("")
-		wantSigns(s.t, s.c, 0, "")
+		wantDrops(s.t, s.c, 0, "")
 		if len(b.files("", ".unreadable")) != 1 {
 			s.t.Error("the file is not kept")
 		}
@@ -158,18 +158,18 @@ func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
 }
 
 func TestSigns_ARestartOnAFullDiskLeavesAGap(t *testing.T) {
-	withSigns(t, func(s signed) {
+	withDropRig(t, func(s signed) {
 		b := s.boxes[0]
 		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: dropsvc.FileName + ".tmp", Err: vfs.ErrNoSpace})
 		s.sendTooLarge()
 		_ = b.stop()
 		heal()
 		s.startAll()
-		wantSigns(s.t, s.c, 10*time.Second, "1 unreadable")
+		wantDrops(s.t, s.c, 10*time.Second, "1 unreadable")
 		s.wantAccepted("")
 		b.powerCut(1)
 		s.startAll()
-		wantSigns(s.t, s.c, 10*time.Second, "")
+		wantDrops(s.t, s.c, 10*time.Second, "")
 	})
 }
 
@@ -229,7 +229,7 @@ func TestSigns_AUserWithoutRightsIsMarkedAndAcceptsNothing(t *testing.T) {
 		if _, err := ops.AcceptDrops(t.Context(), &ops.Conn{Client: ann}, drop.Filter{}); !strings.Contains(fmt.Sprint(err), "ALTER") {
 			t.Errorf("accepting ends with %v", err)
 		}
-		wantSigns(t, ann, 0, "/root: 4 reported, /a?n: 4 reported, without the right, orders/root: 3 reported, "+
+		wantDrops(t, ann, 0, "/root: 4 reported, /a?n: 4 reported, without the right, orders/root: 3 reported, "+
 			"orders/a?n: 1 refused, without the right, orders/a?n: 3 reported, without the right")
 		_, scraped := r.get("/metrics")
 		for _, want := range []string{`{authorized="false",kind="refused",topic="orders",user="User:ann"} 1`, "pushes_unread_total 2"} {

@@ -151,7 +151,7 @@ func sideBySide(t *testing.T, programs []*careless, do func(*careless) error) {
 
 // producerView is the drop evidence and the record counts that the cluster reports for one client id.
 type sighting struct {
-	signs            map[drop.Kind]int64
+	evidence         map[drop.Kind]int64
 	waiting, unknown int64
 	retried          int64
 }
@@ -178,13 +178,13 @@ func sightingsOf(r drop.Report) map[string]sighting {
 	seen := map[string]sighting{}
 	for _, p := range r.Producers {
 		s := seen[p.ClientID]
-		if s.signs == nil {
-			s.signs = map[drop.Kind]int64{}
+		if s.evidence == nil {
+			s.evidence = map[drop.Kind]int64{}
 		}
-		for _, sign := range p.Signs {
-			s.signs[sign.Kind] += sign.Records
+		for _, evidence := range p.Signs {
+			s.evidence[evidence.Kind] += evidence.Records
 		}
-		seen[p.ClientID] = sighting{s.signs, s.waiting + p.Waiting, s.unknown + p.Unknown, s.retried + p.Retried}
+		seen[p.ClientID] = sighting{s.evidence, s.waiting + p.Waiting, s.unknown + p.Unknown, s.retried + p.Retried}
 	}
 	return seen
 }

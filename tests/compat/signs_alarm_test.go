@@ -65,7 +65,7 @@ func TestSignsRaiseNoFalseAlarm(t *testing.T) {
 		f.stop()
 	}
 	sideBySide(t, programs, func(p *careless) error { return errors.Join(p.flush(p.name), p.close(p.name)) })
-	o.wantNoSign("the end", nothingWaits)
+	o.wantNoEvidence("the end", nothingWaits)
 
 	var figures []string
 	for _, p := range programs {
@@ -98,11 +98,11 @@ func startOrdeal(t *testing.T, programs []*careless) *ordeal {
 	return o
 }
 
-func (o *ordeal) wantNoSign(after string, enough func(map[string]sighting) bool) {
+func (o *ordeal) wantNoEvidence(after string, enough func(map[string]sighting) bool) {
 	o.t.Log(time.Now().Format(time.TimeOnly), after)
 	for name, s := range awaitSightings(o.t, o.Cluster, enough) {
 		o.refused[name] = max(o.refused[name], s.retried+s.unknown+s.waiting)
-		if len(s.signs) > 0 {
+		if len(s.evidence) > 0 {
 			o.t.Fatalf("after %s, %s has signs: %+v", after, name, s)
 		}
 	}
@@ -111,7 +111,7 @@ func (o *ordeal) wantNoSign(after string, enough func(map[string]sighting) bool)
 func (o *ordeal) recover(from string) {
 	must(o.t, o.Start())
 	must(o.t, o.WaitISR(rig.Limit(time.Minute), o.topics...))
-	o.wantNoSign(from, anySightings)
+	o.wantNoEvidence(from, anySightings)
 }
 
 // fillDisks leaves each broker less free space than its reserve, for longer than the drop timeout.
@@ -123,9 +123,9 @@ func (o *ordeal) fillDisks() {
 		must(o.t, err)
 		must(o.t, errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-10<<20), f.Close()))
 	}
-	o.wantNoSign("the first refusals", func(seen map[string]sighting) bool { return !nothingWaits(seen) })
+	o.wantNoEvidence("the first refusals", func(seen map[string]sighting) bool { return !nothingWaits(seen) })
 	time.Sleep(shortPatience + 3*time.Second)
-	o.wantNoSign("full disks", anySightings)
+	o.wantNoEvidence("full disks", anySightings)
 	for _, disk := range o.disks {
 		must(o.t, os.Remove(filepath.Join(disk, "ballast")))
 	}

@@ -84,7 +84,7 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound,
 		dropCase.await, dropCase.end)
 
-	page := signsPage + judgeDrops(t, c, programs)
+	page := evidencePage + judgeDrops(t, c, programs)
 	t.Log(page)
 	if rig.Full() && !t.Failed() {
 		must(t, os.WriteFile(filepath.Join(rig.Root(), "docs", "reference", "signs-clients.md"), []byte(page), 0o644))
@@ -173,10 +173,10 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 	var words []string
 	for _, kind := range drop.Kinds() {
-		n := seen.signs[kind]
+		n := seen.evidence[kind]
 		// Java's own count can be too high after timeouts. See evidencePage.
 		isTooHigh := n > missing && (kind != drop.Reported || !d.mishap.isOutage)
-		if isTooHigh || n == 0 && kind == d.dueSign() || n > 0 && kind == drop.Lost && d.mode != withoutAcks {
+		if isTooHigh || n == 0 && kind == d.expectedEvidence() || n > 0 && kind == drop.Lost && d.mode != withoutAcks {
 			t.Errorf("%s: %d records are missing, and %d are %s", d.topic(), missing, n, kind.Words())
 		}
 		if n > 0 {
@@ -198,7 +198,7 @@ func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
 
 // expectedEvidence returns the kind of drop evidence that the brokers must detect without client reports, or "" if
 // they cannot detect the drop.
-func (d dropCase) dueSign() drop.Kind {
+func (d dropCase) expectedEvidence() drop.Kind {
 	isIdempotent := d.mode == withIdempotence || d.name == "Java" || d.name == "franz-go" || d.name == "kafka-python"
 	switch {
 	case d.mishap == tooLargeForClient && d.name != "KafkaJS": // KafkaJS has no size limit of its own.
@@ -217,7 +217,7 @@ func (d dropCase) dueSign() drop.Kind {
 	}
 }
 
-const signsPage = `<!-- Written by tests/compat; never edit it by hand. -->
+const evidencePage = `<!-- Written by tests/compat; never edit it by hand. -->
 
 # What brokers see of each client's dropped records
 

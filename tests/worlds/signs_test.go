@@ -12,7 +12,7 @@ import (
 const patientID = "patient"
 
 // judgeDropEvidence checks that the cluster reports no dropped records for the producers that retry forever.
-func (w *world) judgeSigns() {
+func (w *world) judgeDropEvidence() {
 	dice := w.dice("signs")
 	w.insist("no producer is said to drop records", func(ctx context.Context) error {
 		return w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {

@@ -126,7 +126,7 @@ func (w *world) run(p plan) {
 		judge()
 	}
 	w.awaitHealth()
-	w.judgeSigns()
+	w.judgeDropEvidence()
 	w.main.stop()
 	if w.source != nil {
 		w.source.stop()

@@ -15,7 +15,7 @@ func producer(user kafka.Principal, id string, all ...drop.Evidence) drop.Produc
 	return drop.Producer{Activity: drop.Activity{Writer: drop.Writer{Topic: "t", User: user, ClientID: id}}, Signs: all}
 }
 
-func sign(kind drop.Kind, records int64, authorized bool) drop.Evidence {
+func evidenceOf(kind drop.Kind, records int64, authorized bool) drop.Evidence {
 	return drop.Evidence{Cause: drop.Cause{Kind: kind, Authorized: authorized}, Records: records}
 }
 
@@ -34,7 +34,7 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 		{"", "kafkajs", "MAX_SAFE_INTEGER", "acks: -1"},
 		{"", "x", "without a limit", "acks to all"},
 	} {
-		p := producer("User:a", c.id, sign(drop.NotRetried, 1, true))
+		p := producer("User:a", c.id, evidenceOf(drop.NotRetried, 1, true))
 		p.Software, p.Delivery = c.software, drop.AcksOne
 		got := explained(p).Troubles
 		if len(got) != 2 || !strings.Contains(got[0].Cure, c.patience) || !strings.Contains(got[1].Cure, c.delivery) {
@@ -44,18 +44,18 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 }
 
 func TestDropped_KeepsKindsApart(t *testing.T) {
-	p := explained(producer("User:a", "x", sign(drop.Refused, 3, true), sign(drop.Refused, 4, true), sign(drop.Reported, 7, true)))
+	p := explained(producer("User:a", "x", evidenceOf(drop.Refused, 3, true), evidenceOf(drop.Refused, 4, true), evidenceOf(drop.Reported, 7, true)))
 	if got := p.Dropped(); got != "7 records refused, 7 records reported failed" {
 		t.Error(got)
 	}
 }
 
 func TestForemost_NoUserHidesAnother(t *testing.T) {
-	all := []drop.Producer{producer("User:guest", "x", sign(drop.Lost, 1000, false))}
+	all := []drop.Producer{producer("User:guest", "x", evidenceOf(drop.Lost, 1000, false))}
 	for i := range 20 {
-		all = append(all, producer("User:loud", fmt.Sprint(i), sign(drop.Lost, 100, true)))
+		all = append(all, producer("User:loud", fmt.Sprint(i), evidenceOf(drop.Lost, 100, true)))
 	}
-	all = append(all, producer("User:quiet", "x", sign(drop.Reported, 1, true)))
+	all = append(all, producer("User:quiet", "x", evidenceOf(drop.Reported, 1, true)))
 	for most, want := range map[int][]string{2: {"loud", "quiet"}, 4: {"loud", "loud", "quiet", "guest"}} {
 		var got []string
 		for _, p := range dropadvice.SelectWorst(dropadvice.Explain(all), most) {

@@ -156,7 +156,7 @@ func (b *Tracker) Accept(f Filter) Part {
 	if f == (Filter{}) {
 		b.closeGap()
 	}
-	return b.remove(func(e *Entry, isSign bool) bool { return isSign && f.selects(e.Writer) })
+	return b.remove(func(e *Entry, isEvidence bool) bool { return isEvidence && f.selects(e.Writer) })
 }
 
 // Expire removes the evidence whose latest record is older than `retention`, and the statistics of producers that

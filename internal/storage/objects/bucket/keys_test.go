@@ -81,7 +81,7 @@ func (w *world) fromEnvironment() objects.Store {
 }
 
 // wantSignedWith sends a request and checks the access key, region and session token that it is signed with.
-func (w *world) signs(s objects.Store, key, region, token string) {
+func (w *world) wantSignedWith(s objects.Store, key, region, token string) {
 	w.t.Helper()
 	w.seen()
 	objectstest.Put(w.t, s, chunk, nil)
@@ -99,16 +99,16 @@ func TestRoleIsTakenAndRenewed(t *testing.T) {
 		if r.requests.Load() != 0 {
 			t.Error("Open has asked for keys")
 		}
-		w.signs(s, roleKey+"1", "eu-north-1", roleToken)
+		w.wantSignedWith(s, roleKey+"1", "eu-north-1", roleToken)
 		time.Sleep(50 * time.Minute)
-		w.signs(s, roleKey+"1", "eu-north-1", roleToken)
+		w.wantSignedWith(s, roleKey+"1", "eu-north-1", roleToken)
 		time.Sleep(8 * time.Minute)
-		w.signs(s, roleKey+"2", "eu-north-1", roleToken)
+		w.wantSignedWith(s, roleKey+"2", "eu-north-1", roleToken)
 
 		w.fail(1, refuse(400, "InvalidToken", roleToken))
 		fails(t, s.Put(t.Context(), chunk, nil), objects.Denied, "renew")
 		w.settings.Region = "us-west-2"
-		w.signs(w.open(), roleKey+"3", "us-west-2", roleToken)
+		w.wantSignedWith(w.open(), roleKey+"3", "us-west-2", roleToken)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestRoleIsRefused(t *testing.T) {
 func TestByDefaultNoRoleIsAsked(t *testing.T) {
 	withRoles(t, func(t *testing.T, w *world, r *roles) {
 		s := w.open()
-		w.signs(s, accessKey, awskeys.DefaultRegion, "")
+		w.wantSignedWith(s, accessKey, awskeys.DefaultRegion, "")
 		w.fail(1, refuse(403, "InvalidAccessKeyId", ""))
 		objectstest.Fails(t, s.Put(t.Context(), chunk, nil), objects.Denied)
 		w.settings.AccessKey, w.settings.SecretKey = "", ""
@@ -142,7 +142,7 @@ func TestKeysInVariables(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		t.Setenv("AWS_ACCESS_KEY_ID", roleKey)
 		t.Setenv("AWS_SECRET_ACCESS_KEY", secretKey)
-		w.signs(w.fromEnvironment(), roleKey, awskeys.DefaultRegion, "")
+		w.wantSignedWith(w.fromEnvironment(), roleKey, awskeys.DefaultRegion, "")
 	})
 }
 
@@ -155,11 +155,11 @@ func TestFileIsReadAgain(t *testing.T) {
 		write("[other]\naws_access_key_id=" + accessKey + "\naws_secret_access_key=" + secretKey)
 		fails(t, s.Put(t.Context(), chunk, nil), objects.NoSettings, "[default]")
 		write("# keys\r\n[default]\r\naws_access_key_id = one # new\r\naws_secret_access_key = a/b=\r\n[other]\r\naws_access_key_id=x\r\n")
-		w.signs(s, "one", awskeys.DefaultRegion, "")
+		w.wantSignedWith(s, "one", awskeys.DefaultRegion, "")
 		write("[default]\naws_access_key_id=two\naws_secret_access_key=s\naws_session_token=t==")
-		w.signs(s, "one", awskeys.DefaultRegion, "")
+		w.wantSignedWith(s, "one", awskeys.DefaultRegion, "")
 		time.Sleep(awskeys.FileLife)
-		w.signs(s, "two", awskeys.DefaultRegion, "t==")
+		w.wantSignedWith(s, "two", awskeys.DefaultRegion, "t==")
 	})
 }
 
