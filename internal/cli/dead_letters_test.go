@@ -75,8 +75,8 @@ func TestDeadLetters_ATopicThatRefusesIsNamedWithItsCure(t *testing.T) {
 	p.run("topic create dlq.bad --set cleanup.policy=compact --set durability=page-cache").want(t, 0)
 	const set = "group config set workers errors.deadletterqueue.topic.name=dlq.bad"
 	said := p.run(set+" --dry-run").want(t, 0, "does not take them", "compacted", "power cut").err
-	for _, cure := range regexp.MustCompile("`holdfast (.*)`").FindAllStringSubmatch(said, -1) {
-		p.run(cure[1]).want(t, 0)
+	for _, fix := range regexp.MustCompile("`holdfast (.*)`").FindAllStringSubmatch(said, -1) {
+		p.run(fix[1]).want(t, 0)
 	}
 	if r := p.run(set).want(t, 0); strings.Contains(r.err, "warning") {
 		t.Errorf("after the cures: %s", r.err)
@@ -99,11 +99,11 @@ func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
 	t.Parallel()
 	q := queue{t, broker(t), "bereft"}
 	q.fill(1)
-	const cure = "topic create dlq.bereft --set errors.deadletterqueue.group.enable=true"
+	const fix = "topic create dlq.bereft --set errors.deadletterqueue.group.enable=true"
 	isNamed := func() bool {
 		return strings.Contains(q.run("doctor", "--topic", q.name, "-O", "json").out, "dead-letters-missing")
 	}
-	q.run(strings.Fields(cure)...).want(t, 0)
+	q.run(strings.Fields(fix)...).want(t, 0)
 	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.bereft").want(t, 0)
 	q.take("1")
 	if isNamed() {
@@ -111,10 +111,10 @@ func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
 	}
 	q.run("topic", "delete", "dlq.bereft", "--yes").want(t, 0)
 	out := q.run("doctor", "--topic", q.name).out
-	if !isNamed() || !strings.Contains(out, cure) || !strings.Contains(out, "topic undelete") {
+	if !isNamed() || !strings.Contains(out, fix) || !strings.Contains(out, "topic undelete") {
 		t.Fatal(out)
 	}
-	q.run(strings.Fields(cure)...).want(t, 0)
+	q.run(strings.Fields(fix)...).want(t, 0)
 	if isNamed() {
 		t.Error("the cure has not helped")
 	}

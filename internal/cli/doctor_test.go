@@ -74,7 +74,7 @@ func (p patient) treat(topic string, causes ...string) {
 }
 
 // fixAndVerify calls applyFixes, and then waits until the doctor has no findings for the topic.
-func (p patient) cure(topic string, causes ...string) {
+func (p patient) fixAndVerify(topic string, causes ...string) {
 	p.t.Helper()
 	p.treat(topic, causes...)
 	p.treat(topic)
@@ -130,8 +130,8 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 		p.run("topic move weak -p 0 --to "+to).want(t, 0)
 		p.Await("it has moved", func() bool { return strings.Contains(p.run("doctor -t weak").out, "broker "+to+" loses power") })
 	}
-	p.cure("weak", "few-copies", "page-cache")
-	p.cure("strict", "weak-acks", "high-min-isr")
+	p.fixAndVerify("weak", "few-copies", "page-cache")
+	p.fixAndVerify("strict", "weak-acks", "high-min-isr")
 	if out := p.run("doctor").out; strings.Count(out, "one machine") != 1 || strings.Contains(out, "host localhost") {
 		t.Errorf("want the shared machine named once:\n%s", out)
 	}
@@ -139,18 +139,18 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.run("topic create old trimmed careless read").want(t, 0)
 	p.run("topic create large -c retention.bytes=100").want(t, 0)
 	p.write("old", 6*24*time.Hour, 9)
-	p.cure("old", "near-retention")
+	p.fixAndVerify("old", "near-retention")
 	p.write("read", 6*24*time.Hour, 10)
 	p.write("read", 0, 10)
-	p.cure("read")
+	p.fixAndVerify("read")
 	p.write("large", 0, 0, kgo.ProducerBatchCompression(kgo.NoCompression()))
-	p.cure("large", "near-retention")
+	p.fixAndVerify("large", "near-retention")
 	p.write("trimmed", 0, 2)
 	p.run("topic trim trimmed --offset 5 --yes").want(t, 0)
 	p.treat("trimmed", "behind-retention")
-	p.cure("trimmed", "missed-records")
+	p.fixAndVerify("trimmed", "missed-records")
 	p.write("careless", 0, -1, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
-	p.cure("careless", "no-acks")
+	p.fixAndVerify("careless", "no-acks")
 }
 
 // A group has committed the offset just before the final transaction marker. The aging marker must not be reported

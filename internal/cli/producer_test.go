@@ -97,7 +97,7 @@ func TestProducer_TheDoctorGivesTheCures(t *testing.T) {
 	p.sendHeedless("blind", 2000, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
 	p.Await("both have arrived", func() bool { return strings.Count(p.run("producer list").out, "acks=0") == 2 })
 	t.Log(p.run("doctor").want(t, 10, "1 record lost", "kgo.AllISRAcks", "--acks all", "ADVICE", "Producer.Idempotent = true").out)
-	p.cure("orders", "no-acks", "dropped-records")
+	p.fixAndVerify("orders", "no-acks", "dropped-records")
 }
 
 func TestProducer_AMissingRight(t *testing.T) {

@@ -88,7 +88,7 @@ func TestClaim_WhatItHasJudgedExpiresAlthoughATopicIsDeleted(t *testing.T) {
 }
 
 func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
-	for name, cure := range map[string]func(w vault, hidden string){
+	for name, fix := range map[string]func(w vault, hidden string){
 		"restored": func(w vault, hidden string) { w.awaitRestore(w.beginRestore(restoreAs("orders", "later", hidden))) },
 		"given up": func(w vault, _ string) { w.call(forcedClaim) },
 	} {
@@ -114,7 +114,7 @@ func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
 					t.Errorf("health says %s", said)
 				}
 				w.wantFailure(claimCall, archivecall.Refused, "offsets 6 to 8")
-				cure(w, hidden)
+				fix(w, hidden)
 				w.eventually("it expires", func() bool { return len(w.stored(hidden+".point")) == 0 })
 				if claims := w.stored(".claim"); len(claims) != 2 {
 					t.Errorf("the claims are %q", claims)

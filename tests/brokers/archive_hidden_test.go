@@ -64,7 +64,7 @@ func (v vault) wantExpired(who, point string) {
 }
 
 func TestHidden_APointThatAppearsAfterTheFirstExpiryStaysUntilItIsJudged(t *testing.T) {
-	for name, cure := range map[string]func(h heir){
+	for name, fix := range map[string]func(h heir){
 		"restored": func(h heir) { h.wantRestored("orders", h.hidden, h.want) },
 		"given up": func(h heir) { h.call(forcedClaim) },
 	} {
@@ -86,7 +86,7 @@ func TestHidden_APointThatAppearsAfterTheFirstExpiryStaysUntilItIsJudged(t *test
 				}
 				h.awaitSaid(h.hidden, "offsets 6 to 8", "archive claim --force")
 				h.wantFailure(claimCall, archivecall.Refused, "offsets 6 to 8")
-				cure(h)
+				fix(h)
 				h.eventually("it is deleted", func() bool { return len(h.stored(h.hidden+".point")) == 0 })
 				h.awaitNoTrouble()
 			})

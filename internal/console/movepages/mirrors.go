@@ -27,7 +27,7 @@ type mirrorsPage struct {
 }
 
 // Aimed returns the suggested `fix` with this cluster's bootstrap addresses added to its commands.
-func (p mirrorsPage) Aimed(cure string) string { return mirrorstatus.WithTargetFlags(cure, p.Here) }
+func (p mirrorsPage) Aimed(fix string) string { return mirrorstatus.WithTargetFlags(fix, p.Here) }
 
 // addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.
 const addressesShown = 3

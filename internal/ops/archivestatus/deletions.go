@@ -49,11 +49,11 @@ func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Kind, ageText(d.Behind), unit, d.Left),
 			Cure: "It goes on by itself, and points are made meanwhile."}
 	}
-	cure := Fix(d.Error.Cause)
+	fix := Fix(d.Error.Cause)
 	if d.Error.Cause == objects.Denied {
-		cure = "Let the brokers delete there, or remove the lock of the bucket."
+		fix = "Let the brokers delete there, or remove the lock of the bucket."
 	}
 	return Finding{Severity: trouble.After(d.FailingFor, archivecall.FailureGrace), Cause: Undeleted,
 		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Kind, d.Error.Cause, d.Error.Text),
-		Cure: "Backups do not wait for it, and it is tried again. " + cure}
+		Cure: "Backups do not wait for it, and it is tried again. " + fix}
 }

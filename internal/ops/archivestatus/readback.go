@@ -25,11 +25,11 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 	if r.DamageCount > 0 || r.Uncounted {
 		all = append(all, damageFinding(r))
 	}
-	cure, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
+	fix, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
 	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
 	// metadata yet.
 	if s.Restoring > 0 && (r.Unread > 0 || r.ScrubPoint != "" || isOverdue) {
-		cure = endRestore
+		fix = endRestore
 		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
 			Text: "reading back and scrubbing take turns with a restore"})
 	}
@@ -38,12 +38,12 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 		if r.Verified == "" {
 			text = "no restore point is sound"
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Cure: cure,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Cure: fix,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if isOverdue {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: fix,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {

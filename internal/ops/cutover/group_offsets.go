@@ -260,11 +260,11 @@ func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) er
 	if len(status.Deleted) == 0 {
 		return nil
 	}
-	cure := fmt.Sprintf("`%s` shows them, and how to set them at the source. If nobody needs them, `%s`.",
+	fix := fmt.Sprintf("`%s` shows them, and how to set them at the source. If nobody needs them, `%s`.",
 		shell.Holdfast("mirror offsets", l.Name), shell.Holdfast("topic purge", status.Deleted...))
 	leads, err := l.Leads(ctx, TopicSelector{})
 	if err != nil {
-		return failure.WithFix(fmt.Errorf("deleted mirrors may hold offsets that the source needs: %s", err.Error()), "%s", cure)
+		return failure.WithFix(fmt.Errorf("deleted mirrors may hold offsets that the source needs: %s", err.Error()), "%s", fix)
 	}
 	var groups []string
 	for _, x := range leads {
@@ -276,5 +276,5 @@ func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) er
 		return nil
 	}
 	return failure.WithFix(fmt.Errorf("deleted mirrors hold offsets that the source lacks, of these groups: %s",
-		display.Clean(display.SomeNames(slices.Compact(groups)))), "%s", cure)
+		display.Clean(display.SomeNames(slices.Compact(groups)))), "%s", fix)
 }

@@ -74,7 +74,7 @@ func Fix(link string, cause mirrorsource.Cause) string {
 	return withLinkName(cmp.Or(fixes[cause], seeStatus), link)
 }
 
-func withLinkName(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
+func withLinkName(fix, link string) string { return strings.ReplaceAll(fix, "LINK", link) }
 
 // commandsHere matches the quoted commands that are meant for this cluster. It leaves out `holdfast txn list`,
 // which is meant for the source.

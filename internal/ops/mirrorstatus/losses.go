@@ -154,14 +154,14 @@ func promotedFindings(s mirrorcall.Status) (found []finding) {
 	if s.Controller == nil {
 		return found
 	}
-	cure := saveLate
+	advice := saveLate
 	for _, x := range s.Controller.Late {
 		if compacted[x.Topic] {
-			cure = saveCompacted
+			advice = saveCompacted
 		}
 	}
 	for _, x := range s.Controller.Late {
-		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, fix: cure,
+		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, fix: advice,
 			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Controller.LateOffsets)})
 	}
