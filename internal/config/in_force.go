@@ -47,12 +47,12 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 	var ofCluster, ofOwn []InvalidSetting
 	l.cluster, ofCluster = validDynamicSettings(cluster)
 	l.own, ofOwn = validDynamicSettings(own)
-	doubts := slices.Concat(ofCluster, ofOwn)
+	problems := slices.Concat(ofCluster, ofOwn)
 	next, errs := assemble(l)
 	if len(errs) > 0 {
-		next, doubts = b.WithSecurityMode(l.cluster), append(doubts, InvalidSetting{Err: errs[0]})
+		next, problems = b.WithSecurityMode(l.cluster), append(problems, InvalidSetting{Err: errs[0]})
 	}
-	next.doubts = doubts
+	next.doubts = problems
 	// The value was validated above, and an unset value parses as false.
 	if paused, _ := ParseValue(Bool, l.cluster[DeletionPausedKey]); paused.Bool {
 		return next.WithDeletionPaused("deletion.paused=true is set; `holdfast cluster config set --delete deletion.paused` ends the pause")
@@ -65,7 +65,7 @@ func (b *Broker) InForce(cluster, own map[string]string) *Broker {
 
 // validDynamicSettings splits dynamic broker settings into valid and invalid settings. An invalid setting that is
 // listed in safestValues also appears in `valid`, with that safe value.
-func validDynamicSettings(settings map[string]string) (valid map[string]string, doubts []InvalidSetting) {
+func validDynamicSettings(settings map[string]string) (valid map[string]string, problems []InvalidSetting) {
 	valid = make(map[string]string, len(settings))
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		refused, invalid := errors.AsType[*ValueError](ValidateBroker(map[string]string{name: settings[name]}))
@@ -73,12 +73,12 @@ func validDynamicSettings(settings map[string]string) (valid map[string]string, 
 			valid[name] = settings[name]
 			continue
 		}
-		doubts = append(doubts, InvalidSetting{Err: refused, defaultOf: topicKeyOf(name).Name})
+		problems = append(problems, InvalidSetting{Err: refused, defaultOf: topicKeyOf(name).Name})
 		if text, ok := safestValues[name]; ok {
 			valid[name] = text
 		}
 	}
-	return valid, doubts
+	return valid, problems
 }
 
 // topicKeyOf returns the topic setting whose default is the broker setting `name`, or the zero Key if there is
@@ -113,15 +113,15 @@ func (b *Broker) InvalidSettings() []InvalidSetting { return b.doubts }
 // deletion for the topic, and never makes the topic fall back to the defaults as a whole. The returned list covers
 // only the topic's own settings; see InvalidSettings for the broker's.
 func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []InvalidSetting) {
-	t, doubts := resolveTopic(b, overrides)
+	t, problems := resolveTopic(b, overrides)
 	applies := func(d InvalidSetting) bool {
 		_, overridden := overrides[d.defaultOf]
 		return !d.Resolved && !overridden
 	}
-	if b.held != "" || slices.ContainsFunc(doubts, applies) || slices.ContainsFunc(b.doubts, applies) {
+	if b.held != "" || slices.ContainsFunc(problems, applies) || slices.ContainsFunc(b.doubts, applies) {
 		t.pauseDeletion()
 	}
-	return t, doubts
+	return t, problems
 }
 
 // pauseDeletion makes every retention limit and compaction lag of the topic unlimited. It leaves cleanup.policy
@@ -133,7 +133,7 @@ func (t *Topic) pauseDeletion() {
 
 // resolveTopic builds a Topic from all valid settings. It also returns the problems in a fixed order: invalid
 // values, unknown names, then contradictions.
-func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []InvalidSetting) {
+func resolveTopic(b *Broker, overrides map[string]string) (t Topic, problems []InvalidSetting) {
 	values := make(map[string]Value, len(topicIndex.keys))
 	for _, k := range topicIndex.keys {
 		text, set := overrides[k.Name]
@@ -144,13 +144,13 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Inv
 		}
 		v, err := k.Parse(text)
 		if refused, invalid := errors.AsType[*ValueError](err); invalid {
-			doubts = append(doubts, InvalidSetting{Err: refused})
+			problems = append(problems, InvalidSetting{Err: refused})
 			v = k.substituteValue()
 		}
 		values[k.Name] = v
 	}
 	if unknown, found := errors.AsType[*ValueError](onlyKnown(topicIndex, "topic", overrides)); found {
-		doubts = append(doubts, InvalidSetting{Err: unknown})
+		problems = append(problems, InvalidSetting{Err: unknown})
 	}
 	t = typedTopic(values)
 	// Keep the groups even if the list is invalid, because DeleteRecords must not pass the committed offsets of
@@ -159,12 +159,12 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, doubts []Inv
 	_, own := overrides["min.insync.replicas"]
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {
-		doubts = append(doubts, InvalidSetting{Resolved: true, Err: &ValueError{Key: "min.compaction.lag.ms",
+		problems = append(problems, InvalidSetting{Resolved: true, Err: &ValueError{Key: "min.compaction.lag.ms",
 			Value: strconv.FormatInt(t.MinCompactionLagMs, 10),
 			Cause: fmt.Sprintf("larger than max.compaction.lag.ms=%d", t.MaxCompactionLagMs)}})
 		t.MaxCompactionLagMs = t.MinCompactionLagMs
 	}
-	return t, doubts
+	return t, problems
 }
 
 // substituteValue returns the value to use for a topic setting that does not parse: the built-in default, or an

@@ -24,12 +24,12 @@ func brokerWith(t *testing.T, file pairs) *config.Broker {
 
 func TestInForce_AContradictionKeepsTheOtherSettings(t *testing.T) {
 	b := brokerWith(t, nil).InForce(pairs{config.MaxCompactionLagKey: "3600000"}, nil)
-	got, doubts := b.TopicInForce(pairs{"cleanup.policy": "compact", "retention.ms": "-1", "min.compaction.lag.ms": "86400000"})
+	got, invalid := b.TopicInForce(pairs{"cleanup.policy": "compact", "retention.ms": "-1", "min.compaction.lag.ms": "86400000"})
 	if got.Delete || !got.Compact || got.RetentionMs != -1 || got.MinCompactionLagMs != 86400000 || got.MaxCompactionLagMs != 86400000 {
 		t.Errorf("%+v", got)
 	}
-	if len(doubts) != 1 || !doubts[0].Resolved || got.DeleteRetentionMs == math.MaxInt64 {
-		t.Errorf("delete.retention.ms=%d, doubts %v", got.DeleteRetentionMs, doubts)
+	if len(invalid) != 1 || !invalid[0].Resolved || got.DeleteRetentionMs == math.MaxInt64 {
+		t.Errorf("delete.retention.ms=%d, doubts %v", got.DeleteRetentionMs, invalid)
 	}
 	b = brokerWith(t, pairs{config.MinCompactionLagKey: "9"})
 	b = b.InForce(pairs{config.MaxCompactionLagKey: "5", config.RetentionMsKey: "-1"}, nil)

@@ -67,8 +67,8 @@ func TestProviders_NeverForAClient(t *testing.T) {
 		t.Fatal(b, err)
 	}
 	next := b.InForce(map[string]string{overridesKey: "${env:PW}"}, nil)
-	if doubts := next.InvalidSettings(); len(doubts) > 0 {
-		t.Fatal(doubts)
+	if invalid := next.InvalidSettings(); len(invalid) > 0 {
+		t.Fatal(invalid)
 	}
 	if text, _, _ := next.layers.lookup(overridesKey); text != "${env:PW}" {
 		t.Errorf("a client's placeholder became %q", text)

@@ -45,20 +45,20 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			s.here.seek("billing", "orders", 20)
 			s.here.seek("early", "orders", 8)
 			s.deleteMirror("orders")
-			wantDoubted := func(want ...bool) {
+			wantUnverified := func(want ...bool) {
 				t.Helper()
 				leads, err := s.link().Leads(t.Context(), cutover.TopicSelector{})
 				if err != nil || !slices.EqualFunc(leads, want, func(x cutover.Lead, is bool) bool { return x.Unverified == is }) {
 					t.Errorf("want the doubts %v: %+v, %v", want, leads, err)
 				}
 			}
-			wantDoubted(false, false)
+			wantUnverified(false, false)
 			stale, err := s.link().PlanCopy(t.Context(), cutover.CreateRequest{})
 			if err != nil || len(stale.Groups) != 2 || len(stale.Groups[0].Changes) > 0 {
 				t.Fatalf("the source is sound: %+v, %v", stale.Groups, err)
 			}
 			lose(start)
-			wantDoubted(true, false)
+			wantUnverified(true, false)
 			if err := s.link().Create(t.Context(), cutover.CreateRequest{}, &stale); err == nil {
 				t.Fatal("a plan from before the loss was carried out")
 			}

@@ -41,7 +41,7 @@ func (s sites) unseen(change func()) {
 }
 
 // wantCleanRestart restarts both clusters, and checks that the link reports no problem and only the given losses.
-func (s sites) wantNoDoubt(losses ...string) {
+func (s sites) wantCleanRestart(losses ...string) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
 	s.unseen(func() {
@@ -102,7 +102,7 @@ func TestRewind_ACopyAnewOfASoundSource(t *testing.T) {
 				s.awaitLosses("prices-0 uncertain 0 to 1 open")
 				return
 			}
-			s.wantNoDoubt()
+			s.wantCleanRestart()
 		})
 	}
 }
@@ -116,7 +116,7 @@ func TestRewind_AcceptedRecordsHaveAWitness(t *testing.T) {
 			s.write("orders", 10, 12)
 			s.awaitLosses("orders-0 late 10 to 11 open")
 			s.acceptAll()
-			s.wantNoDoubt("orders-0 late 10 to 11 accepted")
+			s.wantCleanRestart("orders-0 late 10 to 11 accepted")
 			want := 2
 			s.unseen(func() {
 				if s.rewind(older); isMarker {
@@ -149,7 +149,7 @@ func TestRewind_WithoutARecordToCompareIsUncertain(t *testing.T) {
 			s.wantPromoted(planned)
 			<-time.After(30 * time.Second)
 			s.here.mustTrim("orders", 10)
-			s.wantNoDoubt()
+			s.wantCleanRestart()
 			s.unseen(func() {
 				s.rewind(older)
 				s.write("orders", 100, 105)
@@ -157,7 +157,7 @@ func TestRewind_WithoutARecordToCompareIsUncertain(t *testing.T) {
 			s.awaitLosses("orders-0 uncertain 0 to 9 open")
 			s.awaitTroubles("warning uncompared")
 			s.acceptAll()
-			s.wantNoDoubt("orders-0 uncertain 0 to 9 accepted")
+			s.wantCleanRestart("orders-0 uncertain 0 to 9 accepted")
 		})
 	}
 }
@@ -179,7 +179,7 @@ func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
 			t.Errorf("another run does not say that it could not check: %+v", again)
 		}
 		s.acceptAll()
-		s.wantNoDoubt("orders-0 uncertain 10 to 14 accepted")
+		s.wantCleanRestart("orders-0 uncertain 10 to 14 accepted")
 	})
 }
 
@@ -188,9 +188,9 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.writeKeyed("orders", 10, 15, 15)
 		s.wantBack(s.way("orders"))
-		s.wantNoDoubt()
+		s.wantCleanRestart()
 		s.there.mustTrim("orders", 15)
-		s.wantNoDoubt()
+		s.wantCleanRestart()
 	})
 	bubble(t, func(t *testing.T) {
 		s := startPrices(t, append(slices.Clone(quickCompaction), "min.compaction.lag.ms", "0")...)
@@ -199,7 +199,7 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 		<-time.After(30 * time.Second)
 		s.there.put("prices", "tea", []byte("new"))
 		s.there.awaitCompacted("prices", "tea=old")
-		s.wantNoDoubt()
+		s.wantCleanRestart()
 	})
 }
 

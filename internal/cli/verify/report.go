@@ -62,8 +62,8 @@ func verdictText(v verifier.Verdict, wide bool) string {
 	if len(v.Unverified)+len(v.Notes) > 0 {
 		b.WriteString("\n")
 	}
-	for _, doubt := range v.Unverified {
-		fmt.Fprintf(&b, "undecided: %s\n", display.Clean(doubt))
+	for _, reason := range v.Unverified {
+		fmt.Fprintf(&b, "undecided: %s\n", display.Clean(reason))
 	}
 	for _, note := range v.Notes {
 		fmt.Fprintf(&b, "note: %s\n", display.Clean(note))

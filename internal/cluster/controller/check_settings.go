@@ -121,10 +121,10 @@ func hasLag(topic map[string]string) bool {
 
 // contradiction returns an error if two of the topic's effective settings contradict each other, and nil otherwise.
 func contradiction(b *config.Broker, topic map[string]string) error {
-	_, doubts := b.TopicInForce(topic)
-	for _, doubt := range doubts {
-		if doubt.Resolved {
-			return doubt.Err
+	_, invalid := b.TopicInForce(topic)
+	for _, setting := range invalid {
+		if setting.Resolved {
+			return setting.Err
 		}
 	}
 	return nil
@@ -195,16 +195,16 @@ func (d *decision) checkLags(before, after *config.Broker) *Error {
 // effectiveTopicSettings returns a topic's settings as the brokers apply them. It returns an error if a setting is
 // invalid; the caller must then not act on the result, and especially must not lower min ISR.
 func effectiveTopicSettings(b *config.Broker, topic map[string]string) (config.Topic, error) {
-	settings, doubts := b.TopicInForce(topic)
-	for _, doubt := range doubts {
-		if !doubt.Resolved {
-			return settings, doubt.Err
+	settings, invalid := b.TopicInForce(topic)
+	for _, setting := range invalid {
+		if !setting.Resolved {
+			return settings, setting.Err
 		}
 	}
 	_, own := topic[minISRKey]
-	for _, doubt := range b.InvalidSettings() {
-		if doubt.Err.Key == minISRKey && !own {
-			return settings, doubt.Err
+	for _, setting := range b.InvalidSettings() {
+		if setting.Err.Key == minISRKey && !own {
+			return settings, setting.Err
 		}
 	}
 	return settings, nil

@@ -18,13 +18,13 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
 	}
 	invalid, contradicting := map[string]config.InvalidSetting{}, map[string]config.InvalidSetting{}
-	for id, doubts := range ofTopics {
+	for id, problems := range ofTopics {
 		switch t := image.Served().TopicByID(id); {
 		case t == nil:
-		case doubts[0].Resolved: // Contradictions are sorted last, so this topic has no invalid setting.
-			contradicting[t.Name] = doubts[0]
+		case problems[0].Resolved: // Contradictions are sorted last, so this topic has no invalid setting.
+			contradicting[t.Name] = problems[0]
 		default:
-			invalid[t.Name] = doubts[0]
+			invalid[t.Name] = problems[0]
 		}
 	}
 	if len(invalid) > 0 {

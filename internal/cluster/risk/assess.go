@@ -47,12 +47,12 @@ func (m *marginAccumulator) add(least Margin, uncertain bool) {
 }
 
 func (m *marginAccumulator) result(a *assessment) Margin {
-	least, doubtful := m.least, m.uncertain || len(a.unknown) > 0
+	least, uncertain := m.least, m.uncertain || len(a.unknown) > 0
 	if m.topics == 0 && a.majority != nil {
 		least.ToStop = a.majority.Count
 	}
-	all := least.WithUncertainty(doubtful)
-	all.noTopic = m.topics == 0 && !doubtful
+	all := least.WithUncertainty(uncertain)
+	all.noTopic = m.topics == 0 && !uncertain
 	return all
 }
 

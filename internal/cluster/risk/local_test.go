@@ -8,7 +8,7 @@ import (
 
 func TestApartFromMachine_HidesNothingElse(t *testing.T) {
 	local := cluster(risk.Localhost, risk.Localhost, risk.Localhost)
-	doubt := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Unknown = []string{"a broker is silent"} }
+	unknown := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Unknown = []string{"a broker is silent"} }
 	for name, x := range map[string]struct {
 		cluster risk.Cluster
 		isLocal bool
@@ -16,7 +16,7 @@ func TestApartFromMachine_HidesNothingElse(t *testing.T) {
 	}{
 		"defaults":     {with(local, ids{1, 2, 3}), true, risk.Safe},
 		"one replica":  {with(local, ids{1}), true, risk.CanLose},
-		"a doubt":      {with(local, ids{1, 2, 3}, doubt), true, risk.Unknown},
+		"a doubt":      {with(local, ids{1, 2, 3}, unknown), true, risk.Unknown},
 		"a named host": {with(cluster("a", "a", "a"), ids{1, 2, 3}), false, risk.CanLose},
 	} {
 		whole := risk.Assess(x.cluster)

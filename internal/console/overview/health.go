@@ -131,11 +131,11 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 	if err != nil {
 		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
 	}
-	doubtful := len(h.Seen.Unanswered) > 0 // The metadata does not reflect problems that brokers detect locally.
+	uncertain := len(h.Seen.Unanswered) > 0 // The metadata does not reflect problems that brokers detect locally.
 	for _, b := range h.Seen.Brokers {
-		doubtful = doubtful || !b.Fenced && b.WhyUnreliable() != ""
+		uncertain = uncertain || !b.Fenced && b.WhyUnreliable() != ""
 	}
-	report.Margin = m.WithUncertainty(doubtful)
+	report.Margin = m.WithUncertainty(uncertain)
 	return report
 }
 

@@ -35,7 +35,7 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 		o.tombstone(g, tp, Expired)
 		return
 	}
-	if _, doubted := log.needsCheck(c); log.HasLeader && !doubted {
+	if _, unverified := log.needsCheck(c); log.HasLeader && !unverified {
 		of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: Due}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: Removed{of, tp.Partition, c.offset}})
 	}

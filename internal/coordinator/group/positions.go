@@ -78,7 +78,7 @@ func (m *Machine) Committed() Read[[]Committed] {
 				id.TopicID = catalog.ID(tp.Topic)
 			}
 			log, _ := m.logOf(id)
-			if meant, doubted := log.needsCheck(c); doubted {
+			if meant, unverified := log.needsCheck(c); unverified {
 				if log.mayPredatePromotion(c) {
 					c.offset = log.ForcePromotedEnd
 				}

@@ -89,7 +89,7 @@ func (l Log) readableEpoch() kafka.LeaderEpoch {
 
 // needsCheck reports whether the log may have been truncated since the offset c was committed. It also returns the
 // leader epoch to check: the newest epoch whose records the consumer can have read before the commit.
-func (l Log) needsCheck(c committed) (meant kafka.LeaderEpoch, doubted bool) {
+func (l Log) needsCheck(c committed) (meant kafka.LeaderEpoch, unverified bool) {
 	meant = kafka.LeaderEpoch(c.logEpoch.value())
 	switch {
 	case c.offset < 0:
@@ -155,7 +155,7 @@ func (g *group) stored(id kafka.TopicIDPartition) (c committed, there bool) {
 
 // needsCheckIn applies Log.needsCheck to the group's committed offset for the partition `id`. It returns false if
 // the group has no offset there.
-func (g *group) needsCheckIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, doubted bool) {
+func (g *group) needsCheckIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, unverified bool) {
 	if !log.MayBeTruncated() {
 		return 0, false
 	}
@@ -167,8 +167,8 @@ func (g *group) needsCheckIn(log Log, id kafka.TopicIDPartition) (meant kafka.Le
 
 func (m *Machine) isUnverified(g *group, id kafka.TopicIDPartition) bool {
 	log, _ := m.logOf(id)
-	_, doubted := g.needsCheckIn(log, id)
-	return doubted
+	_, unverified := g.needsCheckIn(log, id)
+	return unverified
 }
 
 // logEpochOf returns the leader epoch to store with a new offset commit. A commit that replaces an unverified
@@ -180,7 +180,7 @@ func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optio
 	if !known {
 		return epoch
 	}
-	if meant, doubted := g.needsCheckIn(log, id); doubted {
+	if meant, unverified := g.needsCheckIn(log, id); unverified {
 		return some(meant)
 	}
 	if m.isFirstCommitAfterLoss(g, conn, log, e) {
@@ -230,7 +230,7 @@ func (m *Machine) withholdUnverified(g *group, topics []wire.OffsetFetchResponse
 
 // TruncationChecks returns the truncation checks that the named group's committed and pending offsets need in the
 // given partitions. Partitions without a leader are omitted.
-func (m *Machine) TruncationChecks(name string, partitions []kafka.TopicIDPartition) (doubts []TruncationCheck) {
+func (m *Machine) TruncationChecks(name string, partitions []kafka.TopicIDPartition) (checks []TruncationCheck) {
 	g := m.groups[name]
 	if g == nil {
 		return nil
@@ -238,44 +238,44 @@ func (m *Machine) TruncationChecks(name string, partitions []kafka.TopicIDPartit
 	seen := map[kafka.TopicPartition]bool{}
 	for _, id := range partitions {
 		if key, found := g.find(id.TopicID, id.Partition); found && !seen[key] {
-			seen[key], doubts = true, m.appendChecks(doubts, g, key)
+			seen[key], checks = true, m.appendChecks(checks, g, key)
 		}
 	}
-	return doubts
+	return checks
 }
 
 // GroupTruncationChecks returns the truncation checks that the named group's offsets need in any partition.
-func (m *Machine) GroupTruncationChecks(name string) (doubts []TruncationCheck) {
+func (m *Machine) GroupTruncationChecks(name string) (checks []TruncationCheck) {
 	if g := m.groups[name]; g != nil && m.logs() != nil {
 		for _, key := range g.keys() {
-			doubts = m.appendChecks(doubts, g, key)
+			checks = m.appendChecks(checks, g, key)
 		}
 	}
-	return doubts
+	return checks
 }
 
 // AllTruncationChecks collects the truncation checks of one group after another, and stops once it has at least
 // `enough` checks.
-func (m *Machine) AllTruncationChecks(enough int) (doubts []TruncationCheck) {
+func (m *Machine) AllTruncationChecks(enough int) (checks []TruncationCheck) {
 	for _, name := range m.names() {
-		if doubts = append(doubts, m.GroupTruncationChecks(name)...); len(doubts) >= enough {
+		if checks = append(checks, m.GroupTruncationChecks(name)...); len(checks) >= enough {
 			break
 		}
 	}
-	return doubts
+	return checks
 }
 
-func (m *Machine) appendChecks(doubts []TruncationCheck, g *group, key kafka.TopicPartition) []TruncationCheck {
-	first := len(doubts)
+func (m *Machine) appendChecks(checks []TruncationCheck, g *group, key kafka.TopicPartition) []TruncationCheck {
+	first := len(checks)
 	g.offsets[key.Topic].each(key.Partition, func(c committed) {
 		id := kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}
 		log, _ := m.logOf(id)
-		meant, doubted := log.needsCheck(c)
-		if d := (TruncationCheck{g.name, id, meant, log.Epoch}); doubted && log.HasLeader && !slices.Contains(doubts[first:], d) {
-			doubts = append(doubts, d)
+		meant, unverified := log.needsCheck(c)
+		if d := (TruncationCheck{g.name, id, meant, log.Epoch}); unverified && log.HasLeader && !slices.Contains(checks[first:], d) {
+			checks = append(checks, d)
 		}
 	})
-	return doubts
+	return checks
 }
 
 // ApplyTruncations applies the leaders' replies to one group's truncation checks, and returns the offsets that were
@@ -328,7 +328,7 @@ func (s *truncationPass) applyToPartition(cut TruncationResult) {
 // offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
 func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, cut TruncationResult) bool {
 	log, _ := s.o.logOf(cut.ID)
-	if meant, doubted := log.needsCheck(*c); !doubted || meant != cut.OffsetEpoch || c.topicID != cut.ID.TopicID {
+	if meant, unverified := log.needsCheck(*c); !unverified || meant != cut.OffsetEpoch || c.topicID != cut.ID.TopicID {
 		return false
 	}
 	c.logEpoch = some(cut.CurrentEpoch)

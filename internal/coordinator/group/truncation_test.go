@@ -80,8 +80,8 @@ func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
 		"with the epoch of another cluster":       {volatile, in(5, 90), 5},
 		"while no new leader has come":            {Log{Epoch: 6, IsVolatile: true}, in(5, -1), -1},
 	} {
-		if meant, doubted := c.log.needsCheck(c.offset); doubted != (c.meant >= 0) || doubted && meant != c.meant {
-			t.Errorf("an offset %s: in doubt %t, of epoch %d; want %d", name, doubted, meant, c.meant)
+		if meant, needsCheck := c.log.needsCheck(c.offset); needsCheck != (c.meant >= 0) || needsCheck && meant != c.meant {
+			t.Errorf("an offset %s: in doubt %t, of epoch %d; want %d", name, needsCheck, meant, c.meant)
 		}
 	}
 }

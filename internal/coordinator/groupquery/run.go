@@ -164,9 +164,9 @@ func (a *Querier) Run(ctx context.Context) {
 
 // Check sends truncation checks to the partitions' leaders, and passes the results to the groups. An offset stays
 // unverified if its leader has not replied by the time ctx is done.
-func (a *Querier) Check(ctx context.Context, doubts []group.TruncationCheck) {
+func (a *Querier) Check(ctx context.Context, checks []group.TruncationCheck) {
 	var all sync.WaitGroup
-	for to, list := range byLeader(a.Image(), doubts) {
+	for to, list := range byLeader(a.Image(), checks) {
 		all.Go(func() {
 			if response, ok := a.request(ctx, to, peer.Control, truncationRequest(list)).(*wire.FindCutsResponse); ok {
 				a.Groups.ApplyTruncations(a.withStarts(ctx, truncationResults(list, response)))

@@ -10,9 +10,9 @@ import (
 )
 
 // byLeader groups truncation checks by the leader of their partition. Partitions without a leader are omitted.
-func byLeader(image *meta.Image, doubts []group.TruncationCheck) map[kafka.BrokerID][]group.TruncationCheck {
+func byLeader(image *meta.Image, checks []group.TruncationCheck) map[kafka.BrokerID][]group.TruncationCheck {
 	led := map[kafka.BrokerID][]group.TruncationCheck{}
-	for _, d := range doubts {
+	for _, d := range checks {
 		if p, ok := image.Partition(d.ID); ok && p.Leader != kafka.NoBroker {
 			led[p.Leader] = append(led[p.Leader], d)
 		}
@@ -20,9 +20,9 @@ func byLeader(image *meta.Image, doubts []group.TruncationCheck) map[kafka.Broke
 	return led
 }
 
-func truncationRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
+func truncationRequest(checks []group.TruncationCheck) *wire.FindCutsRequest {
 	q := &wire.FindCutsRequest{}
-	for _, d := range doubts {
+	for _, d := range checks {
 		q.Partitions = append(q.Partitions, wire.FindCutsRequestPartition{TopicID: d.ID.TopicID, Partition: int32(d.ID.Partition),
 			LeaderEpoch: int32(d.OffsetEpoch), CurrentLeaderEpoch: int32(d.CurrentEpoch)})
 	}
@@ -31,13 +31,13 @@ func truncationRequest(doubts []group.TruncationCheck) *wire.FindCutsRequest {
 
 // truncationResults pairs each truncation check with the epoch end offset from the leader's response. Checks that
 // the leader could not answer are omitted.
-func truncationResults(doubts []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.TruncationResult) {
-	if len(response.Ends) != len(doubts) {
+func truncationResults(checks []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.TruncationResult) {
+	if len(response.Ends) != len(checks) {
 		return nil
 	}
 	for i, end := range response.Ends {
 		if end >= 0 {
-			cuts = append(cuts, group.TruncationResult{TruncationCheck: doubts[i], End: kafka.Offset(end)})
+			cuts = append(cuts, group.TruncationResult{TruncationCheck: checks[i], End: kafka.Offset(end)})
 		}
 	}
 	return cuts

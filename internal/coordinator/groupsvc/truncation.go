@@ -143,7 +143,7 @@ func (c *truncationCache) updateFingerprint(l *logsView) {
 
 // TruncationChecks returns the truncation checks that the named group's committed offsets need in the given
 // partitions.
-func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.TopicIDPartition]) (doubts []group.TruncationCheck) {
+func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.TopicIDPartition]) (checks []group.TruncationCheck) {
 	l := c.currentLogs()
 	if l == nil {
 		return nil
@@ -157,21 +157,21 @@ func (c *Coordinator) TruncationChecks(name string, partitions iter.Seq[kafka.To
 		}
 	}
 	if len(suspects) > 0 {
-		c.shardOf(name).Inspect(func(m *groups) { doubts = m.TruncationChecks(name, suspects) })
+		c.shardOf(name).Inspect(func(m *groups) { checks = m.TruncationChecks(name, suspects) })
 	}
-	return doubts
+	return checks
 }
 
 // GroupTruncationChecks returns the truncation checks that the named group's committed offsets need in any
 // partition.
-func (c *Coordinator) GroupTruncationChecks(name string) (doubts []group.TruncationCheck) {
-	c.shardOf(name).Inspect(func(m *groups) { doubts = m.GroupTruncationChecks(name) })
-	return doubts
+func (c *Coordinator) GroupTruncationChecks(name string) (checks []group.TruncationCheck) {
+	c.shardOf(name).Inspect(func(m *groups) { checks = m.GroupTruncationChecks(name) })
+	return checks
 }
 
 // AllTruncationChecks returns a limited batch of the truncation checks that the groups loaded on this broker need.
 // Partitions without a leader are omitted. Only one goroutine may call this method.
-func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
+func (c *Coordinator) AllTruncationChecks() (checks []group.TruncationCheck) {
 	l := c.currentLogs()
 	if l == nil {
 		return nil
@@ -189,10 +189,10 @@ func (c *Coordinator) AllTruncationChecks() (doubts []group.TruncationCheck) {
 			if len(found) == 0 {
 				m.checkedFingerprint = c.cuts.fingerprint
 			}
-			doubts = append(doubts, found...)
+			checks = append(checks, found...)
 		})
 	}
-	return doubts
+	return checks
 }
 
 // ApplyTruncations passes the leaders' replies to truncation checks to the groups, and logs every committed offset

@@ -22,18 +22,18 @@ func part(index int) Partition {
 
 // fixture drives a Machine whose records are committed immediately.
 type desk struct {
-	doubted  kafka.Timestamp
-	t        testing.TB
-	settings Settings
-	m        *Machine
-	now      kafka.Timestamp
-	skew     kafka.Timestamp
-	room     effect.Room
-	log      []effect.Stored
-	markers  []Marker
-	replies  map[effect.CallID]effect.Reply
-	calls    effect.CallID
-	fresh    kafka.ProducerID
+	untrustedTime kafka.Timestamp
+	t             testing.TB
+	settings      Settings
+	m             *Machine
+	now           kafka.Timestamp
+	skew          kafka.Timestamp
+	room          effect.Room
+	log           []effect.Stored
+	markers       []Marker
+	replies       map[effect.CallID]effect.Reply
+	calls         effect.CallID
+	fresh         kafka.ProducerID
 }
 
 func newDesk(t testing.TB) *desk {
@@ -55,7 +55,7 @@ func (d *desk) load() {
 }
 
 func (d *desk) at() *Machine {
-	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, UntrustedTime: d.doubted, Room: d.room})
+	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, UntrustedTime: d.untrustedTime, Room: d.room})
 	return d.m
 }
 

@@ -179,13 +179,13 @@ func TestExpiry_WaitsWhileTheClockIsDoubted(t *testing.T) {
 	d := newDesk(t)
 	d.start("a")
 	d.skew += millis(testSettings.IDExpiration)
-	d.doubted = d.skew
+	d.untrustedTime = d.skew
 	d.load()
 	d.pass(2 * millis(minKeepAfterLoad))
 	if s := d.m.Summary(); s.IDs != 1 {
 		t.Fatalf("the id has expired by a time that is not believed: %+v", s)
 	}
-	d.doubted = 0
+	d.untrustedTime = 0
 	d.pass(millis(minKeepAfterLoad))
 	if s := d.m.Summary(); s.IDs != 0 {
 		t.Fatalf("left: %+v", s)

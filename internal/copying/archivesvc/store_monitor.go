@@ -93,9 +93,9 @@ func (r *storeMonitor) repairMarker(ctx context.Context, a archivestore.Archive,
 func (r *storeMonitor) markFound(id string, sharesDisk bool) {
 	r.mu.Lock()
 	r.found, r.sharesDisk, r.next = id, sharesDisk, r.s.now().Add(markerEvery)
-	isDoubted := r.uploadFailed
+	uploadFailed := r.uploadFailed
 	r.mu.Unlock()
-	if !isDoubted {
+	if !uploadFailed {
 		r.markHealthy()
 	}
 	clock.Signal(r.s.uploader.kick)

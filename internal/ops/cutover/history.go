@@ -122,8 +122,8 @@ func (h *history) safeHere() kafka.Offset {
 func divergedFrom(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 	from := kafka.Offset(math.MaxInt64)
 	for _, x := range t.Losses {
-		isDoubt := x.IsOpen() && (x.Cause == mirrorcall.Unchecked || x.Cause == mirrorcall.Uncertain)
-		if x.Partition == index && (x.Cause == mirrorcall.LateWrites || isDoubt) {
+		isUnverified := x.IsOpen() && (x.Cause == mirrorcall.Unchecked || x.Cause == mirrorcall.Uncertain)
+		if x.Partition == index && (x.Cause == mirrorcall.LateWrites || isUnverified) {
 			from = min(from, x.From)
 		}
 	}

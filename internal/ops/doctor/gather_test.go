@@ -31,8 +31,8 @@ func TestGather_OtherBrokersMayWriteWithFewerReplicasThanTheMinISR(t *testing.T)
 		p := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: "t"}, Replicas: c.replicas, ISR: c.replicas[:1], MinISR: 2}
 		got := Gather(t.Context(), cl, &healthcheck.Cluster{Foreign: c.foreign, Partitions: []healthcheck.Partition{p}},
 			kadm.Metadata{}).Topics[0]
-		doubted := strings.Contains(strings.Join(got.Unknown, "\n"), "min.insync.replicas")
-		if got.Partitions[0].MinISR != c.minISR || doubted != (c.minISR < p.MinISR) {
+		isUnknown := strings.Contains(strings.Join(got.Unknown, "\n"), "min.insync.replicas")
+		if got.Partitions[0].MinISR != c.minISR || isUnknown != (c.minISR < p.MinISR) {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

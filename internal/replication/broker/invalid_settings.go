@@ -18,18 +18,18 @@ type InvalidSettings struct {
 
 // note replaces the list of a topic's invalid settings. It reports whether the new list is non-empty and differs
 // from the previous list.
-func (d *InvalidSettings) note(id kafka.TopicID, doubts []config.InvalidSetting) (news bool) {
+func (d *InvalidSettings) note(id kafka.TopicID, invalid []config.InvalidSetting) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if len(doubts) == 0 {
+	if len(invalid) == 0 {
 		delete(d.byTopic, id)
 		return false
 	}
 	if d.byTopic == nil {
 		d.byTopic = map[kafka.TopicID][]config.InvalidSetting{}
 	}
-	news = !slices.EqualFunc(d.byTopic[id], doubts, func(x, y config.InvalidSetting) bool { return *x.Err == *y.Err })
-	d.byTopic[id] = doubts
+	news = !slices.EqualFunc(d.byTopic[id], invalid, func(x, y config.InvalidSetting) bool { return *x.Err == *y.Err })
+	d.byTopic[id] = invalid
 	return news
 }
 

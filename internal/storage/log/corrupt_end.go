@@ -62,7 +62,7 @@ func (x *examination) uncheckedHeader(at int64) record.Header {
 // must be confirmed by the other count or by the next header.
 func (x *examination) byLengths(from, limit border) []border {
 	ways := [...][]border{{from}, {from}}
-	var isDoubted [len(ways)]bool
+	var isSuspect [len(ways)]bool
 	for at := from.at; at < limit.at; {
 		h := x.uncheckedHeader(at)
 		if at += int64(h.Size()); h.Size() < record.HeaderSize || at > limit.at {
@@ -76,14 +76,14 @@ func (x *examination) byLengths(from, limit border) []border {
 		}
 		for i, count := range offsetCounts(h) {
 			end := ways[i][len(ways[i])-1].next + count
-			if ways[i] = append(ways[i], border{at, end}); end == wanted && !isDoubted[i] {
+			if ways[i] = append(ways[i], border{at, end}); end == wanted && !isSuspect[i] {
 				return ways[i][1:]
 			}
 		}
 		for i, way := range ways {
 			step := len(way) - 1
 			if ways[0][step] != ways[1][step] && way[step].next != x.uncheckedHeader(at).BaseOffset {
-				isDoubted[i] = true
+				isSuspect[i] = true
 			}
 		}
 	}

@@ -137,11 +137,11 @@ func brief(v verifier.Verdict) string {
 	return text
 }
 
-func (s *stage) want(v verifier.Verdict, want, doubt string) {
+func (s *stage) want(v verifier.Verdict, want, unverified string) {
 	s.t.Helper()
-	doubts := strings.Join(v.Unverified, "\n")
-	if brief(v) != want || !strings.Contains(doubts, doubt) || doubt == "" && doubts != "" {
-		s.t.Errorf("%s with doubts %q, want %s with %q", brief(v), doubts, want, doubt)
+	allUnverified := strings.Join(v.Unverified, "\n")
+	if brief(v) != want || !strings.Contains(allUnverified, unverified) || unverified == "" && allUnverified != "" {
+		s.t.Errorf("%s with doubts %q, want %s with %q", brief(v), allUnverified, want, unverified)
 	}
 }
 
