@@ -10,8 +10,8 @@ import (
 // A leader may report the same lost offsets again, and they count once. Another loss in the same topic still counts.
 func TestMissed_CountsEachLossOnce(t *testing.T) {
 	r := newMissedRig(t)
-	r.stand("g", 0, 10)
-	r.stand("g", 1, 10)
+	r.mustCommit("g", 0, 10)
+	r.mustCommit("g", 1, 10)
 	for _, c := range []struct {
 		name           string
 		partition      int32

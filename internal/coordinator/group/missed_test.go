@@ -43,7 +43,7 @@ func (r *missedRig) commitAt(group string, partition int32, offset int64) kafka.
 }
 
 // mustCommit commits an offset, and fails the test on error.
-func (r *missedRig) stand(group string, partition int32, offset int64) {
+func (r *missedRig) mustCommit(group string, partition int32, offset int64) {
 	if code := r.commitAt(group, partition, offset); code != kafka.ErrNone {
 		r.t.Fatalf("commit of %d: %v", offset, code)
 	}
@@ -96,15 +96,15 @@ func TestMissed_Traces(t *testing.T) {
 		"causes are not": {func(r *missedRig) {
 			r.retain(0, 20)
 			_ = r.tell(0, removal(0, 20, 30, wire.MissedByTrim))
-			r.stand("g", 0, 40)
+			r.mustCommit("g", 0, 40)
 		},
 			"20 retention:10-20 trim:20-30 skipped:30-40"},
 		"what was heard before is not looked at": {func(r *missedRig) { _ = r.tell(1, removal(0, 0, 20, wire.MissedByTrim)) }, ""},
-		"only the first commit is kept": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 90); r.stand("g", 0, 99) },
+		"only the first commit is kept": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 90); r.mustCommit("g", 0, 99) },
 			"10 retention:10-20 skipped:20-90"},
-		"a commit inside the gap is not the first": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 15); r.stand("g", 0, 90) },
+		"a commit inside the gap is not the first": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 15); r.mustCommit("g", 0, 90) },
 			"10 retention:10-20 skipped:20-90"},
-		"a seek back ends the doubt": {func(r *missedRig) { r.retain(0, 20); r.stand("g", 0, 90); r.stand("g", 0, 20) },
+		"a seek back ends the doubt": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 90); r.mustCommit("g", 0, 20) },
 			"10 retention:10-20"},
 		"a transaction commits": {func(r *missedRig) {
 			r.retain(0, 20)
@@ -125,14 +125,14 @@ func TestMissed_Traces(t *testing.T) {
 			r.advance(time.Hour)
 			r.want("memory", r.m.missed.weight, 0)
 		}, ""},
-		"it jumps after its offset expired": {func(r *missedRig) { expire(r); r.stand("g", 0, 60) },
+		"it jumps after its offset expired": {func(r *missedRig) { expire(r); r.mustCommit("g", 0, 60) },
 			"40 offsets-expired:10-50 skipped:10-60"},
-		"it begins at the start": {func(r *missedRig) { expire(r); r.stand("g", 0, 5); r.stand("g", 0, 60) },
+		"it begins at the start": {func(r *missedRig) { expire(r); r.mustCommit("g", 0, 5); r.mustCommit("g", 0, 60) },
 			"40 offsets-expired:10-50"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newMissedRig(t)
-			r.stand("g", 0, 10)
+			r.mustCommit("g", 0, 10)
 			c.do(r)
 			r.want("gaps", r.shown(), c.want)
 			r.advance(time.Millisecond)
@@ -146,7 +146,7 @@ func TestMissed_KeepsTheNewestAndCountsAllOnce(t *testing.T) {
 	r := newMissedRig(t)
 	var list []wire.TellRemovalsRequestRemoval
 	for p := range int32(40) {
-		r.stand("g", p, 10)
+		r.mustCommit("g", p, 10)
 		list = append(list, removal(p, 0, 20, wire.MissedByRetention))
 	}
 	_ = r.tell(0, list...)
@@ -160,7 +160,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 	r := newMissedRig(t)
 	const groups = 300
 	for i := range groups {
-		r.stand(fmt.Sprint(i, strings.Repeat("x", 30_000)), 0, 10)
+		r.mustCommit(fmt.Sprint(i, strings.Repeat("x", 30_000)), 0, 10)
 	}
 	before, tries := r.m.Weight(), 1
 	for ; r.tell(0, removal(0, 0, 20, wire.MissedByTrim)) != kafka.ErrNone; tries++ {
@@ -169,7 +169,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 		t.Errorf("%d batches for %d groups, which weigh %d", tries, kept, r.m.missed.weight)
 	}
 	r = newMissedRig(t)
-	r.stand("g", 0, 10)
+	r.mustCommit("g", 0, 10)
 	r.m.Limit(r.m.Weight())
 	r.retain(0, 20)
 	r.want("gaps and count at the limit", fmt.Sprint(r.shown(), r.m.TakeMissedCount()), "10")
@@ -182,13 +182,13 @@ func missedIsWrong(t *testing.T, bend func(*Machine, *wire.TellRemovalsRequestRe
 	for history := range 3125 {
 		r := newMissedRig(t)
 		r.bend = bend
-		r.stand("g", 0, 1)
+		r.mustCommit("g", 0, 1)
 		var at, from, start, want int64 = 1, 0, 0, 0
 		for range depth {
 			switch history % actions {
 			case 0:
 				at += 3
-				r.stand("g", 0, at)
+				r.mustCommit("g", 0, at)
 			case 1:
 				from, start = start, start+2
 				want += max(0, start-max(at, from))

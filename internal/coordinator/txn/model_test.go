@@ -36,7 +36,7 @@ type work struct {
 type shelf struct {
 	index     int
 	topic     kafka.TopicID
-	producers map[kafka.ProducerID]*standing
+	producers map[kafka.ProducerID]*producerState
 	stored    map[*work]bool
 	epoch     kafka.LeaderEpoch // incremented by each forced recovery
 }
@@ -47,7 +47,7 @@ func (s *shelf) partition() Partition {
 	return p
 }
 
-type standing struct {
+type producerState struct {
 	epoch       kafka.ProducerEpoch
 	open, ended Transaction // Number is 0 if the partition does not know the transaction's number
 	works       []*work     // the records of the open transaction
@@ -265,9 +265,9 @@ func (w *model) markerDone(k *Marker, p Partition) {
 	w.take(w.at().MarkerDone(w.now, theID, t, partitions))
 }
 
-func (s *shelf) of(id kafka.ProducerID) *standing {
+func (s *shelf) of(id kafka.ProducerID) *producerState {
 	if s.producers[id] == nil {
-		s.producers[id] = &standing{}
+		s.producers[id] = &producerState{}
 	}
 	return s.producers[id]
 }
@@ -284,7 +284,7 @@ func (s *shelf) mark(k Marker, numberless bool) {
 	}
 }
 
-func (s *shelf) settle(p *standing, commits func(*work) bool) {
+func (s *shelf) settle(p *producerState, commits func(*work) bool) {
 	for _, each := range p.works {
 		each.results[s.index] = aborted
 		if commits(each) {
@@ -559,7 +559,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 	}
 	w.log = []effect.Stored{{Record: effect.Record{Key: encodeKey(theID), Value: encodeValue(&first)}}}
 	for i := range w.shelves {
-		w.shelves[i] = &shelf{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*standing{}, stored: map[*work]bool{}}
+		w.shelves[i] = &shelf{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*producerState{}, stored: map[*work]bool{}}
 	}
 	w.load()
 	w.addClient()

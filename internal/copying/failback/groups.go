@@ -225,20 +225,20 @@ func (g Groups) resetOf(name string, here, there mirrorsource.Group, isBound boo
 		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
 			x.Was = offset
 		}
-		standing, shared := g.Topics[c.Topic], g.Shared.Of(c.Topic, c.Partition)
-		if standing == Stays {
+		state, shared := g.Topics[c.Topic], g.Shared.Of(c.Topic, c.Partition)
+		if state == Stays {
 			m.Left = append(m.Left, c.Topic)
 		}
-		hasGoneOn := standing == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
+		hasGoneOn := state == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
 		switch {
-		case standing == Differs:
+		case state == Differs:
 			m.Unmatched = append(m.Unmatched, c.Topic)
-		case standing == FailedBack:
+		case state == FailedBack:
 		case hasGoneOn && x.Here < x.Was:
 			m.Further = append(m.Further, x)
-		case standing == FailsBack, standing == Stays && isBound && x.Here < min(x.Was, shared):
+		case state == FailsBack, state == Stays && isBound && x.Here < min(x.Was, shared):
 			m.Offsets = append(m.Offsets, x)
-		case standing == Stays:
+		case state == Stays:
 			if x.There = min(x.Here, shared); isBound && x.There > x.Was {
 				g.raise(&m, x)
 			}

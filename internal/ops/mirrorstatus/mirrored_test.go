@@ -60,8 +60,8 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 			}
 		}
 	}
-	standby := func(window, standing time.Duration) func(*mirrorcall.Status) {
-		return func(s *mirrorcall.Status) { s.Pattern, s.Window, s.StandbyAge = ".*", window, standing }
+	standby := func(window, standbyAge time.Duration) func(*mirrorcall.Status) {
+		return func(s *mirrorcall.Status) { s.Pattern, s.Window, s.StandbyAge = ".*", window, standbyAge }
 	}
 	listed := func(cause mirrorsource.Cause) func(*mirrorcall.Status) {
 		return func(s *mirrorcall.Status) {

@@ -62,12 +62,12 @@ func (s *stage) offsets(group, topic string, partitions ...int32) string {
 // lag returns the lag of partition 0 without the start offset, because Kafka reports the start offset from before
 // its last state write.
 func (s *stage) lag() string {
-	stands := s.stands()
+	stands := s.startAndLag()
 	return stands[max(strings.Index(stands, "lag"), 0):]
 }
 
 // startAndLag returns the share group's start offset and lag in partition 0.
-func (s *stage) stands() string {
+func (s *stage) startAndLag() string {
 	settle()
 	return s.offsets(s.name, s.name, 0)
 }

@@ -241,7 +241,7 @@ func goodAcks(s *stage) {
 	s.note("after them", s.lag())
 	s.note("the released one comes again", a.fetch())
 	s.note("two ranges", a.ack(acks(2, 2, accept), acks(6, 7, reject)))
-	s.note("after both", s.stands())
+	s.note("after both", s.startAndLag())
 	s.note("release, and fetch at once", a.fetch(with(acks(8, 9, release))))
 	s.produce(2, 2)
 	s.note("accept, and fetch at once", a.fetch(with(acks(8, 9, accept))))
@@ -489,14 +489,14 @@ func resets(s *stage) {
 	s.note("with a member", s.reset(s.name, s.name, 0, 0))
 	a.leave()
 	s.note("back", s.reset(s.name, s.name, 0, 2))
-	s.note("after it", s.stands())
+	s.note("after it", s.startAndLag())
 	b := s.join("b")
 	s.note("counts begin anew", b.fetch()+"; "+b.fetch())
 	b.leave()
 	s.note("beyond the end", s.reset(s.name, s.name, 0, 50))
-	s.note("after that", s.stands())
+	s.note("after that", s.startAndLag())
 	s.note("to -1", s.reset(s.name, s.name, 0, -1))
-	s.note("after -1", s.stands())
+	s.note("after -1", s.startAndLag())
 	s.note("to -5", s.reset(s.name, s.name, 0, -5))
 }
 
@@ -526,7 +526,7 @@ func deletions(s *stage) {
 	b.leave()
 	s.note("the group", s.deleteGroup())
 	s.note("describe it", s.describe(s.name))
-	s.note("its offsets", s.stands())
+	s.note("its offsets", s.startAndLag())
 	s.note("a new group of that name", s.join("c").fetch())
 }
 
