@@ -154,11 +154,11 @@ func TestSlowBroker_RollingRestartKeepsTwoCopies(t *testing.T) {
 	}
 }
 
-func wantTwoCopiesDuring(t *testing.T, witness *box, stopped <-chan time.Duration) {
+func wantTwoCopiesDuring(t *testing.T, observer *box, stopped <-chan time.Duration) {
 	fewest := 3
 	for len(stopped) == 0 {
 		<-time.After(5 * time.Millisecond)
-		seen, _ := witness.node.Peek("orders")
+		seen, _ := observer.node.Peek("orders")
 		fewest = min(fewest, len(seen.State.ISR))
 	}
 	if took := <-stopped; fewest < 2 || took > 15*time.Second {

@@ -172,10 +172,10 @@ func (c *checkerState) dispatch(ctx context.Context, image *meta.Image, readers 
 		to := readers[(i+c.rounds)%len(readers)]
 		shares[to] = append(shares[to], i)
 	}
-	witness, err := c.sentinelPoint(ctx, image, w.Point)
+	sentinel, err := c.sentinelPoint(ctx, image, w.Point)
 	outcomes := make([]archivecall.ReadResult, len(w.plan.open))
 	inParallel(shares, func(to kafka.BrokerID, share []int) {
-		call := archivecall.Call{Kind: archivecall.ReadBack, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
+		call := archivecall.Call{Kind: archivecall.ReadBack, Choice: archivecall.Choice{Archive: c.a.ID, Point: sentinel.String()},
 			NextRestore: nextRestore(image)}
 		for _, i := range share {
 			call.Tasks = append(call.Tasks, withKnownDamage(image, w.plan.open[i].ReadTask))

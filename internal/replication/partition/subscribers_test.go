@@ -10,20 +10,20 @@ import (
 )
 
 // testSubscriber remembers a partition's read results, and which changes the partition has reported since.
-type witness struct {
+type testSubscriber struct {
 	of     *partition.Partition
 	told   partition.Change
 	answer [3]partition.ReadResult
 }
 
 // Changed implements partition.Subscriber.
-func (s *witness) Changed(c partition.Change) { s.told |= c }
+func (s *testSubscriber) Changed(c partition.Change) { s.told |= c }
 
 // Waits implements partition.Subscriber.
-func (s *witness) Waits() bool { return false }
+func (s *testSubscriber) Waits() bool { return false }
 
 // readAll reads as a consumer at offset 0, at the high watermark and at the log end.
-func (s *witness) ask() (out [3]partition.ReadResult) {
+func (s *testSubscriber) ask() (out [3]partition.ReadResult) {
 	o := s.of.Offsets()
 	for i, from := range []kafka.Offset{0, o.HighWatermark, o.LogEnd} {
 		r := s.of.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
@@ -39,14 +39,14 @@ func (s *witness) ask() (out [3]partition.ReadResult) {
 }
 
 // checkNotified fails the test if a partition's read results have changed without a notification to subscribers.
-func (w *chaos) witness() {
+func (w *chaos) checkNotified() {
 	for _, n := range w.nodes {
 		if n.down {
 			continue
 		}
 		s := w.witnesses[n]
 		if s == nil || s.of != n.Partition {
-			s = &witness{of: n.Partition}
+			s = &testSubscriber{of: n.Partition}
 			w.witnesses[n] = s
 			s.of.Subscribe(s)
 		} else if is := s.ask(); s.told == 0 && !reflect.DeepEqual(is, s.answer) {
@@ -61,7 +61,7 @@ func TestSubscribe(t *testing.T) {
 	c := newCluster(t, "ABC", 1)
 	a, b := c.nodes[0], c.nodes[1]
 	c.elect(a, a, b)
-	first, second := &witness{}, &witness{}
+	first, second := &testSubscriber{}, &testSubscriber{}
 	a.Subscribe(first)
 	a.Subscribe(second)
 	for _, x := range []struct {

@@ -89,7 +89,7 @@ type chaos struct {
 	faults  map[string]int
 	trace   []string
 
-	witnesses map[*node]*witness
+	witnesses map[*node]*testSubscriber
 }
 
 func (w *chaos) note(format string, args ...any) {
@@ -98,7 +98,7 @@ func (w *chaos) note(format string, args ...any) {
 
 func newChaos(t tester, seed uint64, b broken) *chaos {
 	w := &chaos{cluster: newCluster(t, "ABC", 1+int(seed%2)), r: rand.New(rand.NewPCG(seed, 7)), broken: b,
-		seen: map[kafka.Offset]string{}, faults: map[string]int{}, witnesses: map[*node]*witness{}}
+		seen: map[kafka.Offset]string{}, faults: map[string]int{}, witnesses: map[*node]*testSubscriber{}}
 	for _, n := range w.nodes {
 		n.early, n.gate.early, n.cuts = b == flushedBeforeSync, b == flushedBeforeSync, b == cutsByHighWatermark
 	}
@@ -164,7 +164,7 @@ func (w *chaos) step() {
 	}
 	w.steps++
 	w.settle()
-	w.witness()
+	w.checkNotified()
 }
 
 func (w *chaos) produce() {
