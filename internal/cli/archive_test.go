@@ -413,19 +413,21 @@ func TestArchive_WhileABrokerIsDown(t *testing.T) {
 
 func TestArchive_ARestoreWaitsForABrokerThatTurnsClientsAway(t *testing.T) {
 	t.Parallel()
-	door, err := net.Listen("tcp", freeAddress())
+	listener, err := net.Listen("tcp", freeAddress())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer door.Close()
+	defer listener.Close()
 	go func() {
-		for conn, err := door.Accept(); err == nil; conn, err = door.Accept() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			conn.Close()
 		}
 	}()
 	c, code := newCall(""), make(chan int, 1)
 	c.clock = scaled{by: 0}
-	go func() { code <- c.run(t, "archive", "restore", "--all", "-b", door.Addr().String()+","+freeAddress()) }()
+	go func() {
+		code <- c.run(t, "archive", "restore", "--all", "-b", listener.Addr().String()+","+freeAddress())
+	}()
 	c.err.wait(t, "waiting: the broker closes each connection")
 	c.interrupts <- os.Interrupt
 	result{<-code, c.out.String(), c.err.String()}.want(t, 1)

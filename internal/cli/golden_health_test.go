@@ -31,7 +31,7 @@ type sick struct {
 
 func (s *sick) start(t *testing.T) string {
 	t.Helper()
-	door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	adminServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = s.status
 		if r.URL.Path == "/v1/partitions" {
 			answer = admin.PartitionStatuses{Partitions: s.partitions}
@@ -41,7 +41,7 @@ func (s *sick) start(t *testing.T) string {
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	}))
-	t.Cleanup(door.Close)
+	t.Cleanup(adminServer.Close)
 	c, addr := fake(t)
 	control := func(key kmsg.Key, answer func(req kmsg.Request, out kmsg.Response)) {
 		c.ControlKey(int16(key), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -69,7 +69,7 @@ func (s *sick) start(t *testing.T) string {
 			x := kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 			key, value := "min.insync.replicas", "2"
 			if r.ResourceType == kmsg.ConfigResourceTypeBroker {
-				key, value = "admin.listen", door.Listener.Addr().String()
+				key, value = "admin.listen", adminServer.Listener.Addr().String()
 			}
 			x.Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: key, Value: &value, Source: kmsg.ConfigSourceDefaultConfig}}
 			out.(*kmsg.DescribeConfigsResponse).Resources = append(out.(*kmsg.DescribeConfigsResponse).Resources, x)

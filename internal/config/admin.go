@@ -42,14 +42,14 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	if b.Schemas, refusal = b.layers.httpListener(SchemasListener, SchemasListenKey, v[SchemasListenKey].Text); refusal != nil {
 		return []*ValueError{refusal}
 	}
-	door, refusal := b.layers.httpListener(AdminListener, "admin.listen", v["admin.listen"].Text)
+	endpoint, refusal := b.layers.httpListener(AdminListener, "admin.listen", v["admin.listen"].Text)
 	if refusal != nil {
 		return []*ValueError{refusal}
 	}
-	if door.Listen == "" {
+	if endpoint.Listen == "" {
 		return nil
 	}
-	b.AdminListen, b.AdminTLS, b.AdminPlain = door.Listen, door.TLS, door.AllowsCleartext
+	b.AdminListen, b.AdminTLS, b.AdminPlain = endpoint.Listen, endpoint.TLS, endpoint.AllowsCleartext
 	b.AdminConsole = v["admin.console"].Text
 	b.AdminConsoleHosts = v["admin.console.hosts"].List
 	b.AdminConsolePath = strings.TrimSuffix(v["admin.console.path"].Text, "/")

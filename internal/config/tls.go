@@ -99,9 +99,9 @@ func (l layers) declaredListeners() (listeners []Listener) {
 		}
 		listeners = append(listeners, on)
 	}
-	for _, door := range httpListeners {
-		on := Listener{Name: door.name}
-		if strings.HasPrefix(text(door.key), "https://") {
+	for _, endpoint := range httpListeners {
+		on := Listener{Name: endpoint.name}
+		if strings.HasPrefix(text(endpoint.key), "https://") {
 			on.Protocol = "SSL"
 		}
 		listeners = append(listeners, on)

@@ -57,11 +57,11 @@ func probe() console.PageSet {
 				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
 			},
 			"GET /reports": func(r *console.Request) error {
-				doors, err := r.AdminEndpoints()
+				endpoints, err := r.AdminEndpoints()
 				if err != nil {
 					return err
 				}
-				told, _ := ops.BrokerStatuses(r.Context(), doors)
+				told, _ := ops.BrokerStatuses(r.Context(), endpoints)
 				return show(r, fmt.Sprint(slices.Sorted(maps.Keys(told)), " answer"))
 			},
 			"POST /create": func(r *console.Request) error {

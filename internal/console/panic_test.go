@@ -13,8 +13,8 @@ import (
 
 func TestPanic_EndsOnlyItsPage(t *testing.T) {
 	beside := func(ctx context.Context, r *console.Request) (int, error) {
-		doors, err := r.AdminEndpoints()
-		ops.AskDoors(ctx, doors, "/livez", func(ops.Door, []byte, string) { panic("planted") })
+		endpoints, err := r.AdminEndpoints()
+		ops.AskDoors(ctx, endpoints, "/livez", func(ops.Door, []byte, string) { panic("planted") })
 		return 0, err
 	}
 	routes := map[string]func(*console.Request) error{

@@ -222,11 +222,11 @@ func (r *Request) AdminEndpoints() ([]ops.Door, error) {
 	// Finding the endpoints takes a request to every broker. The cache key is the set of live brokers, because a
 	// reachable endpoint stays reachable while that set is unchanged.
 	key := fmt.Sprint(brokers.NodeIDs())
-	doors, err := cachedSmall(r, key, endpointsTTL, find)
-	if err != nil || !slices.ContainsFunc(doors, ops.Door.IsShut) {
-		return doors, err
+	endpoints, err := cachedSmall(r, key, endpointsTTL, find)
+	if err != nil || !slices.ContainsFunc(endpoints, ops.Door.IsShut) {
+		return endpoints, err
 	}
-	return r.retryEndpoints(key+" with some shut", brokers, doors)
+	return r.retryEndpoints(key+" with some shut", brokers, endpoints)
 }
 
 // retryEndpoints looks up the admin endpoints again with a longer timeout, and returns the earlier result `first`
@@ -239,11 +239,11 @@ func (r *Request) retryEndpoints(key string, brokers kadm.BrokerDetails, first [
 	if !slices.ContainsFunc(first, func(d ops.Door) bool { return d.Broker == int32(r.entry.Broker) && !d.IsShut() }) {
 		return cachedSmall(r, key, clusterInfoTTL, find)
 	}
-	doors, err := CachedIfReady(r, key, clusterInfoTTL, find)
+	endpoints, err := CachedIfReady(r, key, clusterInfoTTL, find)
 	if errors.Is(err, ErrPending) {
 		return first, nil
 	}
-	return doors, err
+	return endpoints, err
 }
 
 // Brokers returns the live brokers, sorted by id. The result is cached briefly. Use it instead of

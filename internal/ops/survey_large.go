@@ -76,12 +76,12 @@ const newestTriesMax = 3
 // readFromNewest reads an admin route from the node with the newest metadata, falling back to the next newest
 // nodes. It returns "" on success, and otherwise the reason for the last failure.
 func (s *survey) readFromNewest(ctx context.Context, route string, into any) (why string) {
-	doors := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
-	slices.SortStableFunc(doors, func(x, y Door) int {
+	endpoints := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
+	slices.SortStableFunc(endpoints, func(x, y Door) int {
 		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
 	})
 	why = "none answers"
-	for _, d := range doors[:min(len(doors), newestTriesMax)] {
+	for _, d := range endpoints[:min(len(endpoints), newestTriesMax)] {
 		var body []byte
 		if body, why = askDoor(ctx, d, route); why != "" {
 			continue

@@ -68,7 +68,7 @@ func (s sites) ledger() []string {
 }
 
 // startWithAdmin starts two single-broker clusters, with the admin listener enabled on the mirroring cluster.
-func startWithDoor(t *testing.T) sites {
+func startWithAdmin(t *testing.T) sites {
 	s := newSites(t, 1, 1)
 	s.here.doors = true
 	s.there.begin()
@@ -78,7 +78,7 @@ func startWithDoor(t *testing.T) sites {
 
 func TestMirror_SkippedRecordsAreStoredForGood(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		s := startWithDoor(t)
+		s := startWithAdmin(t)
 		s.topic("empty", 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
@@ -256,7 +256,7 @@ func TestMirror_MissedTombstonesWaitForAnEnd(t *testing.T) {
 func TestMirror_NamesLateWritesOfEveryPartition(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
 		const partitions = mirrorcall.NotesMax + 20
-		s := startWithDoor(t)
+		s := startWithAdmin(t)
 		s.topic("orders", partitions)
 		s.mirror("orders")
 		s.wantPromoted(planned)

@@ -33,14 +33,14 @@ func TestCluster_SecuredOneByOne(t *testing.T) {
 						setting("listener.name.inside.ssl.client.auth", "required"),
 					}
 				}
-				var doors []string
+				var addresses []string
 				for _, b := range f.boxes {
 					listen(b, "PLAINTEXT")
-					doors = append(doors, b.host+":9192")
+					addresses = append(addresses, b.host+":9192")
 				}
 				f.startAll()
 				defer f.stopAll()
-				c := f.client(kgo.SeedBrokers(doors...))
+				c := f.client(kgo.SeedBrokers(addresses...))
 				defer c.Close()
 				f.createTopic(c, "orders", 1, 3)
 				alterCluster(t, kadm.NewClient(c), "security.mode", "enforce")

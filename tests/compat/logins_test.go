@@ -33,7 +33,7 @@ var logsIn = []string{
 }
 
 // securedBroker is a broker that accepts clients only over TLS and with SASL authentication.
-type door struct {
+type securedBroker struct {
 	t      *testing.T
 	place  rig.Place
 	proc   *rig.Process
@@ -41,9 +41,9 @@ type door struct {
 }
 
 // startSecuredBroker starts a broker with a SASL_SSL listener and an OpenID provider, and creates a user.
-func openDoor(t *testing.T) *door {
+func startSecuredBroker(t *testing.T) *securedBroker {
 	t.Helper()
-	d := &door{t: t, openID: startOpenID(t), place: rig.NewPlace(t, rig.TempDir(t))}
+	d := &securedBroker{t: t, openID: startOpenID(t), place: rig.NewPlace(t, rig.TempDir(t))}
 	p := &d.place
 	p.Shared, p.Listeners = filepath.Join(filepath.Dir(p.DataDir), "shared"), "SASL_SSL://"+p.Addr
 	p.Set = append(append(rig.Secure(t, p.Addr), d.openID.settings()...), "advertised.listeners=SASL_SSL://"+d.addr(),
@@ -67,11 +67,13 @@ func createUser(t *testing.T, p rig.Place) {
 }
 
 // addr returns the broker's address with the host name that is in its certificate.
-func (d *door) addr() string { return strings.Replace(d.place.Addr, "127.0.0.1", "localhost", 1) }
+func (d *securedBroker) addr() string {
+	return strings.Replace(d.place.Addr, "127.0.0.1", "localhost", 1)
+}
 
 // with returns the test user's credentials for a SASL mechanism. The user has the same password at the broker and
 // at the OpenID provider.
-func (d *door) with(mechanism string) *login {
+func (d *securedBroker) with(mechanism string) *login {
 	l := &login{Mechanism: mechanism, User: rig.User, Password: rig.Password, CA: rig.Authority()}
 	if mechanism == "OAUTHBEARER" {
 		l.Endpoint = d.openID.endpoint()
@@ -100,7 +102,7 @@ func (b bench) copies(t *testing.T, s *session, addr string, l *login) error {
 // Clients must reach a SASL_SSL listener with every mechanism that they support. The tokens come from a real OpenID
 // provider, and libraries that can fetch tokens do so themselves.
 func TestLogins(t *testing.T) {
-	d := openDoor(t)
+	d := startSecuredBroker(t)
 	for _, c := range clients {
 		if !c.chosen() || !slices.Contains(logsIn, c.name) {
 			continue
@@ -138,7 +140,7 @@ func (c client) asksOpenID() bool {
 // The test checks which tokens of a real OpenID provider the broker accepts, and how the broker behaves while the
 // provider is down.
 func TestTokens(t *testing.T) {
-	d := openDoor(t)
+	d := startSecuredBroker(t)
 	c := clientCalled("confluent-kafka (Python)")
 	b := bench{client: c, program: install(t, c), broker: broker{addr: d.place.Addr}}
 	s := b.program.open(t)

@@ -89,8 +89,8 @@ func (q *consoleRun) print(ctx context.Context, adm *kadm.Client) error {
 // fetchLink requests a console link through each bootstrap broker in turn, and returns the first that succeeds.
 func (q *consoleRun) fetchLink(ctx context.Context) (link admin.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
-		doors := []ops.Door{{Broker: q.broker, Via: via}}
-		ops.AskDoors(ctx, doors, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {
+		endpoints := []ops.Door{{Broker: q.broker, Via: via}}
+		ops.AskDoors(ctx, endpoints, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {
 			if why != "" {
 				err = fmt.Errorf("the broker gives no link to its console: %s", why)
 				return

@@ -62,7 +62,7 @@ func TestHealthChecks(t *testing.T) {
 
 // flakyProxy starts a proxy to `broker` that closes the first `drops` connections, like a container's port proxy
 // while the broker starts. It returns the proxy's address and a count of all connections.
-func door(t *testing.T, broker string, drops int64) (address string, count *atomic.Int64) {
+func flakyProxy(t *testing.T, broker string, drops int64) (address string, count *atomic.Int64) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func TestTools_WaitForABrokerThatStarts(t *testing.T) {
 		{"kafka-console-producer $B --topic t", ""},
 		{"kafka-console-consumer $B --topic t --from-beginning --max-messages 1", "early\n"},
 	} {
-		s.address, _ = door(t, s.Addresses[0], 3)
+		s.address, _ = flakyProxy(t, s.Addresses[0], 3)
 		s.run(c[0]).prints(c[1])
 	}
 }
@@ -106,7 +106,7 @@ func TestTools_WaitForABrokerThatStarts(t *testing.T) {
 func TestTools_GiveUpOnABrokerThatNeverComes(t *testing.T) {
 	t.Parallel()
 	s := script{t: t}
-	s.address, _ = door(t, "", 1<<62)
+	s.address, _ = flakyProxy(t, "", 1<<62)
 	s.run("kafka-topics $B --list --command-config "+s.file("default.api.timeout.ms=200")).
 		ends(1, "Error while executing topic command : Timed out waiting for a node assignment. Call: listTopics\n")
 	s.run("kafka-broker-api-versions $B").ends(1, "METADATA failed")
@@ -133,7 +133,7 @@ func TestTools_RefuseBeforeTheyConnect(t *testing.T) {
 	t.Parallel()
 	s := script{t: t}.typing("never\n")
 	var connections *atomic.Int64
-	s.address, connections = door(t, "", 1<<62)
+	s.address, connections = flakyProxy(t, "", 1<<62)
 	const producer, consumer = "kafka-console-producer $B --topic t ", "kafka-console-consumer $B --topic t "
 	for line, why := range map[string]string{
 		"kafka-topics --zookeeper $A --list":                            "Holdfast has no ZooKeeper",

@@ -80,13 +80,13 @@ func (u *missingInfo) addSizes(list []DescribedTopic, failed error) {
 	})
 }
 
-func (u *missingInfo) addReplicas(list []DescribedTopic, doors []ops.Door) {
+func (u *missingInfo) addReplicas(list []DescribedTopic, endpoints []ops.Door) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
 			if r.Unknown == "" || r.Unknown == isDown || ops.IsNotAllowed(r.Unknown) {
 				continue
 			}
-			if !slices.ContainsFunc(doors, func(d ops.Door) bool { return d.Broker == r.Broker && d.Older }) {
+			if !slices.ContainsFunc(endpoints, func(d ops.Door) bool { return d.Broker == r.Broker && d.Older }) {
 				return fmt.Errorf("broker %d: %s", r.Broker, r.Unknown)
 			}
 		}

@@ -28,11 +28,11 @@ type ledger struct {
 // readLedger reads the cluster's loss ledger. Open entries come first, and both open and other entries are sorted
 // newest first.
 func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
-	doors, err := r.AdminEndpoints()
+	endpoints, err := r.AdminEndpoints()
 	if err != nil {
 		return l, err
 	}
-	entries, err := health.LossLedger(ctx, doors, "the cluster")
+	entries, err := health.LossLedger(ctx, endpoints, "the cluster")
 	if err != nil {
 		return l, err
 	}

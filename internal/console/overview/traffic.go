@@ -94,7 +94,7 @@ func (p *pages) traffic(r *console.Request) traffic {
 // sample reads the traffic counters of every broker and adds them to the history, unless another request has just
 // done so.
 func (p *pages) sample(ctx context.Context, r *console.Request) error {
-	doors, err := r.AdminEndpoints()
+	endpoints, err := r.AdminEndpoints()
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (p *pages) sample(ctx context.Context, r *console.Request) error {
 		route = admin.TrafficPastRoute
 	}
 	var silent []int32
-	ops.AskDoors(ctx, doors, route, func(d ops.Door, body []byte, why string) {
+	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
 		var x admin.Traffic
 		if why != "" || json.Unmarshal(body, &x) != nil || x.Started == 0 {
 			silent = append(silent, d.Broker)

@@ -46,11 +46,11 @@ func report(r *console.Request) (accessadmin.AccessReport, error) {
 		if err != nil {
 			return accessadmin.AccessReport{}, err
 		}
-		doors, err := r.AdminEndpoints()
+		endpoints, err := r.AdminEndpoints()
 		if err != nil {
 			return accessadmin.AccessReport{}, err
 		}
-		return accessadmin.Report(ctx, m, doors)
+		return accessadmin.Report(ctx, m, endpoints)
 	})
 }
 
