@@ -68,10 +68,10 @@ func TestPolicy_FinalisingDeletesNothingThatABrokerKept(t *testing.T) {
 		c := f.client()
 		defer c.Close()
 		f.createTopic(c, "t", 1, 3)
-		keeper, others := f.boxes[2], f.boxes[:2]
+		retaining, others := f.boxes[2], f.boxes[:2]
 		f.restartWith(c, others, config.RetentionMsKey, "1000")
 		f.restartWith(c, f.boxes[2:], "log.retention.hours", "-1")
-		if err := keeper.stop(); err != nil {
+		if err := retaining.stop(); err != nil {
 			t.Error(err)
 		}
 		if said := f.finalize(c); said != "" {

@@ -191,8 +191,8 @@ func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
 		f, c, leader := altered(t, 67, func(*box, []int32) []int32 { return nil })
 		defer f.stopAll()
 		defer c.Close()
-		keeper, other := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
-		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(keeper.id))
+		intact, other := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
+		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(intact.id))
 		<-time.After(10 * time.Second)
 		f.setForAll(c, config.MoveRateKey, "1024")
 		f.move(kadm.NewClient(c), "orders", int32(leader.id))
@@ -201,18 +201,18 @@ func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
 		leader.restore(vfs.NewMem(1))
 		f.startAll()
 		<-time.After(time.Minute)
-		back := fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)
+		back := fmt.Sprintf("--to %d,%d`", leader.id, intact.id)
 		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, back) {
 			t.Fatalf("the answer is %s", text)
 		}
-		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
+		f.world.Network.Partition([]string{intact.host}, f.others(intact), true)
 		<-time.After(time.Minute)
 		if text := forceOrders(t, c, leader); !strings.HasPrefix(text, "0 ") {
 			t.Fatalf("the answer is %s", text)
 		}
-		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false)
+		f.world.Network.Partition([]string{intact.host}, f.others(intact), false)
 		f.setForAll(c, config.MoveRateKey, "100000000")
-		keeper.wantSetAside(t)
+		intact.wantSetAside(t)
 	})
 }
 

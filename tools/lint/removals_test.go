@@ -7,7 +7,7 @@ import (
 
 // filePackages are the packages that can access the files of partitions. quorum and journal are not listed, because
 // they hold only the metadata log and copies of records.
-var keepers = []string{"log", "logfile", "logcheck", "datadir", "partition", "compactionsvc", "fetcher", "broker", "repair",
+var filePackages = []string{"log", "logfile", "logcheck", "datadir", "partition", "compactionsvc", "fetcher", "broker", "repair",
 	"groupsvc", "rescue", "node", "archivestore", "archivesvc", "restoresvc"}
 
 var (
@@ -22,7 +22,7 @@ var (
 // functions that remove only files without records.
 func checkRemovals(t *tree) (found []finding) {
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), keepers...) {
+		if !isOneOf(f.top(), filePackages...) {
 			continue
 		}
 		f.eachFunc(func(d *ast.FuncDecl) {
