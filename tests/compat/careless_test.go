@@ -150,7 +150,7 @@ func sideBySide(t *testing.T, programs []*careless, do func(*careless) error) {
 }
 
 // producerView is the drop evidence and the record counts that the cluster reports for one client id.
-type sighting struct {
+type producerView struct {
 	evidence         map[drop.Kind]int64
 	waiting, unknown int64
 	retried          int64
@@ -158,14 +158,14 @@ type sighting struct {
 
 // awaitProducerViews polls the cluster's producer report until it is complete and satisfies `enough`, and returns
 // it by client id.
-func awaitSightings(t *testing.T, c *cluster.Cluster, enough func(map[string]sighting) bool) (seen map[string]sighting) {
+func awaitProducerViews(t *testing.T, c *cluster.Cluster, enough func(map[string]producerView) bool) (seen map[string]producerView) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(500 * time.Millisecond) {
 		var r drop.Report
 		body, err := c.Nodes[0].Get(t.Context(), "/v1/producers")
 		must(t, err)
 		must(t, json.Unmarshal(body, &r))
-		if seen = sightingsOf(r); len(r.Flaws) == 0 && enough(seen) {
+		if seen = producerViewsOf(r); len(r.Flaws) == 0 && enough(seen) {
 			return seen
 		}
 		if time.Now().After(end) {
@@ -174,8 +174,8 @@ func awaitSightings(t *testing.T, c *cluster.Cluster, enough func(map[string]sig
 	}
 }
 
-func sightingsOf(r drop.Report) map[string]sighting {
-	seen := map[string]sighting{}
+func producerViewsOf(r drop.Report) map[string]producerView {
+	seen := map[string]producerView{}
 	for _, p := range r.Producers {
 		s := seen[p.ClientID]
 		if s.evidence == nil {
@@ -184,13 +184,13 @@ func sightingsOf(r drop.Report) map[string]sighting {
 		for _, evidence := range p.Signs {
 			s.evidence[evidence.Kind] += evidence.Records
 		}
-		seen[p.ClientID] = sighting{s.evidence, s.waiting + p.Waiting, s.unknown + p.Unknown, s.retried + p.Retried}
+		seen[p.ClientID] = producerView{s.evidence, s.waiting + p.Waiting, s.unknown + p.Unknown, s.retried + p.Retried}
 	}
 	return seen
 }
 
-func anySightings(map[string]sighting) bool { return true }
+func anyProducerViews(map[string]producerView) bool { return true }
 
-func nothingWaits(seen map[string]sighting) bool {
-	return !slices.ContainsFunc(slices.Collect(maps.Values(seen)), func(s sighting) bool { return s.waiting > 0 })
+func nothingWaits(seen map[string]producerView) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Values(seen)), func(s producerView) bool { return s.waiting > 0 })
 }

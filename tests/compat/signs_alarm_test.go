@@ -98,9 +98,9 @@ func startOrdeal(t *testing.T, programs []*careless) *ordeal {
 	return o
 }
 
-func (o *ordeal) wantNoEvidence(after string, enough func(map[string]sighting) bool) {
+func (o *ordeal) wantNoEvidence(after string, enough func(map[string]producerView) bool) {
 	o.t.Log(time.Now().Format(time.TimeOnly), after)
-	for name, s := range awaitSightings(o.t, o.Cluster, enough) {
+	for name, s := range awaitProducerViews(o.t, o.Cluster, enough) {
 		o.refused[name] = max(o.refused[name], s.retried+s.unknown+s.waiting)
 		if len(s.evidence) > 0 {
 			o.t.Fatalf("after %s, %s has signs: %+v", after, name, s)
@@ -111,7 +111,7 @@ func (o *ordeal) wantNoEvidence(after string, enough func(map[string]sighting) b
 func (o *ordeal) recover(from string) {
 	must(o.t, o.Start())
 	must(o.t, o.WaitISR(rig.Limit(time.Minute), o.topics...))
-	o.wantNoEvidence(from, anySightings)
+	o.wantNoEvidence(from, anyProducerViews)
 }
 
 // fillDisks leaves each broker less free space than its reserve, for longer than the drop timeout.
@@ -123,9 +123,9 @@ func (o *ordeal) fillDisks() {
 		must(o.t, err)
 		must(o.t, errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-10<<20), f.Close()))
 	}
-	o.wantNoEvidence("the first refusals", func(seen map[string]sighting) bool { return !nothingWaits(seen) })
+	o.wantNoEvidence("the first refusals", func(seen map[string]producerView) bool { return !nothingWaits(seen) })
 	time.Sleep(shortPatience + 3*time.Second)
-	o.wantNoEvidence("full disks", anySightings)
+	o.wantNoEvidence("full disks", anyProducerViews)
 	for _, disk := range o.disks {
 		must(o.t, os.Remove(filepath.Join(disk, "ballast")))
 	}

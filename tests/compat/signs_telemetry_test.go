@@ -40,9 +40,9 @@ func TestSignsThatJavaReports(t *testing.T) {
 	t.Log(figures)
 	for _, p := range programs {
 		topic := "lives." + p.version
-		awaitSightings(t, c, func(seen map[string]sighting) bool { return seen[topic].evidence[drop.Reported] > 0 })
+		awaitProducerViews(t, c, func(seen map[string]producerView) bool { return seen[topic].evidence[drop.Reported] > 0 })
 		must(t, p.close(topic)) // The producer's final telemetry push must not count the failed records again.
-		reported, missing := awaitSightings(t, c, anySightings)[topic].evidence[drop.Reported], p.missing(t, c.Addr(), topic)
+		reported, missing := awaitProducerViews(t, c, anyProducerViews)[topic].evidence[drop.Reported], p.missing(t, c.Addr(), topic)
 		if reported != missing {
 			t.Errorf("%s: %d records are reported, and %d are missing", topic, reported, missing)
 		}
@@ -70,7 +70,7 @@ func reportsOnClose(t *testing.T, c *cluster.Cluster, p *careless, underWay int)
 		must(t, p.do(request{Verb: "close", Topic: topic, First: p.handed[topic], Count: underWay}))
 		p.handed[topic] += underWay
 		missing := p.missing(t, c.Addr(), topic)
-		if reported := awaitSightings(t, c, anySightings)[topic].evidence[drop.Reported]; reported == missing {
+		if reported := awaitProducerViews(t, c, anyProducerViews)[topic].evidence[drop.Reported]; reported == missing {
 			arrived++
 		} else if reported > 0 {
 			t.Errorf("%s: %d records are reported, and %d are missing", topic, reported, missing)

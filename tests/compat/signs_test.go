@@ -148,7 +148,7 @@ func denyWrites(t *testing.T, c *cluster.Cluster, cl *kgo.Client, prefix string)
 
 // judgeDrops checks every case and returns a Markdown table for each producer mode.
 func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
-	seen := awaitSightings(t, c, nothingWaits)
+	seen := awaitProducerViews(t, c, nothingWaits)
 	var page strings.Builder
 	for _, mode := range carelessModes {
 		fmt.Fprintf(&page, "\n## Settings: %s\n\n| client |", mode)
@@ -170,7 +170,7 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 
 // judge checks the case's drop evidence against the number of missing records, and returns the text of its table
 // cell.
-func (d dropCase) judge(t *testing.T, seen sighting, missing int64) string {
+func (d dropCase) judge(t *testing.T, seen producerView, missing int64) string {
 	var words []string
 	for _, kind := range drop.Kinds() {
 		n := seen.evidence[kind]
