@@ -48,22 +48,22 @@ func TestAlterQuotas_EachEntityByItself(t *testing.T) {
 	} {
 		w := newWorld(t, 1)
 		w.mustDo(controller.AlterQuotas{Entities: []controller.QuotaChange{of(ann, set(bytes, 5))}})
-		picture := func() string {
+		snapshot := func() string {
 			_, text, _ := strings.Cut(w.image.String(), "start 1 PLAINTEXT")
 			_, text, _ = strings.Cut(text, "\n")
 			return text
 		}
 		reply := w.mustDo(controller.AlterQuotas{Entities: c.changes, ValidateOnly: true})
-		if picture() != before || reply.Quotas[0].Message != "" != (c.refused != "") {
-			t.Errorf("%s, only validated: %+v\n%s", name, reply.Quotas, picture())
+		if snapshot() != before || reply.Quotas[0].Message != "" != (c.refused != "") {
+			t.Errorf("%s, only validated: %+v\n%s", name, reply.Quotas, snapshot())
 		}
 		reply = w.mustDo(controller.AlterQuotas{Entities: c.changes})
 		got := reply.Quotas[0]
 		if (got.Code == kafka.ErrNone) != (c.refused == "") || !strings.Contains(got.Message, c.refused) {
 			t.Errorf("%s: %s %q, want %q", name, got.Code, got.Message, c.refused)
 		}
-		if picture() != c.want {
-			t.Errorf("%s: %s\nwant %s", name, picture(), c.want)
+		if snapshot() != c.want {
+			t.Errorf("%s: %s\nwant %s", name, snapshot(), c.want)
 		}
 	}
 }

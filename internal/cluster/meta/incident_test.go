@@ -44,7 +44,7 @@ func TestIncidents_NoOpenLossVanishes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		i, open := imageAt(t, meta.LevelDeletion), int64(0)
 		for range 4 {
-			before, picture := i, i.Losses()
+			before, snapshot := i, i.Losses()
 			cause := rapid.SampledFrom([]meta.Cause{meta.RecordsLost, meta.RecoveryForced, meta.TopicDeleted}).Draw(t, "cause")
 			n := rapid.SampledFrom([]int{1, 2, meta.RingSize - 1}).Draw(t, "n")
 			wasOpen := open
@@ -63,7 +63,7 @@ func TestIncidents_NoOpenLossVanishes(t *testing.T) {
 				t.Fatalf("%d losses among %d incidents", len(i.Losses()), len(all))
 			case all[len(all)-1].Number != before.LastIncident()+int64(n):
 				t.Fatalf("the newest is %s, %d after %d", all[len(all)-1], n, before.LastIncident())
-			case before.OpenLosses() != wasOpen || len(before.Losses()) != len(picture):
+			case before.OpenLosses() != wasOpen || len(before.Losses()) != len(snapshot):
 				t.Fatalf("the image before has changed")
 			case meta.Difference(before, i).IsEmpty():
 				t.Fatalf("no difference")

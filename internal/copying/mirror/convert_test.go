@@ -46,7 +46,7 @@ func aborting(f mirrorsource.Fetched, producer kafka.ProducerID, first kafka.Off
 
 // formatBatches formats records as "0a 1b" (offset and value) and an empty filler batch as "2-5". It fails unless
 // the batches are valid, contiguous and without a producer ID.
-func picture(t *testing.T, from kafka.Offset, c mirror.AppendBuffer) string {
+func formatBatches(t *testing.T, from kafka.Offset, c mirror.AppendBuffer) string {
 	t.Helper()
 	var parts []string
 	rest := c.Batches
@@ -102,7 +102,7 @@ func TestCopy_KeepsOffsetsAndOnlyCommittedRecords(t *testing.T) {
 		if _, err := c.Add(test.from, test.f); err != nil {
 			cause = err.Cause
 		}
-		if got := picture(t, test.from, c); got != test.want || cause != test.cause {
+		if got := formatBatches(t, test.from, c); got != test.want || cause != test.cause {
 			t.Errorf("%s: %q, %q; want %q, %q", name, got, cause, test.want, test.cause)
 		}
 	}
@@ -118,7 +118,7 @@ func FuzzCopy(f *testing.F) {
 		fetched := aborting(mirrorsource.Fetched{Batches: batches}, kafka.ProducerID(producer), kafka.Offset(first))
 		var c mirror.AppendBuffer
 		end, _ := c.Add(kafka.Offset(from), fetched)
-		picture(t, kafka.Offset(from), c)
+		formatBatches(t, kafka.Offset(from), c)
 		here, unreadHere := mirror.DigestRangeOf(mirrorsource.Fetched{Batches: c.Batches}, kafka.Offset(from), end, 1<<20)
 		there, unreadThere := mirror.DigestRangeOf(fetched, kafka.Offset(from), end, 1<<20)
 		if unreadHere == nil && unreadThere == nil && !slices.Equal(here.Records, there.Records) {
