@@ -44,8 +44,8 @@ func (d *dispatcher) work() {
 	if d == nil || d.n.disk.Crashed() {
 		return
 	}
-	errands, _ := d.Take()
-	for _, e := range errands {
+	tasks, _ := d.Take()
+	for _, e := range tasks {
 		d.n.after(d.n.w.upTo(time.Millisecond), func() { d.run(e) })
 	}
 }

@@ -29,8 +29,8 @@ func (d *Dispatcher) Run(ctx context.Context) {
 	timer := d.o.Clock.NewTimer(idleWake)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		errands, next := d.Take()
-		for _, e := range errands {
+		tasks, next := d.Take()
+		for _, e := range tasks {
 			running.Go(func() {
 				if q := e.Prepare(); q != nil {
 					e.OnResponse(d.sendRequest(ctx, e.To, e.Purpose, q))

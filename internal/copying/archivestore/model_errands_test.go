@@ -54,7 +54,7 @@ func (m *model) decide(c *cluster, command controller.Command) bool {
 	return err == nil
 }
 
-func (e *errand) submit(command controller.Command) bool {
+func (e *task) submit(command controller.Command) bool {
 	e.pause()
 	return e.decide(e.cluster, command)
 }
@@ -106,12 +106,12 @@ func (m *model) fork(isRecovered bool) {
 	}
 }
 
-func (e *errand) random() uint64 { return archive.Random(e.r.Uint64()) }
+func (e *task) random() uint64 { return archive.Random(e.r.Uint64()) }
 
-func (e *errand) claimed() controller.Claim { return controller.ClaimOf(e.image.Archive()) }
+func (e *task) claimed() controller.Claim { return controller.ClaimOf(e.image.Archive()) }
 
 // claim simulates `archive init` or `archive claim`.
-func (e *errand) claim() {
+func (e *task) claim() {
 	take := controller.TakeArchive{Random: e.random()}
 	if e.image.Archive() != nil {
 		take.Replaces = e.claimed()
@@ -129,7 +129,7 @@ func (e *errand) claim() {
 
 // owns lists the store's restore points and reports whether the cluster still owns the archive. If not, it releases
 // the archive.
-func (e *errand) owns() (roll archive.Inventory, ok bool) {
+func (e *task) owns() (roll archive.Inventory, ok bool) {
 	roll, err := e.store().Inventory(ctx)
 	if err != nil || !e.image.Archive().IsOwned() {
 		return roll, false
@@ -151,14 +151,14 @@ func (e *errand) owns() (roll archive.Inventory, ok bool) {
 
 func partitionOf(t *meta.Topic) kafka.TopicIDPartition { return kafka.TopicIDPartition{TopicID: t.ID} }
 
-func (e *errand) upload() {
+func (e *task) upload() {
 	topics := e.image.Topics()
 	e.uploadOf(topics[e.r.IntN(len(topics))], e.chance(4))
 }
 
 // uploadOf uploads a one-offset chunk and a new manifest for topic t. The manifest may drop its first chunk, or
 // drops all old chunks if `renews` is true.
-func (e *errand) uploadOf(t *meta.Topic, renews bool) {
+func (e *task) uploadOf(t *meta.Topic, renews bool) {
 	a, id := e.image.Archive(), partitionOf(t)
 	if !a.IsOwned() {
 		return
@@ -213,7 +213,7 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 }
 
 // point creates a restore point, taking its number and its manifests from the same metadata image.
-func (e *errand) point() {
+func (e *task) point() {
 	a, point, needs := e.image.Archive(), &archive.Point{}, contents{}
 	for _, t := range e.image.Topics() {
 		m := e.image.Manifest(partitionOf(t))
@@ -245,7 +245,7 @@ func (e *errand) point() {
 	}
 }
 
-func (e *errand) confirm(note controller.NotePoint) {
+func (e *task) confirm(note controller.NotePoint) {
 	if e.mutant != confirmBlindly {
 		if _, ok := e.owns(); !ok {
 			return
@@ -260,7 +260,7 @@ func (e *errand) confirm(note controller.NotePoint) {
 }
 
 // sweeper returns a Sweep, or nil if deletion is blocked.
-func (e *errand) sweeper() *archivestore.Sweep {
+func (e *task) sweeper() *archivestore.Sweep {
 	confirmed, err := permit.Confirm(kafka.Timestamp(e.now), 0, 0)
 	if err != nil || controller.ExpiryBlocker(e.image, e.settings) != "" {
 		return nil
@@ -268,7 +268,7 @@ func (e *errand) sweeper() *archivestore.Sweep {
 	return &archivestore.Sweep{Archive: e.store(), Of: e.image.Archive(), Confirmed: confirmed}
 }
 
-func (e *errand) expire() {
+func (e *task) expire() {
 	roll, ok := archive.Inventory{}, e.image.Archive().IsOwned()
 	if e.mutant != expireBlindly {
 		roll, ok = e.owns()
@@ -292,7 +292,7 @@ func (e *errand) expire() {
 }
 
 // moveHorizon advances the expiry horizon through the controller, unless a mutant replaces that decision.
-func (e *errand) moveHorizon(command controller.ExpirePoints) bool {
+func (e *task) moveHorizon(command controller.ExpirePoints) bool {
 	if e.mutant != ownTime && e.mutant != ignoreRestores {
 		return command.Horizon > e.image.Archive().Horizon && e.submit(command)
 	}
@@ -309,7 +309,7 @@ func (e *errand) moveHorizon(command controller.ExpirePoints) bool {
 }
 
 // sweep simulates the partition leaders deleting objects that no retained restore point needs.
-func (e *errand) sweep() {
+func (e *task) sweep() {
 	s := e.sweeper()
 	if s == nil {
 		return
@@ -338,7 +338,7 @@ func (e *errand) sweep() {
 	}
 }
 
-func (e *errand) kept(s *archivestore.Sweep, roll archive.Inventory, oldest meta.PointID) (*archivestore.Retained, error) {
+func (e *task) kept(s *archivestore.Sweep, roll archive.Inventory, oldest meta.PointID) (*archivestore.Retained, error) {
 	lingering := roll.Expired(s.Of)
 	if e.mutant == chunksFirst {
 		lingering = nil
@@ -347,7 +347,7 @@ func (e *errand) kept(s *archivestore.Sweep, roll archive.Inventory, oldest meta
 }
 
 // empty deletes a retired topic's objects if no restore point needs them, and reports whether all are gone.
-func (e *errand) empty(s *archivestore.Sweep, roll archive.Inventory, oldest *meta.Point, id kafka.TopicID) bool {
+func (e *task) empty(s *archivestore.Sweep, roll archive.Inventory, oldest *meta.Point, id kafka.TopicID) bool {
 	if oldest != nil {
 		if kept, err := e.kept(s, roll, oldest.ID); err != nil || kept.ExpiredHasTopic(id) {
 			return false
@@ -357,7 +357,7 @@ func (e *errand) empty(s *archivestore.Sweep, roll archive.Inventory, oldest *me
 	return err == nil && !slices.ContainsFunc(ids, func(id kafka.TopicIDPartition) bool { return s.Retired(ctx, id) != nil })
 }
 
-func (e *errand) sweepUnnamed(t *meta.Topic) {
+func (e *task) sweepUnnamed(t *meta.Topic) {
 	dir := archiveID + "/" + archive.Dir(partitionOf(t))
 	entries, _ := e.List(ctx, dir)
 	named := maps.Clone(e.manifests[manifestKey{dir + "/", archive.ObjectOf(e.image.Manifest(partitionOf(t)))}])
@@ -371,7 +371,7 @@ func (e *errand) sweepUnnamed(t *meta.Topic) {
 
 // retire records topics that exist only in the store as retired, and empties retired topics that no retained
 // restore point contains.
-func (e *errand) retire() {
+func (e *task) retire() {
 	roll, ok := e.owns()
 	s, retired := e.sweeper(), slices.Collect(e.image.Retired())
 	if !ok || s == nil {
@@ -393,7 +393,7 @@ func (e *errand) retire() {
 	e.submit(command)
 }
 
-func (e *errand) purge() {
+func (e *task) purge() {
 	t := e.image.TopicByName([]string{"a", "b"}[e.r.IntN(2)])
 	e.submit(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: t.ID}}, Now: true})
 	e.create(e.cluster, t.Name)
@@ -401,7 +401,7 @@ func (e *errand) purge() {
 
 // restore ends the running restore, or may begin one. The restore has no topics, because only its hold on a restore
 // point matters here.
-func (e *errand) restore() {
+func (e *task) restore() {
 	roll, _ := e.store().Inventory(ctx) // on error the inventory is empty, and no restore begins
 	if e.endRestore() || len(roll.Points) == 0 || !e.chance(3) {
 		return
@@ -412,7 +412,7 @@ func (e *errand) restore() {
 	}
 }
 
-func (e *errand) endRestore() (wasRunning bool) {
+func (e *task) endRestore() (wasRunning bool) {
 	i := slices.IndexFunc(e.image.Restores(), (*meta.Restore).IsRunning)
 	if i >= 0 && !e.submit(controller.EndRestore{Number: e.image.Restores()[i].Number}) {
 		e.find("a restore does not end")

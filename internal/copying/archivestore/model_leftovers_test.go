@@ -57,7 +57,7 @@ func (l *leader) takeDraft(version int64) (draft chunk) {
 	return draft
 }
 
-func (e *errand) offer(self *leader, command controller.OfferManifests) {
+func (e *task) offer(self *leader, command controller.OfferManifests) {
 	m := command.Manifests[0]
 	self.offered = max(self.offered, m.Version)
 	if e.mishap == offerIsLate || e.fails(10) {
@@ -73,7 +73,7 @@ func (e *errand) offer(self *leader, command controller.OfferManifests) {
 
 // elect restarts the broker, which starts a new leader epoch in every partition. The former leader's uploads
 // continue.
-func (e *errand) elect() {
+func (e *task) elect() {
 	b, before := e.image.Broker(1), e.leaderOf(e.image.Topics()[0])
 	e.decide(e.cluster, controller.RegisterBroker{ID: 1, Incarnation: kafka.UUID{1, byte(b.Starts)}, Starts: b.Starts + 1,
 		Directories: b.Directories, PreviousEpoch: b.Epoch, Features: b.Features, Endpoints: b.Endpoints})
@@ -83,7 +83,7 @@ func (e *errand) elect() {
 }
 
 // tidy searches for orphaned objects and deletes those that are eligible. The model's store is never full.
-func (e *errand) tidy() {
+func (e *task) tidy() {
 	for _, t := range e.image.Topics() {
 		e.search(t)
 	}
@@ -109,7 +109,7 @@ func (e *errand) tidy() {
 	}
 }
 
-func (e *errand) search(t *meta.Topic) {
+func (e *task) search(t *meta.Topic) {
 	id, self, claim := partitionOf(t), e.leaderOf(t), e.claimed()
 	names, err := e.store().NamesOf(ctx, id)
 	x := archive.UploadKnowledge{ID: id, Epoch: t.Partitions[0].LeaderEpoch, Accepted: e.image.Manifest(id), Own: []string{self.draft.name},

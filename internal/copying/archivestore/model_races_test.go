@@ -35,13 +35,13 @@ var racesForLeftovers = []race{
 	{"A upload, A point, clone, B upload", "A tidy", "time", "A tidy, B point"},
 }
 
-var errandsByName = map[string]func(*errand){"point": (*errand).point, "expire": (*errand).expire, "sweep": (*errand).sweep,
-	"retire": (*errand).retire, "claim": (*errand).claim, "restore": (*errand).restore, "purge": (*errand).purge,
-	"tidy": (*errand).tidy, "elect": (*errand).elect, "upload": uploadAll(noMishap),
+var tasksByName = map[string]func(*task){"point": (*task).point, "expire": (*task).expire, "sweep": (*task).sweep,
+	"retire": (*task).retire, "claim": (*task).claim, "restore": (*task).restore, "purge": (*task).purge,
+	"tidy": (*task).tidy, "elect": (*task).elect, "upload": uploadAll(noMishap),
 	"fail": uploadAll(putFails), "lose-answer": uploadAll(offerIsLate)}
 
-func uploadAll(x mishap) func(*errand) {
-	return func(e *errand) {
+func uploadAll(x mishap) func(*task) {
+	return func(e *task) {
 		e.mishap = x
 		for _, t := range e.image.Topics() {
 			e.uploadOf(t, true)
@@ -49,8 +49,8 @@ func uploadAll(x mishap) func(*errand) {
 	}
 }
 
-func (m *model) named(text string) *errand {
-	return m.begin(m.clusters[text[0]-'A'], text[2:], errandsByName[text[2:]])
+func (m *model) named(text string) *task {
+	return m.begin(m.clusters[text[0]-'A'], text[2:], tasksByName[text[2:]])
 }
 
 func (m *model) play(script string) {

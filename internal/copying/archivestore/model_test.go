@@ -117,7 +117,7 @@ type model struct {
 	objects  map[string]string
 	late     []func() // puts and manifest offers that reported failure but will still arrive
 	clusters []*cluster
-	errands  []*errand
+	tasks    []*task
 	isCalm   bool // disables store failures
 	judge
 
@@ -143,7 +143,7 @@ func (m *model) chance(n int) bool { return m.r.IntN(n) == 0 }
 
 // task is an activity of one cluster, run step by step as a coroutine. It also serves as that cluster's object
 // store client.
-type errand struct {
+type task struct {
 	*model
 	*cluster
 	name   string
@@ -156,9 +156,9 @@ type errand struct {
 
 type stopped struct{}
 
-func (m *model) begin(c *cluster, name string, do func(*errand)) *errand {
+func (m *model) begin(c *cluster, name string, do func(*task)) *task {
 	m.begun++
-	e := &errand{model: m, cluster: c, name: fmt.Sprintf("%s %s %d", c.name, name, m.begun), speed: []int{1, 1, 1, 1, 4, 30}[m.r.IntN(6)]}
+	e := &task{model: m, cluster: c, name: fmt.Sprintf("%s %s %d", c.name, name, m.begun), speed: []int{1, 1, 1, 1, 4, 30}[m.r.IntN(6)]}
 	e.resume, e.stop = iter.Pull(func(yield func(struct{}) bool) {
 		defer func() {
 			if what := recover(); what != nil && what != (stopped{}) {
@@ -172,25 +172,25 @@ func (m *model) begin(c *cluster, name string, do func(*errand)) *errand {
 }
 
 // pause yields to the scheduler, so that other tasks can run.
-func (e *errand) pause() {
+func (e *task) pause() {
 	if !e.yield(struct{}{}) {
 		panic(stopped{})
 	}
 }
 
-func (e *errand) finish() {
+func (e *task) finish() {
 	for more := true; more; {
 		_, more = e.resume()
 	}
 }
 
-func (m *model) do(c *cluster, name string, do func(*errand)) { m.begin(c, name, do).finish() }
+func (m *model) do(c *cluster, name string, do func(*task)) { m.begin(c, name, do).finish() }
 
 func newModel(seed uint64, x mutant, tell func(string, ...any)) *model {
 	m := &model{r: rand.New(rand.NewPCG(seed, 55)), mutant: x, now: 1000, objects: map[string]string{}, judge: newJudge(),
 		counts: map[string]int{}, isCalm: true, tell: tell}
 	m.clusters = []*cluster{newCluster(m)}
-	m.do(m.clusters[0], "init", (*errand).claim)
+	m.do(m.clusters[0], "init", (*task).claim)
 	return m
 }
 
@@ -204,7 +204,7 @@ func walk(seed uint64, x mutant, tell func(string, ...any)) *model {
 		}
 		m.step()
 	}
-	for _, e := range m.errands {
+	for _, e := range m.tasks {
 		e.stop()
 	}
 	if m.finding == "" {
@@ -215,10 +215,10 @@ func walk(seed uint64, x mutant, tell func(string, ...any)) *model {
 
 var usual = []struct {
 	name string
-	do   func(*errand)
-}{{"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"makes a point", (*errand).point},
-	{"makes a point", (*errand).point}, {"expires", (*errand).expire}, {"expires", (*errand).expire}, {"sweeps", (*errand).sweep},
-	{"sweeps", (*errand).sweep}, {"retires", (*errand).retire}, {"tidies", (*errand).tidy}}
+	do   func(*task)
+}{{"uploads", (*task).upload}, {"uploads", (*task).upload}, {"uploads", (*task).upload}, {"makes a point", (*task).point},
+	{"makes a point", (*task).point}, {"expires", (*task).expire}, {"expires", (*task).expire}, {"sweeps", (*task).sweep},
+	{"sweeps", (*task).sweep}, {"retires", (*task).retire}, {"tidies", (*task).tidy}}
 
 func (m *model) step() {
 	c := m.clusters[m.r.IntN(len(m.clusters))]
@@ -232,21 +232,21 @@ func (m *model) step() {
 	case draw == 14 && len(m.clusters) == 2 && m.chance(4) && !m.clusters[0].isLost && !m.clusters[1].isLost:
 		m.lose(c)
 	case draw == 15 && len(m.clusters) == 2, draw < 19 && !c.image.Archive().IsOwned():
-		m.errands = append(m.errands, m.begin(c, "claims", (*errand).claim))
+		m.tasks = append(m.tasks, m.begin(c, "claims", (*task).claim))
 	case draw >= 197:
-		m.do(c, "restores", (*errand).restore)
+		m.do(c, "restores", (*task).restore)
 	case draw == 20 || draw == 21:
-		m.do(c, "purges", (*errand).purge)
+		m.do(c, "purges", (*task).purge)
 	case draw == 22 || draw == 23:
-		m.do(c, "elects", (*errand).elect)
-	case draw < 100 && len(m.errands) < 6:
+		m.do(c, "elects", (*task).elect)
+	case draw < 100 && len(m.tasks) < 6:
 		x := usual[m.r.IntN(len(usual))]
-		m.errands = append(m.errands, m.begin(c, x.name, x.do))
-	case len(m.errands) > 0:
-		i := m.r.IntN(len(m.errands))
-		for e, steps := m.errands[i], 1+m.r.IntN(8); steps > 0 && m.chance(e.speed); steps-- {
+		m.tasks = append(m.tasks, m.begin(c, x.name, x.do))
+	case len(m.tasks) > 0:
+		i := m.r.IntN(len(m.tasks))
+		for e, steps := m.tasks[i], 1+m.r.IntN(8); steps > 0 && m.chance(e.speed); steps-- {
 			if _, more := e.resume(); !more {
-				m.errands = slices.Delete(m.errands, i, i+1)
+				m.tasks = slices.Delete(m.tasks, i, i+1)
 				break
 			}
 		}
@@ -257,7 +257,7 @@ func (m *model) lose(c *cluster) {
 	m.note("%s is lost", c.name)
 	m.counts["lost"]++
 	c.isLost = true
-	m.errands = slices.DeleteFunc(m.errands, func(e *errand) bool {
+	m.tasks = slices.DeleteFunc(m.tasks, func(e *task) bool {
 		if e.cluster == c {
 			e.stop()
 		}
@@ -274,23 +274,23 @@ func (m *model) settle() {
 	}
 	left := slices.DeleteFunc(slices.Clone(m.clusters), func(c *cluster) bool { return c.isLost })
 	c := left[m.r.IntN(len(left))]
-	m.do(c, "ends its restore", func(e *errand) { e.endRestore() })
-	if m.do(c, "looks", func(e *errand) { e.owns() }); !c.image.Archive().IsOwned() {
-		m.do(c, "claims", (*errand).claim)
+	m.do(c, "ends its restore", func(e *task) { e.endRestore() })
+	if m.do(c, "looks", func(e *task) { e.owns() }); !c.image.Archive().IsOwned() {
+		m.do(c, "claims", (*task).claim)
 	}
 	for _, t := range c.image.Topics() {
 		// objects of failed attempts or of the other cluster are deleted only once their version is passed
 		for m.hasNewerThanManifest(c, partitionOf(t)) {
-			m.do(c, "uploads", func(e *errand) { e.uploadOf(t, true) })
+			m.do(c, "uploads", func(e *task) { e.uploadOf(t, true) })
 		}
 	}
 	for range 3 {
-		m.do(c, "makes a point", (*errand).point)
+		m.do(c, "makes a point", (*task).point)
 		m.now += 10
-		m.do(c, "expires", (*errand).expire)
-		m.do(c, "retires", (*errand).retire)
+		m.do(c, "expires", (*task).expire)
+		m.do(c, "retires", (*task).retire)
 	}
-	m.do(c, "sweeps", (*errand).sweep)
+	m.do(c, "sweeps", (*task).sweep)
 	points := c.image.Points()
 	for _, name := range slices.Sorted(maps.Keys(m.objects)) {
 		_, isNeeded := m.points[points[len(points)-1].ID].needs[name]
@@ -316,11 +316,11 @@ func (m *model) hasNewerThanManifest(c *cluster, id kafka.TopicIDPartition) bool
 
 var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")
 
-func (e *errand) fails(oneIn int) bool { return !e.isCalm && e.chance(oneIn) }
+func (e *task) fails(oneIn int) bool { return !e.isCalm && e.chance(oneIn) }
 
-func (e *errand) store() archivestore.Archive { return archivestore.Archive{Store: e, ID: archiveID} }
+func (e *task) store() archivestore.Archive { return archivestore.Archive{Store: e, ID: archiveID} }
 
-func (e *errand) Put(_ context.Context, name string, content []byte) error {
+func (e *task) Put(_ context.Context, name string, content []byte) error {
 	e.pause()
 	put := func() {
 		e.note("%s: puts %s", e.name, name)
@@ -341,7 +341,7 @@ func (e *errand) Put(_ context.Context, name string, content []byte) error {
 	return nil
 }
 
-func (e *errand) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
+func (e *task) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
 	e.pause()
 	content, has := e.objects[name]
 	switch {
@@ -354,7 +354,7 @@ func (e *errand) Get(_ context.Context, name string, from int64, most int) ([]by
 	return []byte(content[:min(most, len(content))]), nil
 }
 
-func (e *errand) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
+func (e *task) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
 	if e.pause(); e.fails(60) {
 		return nil, errStore
 	}
@@ -369,7 +369,7 @@ func (e *errand) List(_ context.Context, dir string) (list []objects.Entry, _ er
 	return slices.Compact(list), nil
 }
 
-func (e *errand) Delete(_ context.Context, allowed permit.Objects, name string) error {
+func (e *task) Delete(_ context.Context, allowed permit.Objects, name string) error {
 	if e.pause(); e.fails(60) {
 		return errStore
 	}
@@ -385,7 +385,7 @@ func (e *errand) Delete(_ context.Context, allowed permit.Objects, name string) 
 	return nil
 }
 
-func (e *errand) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+func (e *task) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
 	return objects.DeleteEach(ctx, e, allowed, names)
 }
 
