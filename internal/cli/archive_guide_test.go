@@ -19,7 +19,7 @@ var (
 )
 
 func readArchiveGuide(a archived, name string) *guide {
-	g := readGuide(a.patient, name)
+	g := readGuide(a.cliCluster, name)
 	g.here = strings.NewReplacer("/mnt/backups", a.store)
 	g.alike = func(text string) string {
 		return byChance.ReplaceAllString(ofArchive.ReplaceAllString(ofDisks.ReplaceAllString(text, ""), "-"), " ")
@@ -30,13 +30,13 @@ func readArchiveGuide(a archived, name string) *guide {
 func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	t.Parallel()
 	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
-	fillShop(t, a.patient)
+	fillShop(t, a.cliCluster)
 	g := readArchiveGuide(a, "backup.md")
 	g.run(3)
 	a.awaitSays("archive status", "Newest sound point: "+decoded[restore.Contents](t, a.archive("list --point latest -O json")).Point.Point)
 	g.run(1)
 	drill := consoletest.Options{Set: append([]string{"archive.store.production.url=" + a.store}, quickGroups...)}
-	g.p = patient{consoletest.Start(t, drill), t}
+	g.p = cliCluster{consoletest.Start(t, drill), t}
 	g.run(2)
 	g.p.produce("orders -p 0", "new\n").want(t, 0)
 	g.p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")

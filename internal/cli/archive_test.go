@@ -18,14 +18,14 @@ import (
 
 // archived is a cluster whose archive.url is a directory.
 type archived struct {
-	patient
+	cliCluster
 	store string
 }
 
 func startOn(t *testing.T, store string, o consoletest.Options) archived {
 	t.Helper()
 	o.Set = slices.Concat(o.Set, quickGroups, []string{"archive.url=" + store})
-	return archived{patient{consoletest.Start(t, o), t}, store}
+	return archived{cliCluster{consoletest.Start(t, o), t}, store}
 }
 
 // startArchived starts a cluster with an initialized archive and the records 0 to 9 in topic orders.
@@ -105,7 +105,7 @@ func (r result) prints(t *testing.T, want string) {
 	}
 }
 
-func (p patient) has(topic, values string) {
+func (p cliCluster) has(topic, values string) {
 	p.t.Helper()
 	p.run("consume "+topic+` -o :end -f %v\n`).want(p.t, 0).prints(p.t, values)
 }
@@ -230,7 +230,7 @@ func TestArchive_IsReadWithoutACluster(t *testing.T) {
 func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	t.Parallel()
 	old := startOn(t, t.TempDir(), consoletest.Options{})
-	fillShop(t, old.patient)
+	fillShop(t, old.cliCluster)
 	old.operate("acl create billing --allow read --topic orders").want(t, 0)
 	id := decoded[archivecall.Reply](t, old.archive("init -O json").want(t, 0)).Archive
 	point := old.point()

@@ -19,7 +19,7 @@ func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
 	t.Parallel()
 	const secret = "never-shown-secret"
 	store := t.TempDir()
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"archive.url=" + store, "super.users=User:ANONYMOUS",
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"archive.url=" + store, "super.users=User:ANONYMOUS",
 		"archive.s3.secret.access.key=" + secret, "archive.store.far.url=s3://far", "archive.store.far.s3.endpoint=http://127.0.0.1:1",
 		"archive.store.far.s3.access.key.id=far", "archive.store.far.s3.secret.access.key=" + secret}}, pages.All()...), t}
 	browser := p.Browser()

@@ -64,11 +64,11 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 }
 
 // stop stops broker i, allowing `timeout` for the controlled shutdown.
-func (c *trio) stop(i int, patience time.Duration) {
+func (c *trio) stop(i int, timeout time.Duration) {
 	if c.nodes[i] == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_ = c.nodes[i].Stop(ctx) // with a zero timeout, Stop returns an error but still stops the broker
 	c.nodes[i] = nil

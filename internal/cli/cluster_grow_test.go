@@ -16,9 +16,9 @@ import (
 const anyDisk = "move.disk.max.percent=98"
 
 // startFilled starts brokers with the topic orders: ten partitions of three replicas, and a record in each.
-func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) patient {
+func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) cliCluster {
 	t.Helper()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: brokers, Level: level, Set: []string{anyDisk}}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: brokers, Level: level, Set: []string{anyDisk}}), t}
 	p.run("topic create orders -p 10 -r 3").want(t, 0)
 	p.settle()
 	for i := range 10 {
@@ -28,13 +28,13 @@ func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) patient {
 }
 
 // settle waits until every broker has applied the latest metadata changes.
-func (p patient) settle() {
+func (p cliCluster) settle() {
 	p.t.Helper()
 	p.run("cluster health --wait 5m").want(p.t, 0)
 }
 
 // replicas returns the number of replicas on each broker, according to the controller.
-func (p patient) replicas() map[int]int {
+func (p cliCluster) replicas() map[int]int {
 	p.t.Helper()
 	var s reassignment.Status
 	if r := p.run("cluster moves -O json").want(p.t, 0); json.Unmarshal([]byte(r.out), &s) != nil {
@@ -47,14 +47,14 @@ func (p patient) replicas() map[int]int {
 	return counts
 }
 
-func (p patient) wantAllRecords() {
+func (p cliCluster) wantAllRecords() {
 	p.t.Helper()
 	if r := p.run("consume orders -o :end").want(p.t, 0); strings.Count(r.out, "record") != 10 {
 		p.t.Errorf("of ten records, these are left:\n%s", r.out)
 	}
 }
 
-func (p patient) awaitSays(line, text string) {
+func (p cliCluster) awaitSays(line, text string) {
 	p.t.Helper()
 	p.Await(line+" says "+text, func() bool { return strings.Contains(p.run(line).out, text) })
 }
@@ -138,7 +138,7 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 // The test waits for, then cancels, a reassignment that a very low throttle keeps from finishing.
 func TestTopicMove_WaitAndCancel(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 2}), t}
 	p.run("topic create orders -r 1").want(t, 0)
 	p.settle()
 	p.run("topic move orders --to 1 --wait 5m").want(t, 0)

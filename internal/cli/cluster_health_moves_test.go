@@ -11,7 +11,7 @@ import (
 // may stop the old broker next.
 func TestHealth_WhileReplicasMove(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024"}}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024"}}), t}
 	p.run("topic create t -p 1 -r 2 -c min.insync.replicas=1").want(t, 0)
 	p.run("topic move t --to 3,1 --wait 5m").want(t, 0)
 	records := strings.Repeat(strings.Repeat("x", 512<<10)+"\n", 20)

@@ -9,10 +9,10 @@ import (
 	"holdfast/internal/console/topicpages"
 )
 
-func startWithPages(t *testing.T) patient {
+func startWithPages(t *testing.T) cliCluster {
 	t.Helper()
 	o := consoletest.Options{Brokers: 3, Set: []string{"slow.broker.ms=0"}}
-	p := patient{consoletest.Start(t, o, overview.Pages(), topicpages.Pages()), t}
+	p := cliCluster{consoletest.Start(t, o, overview.Pages(), topicpages.Pages()), t}
 	p.run("topic create orders -p 3 -r 3").want(t, 0)
 	p.settle()
 	return p

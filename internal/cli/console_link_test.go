@@ -11,7 +11,7 @@ import (
 )
 
 func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, pages.All()...), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, pages.All()...), t}
 	b := p.Browser()
 	if got := b.Get("/topics"); got.URL.Path != "/login" || !strings.Contains(got.Text(), "Run holdfast console") {
 		t.Errorf("without a link: %s", got.Text())
@@ -39,7 +39,7 @@ func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
 
 func TestConsole_LinkUnderAPath(t *testing.T) {
 	o := consoletest.Options{Set: []string{"admin.console=auto", "admin.console.path=/holdfast"}}
-	p := patient{consoletest.Start(t, o, pages.All()...), t}
+	p := cliCluster{consoletest.Start(t, o, pages.All()...), t}
 	const link = "https://a.example/holdfast/enter?key="
 	for flags, want := range map[string]string{"": p.URL(0) + "/holdfast/enter?key=", " --url https://a.example": link,
 		" --url https://a.example/holdfast": link, " --url https://a.example/holdfast/": link,

@@ -19,12 +19,12 @@ import (
 )
 
 // cliCluster is a running test cluster against which CLI commands are run.
-type patient struct {
+type cliCluster struct {
 	*consoletest.Cluster
 	t *testing.T
 }
 
-func (p patient) run(line string) result {
+func (p cliCluster) run(line string) result {
 	p.t.Helper()
 	return hf(p.t, "", append(strings.Fields(line), "-b", strings.Join(p.Addresses, ","))...)
 }
@@ -36,7 +36,7 @@ type doctorsFinding struct {
 
 // findings returns the doctor's findings for a topic, except those caused by the test setup (a single host,
 // temporary directories).
-func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
+func (p cliCluster) findings(topic string) (list []doctorsFinding, ok bool) {
 	var report struct {
 		Unknown []string
 		Topics  []struct {
@@ -56,7 +56,7 @@ func (p patient) findings(topic string) (list []doctorsFinding, ok bool) {
 
 // applyFixes waits until the doctor reports exactly these causes, and then runs the commands that the doctor
 // suggests.
-func (p patient) treat(topic string, causes ...string) {
+func (p cliCluster) treat(topic string, causes ...string) {
 	p.t.Helper()
 	var found []doctorsFinding
 	p.Await(topic+" has the findings "+strings.Join(causes, ", "), func() (ok bool) {
@@ -74,7 +74,7 @@ func (p patient) treat(topic string, causes ...string) {
 }
 
 // fixAndVerify calls applyFixes, and then waits until the doctor has no findings for the topic.
-func (p patient) fixAndVerify(topic string, causes ...string) {
+func (p cliCluster) fixAndVerify(topic string, causes ...string) {
 	p.t.Helper()
 	p.treat(topic, causes...)
 	p.treat(topic)
@@ -82,7 +82,7 @@ func (p patient) fixAndVerify(topic string, causes ...string) {
 
 // write produces ten records of the given age to partition 0. Unless `committed` is negative, it commits that
 // offset for the group "g-" + topic.
-func (p patient) write(topic string, age time.Duration, committed int64, opts ...kgo.Opt) {
+func (p cliCluster) write(topic string, age time.Duration, committed int64, opts ...kgo.Opt) {
 	p.t.Helper()
 	must := func(err error) {
 		p.t.Helper()
@@ -113,7 +113,7 @@ func (p patient) write(topic string, age time.Duration, committed int64, opts ..
 }
 
 func TestDoctor_ItsCommandsFix(t *testing.T) {
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3,
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3,
 		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}), t}
 	p.run("topic create weak -r 1 -c min.insync.replicas=1 -c durability=page-cache").want(t, 0)
 	p.run("topic create strict -r 3 -c min.insync.replicas=3 -c acks.policy=allow").want(t, 0)
@@ -156,7 +156,7 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 // A group has committed the offset just before the final transaction marker. The aging marker must not be reported
 // as an unread record.
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
 		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}}), t}
 	p.run("topic create behind done -c retention.ms=1").want(t, 0)
 	p.write("done", 0, 10, kgo.TransactionalID("a"))

@@ -12,7 +12,7 @@ import (
 )
 
 func TestDoctor_ARecordWithoutATimeHasNoKnownAge(t *testing.T) {
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}), t}
 	now := time.Now()
 	none, inSeconds, old := time.UnixMilli(-1), time.UnixMilli(now.Unix()), now.Add(-6*24*time.Hour)
 	for topic, times := range map[string][]time.Time{"none": {none}, "seconds": {inSeconds, now}, "mixed": {inSeconds, old}} {

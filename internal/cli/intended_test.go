@@ -14,7 +14,7 @@ import (
 // because broker 3 is down.
 func TestIntended_DuringAMoveAndARestart(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{anyDisk}}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{anyDisk}}), t}
 	apply := func(file string) result { return hf(t, file, "topic", "apply", "-f", "-", "-b", p.Addresses[0]) }
 	const file = "- {name: two, partitions: 1, replicas: 2}\n- {name: three, partitions: 1, replicas: 3}\n"
 	apply(file).want(t, 0)

@@ -69,7 +69,7 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 }
 
 // closeOnly performs only the first failback step, closing the topic, as if the command had then been killed.
-func closeOnly(t *testing.T, p patient, topic string) {
+func closeOnly(t *testing.T, p cliCluster, topic string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...))
 	if err != nil {
@@ -129,7 +129,7 @@ func TestMirror_MoveBackNeedsItsRights(t *testing.T) {
 	s.new.mirror("promote old --idle 0s -y").want(t, 0)
 	s.new.produce("orders", numbered(0, 3)).want(t, 0)
 	s.new.run("consume orders -g billing -o start -n 2").want(t, 0)
-	for _, p := range []patient{s.old, s.new} {
+	for _, p := range []cliCluster{s.old, s.new} {
 		p.operate("acl grant admin root -y").want(t, 0)
 		p.operate("cluster config set security.mode=enforce -y").want(t, 0)
 	}
@@ -139,7 +139,7 @@ func TestMirror_MoveBackNeedsItsRights(t *testing.T) {
 	s.new.operate("acl create ANONYMOUS --allow describe --topic orders").want(t, 0)
 	s.old.operate("acl create ANONYMOUS --allow describe --cluster").want(t, 0)
 	for _, step := range []struct {
-		at          patient
+		at          cliCluster
 		says, right string
 	}{
 		{s.old, "orders: describe topic orders", "read --topic orders"},

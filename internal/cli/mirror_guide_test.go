@@ -11,7 +11,7 @@ import (
 
 // guide holds the commands of a documentation page that have not run yet, each with its documented output.
 type guide struct {
-	p     patient
+	p     cliCluster
 	steps []guideStep
 	// here replaces the page's names with those of the test. alike normalizes output before comparison.
 	here  *strings.Replacer
@@ -20,7 +20,7 @@ type guide struct {
 
 type guideStep struct{ line, prints string }
 
-func readGuide(p patient, name string) *guide {
+func readGuide(p cliCluster, name string) *guide {
 	text, err := os.ReadFile("../../docs/guide/" + name)
 	if err != nil {
 		p.t.Fatal(err)
@@ -86,7 +86,7 @@ func (g *guide) await(step guideStep, isSo func() bool, last *result) {
 	done = true
 }
 
-func fillShop(t *testing.T, p patient) {
+func fillShop(t *testing.T, p cliCluster) {
 	p.run("topic create orders -p 6").want(t, 0)
 	p.run("topic create prices -p 1 -c cleanup.policy=compact").want(t, 0)
 	for partition := range 6 {
@@ -111,10 +111,10 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 
 func TestMirror_TheGuideToAStandby(t *testing.T) {
 	t.Parallel()
-	main := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	main := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
 	fillShop(t, main)
 	o := consoletest.Options{Brokers: 3, Set: append([]string{"mirror.link.main.bootstrap.servers=" + main.Addresses[0]}, quickGroups...)}
-	p := patient{consoletest.Start(t, o), t}
+	p := cliCluster{consoletest.Start(t, o), t}
 	g := readGuide(p, "standby.md")
 	g.run(2)
 	p.Await("--force is advised against", func() bool {
@@ -136,7 +136,7 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 }
 
 // work consumes the given number of records from topic `from` as a group, and produces them to topic `to`.
-func work(p patient, group, from, to, records string) {
+func work(p cliCluster, group, from, to, records string) {
 	p.t.Helper()
 	p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(p.t, 0).out).want(p.t, 0)
 }

@@ -17,38 +17,38 @@ import (
 )
 
 // sites is a source cluster (old) and a destination cluster (new) with a mirror link named "old".
-type sites struct{ old, new patient }
+type sites struct{ old, new cliCluster }
 
 var quickGroups = []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 
 func startSites(t *testing.T, brokers int) sites {
 	t.Helper()
-	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
 	return sites{old, startLinked(t, brokers, "bootstrap.servers="+old.Addresses[0])}
 }
 
-func startLinked(t *testing.T, brokers int, link ...string) patient {
+func startLinked(t *testing.T, brokers int, link ...string) cliCluster {
 	t.Helper()
 	o := consoletest.Options{Brokers: brokers}
 	for _, property := range link {
 		o.Set = append(o.Set, "mirror.link.old."+property)
 	}
 	o.Set = append(o.Set, quickGroups...)
-	return patient{consoletest.Start(t, o), t}
+	return cliCluster{consoletest.Start(t, o), t}
 }
 
 // mirror runs a `holdfast mirror` subcommand with the broker secret, as on a broker's host.
-func (p patient) mirror(line string) result {
+func (p cliCluster) mirror(line string) result {
 	p.t.Helper()
 	return p.operate("mirror " + line)
 }
 
-func (p patient) operate(line string) result {
+func (p cliCluster) operate(line string) result {
 	p.t.Helper()
 	return p.run(line + " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret"))
 }
 
-func (p patient) produce(line, input string) result {
+func (p cliCluster) produce(line, input string) result {
 	p.t.Helper()
 	return hf(p.t, input, append(strings.Fields("produce "+line), "-b", strings.Join(p.Addresses, ","))...)
 }
@@ -152,7 +152,7 @@ func TestMirror_SaysWhatIsLeftBehind(t *testing.T) {
 func TestMirror_CheckOfALinkToItself(t *testing.T) {
 	t.Parallel()
 	address := freeAddress()
-	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"listeners=PLAINTEXT://" + address,
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"listeners=PLAINTEXT://" + address,
 		"mirror.link.old.bootstrap.servers=" + address}}), t}
 	p.mirror("check old").want(t, 10, "problem  source: the link leads to this very cluster")
 }
@@ -161,12 +161,12 @@ func TestMirror_CheckOfALinkToItself(t *testing.T) {
 // permission to read group offsets. This also holds for a second run without --force.
 func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	t.Parallel()
-	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
 	old.run("topic create orders carts -p 1").want(t, 0)
 	old.produce("orders", numbered(0, 10)).want(t, 0)
 	old.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
 	old.run("topic trim orders -o 6 -y").want(t, 0)
-	p := patient{consoletest.Start(t, consoletest.Options{Secure: true,
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true,
 		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)}), t}
 	p.mirror("create old --topics .* -y").want(t, 0)
 	p.mirror("move-group billing --link old -y").want(t, 0)
@@ -188,7 +188,7 @@ func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	p.run("group seek billing --shift 0 --export"+login).want(t, 0, "orders,0,6")
 }
 
-func commitBelowStart(t *testing.T, p patient, group, topic string, at int64) {
+func commitBelowStart(t *testing.T, p cliCluster, group, topic string, at int64) {
 	t.Helper()
 	login := scram.Auth{User: "oncall", Pass: consoletest.Password}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...), kgo.SASL(login.AsSha256Mechanism()))
@@ -225,7 +225,7 @@ func TestMirror_ExcludesTopics(t *testing.T) {
 
 func TestMirror_CheckComparesWhoMayRead(t *testing.T) {
 	t.Parallel()
-	old := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
+	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
 	old.run("topic create orders -p 1").want(t, 0)
 	old.operate("acl grant admin ANONYMOUS -y").want(t, 0)
 	old.operate("cluster config set security.mode=enforce -y").want(t, 0)
@@ -294,7 +294,7 @@ func TestMirror_WrongCommandLines(t *testing.T) {
 
 func TestMirror_CheckOfSourcesThatWillNotDo(t *testing.T) {
 	t.Parallel()
-	secured := patient{consoletest.Start(t, consoletest.Options{Secure: true, Set: quickGroups}), t}
+	secured := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true, Set: quickGroups}), t}
 	secured.AddUser("mirror")
 	if _, err := secured.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
@@ -313,7 +313,7 @@ func TestMirror_CheckOfSourcesThatWillNotDo(t *testing.T) {
 			o.Set = append(o.Set, "mirror.link."+name+"."+property)
 		}
 	}
-	p := patient{consoletest.Start(t, o), t}
+	p := cliCluster{consoletest.Start(t, o), t}
 	p.mirror("check down").want(t, 10, "problem  source", "mirror.link.down.bootstrap.servers")
 	p.mirror("create aged --topics orders --dry-run").want(t, 0, "warning: the source tells no topic ids")
 	if r := p.mirror("check wrong").want(t, 10, "problem  source", "SASL settings"); strings.Contains(r.out+r.err, "not the password") {

@@ -26,10 +26,10 @@ func linkTo(address, password string) []string {
 // transaction marker, and another's name is already taken on the standby.
 func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	t.Parallel()
-	source := patient{consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}), t}
+	source := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}), t}
 	login := properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=admin",
 		"sasl.password="+consoletest.Password)
-	p := patient{consoletest.Start(t, consoletest.Options{
+	p := cliCluster{consoletest.Start(t, consoletest.Options{
 		Set: append(linkTo(source.Addresses[0], consoletest.Password), "super.users=User:ANONYMOUS")}, pages.All()...), t}
 	browser := p.Browser()
 	browser.Await("/mirrors", "holdfast mirror check old -b "+p.Addresses[0])

@@ -189,7 +189,7 @@ func TestMSK_ALinkCopiesWithItsKeys(t *testing.T) {
 		}
 	}
 	hf(t, "paid\n", "produce", "orders", "-b", m.address).want(t, 0)
-	p := patient{consoletest.Start(t, consoletest.Options{Set: settings}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: settings}), t}
 	create := func(link string) error {
 		_, err := ops.CallLink(t.Context(), &ops.Conn{Client: p.Client},
 			mirrorcall.Call{Kind: mirrorcall.Create, Link: link, Topics: []string{"orders"}})

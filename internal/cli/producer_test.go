@@ -13,7 +13,7 @@ import (
 )
 
 // sendHeedless produces one record of `size` bytes to orders, and ignores any error.
-func (p patient) sendHeedless(id string, size int, opts ...kgo.Opt) {
+func (p cliCluster) sendHeedless(id string, size int, opts ...kgo.Opt) {
 	p.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(p.Addresses...), kgo.ClientID(id), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))...)
@@ -24,8 +24,8 @@ func (p patient) sendHeedless(id string, size int, opts ...kgo.Opt) {
 	p.t.Logf("%q: %v", id, cl.ProduceSync(p.t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, size)}).FirstErr())
 }
 
-func startWithSmallOrders(t *testing.T, brokers int) patient {
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: brokers}), t}
+func startWithSmallOrders(t *testing.T, brokers int) cliCluster {
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: brokers}), t}
 	p.run("topic create orders -p 1 -c max.message.bytes=1000").want(t, 0)
 	p.run("cluster health --wait 1m").want(t, 0)
 	return p

@@ -21,7 +21,7 @@ import (
 // otherRegistry simulates a third-party schema registry: a proxy that exposes only the Confluent routes of a
 // cluster's registry.
 type otherRegistry struct {
-	patient
+	cliCluster
 	url string
 	// ignored is an HTTP method for which the proxy returns success without forwarding the request.
 	ignored atomic.Value
@@ -29,7 +29,7 @@ type otherRegistry struct {
 
 func startOtherRegistry(t *testing.T) *otherRegistry {
 	address := freeAddress()
-	r := &otherRegistry{patient: patient{consoletest.Start(t, consoletest.Options{Set: []string{"schema.registry.listen=" + address}}), t}}
+	r := &otherRegistry{cliCluster: cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"schema.registry.listen=" + address}}), t}}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		switch {
@@ -77,7 +77,7 @@ func (r *otherRegistry) fill() *otherRegistry {
 func TestSchemaMoving_TheGuide(t *testing.T) {
 	t.Parallel()
 	from, to, file := startOtherRegistry(t).fill(), startOtherRegistry(t), filepath.Join(t.TempDir(), "schemas.json")
-	g := readGuide(startOtherRegistry(t).patient, "schemas-moving.md")
+	g := readGuide(startOtherRegistry(t).cliCluster, "schemas-moving.md")
 	g.here = strings.NewReplacer("http://registry:8081", from.url, "http://other:8081", to.url, "schemas.json", file)
 	g.run(4)
 	fromFile := startOtherRegistry(t)

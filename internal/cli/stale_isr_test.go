@@ -12,7 +12,7 @@ import (
 // under-replicated.
 func TestListings_DoNotBelieveAnISRThatCannotShrink(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 2}, pages.All()...), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 2}, pages.All()...), t}
 	p.run("cluster controllers --set 2").want(t, 0)
 	p.run("topic create orders -p 1 -r 2").want(t, 0)
 	b := p.Browser()

@@ -10,19 +10,19 @@ import (
 )
 
 // startStandbyOf starts a one-broker cluster with a mirror link to `source` configured.
-func startStandbyOf(source patient, link string, more ...string) patient {
+func startStandbyOf(source cliCluster, link string, more ...string) cliCluster {
 	settings := append([]string{"mirror.link." + link + ".bootstrap.servers=" + source.Addresses[0]}, quickGroups...)
-	return patient{consoletest.Start(source.t, consoletest.Options{Set: append(settings, more...)}), source.t}
+	return cliCluster{consoletest.Start(source.t, consoletest.Options{Set: append(settings, more...)}), source.t}
 }
 
-func (p patient) awaitWindow(link string) {
+func (p cliCluster) awaitWindow(link string) {
 	p.t.Helper()
 	p.Await("link "+link+" has a loss window", func() bool { return strings.Contains(p.mirror("status "+link).out, "It has everything") })
 }
 
 func TestStandby_TheGuideToADrill(t *testing.T) {
 	t.Parallel()
-	production := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	production := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
 	fillShop(t, production)
 	standby := startStandbyOf(production, "main")
 	standby.mirror("standby main --topics .* -y").want(t, 0)
@@ -61,13 +61,13 @@ func readRecipe(t *testing.T, name string) (lines recipe) {
 func TestStandby_TheGuideToFailBack(t *testing.T) {
 	t.Parallel()
 	steps := readRecipe(t, "fail-back.md")
-	next := func(on patient) result {
+	next := func(on cliCluster) result {
 		t.Helper()
 		line := strings.Replace(steps[0], "mirror promote", "mirror promote --idle 100ms", 1)
 		steps = steps[1:]
 		return on.operate(line).want(t, 0)
 	}
-	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
 	old.run("topic create orders -p 1").want(t, 0)
 	old.produce("orders", "first\nsecond\n").want(t, 0)
 	old.run("consume orders -g billing -o start -n 1").want(t, 0)

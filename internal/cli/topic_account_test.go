@@ -56,7 +56,7 @@ func TestTopicAccount_FollowsRecordsToTheGroups(t *testing.T) {
 
 func TestTopicAccount_BelievesOnlyAStandbyOfThisTopic(t *testing.T) {
 	t.Parallel()
-	s, stranger := startSites(t, 1), patient{consoletest.Start(t, consoletest.Options{}), t}
+	s, stranger := startSites(t, 1), cliCluster{consoletest.Start(t, consoletest.Options{}), t}
 	s.old.run("topic create orders other -p 1").want(t, 0)
 	stranger.run("topic create orders -p 1").want(t, 0)
 	s.old.produce("orders", numbered(0, 10)).want(t, 0)
@@ -76,7 +76,7 @@ func TestTopicAccount_BelievesOnlyAStandbyOfThisTopic(t *testing.T) {
 
 func TestTopicAccount_ABrokerThatIsDownCountsAsUnknown(t *testing.T) {
 	t.Parallel()
-	p := patient{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: quickGroups}), t}
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: quickGroups}), t}
 	p.run("topic create orders -p 3 -r 1").want(t, 0)
 	for _, partition := range []string{"0", "1", "2"} {
 		p.produce("orders -p "+partition, numbered(0, 2)).want(t, 0)
@@ -96,7 +96,7 @@ func TestTopicAccount_TheGuide(t *testing.T) {
 	a.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
 	a.run("topic trim orders --offset 5 --yes").want(t, 0)
 	a.Await("the point is read back", func() bool { return strings.Contains(a.operate("topic account orders").out, "is sound") })
-	g := readGuide(a.patient, "account.md")
+	g := readGuide(a.cliCluster, "account.md")
 	alike, point := g.alike, regexp.MustCompile(`point \S+ of`)
 	g.alike = func(text string) string { return alike(point.ReplaceAllString(text, "")) }
 	g.run(1)

@@ -49,7 +49,7 @@ func (v vault) costOf(work func()) (c cost) {
 
 // pollUntil calls `done` at intervals of `pause` until it returns true, and fails the test after six simulated
 // hours.
-func (v vault) patiently(what string, pause time.Duration, done func() bool) {
+func (v vault) pollUntil(what string, pause time.Duration, done func() bool) {
 	v.t.Helper()
 	for began := time.Now(); !done(); <-time.After(pause) {
 		if time.Since(began) > 6*time.Hour {
@@ -59,15 +59,15 @@ func (v vault) patiently(what string, pause time.Duration, done func() bool) {
 }
 
 // awaitVerifiedPoint creates a restore point, and waits until it is verified.
-func (v vault) patientPoint() {
+func (v vault) awaitVerifiedPoint() {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
-	v.patiently("a point is made", time.Second/2, func() bool {
+	v.pollUntil("a point is made", time.Second/2, func() bool {
 		answer = v.call(call)
 		call.After = answer.After
 		return answer.Point != nil
 	})
-	v.patiently("it is read back", time.Second, func() bool { return v.state().Reading.Verified == answer.Point.Point })
+	v.pollUntil("it is read back", time.Second, func() bool { return v.state().Reading.Verified == answer.Point.Point })
 }
 
 var archiveWork = []string{"point", "verify", "restore", "sweep"}
@@ -87,12 +87,12 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	}
 	for range points - 1 {
 		write()
-		v.patientPoint()
+		v.awaitVerifiedPoint()
 	}
 	// let the new leader finish its scan for orphaned objects
 	<-time.After(2*time.Minute + time.Duration(partitions)*10*time.Millisecond)
 	write()
-	costs = append(costs, v.costOf(v.patientPoint))
+	costs = append(costs, v.costOf(v.awaitVerifiedPoint))
 	newest := v.state().Reading.Verified
 	costs = append(costs, v.costOf(func() { v.wantWhole(newest) }))
 	v.stopAll()
@@ -101,7 +101,7 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	costs = append(costs, w.costOf(func() {
 		w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})
 		pause := max(time.Second, time.Duration(partitions)*time.Millisecond) // the same polling interval as the CLI's
-		w.patiently("the restore ends", pause, func() bool { return !w.state().Restores[0].Running })
+		w.pollUntil("the restore ends", pause, func() bool { return !w.state().Restores[0].Running })
 		if got := len(w.records("orders")); got != points || w.state().Restores[0].Phase != "restored" {
 			t.Fatalf("the first partition has %d of %d records after %+v", got, points, w.state().Restores)
 		}
@@ -111,7 +111,7 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	v.startAll() // a broker deletes expired objects soon after it starts
 	costs = append(costs, v.costOf(func() {
 		v.setForAll(config.ArchiveHistoryKey, "0")
-		v.patiently("all old manifests are deleted", 10*time.Second, func() bool {
+		v.pollUntil("all old manifests are deleted", 10*time.Second, func() bool {
 			work := v.state().Brokers[0]
 			return work.Deleted >= int64(partitions*(points-1)) && len(work.Deletions) == 0
 		})

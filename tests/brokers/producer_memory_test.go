@@ -181,8 +181,8 @@ func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
 
 func TestProducerMemory_TransactionsEnd(t *testing.T) {
 	withCrowd(t, 1, func(c crowd) {
-		patient := kgo.TransactionTimeout(time.Minute)
-		ending, fenced := c.producer("ending", patient), c.producer("fenced", patient)
+		longTimeout := kgo.TransactionTimeout(time.Minute)
+		ending, fenced := c.producer("ending", longTimeout), c.producer("fenced", longTimeout)
 		ending.open("kept", "t")
 		fenced.open("aborted", "t")
 		c.fill()

@@ -110,13 +110,13 @@ func TestSigns_OutliveAPowerCutUntilAcceptedOrExpired(t *testing.T) {
 
 func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
 	withDropRig(t, func(s signed) {
-		patient, hasty := s.client(kgo.ClientID("patient")), s.client(kgo.ClientID("hasty"))
-		defer patient.Close()
-		s.produce(patient, "orders", 0, 0, 1)
+		persistent, hasty := s.client(kgo.ClientID("patient")), s.client(kgo.ClientID("hasty"))
+		defer persistent.Close()
+		s.produce(persistent, "orders", 0, 0, 1)
 		s.produce(hasty, "orders", 0, 1, 2)
 		s.boxes[2].kill(1)
 		s.awaitISR(s.c, "orders", 0, 2)
-		for _, c := range []*kgo.Client{patient, hasty} {
+		for _, c := range []*kgo.Client{persistent, hasty} {
 			c.Produce(s.t.Context(), &kgo.Record{Topic: "orders"}, nil)
 		}
 		<-time.After(3 * time.Second)

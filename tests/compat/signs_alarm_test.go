@@ -23,7 +23,7 @@ import (
 )
 
 // shortDropTimeout is a quarter of the default drop timeout, so that false drop evidence would appear sooner.
-const shortPatience = 30 * time.Second
+const shortDropTimeout = 30 * time.Second
 
 // faultyCluster is a cluster that suffers faults while safely configured clients write, each to a topic named after
 // the client.
@@ -89,7 +89,7 @@ func startOrdeal(t *testing.T, programs []*careless) *ordeal {
 		o.disks = append(o.disks, rig.NewDisk(t, 1<<10).Path())
 	}
 	o.Cluster = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Roots: o.disks,
-		Set: []string{fmt.Sprint(config.DropTimeoutKey, "=", shortPatience.Milliseconds())}})
+		Set: []string{fmt.Sprint(config.DropTimeoutKey, "=", shortDropTimeout.Milliseconds())}})
 	o.admin = kadm.NewClient(rig.NewClient(t, o.Addr()))
 	for _, p := range programs {
 		o.topics = append(o.topics, p.name)
@@ -124,7 +124,7 @@ func (o *ordeal) fillDisks() {
 		must(o.t, errors.Join(unix.Fallocate(int(f.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-10<<20), f.Close()))
 	}
 	o.wantNoEvidence("the first refusals", func(seen map[string]producerView) bool { return !nothingWaits(seen) })
-	time.Sleep(shortPatience + 3*time.Second)
+	time.Sleep(shortDropTimeout + 3*time.Second)
 	o.wantNoEvidence("full disks", anyProducerViews)
 	for _, disk := range o.disks {
 		must(o.t, os.Remove(filepath.Join(disk, "ballast")))
@@ -140,7 +140,7 @@ func (o *ordeal) throttle() {
 		must(o.t, got[0].Err)
 	}
 	alter(kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Value: 1024})
-	time.Sleep(shortPatience / 2)
+	time.Sleep(shortDropTimeout / 2)
 	alter(kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Remove: true})
 	var throttled int64
 	for _, n := range o.Nodes {

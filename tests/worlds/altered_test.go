@@ -21,7 +21,7 @@ func alterRecord(w *world, b blow) func() {
 	s := w.streams[slices.IndexFunc(w.streams, func(s *stream) bool { return s.topic == "orders" })]
 	w.mu.Unlock()
 	s.writeLot(60, b.dice) // Write enough records, because the first few stay buffered in the broker's memory.
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	t, err := w.main.describe(ctx, s.topic)
 	if err != nil || t.Partitions[0].Leader < 0 {
@@ -40,7 +40,7 @@ func alterRecord(w *world, b blow) func() {
 	var got []*kgo.Record
 	for len(got) == 0 {
 		if got = s.poll(ctx, c); ctx.Err() != nil {
-			w.fail("%s: the altered record is not repaired within %v", s.topic, patience)
+			w.fail("%s: the altered record is not repaired within %v", s.topic, waitTimeout)
 		}
 	}
 	for _, r := range got {

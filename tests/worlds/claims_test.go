@@ -60,7 +60,7 @@ func (s *site) wantClaimRefused(who string, dice *rand.Rand) {
 // refused, for example when two clusters have written to the archive.
 func (s *site) restoreAndCancel(dice *rand.Rand) {
 	w := s.w
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	var begun restore.Plan
 	request := restore.Request{Options: archivecall.RestoreOptions{All: true, Replicas: 1, AllowIncomplete: true,

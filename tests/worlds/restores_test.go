@@ -153,7 +153,7 @@ func beginRestores(w *world) func() {
 // restoreByName starts a restore of the topic and lets Holdfast choose the restore point. The restore may be
 // refused, because the points that contain the topic expire.
 func (w *world) restoreByName(s *stream, dice *rand.Rand) (begun restore.Plan, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
 		return w.beginRestore(ctx, c, restore.Request{Topics: []string{s.topic}}, &begun)

@@ -162,7 +162,7 @@ func (t typed) restoreAt(name string, dice *rand.Rand) error {
 	target := w.newSite(name, 1, "archive.url", storeDir)
 	target.start()
 	defer target.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), patience/4)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout/4)
 	defer cancel()
 	var begun restore.Plan
 	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{t.Topic},

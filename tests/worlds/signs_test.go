@@ -9,14 +9,14 @@ import (
 )
 
 // retryingClientID is the client id of the producers that retry every record forever.
-const patientID = "patient"
+const retryingClientID = "patient"
 
 // judgeDropEvidence checks that the cluster reports no dropped records for the producers that retry forever.
 func (w *world) judgeDropEvidence() {
 	dice := w.dice("signs")
 	w.insist("no producer is said to drop records", func(ctx context.Context) error {
 		return w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
-			r, err := ops.Producers(ctx, c, drop.Filter{ClientID: new(patientID)})
+			r, err := ops.Producers(ctx, c, drop.Filter{ClientID: new(retryingClientID)})
 			if err != nil || len(r.Flaws) > 0 {
 				return fmt.Errorf("the report is incomplete: %v, %v", r.Flaws, err)
 			}

@@ -142,7 +142,7 @@ func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 // mutex, and a goroutine that waits for a mutex stalls the synctest clock.
 func (s *site) producer(opts ...kgo.Opt) (c *kgo.Client) {
 	s.w.insist("a producer gets its id", func(ctx context.Context) (err error) {
-		c = s.client(append(opts, kgo.StopProducerOnDataLossDetected(), kgo.ClientID(patientID))...)
+		c = s.client(append(opts, kgo.StopProducerOnDataLossDetected(), kgo.ClientID(retryingClientID))...)
 		if _, _, err = c.ProducerID(ctx); err != nil {
 			c.Close()
 		}

@@ -20,7 +20,7 @@ import (
 )
 
 // waitTimeout is how long any step may take while no fault is active.
-const patience = 2 * time.Minute
+const waitTimeout = 2 * time.Minute
 
 // usualLink adds network latency, so that commands take time and can be cancelled midway.
 var usualLink = vnet.Link{Latency: time.Millisecond}
@@ -222,14 +222,14 @@ func (w *world) rest(pause time.Duration) bool {
 func (w *world) insist(what string, try func(context.Context) error) {
 	began, told := time.Now(), ""
 	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		ctx, cancel := context.WithTimeout(context.Background(), patience/2)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout/2)
 		err := try(ctx)
 		cancel()
 		if err == nil {
 			return
 		}
-		if min(time.Since(began), w.calmFor()) > patience {
-			w.fail("not within %v without a fault: %s: %v", patience, what, err)
+		if min(time.Since(began), w.calmFor()) > waitTimeout {
+			w.fail("not within %v without a fault: %s: %v", waitTimeout, what, err)
 		}
 		if err.Error() != told {
 			told = err.Error()

@@ -79,23 +79,23 @@ func TestSources_ASlowAnswerGetsThrough(t *testing.T) {
 	var a asker
 	three := sight{nodes: []kafka.BrokerID{1, 2, 3}}
 	for tries := 0; ; tries++ {
-		node, patience := a.next(three)
-		if patience > takes {
+		node, timeout := a.next(three)
+		if timeout > takes {
 			a.takes(node, pullServed, takes)
 			break
 		}
-		if a.takes(node, pullFailed, patience); tries > 10 {
-			t.Fatalf("it still waits for only %v", patience)
+		if a.takes(node, pullFailed, timeout); tries > 10 {
+			t.Fatalf("it still waits for only %v", timeout)
 		}
 	}
-	node, patience := a.next(three)
+	node, timeout := a.next(three)
 	a.takes(node, pullServed, time.Millisecond)
-	if _, then := a.next(three); patience < takes || then != pullTimeout {
-		t.Errorf("it waits for %v after a slow answer, and for %v after a quick one", patience, then)
+	if _, then := a.next(three); timeout < takes || then != pullTimeout {
+		t.Errorf("it waits for %v after a slow answer, and for %v after a quick one", timeout, then)
 	}
 	for _, v := range []sight{{nodes: three.nodes[:1]}, {nodes: three.nodes, empty: true}} {
-		if _, patience := a.next(v); patience < takes {
-			t.Errorf("%+v: it waits for only %v", v, patience)
+		if _, timeout := a.next(v); timeout < takes {
+			t.Errorf("%+v: it waits for only %v", v, timeout)
 		}
 	}
 }
@@ -106,8 +106,8 @@ func TestSources_FailuresFarApartDoNotAddUp(t *testing.T) {
 	for _, node := range slices.Repeat(three.nodes, 2) {
 		a.takes(node, pullServed, time.Millisecond)
 		a.takes(node, pullFailed, pullTimeout)
-		if _, patience := a.next(three); patience != pullTimeout {
-			t.Fatalf("after a failure of %d it waits for %v", node, patience)
+		if _, timeout := a.next(three); timeout != pullTimeout {
+			t.Fatalf("after a failure of %d it waits for %v", node, timeout)
 		}
 	}
 }

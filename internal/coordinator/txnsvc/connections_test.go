@@ -39,7 +39,7 @@ var pairTopic = kafka.TopicID{1}
 // wiring selects deliberate faults in the brokers. The zero value has none.
 type wiring struct {
 	oneConnection bool // all request types share one connection
-	patientLeader bool // the leader responds only when the markers are committed, with no timeout
+	leaderWaits   bool // the leader responds only when the markers are committed, with no timeout
 }
 
 type connection struct {
@@ -120,7 +120,7 @@ func (p *pair) answer(o *office, q wire.Request) wire.Message {
 	for {
 		answer := o.Handle(p.ctx, q)
 		markers, _ := answer.(*wire.WriteMarkersResponse)
-		if !p.patientLeader || markers == nil || !slices.Contains(markers.Codes, int16(kafka.ErrRequestTimedOut)) || p.ctx.Err() != nil {
+		if !p.leaderWaits || markers == nil || !slices.Contains(markers.Codes, int16(kafka.ErrRequestTimedOut)) || p.ctx.Err() != nil {
 			return answer
 		}
 	}
@@ -193,7 +193,7 @@ func TestConnections_Model(t *testing.T) {
 		{0, handlerTimeout, wiring{oneConnection: true}},
 		// A transaction may be delayed by the stalled producer's first marker attempt, and by that producer's next
 		// verification.
-		{1, 4 * handlerTimeout, wiring{patientLeader: true}},
+		{1, 4 * handlerTimeout, wiring{leaderWaits: true}},
 	} {
 		for seed := range sizetest.Pick[uint64](1, 100) {
 			if slowest := slowestOfPair(t, seed, wiring{}, c.silent); slowest >= c.limit {

@@ -61,7 +61,7 @@ func (h hasty) AfterFunc(d time.Duration, f func()) clock.Timer {
 }
 
 // runWithoutTimeout runs one scan round in which no timeout fires, however busy the machine is.
-func patient(t *testing.T, m *model, q Query) Page {
+func runWithoutTimeout(t *testing.T, m *model, q Query) Page {
 	t.Helper()
 	page, err := NewScanner(hasty{}).Run(t.Context(), m, q)
 	if err != nil {
@@ -96,7 +96,7 @@ func TestRun_MatchesTheBytesOrTheDecodedText(t *testing.T) {
 	} {
 		q := query(t, m)
 		q.Filter, q.Decoders = c.filter, decodersOf(fake.Client(t))
-		page := patient(t, m, q)
+		page := runWithoutTimeout(t, m, q)
 		var got []string
 		for _, e := range page.Entries {
 			got = append(got, fmt.Sprint(e.Offset))
@@ -115,7 +115,7 @@ func TestRun_DecodesTheWholeOfWhatItClips(t *testing.T) {
 		nil, avroString(strings.Repeat("v", DecodeLimits.Bytes)))
 	q := query(t, m)
 	q.Clip, q.Decoders = Clip{Key: 8, Value: 12}, decodersOf(withStrings(t).Client(t))
-	all := patient(t, m, q).Entries
+	all := runWithoutTimeout(t, m, q).Entries
 	for i, want := range []string{`"k" 3 "short" 7`, `"kkkkkkk 102 "vvvvvvvvvvv 102`} {
 		key, value := all[i].Key.Decoded.Text, all[i].Value.Decoded.Text
 		if got := fmt.Sprintf("%s %d %s %d", key.Bytes, key.Size, value.Bytes, value.Size); got != want {
@@ -138,7 +138,7 @@ func TestRun_AsksForFewIDs_ThoseOfValuesFirst(t *testing.T) {
 	m := pairs(t, fields...)
 	q := query(t, m)
 	q.Limit, q.Decoders = count, decodersOf(fake.Client(t))
-	all := patient(t, m, q).Entries
+	all := runWithoutTimeout(t, m, q).Entries
 	for _, e := range all {
 		if string(e.Value.Decoded.Text.Bytes) != "1" {
 			t.Errorf("offset %d: %+v", e.Offset, e.Value.Decoded)
@@ -155,7 +155,7 @@ func TestRun_ARegistryThatFailsIsAskedOnce(t *testing.T) {
 	m := pairs(t, nil, decodetest.Framed(1, ""), nil, decodetest.Framed(2, ""), nil, decodetest.Framed(3, "found"))
 	q := query(t, m)
 	q.Filter.Value, q.Decoders = ParseValue("found"), decodersOf(fake.Client(t))
-	page := patient(t, m, q)
+	page := runWithoutTimeout(t, m, q)
 	if fake.Requests() != 1 || page.Unsearched == nil || page.Entries[0].Value.Decoded.Outcome != decode.Unavailable {
 		t.Errorf("%d requests, %+v", fake.Requests(), page)
 	}
@@ -201,7 +201,7 @@ func TestRun_WhatItHasNoTimeToDecodeIsUnsearched(t *testing.T) {
 	m := pairs(t, nil, []byte("plain"), nil, decodetest.Framed(1, `{"a": 1}`))
 	q := query(t, m)
 	q.Filter.Value, q.Decoders = ParseValue(`"a":1`), decodersOf(nil)
-	if page := patient(t, m, q); len(page.Entries) != 1 || page.Unsearched != nil {
+	if page := runWithoutTimeout(t, m, q); len(page.Entries) != 1 || page.Unsearched != nil {
 		t.Errorf("with time: %+v", page)
 	}
 	page, err := NewScanner(hasty{due: decodeTimeout}).Run(t.Context(), m, q)

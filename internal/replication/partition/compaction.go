@@ -131,7 +131,7 @@ func (p *Partition) updateHorizonLocked(high kafka.Offset, replicaWait time.Dura
 		if x.ID == p.self {
 			continue
 		}
-		patient := true
+		waits := true
 		if !x.InSync { // An in-sync replica has all committed records and needs no such check.
 			l, known := before[x.ID]
 			if !known {
@@ -144,12 +144,12 @@ func (p *Partition) updateHorizonLocked(high kafka.Offset, replicaWait time.Dura
 			if r.behind == nil {
 				r.behind = make(map[kafka.BrokerID]laggingReplica)
 			}
-			r.behind[x.ID], patient = l, now.Sub(l.since) < replicaWait
-			if patient && end < r.everywhere {
+			r.behind[x.ID], waits = l, now.Sub(l.since) < replicaWait
+			if waits && end < r.everywhere {
 				r.everywhere, slowest = max(end, 0), x.ID
 			}
 		}
-		if ripe, counts := p.followerExpiryLocked(x); counts && ripe < r.everywhere && (patient || p.mayLeadLocked(x)) {
+		if ripe, counts := p.followerExpiryLocked(x); counts && ripe < r.everywhere && (waits || p.mayLeadLocked(x)) {
 			r.everywhere = ripe
 			if ripe < r.wanted { // The replica counts as slowest only if a tombstone is waiting for it.
 				slowest = x.ID

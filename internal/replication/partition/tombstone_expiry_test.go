@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	keeps    = 1000 // delete.retention.ms
-	patience = time.Hour
+	keeps          = 1000 // delete.retention.ms
+	replicaTimeout = time.Hour
 )
 
 // withTombstone returns a compacted partition whose replicas all have a value, its tombstone at offset 1, and one
@@ -46,7 +46,7 @@ func (c *cluster) mayGo(now kafka.Timestamp, followers ...*node) bool {
 		}
 	}
 	c.leader.UpdateTombstoneExpiry(now)
-	marks, err := c.leader.Cleanable(patience)
+	marks, err := c.leader.Cleanable(replicaTimeout)
 	c.must(err)
 	return marks.Everywhere > 1
 }
@@ -60,7 +60,7 @@ func TestRipe_TheTimeBeginsWithTheLastReplica(t *testing.T) {
 		t.Error("the tombstone may go while C has the value")
 	}
 	late.fetch()
-	if marks, err := late.Cleanable(patience); err != nil || marks.Wanted != 2 {
+	if marks, err := late.Cleanable(replicaTimeout); err != nil || marks.Wanted != 2 {
 		t.Errorf("C is not asked to compact: %+v, %v", marks, err)
 	}
 	late.compactAt(5000)
@@ -110,7 +110,7 @@ func TestRipe_PatienceEndsOnlyForWhoCannotLead(t *testing.T) {
 		if c.mayGo(5000) {
 			t.Error("the tombstone may go as soon as B is away")
 		}
-		c.clock.Advance(2 * patience)
+		c.clock.Advance(2 * replicaTimeout)
 		if got := c.mayGo(5000); got == eligible {
 			t.Errorf("B is eligible: %v; the tombstone may go: %v", eligible, got)
 		}

@@ -36,9 +36,9 @@ func TestQuota_Produce(t *testing.T) {
 		began, waits := time.Now(), 0
 		for n, c := range []*conn{l.dial(), l.dial()} {
 			defer c.c.Close()
-			obeys, patience := n == 0, 100*time.Millisecond
+			obeys, maxLatency := n == 0, 100*time.Millisecond
 			if !obeys {
-				patience = 2100 * time.Millisecond
+				maxLatency = 2100 * time.Millisecond
 			}
 			c.client = "busy"
 			for range 20 {
@@ -52,7 +52,7 @@ func TestQuota_Produce(t *testing.T) {
 				}
 				if wait := time.Duration(p.ThrottleMillis) * time.Millisecond; wait > 0 {
 					waits++
-					if took := time.Since(sent); took > patience {
+					if took := time.Since(sent); took > maxLatency {
 						t.Errorf("an answer took %s", took)
 					}
 					if obeys {

@@ -58,7 +58,7 @@ func newCrew(t *testing.T) *crew {
 
 // repeat starts a client loop that calls step repeatedly, with a pause between calls.
 func (c *crew) repeat(t *testing.T, addr string, pause time.Duration, step func(*kgo.Client) error, options ...kgo.Opt) {
-	options = rig.Options(addr, append(options, patient, kgo.WithContext(c.ctx), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	options = rig.Options(addr, append(options, longTimeout, kgo.WithContext(c.ctx), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.MetadataMinAge(200*time.Millisecond))...)
 	c.restart(t, func() error {
 		cl, err := kgo.NewClient(options...)

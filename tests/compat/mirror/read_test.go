@@ -33,10 +33,10 @@ func within(t *testing.T) context.Context {
 }
 
 // longTimeout extends the client's request timeout, because the brokers share a busy machine.
-var patient = kgo.RequestTimeoutOverhead(20 * time.Second)
+var longTimeout = kgo.RequestTimeoutOverhead(20 * time.Second)
 
 func newClient(t *testing.T, addr string) *kgo.Client {
-	return rig.NewClient(t, addr, patient, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	return rig.NewClient(t, addr, longTimeout, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 }
 
 // place identifies a topic partition.
@@ -107,7 +107,7 @@ type group struct {
 // begin at the start and repeat records.
 func (g *group) consume(t *testing.T, addr string, count int) {
 	t.Helper()
-	cl := rig.NewClient(t, addr, patient, kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.DisableAutoCommit(),
+	cl := rig.NewClient(t, addr, longTimeout, kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.DisableAutoCommit(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond), kgo.FetchMaxPartitionBytes(8<<10))
 	defer cl.Close()
 	ctx := within(t)

@@ -137,7 +137,7 @@ func (s *site) feed(t *testing.T, c *crew, addr string) {
 // copy runs a consume-transform-produce loop in transactions, and aborts every tenth transaction.
 func (s *site) copy(t *testing.T, c *crew, addr string) {
 	c.restart(t, func() error {
-		session, err := kgo.NewGroupTransactSession(rig.Options(addr, patient, kgo.WithContext(c.ctx), kgo.TransactionalID(s.name),
+		session, err := kgo.NewGroupTransactSession(rig.Options(addr, longTimeout, kgo.WithContext(c.ctx), kgo.TransactionalID(s.name),
 			kgo.ConsumerGroup(s.name), kgo.InstanceID(s.name), kgo.ConsumeTopics(s.in), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.FetchMaxWait(200*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 		if err != nil {

@@ -89,7 +89,7 @@ func TestOldMessageFormatPauses(t *testing.T) {
 	const ancient = "shop.ancient"
 	began, kafka := time.Now(), sites.NewKafka(t, sites.Kafka{Release: sites.Kafka28})
 	kafka.Start()
-	there := rig.NewClient(t, kafka.Addr(), patient, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite())
+	there := rig.NewClient(t, kafka.Addr(), longTimeout, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite())
 	awaitBrokers(t, there, 1)
 	for name, configs := range map[string]map[string]string{ancient: {"message.format.version": "0.10.0"}, plain: nil} {
 		must(t, rig.CreateTopic(within(t), admin(there), rig.Topic{Name: name, Partitions: 2, Configs: configs}))

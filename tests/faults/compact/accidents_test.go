@@ -39,7 +39,7 @@ func (s *stage) some(count int) (nodes []*cluster.Node) {
 func (s *stage) aim(n *cluster.Node) error {
 	moment := 50 * time.Microsecond << s.rng.IntN(9)
 	moment += s.upTo(moment)
-	if err := s.load.Go(0, patience); err != nil { // Resume the writers, or the cleaner has nothing to compact.
+	if err := s.load.Go(0, waitTimeout); err != nil { // Resume the writers, or the cleaner has nothing to compact.
 		return err
 	}
 	watch, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
@@ -153,7 +153,7 @@ func staysAway(first accident) accident {
 			return err
 		}
 		for range 3 {
-			if err := s.load.Go(600, patience); err != nil {
+			if err := s.load.Go(600, waitTimeout); err != nil {
 				return err
 			}
 			time.Sleep(replicaWait)
@@ -176,7 +176,7 @@ func moveLeaders(s *stage) error {
 }
 
 func (s *stage) moveLeader(admin *kadm.Client, tp kafka.TopicPartition) error {
-	old, err := s.WaitPartition(patience, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
+	old, err := s.WaitPartition(waitTimeout, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (s *stage) moveLeader(admin *kadm.Client, tp kafka.TopicPartition) error {
 	first := s.rng.IntN(2)
 	var order kadm.AlterPartitionAssignmentsReq
 	order.Assign(tp.Topic, int32(tp.Partition), []int32{int32(others[first].ID), int32(others[1-first].ID), int32(old.Leader)})
-	return s.Await(patience, func(ctx context.Context) error {
+	return s.Await(waitTimeout, func(ctx context.Context) error {
 		_, err := admin.AlterPartitionAssignments(ctx, order)
 		if err == nil {
 			_, err = admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{tp.Topic: {int32(tp.Partition): {}}})
@@ -200,7 +200,7 @@ func (s *stage) moveLeader(admin *kadm.Client, tp kafka.TopicPartition) error {
 func stopOne(s *stage) error {
 	n := s.some(1)[0]
 	s.count(n)
-	return errors.Join(s.aim(n), n.Stop(patience), s.check(n))
+	return errors.Join(s.aim(n), n.Stop(waitTimeout), s.check(n))
 }
 
 // wipeOne wipes a broker's data, so that it must replicate everything from logs that are being compacted.
@@ -226,7 +226,7 @@ func fillDisk(s *stage) error {
 		return err
 	}
 	size := int64(0)
-	err = s.Await(patience, func(context.Context) error {
+	err = s.Await(waitTimeout, func(context.Context) error {
 		for step := int64(256 << 20); step >= 1024; step /= 4 {
 			for unix.Fallocate(int(ballast.Fd()), 0, size, step) == nil {
 				size += step
@@ -240,5 +240,5 @@ func fillDisk(s *stage) error {
 	if err == nil && !n.Alive() {
 		err = fmt.Errorf("broker %d ended on a full disk:\n%s", n.ID, n.Process().Tail(3000))
 	}
-	return errors.Join(err, s.load.Go(600, patience), os.Remove(ballast.Name()))
+	return errors.Join(err, s.load.Go(600, waitTimeout), os.Remove(ballast.Name()))
 }

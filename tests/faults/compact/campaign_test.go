@@ -151,7 +151,7 @@ func (s *stage) round(happen accident, audit bool) error {
 	if err := s.heal(); err != nil {
 		return err
 	}
-	if err := s.load.Go(300, patience); err != nil {
+	if err := s.load.Go(300, waitTimeout); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 	}
 	if err := happen(s); err != nil {
@@ -166,7 +166,7 @@ func (s *stage) round(happen accident, audit bool) error {
 	}
 	// Write enough for every replica to roll new segments, so that its active segment is above all compacted
 	// offsets.
-	if err := s.load.Go(2000, patience); err != nil {
+	if err := s.load.Go(2000, waitTimeout); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 	}
 	return s.audit()

@@ -39,7 +39,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			// In one second, this writer produces more than the disk's reserve.
 			s.write(seed, compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 256 << 10, Burst: 8, Keep: 1})
 			n := s.Nodes[0]
-			must(t, s.Await(patience, func(context.Context) error {
+			must(t, s.Await(waitTimeout, func(context.Context) error {
 				if len(n.Said("disk is nearly full")) == 0 {
 					return errors.New("the disk does not fill")
 				}
@@ -49,7 +49,7 @@ func TestDiskFullOfCompactedTopics(t *testing.T) {
 			filled := s.load.Acks()
 			n.Place.Set = []string{withoutPause}
 			must(t, n.Start())
-			if err := s.load.Go(filled, patience); err != nil { // Write as many records again as filled the disk.
+			if err := s.load.Go(filled, waitTimeout); err != nil { // Write as many records again as filled the disk.
 				t.Fatalf("%v\n%s", err, s.Tails(3000))
 			}
 			must(t, s.audit())
@@ -80,11 +80,11 @@ func TestBytesOnDiskStayBounded(t *testing.T) {
 	s.write(seed,
 		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 300, Size: 1200, Burst: 1, Pace: 10 * time.Millisecond},
 		compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 700, Size: 1200, Burst: 10, Pace: 25 * time.Millisecond})
-	must(t, s.load.Go(5000, patience)) // Write until nearly every key has a value.
+	must(t, s.load.Go(5000, waitTimeout)) // Write until nearly every key has a value.
 	var worst, last usage
 	looks := 0
 	for ; looks < len(s.Nodes) || time.Since(began) < lasts; looks++ {
-		must(t, s.load.Go(200, patience), s.Await(patience, func(context.Context) (err error) {
+		must(t, s.load.Go(200, waitTimeout), s.Await(waitTimeout, func(context.Context) (err error) {
 			if last, err = usageOf(dirOf(s.Nodes[looks%len(s.Nodes)], tp)); err == nil && !last.isBetweenRounds() {
 				err = fmt.Errorf("the cleaner does not keep up: %+v", last)
 			}

@@ -28,7 +28,7 @@ import (
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 // waitTimeout is the limit for any step that takes a second on an idle machine.
-const patience = 90 * time.Second
+const waitTimeout = 90 * time.Second
 
 // withoutPause is the setting that makes the log cleaner check for work almost continuously.
 const withoutPause = "log.cleaner.backoff.ms=50"
@@ -80,7 +80,7 @@ func newStage(t *testing.T, o cluster.Options, disks []*rig.Disk, topics []rig.T
 		o.Roots = append(o.Roots, d.Path())
 	}
 	s := &stage{Cluster: cluster.Run(t, o), t: t, topics: topics, disks: disks}
-	if err := errors.Join(s.CreateTopics(topics...), s.WaitVoters(patience)); err != nil {
+	if err := errors.Join(s.CreateTopics(topics...), s.WaitVoters(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -97,24 +97,24 @@ func (s *stage) heal() error {
 		return err
 	}
 	for _, t := range s.topics {
-		if err := s.WaitISR(patience, t.Name); err != nil {
+		if err := s.WaitISR(waitTimeout, t.Name); err != nil {
 			return fmt.Errorf("in sync again: %w", err)
 		}
 	}
-	return s.WaitVoters(patience)
+	return s.WaitVoters(waitTimeout)
 }
 
 // audit pauses the load, reads the topics as a client, stops the brokers and checks every replica's files. Its
 // findings replace those of earlier audits, because all audits use the same ledger.
 func (s *stage) audit() error {
-	if err := s.load.Pause(patience); err != nil {
+	if err := s.load.Pause(waitTimeout); err != nil {
 		return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 	}
 	if err := s.heal(); err != nil {
 		return err
 	}
 	for tp := range s.load.Ledgers {
-		if err := s.load.Read(tp, patience); err != nil {
+		if err := s.load.Read(tp, waitTimeout); err != nil {
 			return fmt.Errorf("%w\n%s", err, s.Tails(2000))
 		}
 	}
@@ -171,7 +171,7 @@ func millis(t rig.Topic, name string, unset time.Duration) time.Duration {
 
 // check runs `holdfast log check` on the data directory of a stopped broker.
 func (s *stage) check(n *cluster.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if out, err := exec.CommandContext(ctx, rig.Binary(s.t), "log", "check", n.Place.DataDir).CombinedOutput(); err != nil {
 		return fmt.Errorf("log check of broker %d: %w\n%s", n.ID, err, out)
@@ -194,7 +194,7 @@ func (s *stage) stopAll() error {
 	for _, n := range s.Nodes {
 		s.count(n)
 	}
-	return s.each(func(n *cluster.Node) error { return n.Stop(patience) })
+	return s.each(func(n *cluster.Node) error { return n.Stop(waitTimeout) })
 }
 
 // count adds a broker's cleaner metrics to the totals. It is called before the broker's process ends.

@@ -28,8 +28,8 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	// The long session timeout keeps the leader in place while the other brokers are down.
 	s := newStage(t, cluster.Options{Set: []string{withoutPause, "broker.session.timeout.ms=6000"}}, nil, []rig.Topic{topic})
 	s.write(seed, habits()...)
-	must(t, s.load.Go(2000, patience), s.load.Pause(patience))
-	old, err := s.WaitPartition(patience, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
+	must(t, s.load.Go(2000, waitTimeout), s.load.Pause(waitTimeout))
+	old, err := s.WaitPartition(waitTimeout, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
 	must(t, err)
 	leader, followers := s.Node(old.Leader), s.Others(old.Leader)
 	hasty := rig.NewClient(t, leader.Place.Addr, kgo.DefaultProduceTopic(tp.Topic),
@@ -45,7 +45,7 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	for key := range 1000 {
 		hasty.Produce(t.Context(), &kgo.Record{Key: fmt.Append(nil, "key-", key), Value: make([]byte, 200)}, nil)
 	}
-	_, err = s.WaitPartition(patience, tp, "six segments that only the leader has", func(p cluster.Partition) bool {
+	_, err = s.WaitPartition(waitTimeout, tp, "six segments that only the leader has", func(p cluster.Partition) bool {
 		own, _ := p.On(leader.ID)
 		return own.Durable == committed+1000 && own.HighWatermark == committed
 	})
@@ -56,14 +56,14 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	leader.Kill()
 
 	must(t, followers[0].Launch(), followers[1].Launch())
-	must(t, s.WaitLeader(patience, tp, leader.ID, followers[0]), s.heal(), s.load.Go(1000, patience), s.audit())
+	must(t, s.WaitLeader(waitTimeout, tp, leader.ID, followers[0]), s.heal(), s.load.Go(1000, waitTimeout), s.audit())
 	s.found.mustHold(t)
 	rig.Record(t, s.found.result("a leader closes segments of records that are never committed: the values before them stay", seed, began))
 }
 
 // endWithoutAWrite returns the partition's end offset. As a side effect, the client learns the partition's leader.
 func endWithoutAWrite(cl *kgo.Client, tp kafka.TopicPartition) (int64, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, tp.Topic)
 	end, _ := ends.Lookup(tp.Topic, int32(tp.Partition))

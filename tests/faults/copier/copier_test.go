@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 const (
 	copiers = 10
 	// waitTimeout is the limit for any step that takes a few seconds on an idle machine.
-	patience = 3 * time.Minute
+	waitTimeout = 3 * time.Minute
 )
 
 // stage is three brokers, each on a disk that can lose power, and the transactional copier clients.
@@ -98,7 +98,7 @@ func newStage(t *testing.T) *stage {
 		topics = append(topics, rig.Topic{Name: name, Partitions: copier.OutputPartitions, Replicas: 3,
 			Configs: map[string]string{"segment.bytes": "1048576"}})
 	}
-	if err := errors.Join(s.CreateTopics(topics...), s.WaitVoters(patience)); err != nil {
+	if err := errors.Join(s.CreateTopics(topics...), s.WaitVoters(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	s.feeder = rig.NewClient(t, s.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -145,12 +145,12 @@ func (s *stage) round(transactions int64, accident cluster.Accident, rng *rand.R
 		return err
 	}
 	all := slices.Concat(copier.Outputs, []string{copier.Input, "__consumer_offsets", "__transaction_state"})
-	return errors.Join(s.WaitISR(patience, all...), s.WaitVoters(patience))
+	return errors.Join(s.WaitISR(waitTimeout, all...), s.WaitVoters(waitTimeout))
 }
 
 // awaitCopied waits until the copiers have committed, on average, the given number of records.
 func (s *stage) awaitCopied(records int64) error {
-	return s.Await(patience, func(context.Context) error {
+	return s.Await(waitTimeout, func(context.Context) error {
 		var positions []int64
 		sum := int64(0)
 		for _, c := range s.copiers {
@@ -223,7 +223,7 @@ func (r *reader) take(record *kgo.Record) error {
 // judge waits until the reader has reached the end offsets, which shows that no open transaction blocks it, and
 // then checks what it read.
 func (s *stage) judge(r *reader) copier.Verdict {
-	err := s.Await(patience, func(ctx context.Context) error {
+	err := s.Await(waitTimeout, func(ctx context.Context) error {
 		ends, err := kadm.NewClient(s.feeder).ListEndOffsets(ctx, copier.Outputs...)
 		err = errors.Join(err, ends.Error())
 		r.mu.Lock()

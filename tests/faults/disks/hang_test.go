@@ -26,7 +26,7 @@ func TestLeadersDiskHangs(t *testing.T) {
 			s.setSpeed(hanging, s.sick)
 			noticed := time.After(notice)
 			s.newClientsWrite()
-			s.must(s.load.Pause(patience)) // Existing clients must get their responses too.
+			s.must(s.load.Pause(waitTimeout)) // Existing clients must get their responses too.
 			s.load.Resume()
 			<-noticed
 			s.healthNames("hangs", s.sick)
@@ -59,7 +59,7 @@ func TestMostVotersDisksHang(t *testing.T) {
 			<-over
 			s.setSpeed(rig.CloudVolume, nodes...)
 			s.newClientsWrite()
-			s.must(s.WaitISR(patience, steady.Name))
+			s.must(s.WaitISR(waitTimeout, steady.Name))
 			s.nobodySaid(saysDemoted)
 		})
 	}
@@ -68,7 +68,7 @@ func TestMostVotersDisksHang(t *testing.T) {
 func onlyVoter(s *stage) []*cluster.Node {
 	_, err := s.command("cluster", "config", "set", fmt.Sprint("controller.voters=", s.sick.ID))
 	s.must(err)
-	s.must(s.Await(patience, func(ctx context.Context) error {
+	s.must(s.Await(waitTimeout, func(ctx context.Context) error {
 		voters, err := s.Voters(ctx)
 		if err == nil && !slices.Equal(voters, []kafka.BrokerID{s.sick.ID}) {
 			return fmt.Errorf("the voters are %v", voters)

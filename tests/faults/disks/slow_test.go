@@ -42,7 +42,7 @@ func TestLastReleaseReplaysRoundsOfSlowDisks(t *testing.T) {
 	large := rig.Topic{Name: "large", Partitions: 3, Replicas: 3}
 	s.must(s.CreateTopics(large))
 	for _, n := range s.Nodes {
-		s.must(n.Stop(patience))
+		s.must(n.Stop(waitTimeout))
 		n.Place.Binary = ""
 		s.must(n.Start())
 	}
@@ -66,7 +66,7 @@ func TestLastReleaseReplaysRoundsOfSlowDisks(t *testing.T) {
 		t.Error("no journal has a large batch to replay")
 	}
 	s.must(s.Start())
-	s.must(load.Pause(patience))
+	s.must(load.Pause(waitTimeout))
 	s.healthy()
 }
 
@@ -79,7 +79,7 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 				defer s.end()
 				usual := s.median(3 * time.Second)
 				s.fallSick()
-				s.must(s.load.Pause(patience))
+				s.must(s.load.Pause(waitTimeout))
 				s.load.Resume()
 				s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.median(3*time.Second), usual*3/2)
 				s.healthNames("is demoted", s.sick)
@@ -99,7 +99,7 @@ func (s *stage) fallSick() {
 	} else {
 		s.setSpeed(slow, s.sick)
 	}
-	s.must(s.Await(patience, func(context.Context) error {
+	s.must(s.Await(waitTimeout, func(context.Context) error {
 		if len(s.said(saysDemoted, fmt.Sprint("broker=", s.sick.ID))) == 0 {
 			return fmt.Errorf("broker %d is not demoted", s.sick.ID)
 		}
@@ -107,7 +107,7 @@ func (s *stage) fallSick() {
 	}))
 	s.judge("demoted after", time.Since(began), 15*time.Second)
 	for p := range steady.Partitions {
-		_, err := s.WaitPartition(patience, kafka.TopicPartition{Topic: steady.Name, Partition: kafka.PartitionIndex(p)},
+		_, err := s.WaitPartition(waitTimeout, kafka.TopicPartition{Topic: steady.Name, Partition: kafka.PartitionIndex(p)},
 			"an ISR without the demoted broker", func(p cluster.Partition) bool { return !p.Has(s.sick.ID) }, s.Others(s.sick.ID)...)
 		s.must(err)
 	}
@@ -121,7 +121,7 @@ func TestSecondBrokerDiesBesideADemotedOne(t *testing.T) {
 			defer s.end()
 			s.fallSick()
 			time.Sleep(3 * time.Second)
-			dies, err := s.Controller(s.within(patience))
+			dies, err := s.Controller(s.within(waitTimeout))
 			s.must(err)
 			if r == leader {
 				dies = s.Others(dies, s.sick.ID)[0].ID
@@ -129,7 +129,7 @@ func TestSecondBrokerDiesBesideADemotedOne(t *testing.T) {
 			s.Node(dies).Kill()
 			began := time.Now()
 			s.newClientsWrite()
-			s.must(s.load.Pause(patience))
+			s.must(s.load.Pause(waitTimeout))
 			t.Logf("the steady load has all its answers after %v", time.Since(began))
 		})
 	}
@@ -151,9 +151,9 @@ func TestAllRestartBesideADemotedOne(t *testing.T) {
 	}
 	sound := s.Others(s.sick.ID)
 	for _, n := range []*cluster.Node{sound[0], s.sick, sound[1]} {
-		s.must(n.Stop(patience))
+		s.must(n.Stop(waitTimeout))
 		s.must(n.Launch())
-		s.must(rig.WaitReady(rig.Holdfast{}, n.Place, n.Process(), patience))
+		s.must(rig.WaitReady(rig.Holdfast{}, n.Place, n.Process(), waitTimeout))
 	}
 	stop()
 	writers.Wait()
@@ -202,6 +202,6 @@ func TestDemotedBrokerRecovers(t *testing.T) {
 	s.setSpeed(rig.CloudVolume, s.sick)
 	began := time.Now()
 	s.healthy()
-	s.must(s.WaitISR(patience, steady.Name, trials.Name))
+	s.must(s.WaitISR(waitTimeout, steady.Name, trials.Name))
 	s.judge("in every ISR after", time.Since(began), 90*time.Second)
 }

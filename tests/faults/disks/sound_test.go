@@ -53,7 +53,7 @@ func TestBusyBrokersAreLeftAlone(t *testing.T) {
 		s.must(s.CreateTopics(wide))
 		load := s.flood(rig.WriterSpec{Topics: []rig.Topic{wide}, SizeMin: 16_000, Window: 2000})
 		time.Sleep(evidence)
-		s.must(load.Pause(patience))
+		s.must(load.Pause(waitTimeout))
 	})
 	leftAlone(t, "a checkpoint at the limit", func(s *stage) {
 		s.fill(s.sick, map[string]string{"durability": "page-cache"})
@@ -66,11 +66,11 @@ func TestBusyBrokersAreLeftAlone(t *testing.T) {
 		s.setSpeed(rig.CloudVolume, source)
 		var move kadm.AlterPartitionAssignmentsReq
 		move.Assign(tp.Topic, 0, []int32{int32(s.sick.ID)})
-		answer, err := kadm.NewClient(rig.NewClient(s.t, s.Addr())).AlterPartitionAssignments(s.within(patience), move)
+		answer, err := kadm.NewClient(rig.NewClient(s.t, s.Addr())).AlterPartitionAssignments(s.within(waitTimeout), move)
 		s.must(err)
 		s.must(answer.Error())
 		s.awaitBacklog()
-		_, err = s.WaitPartition(patience, tp, "the end of the move", func(p cluster.Partition) bool { return p.Leader == s.sick.ID })
+		_, err = s.WaitPartition(waitTimeout, tp, "the end of the move", func(p cluster.Partition) bool { return p.Leader == s.sick.ID })
 		s.must(err)
 	})
 }
@@ -80,7 +80,7 @@ func leftAlone(t *testing.T, name string, happen func(*stage)) {
 		s := newStage(t, "nobody is demoted or fenced: "+name, setting{role: controller})
 		defer s.end()
 		happen(s)
-		s.must(s.load.WaitAcks(2000, patience))
+		s.must(s.load.WaitAcks(2000, waitTimeout))
 		s.nobodySaid(saysFenced, saysDemoted)
 	})
 }
@@ -102,21 +102,21 @@ func (s *stage) fill(n *cluster.Node, configs map[string]string) kafka.TopicPart
 	topic := rig.Topic{Name: "backlog", Partitions: 1, Configs: configs}
 	s.place(topic, func(int32) []int32 { return []int32{int32(n.ID)} })
 	load := s.flood(rig.WriterSpec{Topics: []rig.Topic{topic}, SizeMin: size, Window: 16})
-	s.must(s.Await(patience, func(ctx context.Context) error {
+	s.must(s.Await(waitTimeout, func(ctx context.Context) error {
 		held, err := n.Holds(ctx, topic.Name)
 		if err == nil && (len(held) == 0 || held[0].End < backlog/size) {
 			return fmt.Errorf("the backlog is not written: %+v", held)
 		}
 		return err
 	}))
-	s.must(load.Pause(patience))
+	s.must(load.Pause(waitTimeout))
 	load.Stop()
 	return kafka.TopicPartition{Topic: topic.Name}
 }
 
 // awaitBacklog waits until the chosen broker's disk has transferred `backlog` bytes.
 func (s *stage) awaitBacklog() {
-	s.must(s.Await(patience, func(context.Context) error {
+	s.must(s.Await(waitTimeout, func(context.Context) error {
 		traffic, err := s.volumes[s.sick.ID-1].Traffic()
 		if err == nil && traffic.Bytes < backlog {
 			return fmt.Errorf("the disk has moved only %d bytes", traffic.Bytes)

@@ -37,7 +37,7 @@ var (
 const saysFenced, saysDemoted = " fenced", "broker demoted"
 
 // waitTimeout limits the waits whose duration the test does not check.
-const patience = 2 * time.Minute
+const waitTimeout = 2 * time.Minute
 
 // role is the role that the faulty broker has before the fault.
 type role string
@@ -92,7 +92,7 @@ func newStage(t *testing.T, what string, o setting) *stage {
 		r.Figures = strings.Join(s.figures, ", ")
 		rig.Record(t, r)
 	})
-	s.must(s.load.WaitAcks(1000, patience))
+	s.must(s.load.WaitAcks(1000, waitTimeout))
 	return s
 }
 
@@ -127,10 +127,10 @@ func (s *stage) place(topic rig.Topic, replicas func(partition int32) []int32) {
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)
-	answer, err := request.RequestWith(s.within(patience), rig.NewClient(s.t, s.Addr()))
+	answer, err := request.RequestWith(s.within(waitTimeout), rig.NewClient(s.t, s.Addr()))
 	s.must(err)
 	s.must(kerr.ErrorForCode(answer.Topics[0].ErrorCode))
-	s.must(s.WaitISR(patience, topic.Name))
+	s.must(s.WaitISR(waitTimeout, topic.Name))
 }
 
 // end removes all faults and reads every record back. It must run before the cleanup kills the brokers, which needs
@@ -141,8 +141,8 @@ func (s *stage) end() {
 		s.proxy.Delay(int(s.sick.ID), 0)
 	}
 	s.must(s.Start())
-	s.must(s.load.Pause(patience))
-	s.must(rig.Audit(s.Addr(), s.ledger, s.topics, patience))
+	s.must(s.load.Pause(waitTimeout))
+	s.must(rig.Audit(s.Addr(), s.ledger, s.topics, waitTimeout))
 	if r := s.ledger.Report(); !r.OK() || len(s.load.Complaints()) > 0 {
 		s.t.Errorf("%s\n%s", r, strings.Join(s.load.Complaints(), "\n"))
 	}
@@ -193,7 +193,7 @@ func (s *stage) median(during time.Duration) time.Duration {
 func (s *stage) newClientsWrite() {
 	s.t.Helper()
 	began, wrote := time.Now(), make(chan struct{})
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), waitTimeout)
 	defer cancel()
 	for {
 		go func() {
@@ -209,7 +209,7 @@ func (s *stage) newClientsWrite() {
 			s.judge("new clients write after", time.Since(began), 10*time.Second)
 			return
 		case <-ctx.Done():
-			s.t.Fatalf("no new client has written for %v\n%s", patience, s.Tails(1500))
+			s.t.Fatalf("no new client has written for %v\n%s", waitTimeout, s.Tails(1500))
 		case <-time.After(250 * time.Millisecond):
 		}
 	}
@@ -231,7 +231,7 @@ func writeOnce(ctx context.Context, addr string) error {
 }
 
 func (s *stage) command(args ...string) (string, error) {
-	cmd := exec.CommandContext(s.within(2*patience), rig.Binary(s.t), append(args, "-b", s.Addr())...)
+	cmd := exec.CommandContext(s.within(2*waitTimeout), rig.Binary(s.t), append(args, "-b", s.Addr())...)
 	cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+s.Nodes[0].Place.Shared)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -242,7 +242,7 @@ func (s *stage) command(args ...string) (string, error) {
 
 func (s *stage) healthy() {
 	s.t.Helper()
-	_, err := s.command("cluster", "health", "--wait", patience.String())
+	_, err := s.command("cluster", "health", "--wait", waitTimeout.String())
 	s.must(err)
 }
 

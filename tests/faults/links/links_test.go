@@ -107,7 +107,7 @@ func (s *stage) survive(f fault, ranks []int) {
 	if stopping == nil {
 		return
 	}
-	must(s.t, stopping.Stop(patience))
+	must(s.t, stopping.Stop(waitTimeout))
 	s.outcome.Stopped = true
 	left := s.Others(append(ends, stopping.ID)...)
 	if len(left) == 0 {
@@ -149,7 +149,7 @@ func TestPoorLinksAreLeftAlone(t *testing.T) {
 			s := newStage(t, newNetwork(t, brokers, 0, 0))
 			s.network.dropEverywhere(10)
 			time.Sleep(watched)
-			must(t, s.load.WaitAcks(10, patience))
+			must(t, s.load.WaitAcks(10, waitTimeout))
 			if longest, _ := s.load.Longest(); longest < resent {
 				t.Errorf("the longest write takes %v: no packet is lost", longest)
 			}

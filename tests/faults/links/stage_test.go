@@ -26,7 +26,7 @@ import (
 
 const (
 	// waitTimeout limits the waits whose duration the test does not check.
-	patience = 2 * time.Minute
+	waitTimeout = 2 * time.Minute
 	// resumesWithin is the promised time until writes resume after a fault. answersWithin is the time limit of one
 	// command.
 	resumesWithin = 20 * time.Second
@@ -71,7 +71,7 @@ func newStage(t *testing.T, n *network, set ...string) *stage {
 		{Name: "steady", Topics: []rig.Topic{s.steady}, SizeMin: 100, SizeMax: 4000, Window: 5000, Rate: 5, Compress: kgo.NoCompression()}})
 	s.load.StopAskingForEnds()
 	t.Cleanup(s.load.Stop)
-	must(t, s.load.WaitAcks(10, patience))
+	must(t, s.load.WaitAcks(10, waitTimeout))
 	return s
 }
 
@@ -92,14 +92,14 @@ func (s *stage) createTopics() {
 		}
 		request.Topics = append(request.Topics, t)
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), waitTimeout)
 	defer cancel()
 	answer, err := request.RequestWith(ctx, rig.NewClient(s.t, s.Addr()))
 	must(s.t, err)
 	for _, t := range answer.Topics {
 		must(s.t, kerr.ErrorForCode(t.ErrorCode))
 	}
-	must(s.t, s.WaitISR(patience, s.steady.Name, s.trials.Name))
+	must(s.t, s.WaitISR(waitTimeout, s.steady.Name, s.trials.Name))
 }
 
 // byRank returns the brokers, with the active controller first.
@@ -113,8 +113,8 @@ func (s *stage) byRank() []*cluster.Node {
 func (s *stage) end() outcome {
 	s.network.repair()
 	must(s.t, s.Start())
-	must(s.t, s.load.Pause(patience))
-	must(s.t, rig.Audit(s.Addr(), s.ledger, []rig.Topic{s.steady}, patience))
+	must(s.t, s.load.Pause(waitTimeout))
+	must(s.t, rig.Audit(s.Addr(), s.ledger, []rig.Topic{s.steady}, waitTimeout))
 	report := s.ledger.Report()
 	if !report.OK() || len(s.load.Complaints()) > 0 {
 		s.t.Errorf("%s\n%s", report, strings.Join(s.load.Complaints(), "\n"))
@@ -202,7 +202,7 @@ func (s *stage) command(limit time.Duration, addr string, args ...string) (strin
 
 func (s *stage) awaitHealthy() {
 	s.t.Helper()
-	if out, ok := s.command(2*patience, s.Addr(), "cluster", "health", "--wait", patience.String()); !ok {
+	if out, ok := s.command(2*waitTimeout, s.Addr(), "cluster", "health", "--wait", waitTimeout.String()); !ok {
 		s.t.Fatalf("%s\n%s", out, s.Tails(3000))
 	}
 }

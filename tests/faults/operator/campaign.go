@@ -45,7 +45,7 @@ type Campaign struct {
 	Deadline   time.Time // Deadline stops the campaign between two rounds. Zero means no deadline.
 	// Timeout is the time within which a healthy cluster must serve requests. Zero means one minute, or longer in a
 	// small run.
-	Patience time.Duration
+	Timeout time.Duration
 }
 
 // Action is an operator action or an external fault. When it returns, every broker is running again.
@@ -101,7 +101,7 @@ var topics = []rig.Topic{
 // Go runs the campaign until it is complete or a check fails.
 func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 	r := &Run{Campaign: c, tb: tb, rng: rand.New(rand.NewPCG(c.Seed, 0x6f70)), outcome: Outcome{Actions: map[string]int{}}}
-	r.Patience = cmp.Or(r.Patience, rig.Limit(time.Minute))
+	r.Timeout = cmp.Or(r.Timeout, rig.Limit(time.Minute))
 	err := r.begin()
 	if r.load != nil {
 		defer r.load.stop()

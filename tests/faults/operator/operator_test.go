@@ -95,7 +95,7 @@ func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
 			}
 			t.Parallel()
 			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.FirstRelease),
-				Actions: []operator.Action{c.action}, Rounds: 20, Patience: rig.Limit(15 * time.Second)}
+				Actions: []operator.Action{c.action}, Rounds: 20, Timeout: rig.Limit(15 * time.Second)}
 			got, err := campaign.Go(t)
 			if !errors.Is(err, c.want) || got.Rounds == 0 {
 				t.Errorf("after %d rounds: %v, want %q", got.Rounds, err, c.want)

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 const (
 	group, topic, letters = "workers", "jobs", "dlq.jobs"
 	partitions            = 6
-	patience              = time.Minute
+	waitTimeout           = time.Minute
 )
 
 // accidents are the faults, used round-robin. A slow disk needs FUSE, which only a full run requires.
@@ -108,7 +108,7 @@ func newStage(t *testing.T, seed uint64) *stage {
 	s.must(s.CreateTopics(rig.Topic{Name: topic, Partitions: partitions, Replicas: 3},
 		rig.Topic{Name: letters, Partitions: 2, Replicas: 3, Configs: map[string]string{config.DeadLettersKey: "true"}}))
 	s.client = rig.NewClient(t, s.Addr(), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	s.must(s.Await(rig.Limit(patience), s.configure))
+	s.must(s.Await(rig.Limit(waitTimeout), s.configure))
 	s.crew = startCrew(t, s.Addr())
 	return s
 }
@@ -149,7 +149,7 @@ func (s *stage) configure(ctx context.Context) error {
 func (s *stage) round(jobs int, withPoison bool, accident func(*stage)) {
 	before, isProduced := s.crew.Accepted(), make(chan error, 1)
 	go func() { isProduced <- s.produce(jobs, withPoison) }()
-	s.must(s.Await(rig.Limit(patience), func(context.Context) error {
+	s.must(s.Await(rig.Limit(waitTimeout), func(context.Context) error {
 		if s.crew.Accepted() < before+int64(jobs/10) {
 			return errors.New("the workers accept no jobs")
 		}
@@ -168,7 +168,7 @@ func (s *stage) pauseUpTo(d time.Duration) { time.Sleep(time.Duration(s.dice.Int
 // produce sends the records in steps, spread over roughly the duration of a fault.
 func (s *stage) produce(jobs int, withPoison bool) (failed error) {
 	const steps = 100
-	ctx, cancel := context.WithTimeout(s.t.Context(), rig.Limit(patience))
+	ctx, cancel := context.WithTimeout(s.t.Context(), rig.Limit(waitTimeout))
 	defer cancel()
 	var answers sync.WaitGroup
 	for i := range jobs {
@@ -234,7 +234,7 @@ func (s *stage) finish() *queues.History {
 	if len(s.jobs) != s.made {
 		s.t.Fatalf("%d jobs were acknowledged at %d offsets", s.made, len(s.jobs))
 	}
-	s.must(s.Await(rig.Limit(patience), func(ctx context.Context) (err error) {
+	s.must(s.Await(rig.Limit(waitTimeout), func(ctx context.Context) (err error) {
 		if h.Counts, err = s.counts(ctx); err == nil && h.Counts.Unfinished > 0 {
 			err = fmt.Errorf("the group does not finish: %+v", h.Counts)
 		}
@@ -244,7 +244,7 @@ func (s *stage) finish() *queues.History {
 	var err error
 	h.Exchanges, err = s.crew.Exchanges()
 	s.must(err)
-	s.must(s.Await(rig.Limit(patience), func(ctx context.Context) (err error) {
+	s.must(s.Await(rig.Limit(waitTimeout), func(ctx context.Context) (err error) {
 		h.Letters, err = s.readLetters(ctx)
 		return err
 	}))

@@ -70,7 +70,7 @@ func (s *stage) startPrometheus() prometheus {
 type series struct{ Metric map[string]string }
 
 func (p prometheus) query(expression string) ([]series, error) {
-	resp, err := (&http.Client{Timeout: patience}).Get("http://" + p.address + "/api/v1/query?query=" + url.QueryEscape(expression))
+	resp, err := (&http.Client{Timeout: waitTimeout}).Get("http://" + p.address + "/api/v1/query?query=" + url.QueryEscape(expression))
 	if err != nil {
 		return nil, err
 	}

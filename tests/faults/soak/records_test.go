@@ -58,9 +58,9 @@ func (l *load) judgeRetention(r *rig.Result) {
 }
 
 func (l *load) judgePlain(r *rig.Result) {
-	l.must(l.plain.Pause(patience))
+	l.must(l.plain.Pause(waitTimeout))
 	l.plain.Stop()
-	l.must(rig.Audit(l.addr, l.ledger, []rig.Topic{plain}, patience))
+	l.must(rig.Audit(l.addr, l.ledger, []rig.Topic{plain}, waitTimeout))
 	report := l.ledger.Report()
 	if refused := l.plain.Complaints(); !report.OK() || len(refused) > 0 {
 		l.t.Errorf("%s; refused for good: %v", report, refused)
@@ -70,9 +70,9 @@ func (l *load) judgePlain(r *rig.Result) {
 }
 
 func (l *load) judgeCompacted(r *rig.Result) {
-	l.must(l.keyed.Pause(patience))
+	l.must(l.keyed.Pause(waitTimeout))
 	for tp := range l.keyed.Ledgers {
-		l.must(l.keyed.Read(tp, patience))
+		l.must(l.keyed.Read(tp, waitTimeout))
 	}
 	verdict, _ := l.keyed.Seen()
 	if verdict.Anomalies() > 0 {
@@ -108,7 +108,7 @@ func (l *load) judgeTransactions(r *rig.Result) {
 	}
 	verdict := l.readCopies()
 	// The markers of the last commit may be written after its response.
-	for began := time.Now(); len(verdict[copier.Lost]) > 0 && time.Since(began) < patience; verdict = l.readCopies() {
+	for began := time.Now(); len(verdict[copier.Lost]) > 0 && time.Since(began) < waitTimeout; verdict = l.readCopies() {
 		time.Sleep(time.Second)
 	}
 	if len(verdict) > 0 {

@@ -26,9 +26,9 @@ import (
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 const (
-	brokers  = 3
-	link     = "main"
-	patience = 3 * time.Minute
+	brokers     = 3
+	link        = "main"
+	waitTimeout = 3 * time.Minute
 	// downMax is the longest downtime of a broker. It is below one minute, after which an alert would rightly fire.
 	downMax = 15 * time.Second
 )

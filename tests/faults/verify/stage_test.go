@@ -23,7 +23,7 @@ import (
 )
 
 // waitTimeout limits every wait. Apache Kafka needs minutes on a busy machine.
-const patience = 4 * time.Minute
+const waitTimeout = 4 * time.Minute
 
 // stage is a cluster against which `holdfast verify` runs.
 type stage struct {
@@ -84,7 +84,7 @@ func (s *stage) begin(flags ...string) *run {
 	r := &run{s: s, topic: fmt.Sprintf("run-%d", s.runs)}
 	r.file = filepath.Join(s.dir, r.topic+".acks")
 	r.Process = s.holdfast(r.topic+".log", slices.Concat([]string{"verify", "--duration", "0", "--topic", r.topic, "--file", r.file,
-		"-O", "jsonl", "--wait", patience.String(), "-X", "request.timeout.ms=2000"}, flags)...)
+		"-O", "jsonl", "--wait", waitTimeout.String(), "-X", "request.timeout.ms=2000"}, flags)...)
 	s.must(r.awaitAcks())
 	for _, disk := range s.disks {
 		if s.lazy {
@@ -122,7 +122,7 @@ func (r *run) noted() ([]int64, error) {
 func (r *run) awaitAcks() error {
 	const more = 100
 	var before []int64
-	for until := time.Now().Add(patience); r.Alive() && time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
+	for until := time.Now().Add(waitTimeout); r.Alive() && time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
 		counts, err := r.noted()
 		if err != nil { // The command has not created its file yet.
 			continue
@@ -183,10 +183,10 @@ func cutPower(dark int) accident {
 // killLeaderAlone pauses the followers of partition 0 for half a second and then kills its leader.
 func killLeaderAlone(r *run) error {
 	c, first := r.s.Cluster, kafka.TopicPartition{Topic: r.topic}
-	if err := c.WaitISR(patience, r.topic); err != nil {
+	if err := c.WaitISR(waitTimeout, r.topic); err != nil {
 		return err
 	}
-	p, err := c.WaitPartition(patience, first, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
+	p, err := c.WaitPartition(waitTimeout, first, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
 	if err != nil {
 		return err
 	}
@@ -200,14 +200,14 @@ func killLeaderAlone(r *run) error {
 		n.Resume()
 	}
 	replaced := func(q cluster.Partition) bool { return q.Leader > 0 && q.Leader != p.Leader }
-	_, late := c.WaitPartition(patience, first, "another leader", replaced)
+	_, late := c.WaitPartition(waitTimeout, first, "another leader", replaced)
 	return errors.Join(err, late)
 }
 
 // verdictOf waits for a verify process to exit and returns its verdict. The exit status must match the verdict.
 func (s *stage) verdictOf(p *rig.Process) (v verifier.Verdict) {
 	s.t.Helper()
-	status, err := p.WaitExit(3 * patience)
+	status, err := p.WaitExit(3 * waitTimeout)
 	s.must(err)
 	for line := range strings.Lines(p.Tail(1 << 24)) {
 		if strings.HasPrefix(line, "{") {
@@ -225,7 +225,7 @@ func (s *stage) verdictOf(p *rig.Process) (v verifier.Verdict) {
 func (r *run) checkAgain() verifier.Verdict {
 	r.s.runs++
 	log := fmt.Sprintf("check-%d.log", r.s.runs)
-	return r.s.verdictOf(r.s.holdfast(log, "verify", "--check", r.file, "-O", "jsonl", "--wait", patience.String()))
+	return r.s.verdictOf(r.s.holdfast(log, "verify", "--check", r.file, "-O", "jsonl", "--wait", waitTimeout.String()))
 }
 
 // end interrupts the run and returns its verdict. A second check from the file must report the same lost records.
@@ -253,7 +253,7 @@ func named(v verifier.Verdict, what string) string {
 
 // awaitWhole waits until all replicas and voters are in sync, so that the cluster can lose a broker again.
 func (r *run) awaitWhole() error {
-	return errors.Join(r.s.WaitISR(patience, r.topic), r.s.WaitVoters(patience))
+	return errors.Join(r.s.WaitISR(waitTimeout, r.topic), r.s.WaitVoters(waitTimeout))
 }
 
 func (s *stage) record(what string, v verifier.Verdict, figures string) {

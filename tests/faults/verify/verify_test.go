@@ -112,7 +112,7 @@ func (s *stage) compacted() verifier.Verdict {
 	r.Signal(os.Interrupt)
 	s.verdictOf(r.Process)
 	compact := s.holdfast("compact.log", "topic", "compact", r.topic)
-	if status, err := compact.WaitExit(patience); status != 0 || err != nil {
+	if status, err := compact.WaitExit(waitTimeout); status != 0 || err != nil {
 		s.t.Fatalf("topic compact: status %d, %v\n%s", status, err, compact.Tail(2000))
 	}
 	return r.checkAgain()

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	labPatience = 3 * time.Minute
+	labTimeout = 3 * time.Minute
 	// labNext selects a scenario's "next" button while it is enabled.
 	labNext = `#next[aria-disabled="false"]`
 )
@@ -39,7 +39,7 @@ func labProcess(t *testing.T, args ...string) *rig.Process {
 }
 
 func labAddress(t *testing.T, p *rig.Process) string {
-	for began := time.Now(); p.Alive() && time.Since(began) < labPatience; time.Sleep(20 * time.Millisecond) {
+	for began := time.Now(); p.Alive() && time.Since(began) < labTimeout; time.Sleep(20 * time.Millisecond) {
 		if address := regexp.MustCompile(`http://\S+/`).FindString(p.Tail(1000)); address != "" {
 			return address
 		}
@@ -89,7 +89,7 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 		t.Errorf("the page is %d pixels wider than a phone", wider)
 	}
 
-	if err := lab.Terminate(labPatience); err != nil {
+	if err := lab.Terminate(labTimeout); err != nil {
 		t.Errorf("%v:\n%s", err, lab.Tail(1000))
 	}
 	p.Await("#trouble", "The lab does not answer")
@@ -98,7 +98,7 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 func TestLab_RunsAScenarioWithoutABrowser(t *testing.T) {
 	t.Parallel()
 	lab := labProcess(t, "run", "power-cut")
-	status, err := lab.WaitExit(labPatience)
+	status, err := lab.WaitExit(labTimeout)
 	const want = "power-cut: expected: 5 acknowledged, 5 present, 0 lost."
 	if said := lab.Tail(1000); status != 0 || err != nil || !strings.Contains(said, want) {
 		t.Errorf("exit status %d (%v):\n%s", status, err, said)
