@@ -42,7 +42,7 @@ var (
 )
 
 // Each producer first writes goodRecords records that succeed, and then failingRecords records that fail.
-const soundRecords, doomedRecords = 3, 7
+const soundRecords, failingRecords = 3, 7
 
 // dropCase is one producer configuration with one cause of failure.
 type dropCase struct {
@@ -55,10 +55,10 @@ func (d dropCase) topic() string {
 	return d.mishap.name + "-" + d.name + "-" + strings.ReplaceAll(d.mode, "=", "")
 }
 
-func (d dropCase) handSound() error  { return d.hand(d.topic(), soundRecords, smallRecord) }
-func (d dropCase) handDoomed() error { return d.hand(d.topic(), doomedRecords, d.mishap.size) }
-func (d dropCase) await() error      { return d.flush(d.topic()) }
-func (d dropCase) end() error        { return d.close(d.topic()) }
+func (d dropCase) handSound() error   { return d.hand(d.topic(), soundRecords, smallRecord) }
+func (d dropCase) handFailing() error { return d.hand(d.topic(), failingRecords, d.mishap.size) }
+func (d dropCase) await() error       { return d.flush(d.topic()) }
+func (d dropCase) end() error         { return d.close(d.topic()) }
 
 // The test compares the cluster's drop evidence with the records that are really missing. A full run writes
 // docs/reference/signs-clients.md.
@@ -75,10 +75,10 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	play(mishaps, func(d dropCase) error { return d.createTopic(t, cl) })
 	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handSound, dropCase.await)
 	denyWrites(t, c, cl, noRight.name)
-	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, dropCase.handDoomed, dropCase.await, dropCase.end)
+	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, dropCase.handFailing, dropCase.await, dropCase.end)
 
 	must(t, c.Node(3).Stop(time.Minute))
-	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handDoomed, dropCase.await)
+	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handFailing, dropCase.await)
 	play([]mishap{outageThenEnd}, dropCase.end)
 	must(t, c.Start())
 	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound,

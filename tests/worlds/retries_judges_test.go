@@ -124,7 +124,7 @@ func (x *retries) judgeEnds(finished time.Time) {
 	for _, r := range c.jobs {
 		p := placeOf(r)
 		for _, l := range letters[p] {
-			if _, isAllowed := x.doomedAt(r, l.written); !isAllowed || l.value != string(r.Value) {
+			if _, isAllowed := x.finalFailureAt(r, l.written); !isAllowed || l.value != string(r.Value) {
 				x.w.fail("%v is a dead letter at %s for no reason of its own: job %s, delivery %d",
 					p, x.w.stamp(l.written), l.value, l.count)
 			}
@@ -133,7 +133,7 @@ func (x *retries) judgeEnds(finished time.Time) {
 		if len(letters[p]) > 0 || slices.ContainsFunc(x.attempts[p], func(a *attempt) bool { return a.answer == kgo.AckAccept }) {
 			continue
 		}
-		switch at, isAllowed := x.doomedAt(r, finished); {
+		switch at, isAllowed := x.finalFailureAt(r, finished); {
 		case !isAllowed:
 			x.w.fail("%v is given up for no reason of its own", p)
 		case !x.letterTopicName.couldBe("", at, finished):
@@ -145,7 +145,7 @@ func (x *retries) judgeEnds(finished time.Time) {
 
 // finalFailureAt returns the earliest time at which a record may have failed permanently, and whether that was no
 // later than `limit`.
-func (x *retries) doomedAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllowed bool) {
+func (x *retries) finalFailureAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllowed bool) {
 	var times []time.Time
 	since := r.Timestamp // The record's last delivery attempt did not begin before this time.
 	for _, a := range x.attempts[placeOf(r)] {

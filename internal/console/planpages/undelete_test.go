@@ -12,7 +12,7 @@ import (
 )
 
 // softDelete deletes a topic, and returns the URL of the plan page for undeleting it.
-func (d desk) bury(topic string) string {
+func (d desk) softDelete(topic string) string {
 	d.t.Helper()
 	all, err := d.Admin.ListTopics(kadm.WithAuthorizedOps(d.t.Context()), topic) // bypasses the client's metadata cache
 	d.must(err)
@@ -28,7 +28,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	d.want(d.b.Get("/change/undelete-topic?id=%3Cb%3E"), http.StatusNotFound, "No deleted topic has the id <b>")
 	d.topic("pay", 0, 0, 0)
 	d.commit("reader", "pay", 2)
-	form := d.bury("pay")
+	form := d.softDelete("pay")
 	shown := d.get(form, "comes back with its records", "Partitions 1", "holdfast topic undelete pay --id=",
 		"continue at their committed offsets")
 	d.want(d.b.Do(http.MethodPost, form, "", "Origin", "http://other.example"), http.StatusForbidden, "other origins")
@@ -40,7 +40,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	d.Await("the group has its offset", func() bool { return d.committed("reader", "pay") == 2 })
 	d.want(d.confirm(shown, ""), http.StatusNotFound, "is back already")
 
-	form = d.bury("pay")
+	form = d.softDelete("pay")
 	ticked := d.get(form+"&force=1", "comes back with its records")
 	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // the confirmed plan was for the earlier deletion
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, nil, "pay")
@@ -49,7 +49,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	for name, why := range map[string]string{"": "needs a name", "a/b": "INVALID_TOPIC", "__transaction_state": "reserved"} {
 		d.want(d.b.Get(form+"&as="+name), http.StatusUnprocessableEntity, why)
 	}
-	other := d.bury("pay")
+	other := d.softDelete("pay")
 	d.want(d.b.Get(form), http.StatusUnprocessableEntity, "another topic has had the name pay since", "I have stopped")
 	forced := d.want(d.confirm(ticked, "pay"), http.StatusConflict, grown, "Stop its clients first", "--force")
 	d.want(d.confirm(forced, ""), http.StatusConflict, "is not pay")
@@ -64,7 +64,7 @@ func TestUndelete_TakesTheRightsOfTheUser(t *testing.T) {
 	d := start(t, consoletest.Options{Secure: true})
 	d.AddUser("alice")
 	d.topic("pay")
-	form := d.bury("pay")
+	form := d.softDelete("pay")
 	d.b = d.Login("admin")
 	shown := d.get(form)
 	d.b = d.Login("alice")

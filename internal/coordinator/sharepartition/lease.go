@@ -113,11 +113,11 @@ func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Times
 	if l.state == nil {
 		return PendingAck{}, false
 	}
-	doomed, durable, ok := l.state.acknowledge(h, acks, limits, now, released)
+	archived, durable, ok := l.state.acknowledge(h, acks, limits, now, released)
 	if !durable {
 		return PendingAck{}, ok
 	}
-	return PendingAck{revision: l.currentRevision(), archiving: doomed}, true
+	return PendingAck{revision: l.currentRevision(), archiving: archived}, true
 }
 
 // AckProgress says what a PendingAck is still waiting for.

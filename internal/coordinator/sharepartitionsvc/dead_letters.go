@@ -18,15 +18,15 @@ import (
 // processArchiving schedules the writing of dead letters for the records in the Archiving state. If the group has
 // no dead letter topic, the records are dropped once a controller has confirmed the group's settings.
 func (t *leaderState) processArchiving(now kafka.Timestamp) {
-	switch doomed := t.lease.State().Archiving(); {
+	switch archiving := t.lease.State().Archiving(); {
 	case t.deadLetters.busy: // Dead letters are being processed and may still be committed.
-	case len(doomed) == 0:
+	case len(archiving) == 0:
 		t.deadLetters, t.uncommitted, t.mayOmitContent = retryState{}, nil, nil
 	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.mayOmitContent) > 0 || t.uncommitted != nil):
 		t.enqueue(&t.deadLetters, &t.owner.d.outbox.deadLetters, now)
 	default:
 		t.deadLetters, t.uncommitted = retryState{busy: true}, nil
-		t.whenConfirmed(&t.deadLetters, func(now kafka.Timestamp) { t.decideArchiving(now, doomed) })
+		t.whenConfirmed(&t.deadLetters, func(now kafka.Timestamp) { t.decideArchiving(now, archiving) })
 	}
 	if g := t.dropped; g != nil && now < g.due && len(g.ranges) < droppedRangesMax {
 		t.scheduleAlarm(g.due)
