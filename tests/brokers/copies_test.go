@@ -120,10 +120,10 @@ func TestCopies_DoNotDisplaceABrokerThatIsHeard(t *testing.T) {
 		f := written(t, 3110)
 		defer f.stopAll()
 		b := f.followers()[0]
-		twin := b.copyTo(f, "elsewhere")
-		f.world.Network.Partition([]string{twin.host}, []string{b.host}, true)
-		if err := startFor(time.Minute, twin)[0]; !errors.Is(err, kafka.ErrDuplicateBrokerRegistration) {
-			t.Errorf("the copy: %v", errors.Join(err, twin.stop()))
+		clone := b.copyTo(f, "elsewhere")
+		f.world.Network.Partition([]string{clone.host}, []string{b.host}, true)
+		if err := startFor(time.Minute, clone)[0]; !errors.Is(err, kafka.ErrDuplicateBrokerRegistration) {
+			t.Errorf("the copy: %v", errors.Join(err, clone.stop()))
 		}
 		f.wantUndisturbed()
 		was := b.node.Identity().DirectoryID

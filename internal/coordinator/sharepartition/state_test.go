@@ -20,7 +20,7 @@ type cell struct {
 }
 
 // stateModel runs a State side by side with a naive reference implementation.
-type twin struct {
+type stateModel struct {
 	*testing.T
 	*rand.Rand
 	q      *State
@@ -31,7 +31,7 @@ type twin struct {
 	locks  map[int]kafka.Timestamp
 }
 
-func (w *twin) fetch(h Holder) {
+func (w *stateModel) fetch(h Holder) {
 	a := FetchLimit{Records: 1 + w.IntN(6), Max: 1 + w.IntN(9), Mode: FetchMode(w.IntN(3))}
 	wanted := w.q.NextEligible(a.Mode, w.limits, kafka.Offset(len(w.log)))
 	if wanted.Len() == 0 {
@@ -69,7 +69,7 @@ func (w *twin) fetch(h Holder) {
 	}
 }
 
-func (w *twin) fail(c *cell, b FailureKind) {
+func (w *stateModel) fail(c *cell, b FailureKind) {
 	c.holder = 0
 	isCleared := b == Released && c.isSuspect && w.limits.Backoff.First > 0
 	if b == BrokerFault || b == SilentShared && int(c.count) == w.limits.Deliveries || isCleared {
@@ -81,7 +81,7 @@ func (w *twin) fail(c *cell, b FailureKind) {
 	}
 }
 
-func (w *twin) acknowledge(h Holder) {
+func (w *stateModel) acknowledge(h Holder) {
 	first := w.q.Start() + kafka.Offset(w.IntN(8))
 	ack, held := Ack{First: first, Last: first + kafka.Offset(w.IntN(3))}, true
 	for o := ack.First; o <= ack.Last; o++ {
@@ -105,7 +105,7 @@ func (w *twin) acknowledge(h Holder) {
 }
 
 // tick advances time and expires acquisition locks.
-func (w *twin) tick(b FailureKind) {
+func (w *stateModel) tick(b FailureKind) {
 	w.now += kafka.Timestamp(w.IntN(5))
 	w.q.Expire(w.now, w.limits, func(Holder, Range) FailureKind { return b })
 	for i := range w.log {
@@ -115,7 +115,7 @@ func (w *twin) tick(b FailureKind) {
 	}
 }
 
-func (w *twin) compare() {
+func (w *stateModel) compare() {
 	w.q.FinishArchiving(w.q.all(), Dropped)
 	w.q.Trim(w.start, 0)
 	s := w.q.stored(0, ClockReading{Clock: 1, Now: w.now})
@@ -144,7 +144,7 @@ func (w *twin) compare() {
 
 func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 	for seed := range uint64(300) {
-		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &State{}, now: 1, locks: map[int]kafka.Timestamp{}}
+		w := &stateModel{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &State{}, now: 1, locks: map[int]kafka.Timestamp{}}
 		w.limits = Limits{Deliveries: 2 + w.IntN(5), InFlight: 3 + w.IntN(20), Lock: 6,
 			Backoff: Backoff{First: kafka.Timestamp(w.IntN(3)), Max: 7}}
 		for range 400 {

@@ -219,7 +219,7 @@ func (r *run) countPlanned(ctx context.Context, l *deadLetter) error {
 		r.report.SentBefore++
 		return nil
 	}
-	if _, isTwin := r.planned[l.fingerprint]; isTwin {
+	if _, isDuplicate := r.planned[l.fingerprint]; isDuplicate {
 		r.report.Duplicates++
 		return nil
 	}

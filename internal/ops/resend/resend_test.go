@@ -196,7 +196,7 @@ func (o office) wantJobs(topic string, want ...string) {
 
 func TestSend(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}})
-	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": twinsGoOnce, "anew": madeAnew,
+	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce, "anew": madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
 		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,
@@ -234,7 +234,7 @@ func sharedTopic(o office) {
 	o.wantJobs(o.jobs, "a", "a", "b")
 }
 
-func twinsGoOnce(o office) {
+func duplicatesAreSentOnce(o office) {
 	elsewhere := o.letter(0, "a")
 	elsewhere.Partition = 1
 	o.post(o.letter(0, "a"), o.letter(0, "a", "delivery.count", "5", "message", exhausted), o.letter(0, "a"), elsewhere)

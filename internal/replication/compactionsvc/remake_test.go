@@ -15,7 +15,7 @@ import (
 )
 
 // replicaPair returns two identical replicas, with a value in one segment and its tombstone in the next.
-func twins(t *testing.T) (r, donor *replica) {
+func replicaPair(t *testing.T) (r, donor *replica) {
 	r, donor = newReplica(t, 1), newReplica(t, 2)
 	for _, x := range []*replica{r, donor} {
 		for _, first := range []string{"K=v", "K"} {
@@ -51,7 +51,7 @@ func (r *replica) remake(donor *replica) (*log.Rewrite, error) {
 // This replica has already removed a value and its tombstone. A rebuild that brings the value back must also bring
 // back the tombstone.
 func TestRemake_AfterReaping(t *testing.T) {
-	r, donor := twins(t)
+	r, donor := replicaPair(t)
 	r.settle()
 	r.now += 2000
 	r.settle()
@@ -65,7 +65,7 @@ func TestRemake_AfterReaping(t *testing.T) {
 // A rebuilt segment that contains a value must be discarded if a concurrent compaction round has removed the
 // value's tombstone.
 func TestRemake_WhileARoundReaps(t *testing.T) {
-	r, donor := twins(t)
+	r, donor := replicaPair(t)
 	r.settle()
 	r.now += 2000
 	round, err := compactionsvc.Begin(r, r.job)
@@ -84,7 +84,7 @@ func TestRemake_WhileARoundReaps(t *testing.T) {
 // While the replica is still copying records from a leader that has removed tombstones, no rebuild may bring in
 // values from another replica.
 func TestRemake_InTheMiddleOfACopy(t *testing.T) {
-	r, donor := twins(t)
+	r, donor := replicaPair(t)
 	must(t, r.log.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.Inherit(100, 100) }))
 	if _, err := r.remake(donor); !errors.Is(err, log.ErrNotYet) {
 		t.Errorf("the copy begins: %v", err)
