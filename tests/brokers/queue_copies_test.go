@@ -110,7 +110,7 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		s.topic("jobs", 1)
 		s.topic("other", 1)
 		there, here := yardOf(s.there), yardOf(s.here)
-		there.createLetters(1)
+		there.createDLQ(1)
 		there.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		there.setGroup(config.ShareBackoffKey, "1")
 		there.workSome()

@@ -59,7 +59,7 @@ func (y yard) setTopic(topic, key, value string) {
 	y.alter(kmsg.ConfigResourceTypeTopic, topic, key, value)
 }
 
-func (y yard) createLetters(replicas ...int32) {
+func (y yard) createDLQ(replicas ...int32) {
 	y.createOn(y.admin, "dlq.work", 1, fmt.Sprint(min(2, len(replicas))), replicas...)
 	y.setTopic("dlq.work", config.DeadLettersKey, "true")
 }

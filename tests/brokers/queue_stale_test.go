@@ -143,7 +143,7 @@ var staleCases = map[string]struct {
 		return a.fetch(1)
 	}},
 	"letters get their bodies": {confirmed: "0", stale: "", run: func(y staleYard) string {
-		y.createLetters(int32(y.late.id))
+		y.createDLQ(int32(y.late.id))
 		y.setGroup(config.ShareResetKey, "earliest")
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.setGroup(config.DeadLetterCopyKey, "false")
@@ -155,7 +155,7 @@ var staleCases = map[string]struct {
 		return string(y.readAll("dlq.work", 0, 1)[0].Value)
 	}},
 	"a job is rejected": {confirmed: "a letter", stale: "given up", run: func(y staleYard) string {
-		y.createLetters(int32(y.late.id))
+		y.createDLQ(int32(y.late.id))
 		y.setGroup(config.ShareResetKey, "earliest")
 		y.fill(1)
 		a := y.hireAtOnce()

@@ -80,7 +80,7 @@ func TestQueue_ALockEndsUnlessItIsRenewed(t *testing.T) {
 
 func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 	inYard(t, 3, nil, func(y yard) {
-		y.createLetters(2, 3)
+		y.createDLQ(2, 3)
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(8)
 		a := y.hire("a")
@@ -141,7 +141,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 
 func TestQueue_SlowDisksRepeatNoLetter(t *testing.T) {
 	inYard(t, 3, nil, func(y yard) {
-		y.createLetters(2, 3)
+		y.createDLQ(2, 3)
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(3)
 		a := y.hire("a")

@@ -52,14 +52,14 @@ func (x *retries) judgePauses() {
 }
 
 // deadLetter is a parsed record of a dead letter topic.
-type letter struct {
+type deadLetter struct {
 	of      place
 	value   string
 	count   int
 	written time.Time
 }
 
-func (x *retries) readLetters(ctx context.Context, topic string) (letters []letter, _ error) {
+func (x *retries) readLetters(ctx context.Context, topic string) (letters []deadLetter, _ error) {
 	c, err := x.w.main.readOnce(ctx, topic, 0)
 	for _, r := range c.records {
 		told := map[string]string{}
@@ -73,7 +73,7 @@ func (x *retries) readLetters(ctx context.Context, topic string) (letters []lett
 			}
 			return n
 		}
-		letters = append(letters, letter{of: place{told["__dlq.errors.topic"], int32(number("partition")), int64(number("offset"))},
+		letters = append(letters, deadLetter{of: place{told["__dlq.errors.topic"], int32(number("partition")), int64(number("offset"))},
 			value: string(r.Value), count: number("delivery.count"), written: r.Timestamp})
 	}
 	return letters, err
@@ -83,7 +83,7 @@ func (x *retries) readLetters(ctx context.Context, topic string) (letters []lett
 // them.
 type queueContent struct {
 	jobs    []*kgo.Record
-	letters map[string][]letter // by dead letter topic
+	letters map[string][]deadLetter // by dead letter topic
 }
 
 func (x *retries) read(ctx context.Context) (c queueContent, err error) {
@@ -96,7 +96,7 @@ func (x *retries) read(ctx context.Context) (c queueContent, err error) {
 			c.jobs = append(c.jobs, got.records...)
 		}
 	}
-	c.letters = map[string][]letter{}
+	c.letters = map[string][]deadLetter{}
 	for _, topic := range letterTopics {
 		if c.letters[topic], err = x.readLetters(ctx, topic); err != nil {
 			return c, err
@@ -115,7 +115,7 @@ func (x *retries) judgeEnds(finished time.Time) {
 	if err := x.checkSentBack(c, nil); err != nil {
 		x.w.fail("%v", err)
 	}
-	letters := map[place][]letter{}
+	letters := map[place][]deadLetter{}
 	for _, topic := range letterTopics {
 		for _, l := range c.letters[topic] {
 			letters[l.of] = append(letters[l.of], l)
@@ -221,7 +221,7 @@ func (x *retries) resend(topic string, dice *rand.Rand) {
 
 // checkSentBack requires a new record for each dead letter in `sent`, and allows one for every other dead letter.
 // Dead letters of the same original record may be resent as one.
-func (x *retries) checkSentBack(c queueContent, sent []letter) error {
+func (x *retries) checkSentBack(c queueContent, sent []deadLetter) error {
 	copies, least, most := map[string]int{}, map[string]int{}, map[string]int{}
 	for _, r := range c.jobs {
 		if !r.Attrs.IsTransactional() {

@@ -44,9 +44,9 @@ func (l log) without(offsets ...kafka.Offset) log {
 
 // logOf returns a log with one record per character, which is the record's key. An upper-case character is a
 // tombstone.
-func logOf(letters string) log {
+func logOf(keys string) log {
 	l := log{atOnce: 2}
-	for i, letter := range letters {
+	for i, letter := range keys {
 		l.records = append(l.records, mirror.Digest{Offset: kafka.Offset(i), Key: uint64(letter|0x20) * 0x9e3779b97f4a7c15,
 			Sum: uint64(i), Tombstone: letter < 'a'})
 	}

@@ -65,7 +65,7 @@ type deadLetter struct {
 
 // parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
 // and the original topic, partition and offset.
-func parseDeadLetter(r record.Record) (l deadLetter, isLetter bool) {
+func parseDeadLetter(r record.Record) (l deadLetter, ok bool) {
 	l = deadLetter{offset: int64(r.Offset), written: r.Timestamp, original: record.Record{Key: r.Key, Value: r.Value}}
 	told := map[string]string{}
 	sum := sha256.New()
@@ -125,10 +125,10 @@ func (l *deadLetter) clone() *deadLetter {
 
 // buildBatch builds a record batch from the original records of the dead letters. It compresses the batch only if
 // it would exceed `limit` bytes, and the result may still exceed the limit.
-func buildBatch(letters []*deadLetter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
-	for _, codec := range slices.Compact([]record.Codec{record.None, letters[0].codec, record.Zstd, record.Gzip}) {
+func buildBatch(deadLetters []*deadLetter, by record.Producer, now time.Time, limit int) (batch []byte, err error) {
+	for _, codec := range slices.Compact([]record.Codec{record.None, deadLetters[0].codec, record.Zstd, record.Gzip}) {
 		b := record.NewBuilder(record.Options{Producer: &by, Compression: record.Compression{Codec: codec}})
-		for _, l := range letters {
+		for _, l := range deadLetters {
 			b.Append(kafka.Timestamp(now.UnixMilli()), l.original.Key, l.original.Value, l.original.Headers...)
 		}
 		if batch, err = b.Build(nil); err != nil || len(batch) <= limit {

@@ -82,8 +82,8 @@ func (r *Report) countRecords(topic string, n int) {
 	r.Jobs += int64(n)
 }
 
-func (r *Report) noteUnsent(o obstacle, letters ...*deadLetter) {
-	for _, l := range letters {
+func (r *Report) noteUnsent(o obstacle, deadLetters ...*deadLetter) {
+	for _, l := range deadLetters {
 		if r.Left++; len(r.LeftLetters) < listedMax {
 			r.LeftLetters = append(r.LeftLetters, Unsent{l.partition, l.offset, l.origin.topic, o.reason, o.why})
 		}

@@ -89,7 +89,7 @@ func (o office) remove(topic string) {
 
 // deadLetter returns a dead letter for a record of partition 0 that was rejected two days ago. `told` overrides
 // headers, as name and value pairs.
-func (o office) letter(offset int, value string, told ...string) *kgo.Record {
+func (o office) deadLetter(offset int, value string, told ...string) *kgo.Record {
 	r := &kgo.Record{Topic: o.dlq, Timestamp: time.Now().Add(-48 * time.Hour)}
 	if value != "" {
 		r.Value = []byte(value)
@@ -117,9 +117,9 @@ func (o office) postMany(n int) (values []string) {
 	var letters []*kgo.Record
 	for i := range n {
 		values = append(values, fmt.Sprintf("%05d", i))
-		letters = append(letters, o.letter(i, values[i], "partition", strconv.Itoa(i%2)))
+		letters = append(letters, o.deadLetter(i, values[i], "partition", strconv.Itoa(i%2)))
 		if i%3 == 0 {
-			letters[i] = o.letter(i, values[i], "partition", strconv.Itoa(i%2), "message", exhausted)
+			letters[i] = o.deadLetter(i, values[i], "partition", strconv.Itoa(i%2), "message", exhausted)
 		}
 	}
 	o.post(letters...)
@@ -208,7 +208,7 @@ func TestSend(t *testing.T) {
 var all = resend.Filter{}
 
 func isANewJob(o office) {
-	l := o.letter(7, "v", "partition", "1")
+	l := o.deadLetter(7, "v", "partition", "1")
 	l.Key, l.Headers = []byte("k"), append(l.Headers, kgo.RecordHeader{Key: "trace", Value: []byte("t")})
 	o.post(l)
 	began := time.Now().Truncate(time.Millisecond)
@@ -223,8 +223,8 @@ func isANewJob(o office) {
 
 func sharedTopic(o office) {
 	o.create("shared-too", 1)
-	o.post(o.letter(0, "a"), o.letter(0, "a", "topic", "shared-too", "partition", "5"), o.letter(1, "b", "group", "others"),
-		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.letter(0, "a", "group", "others"))
+	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "a", "topic", "shared-too", "partition", "5"), o.deadLetter(1, "b", "group", "others"),
+		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.deadLetter(0, "a", "group", "others"))
 	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
 	o.wantJobs("shared-too", "a")
 	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: "others", From: o.dlq})
@@ -235,30 +235,30 @@ func sharedTopic(o office) {
 }
 
 func duplicatesAreSentOnce(o office) {
-	elsewhere := o.letter(0, "a")
+	elsewhere := o.deadLetter(0, "a")
 	elsewhere.Partition = 1
-	o.post(o.letter(0, "a"), o.letter(0, "a", "delivery.count", "5", "message", exhausted), o.letter(0, "a"), elsewhere)
+	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "a", "delivery.count", "5", "message", exhausted), o.deadLetter(0, "a"), elsewhere)
 	o.send(resend.Filter{Cause: resend.Rejected}, "1 sent, 0 before, 2 twice, 1 unpicked")
 	o.send(resend.Filter{Cause: resend.Exhausted}, "0 sent, 1 before, 0 twice, 3 unpicked")
-	o.post(o.letter(0, "a")) // the group was reset, and the record failed again
+	o.post(o.deadLetter(0, "a")) // the group was reset, and the record failed again
 	o.send(all, "1 sent, 4 before, 0 twice, 0 unpicked")
 	o.wantJobs(o.jobs, "a", "a")
 }
 
 func madeAnew(o office) {
-	o.post(o.letter(0, "of the first topic"), o.letter(0, "of the second topic"))
+	o.post(o.deadLetter(0, "of the first topic"), o.deadLetter(0, "of the second topic"))
 	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
 	o.remove(o.dlq)
 	o.create(o.dlq, 2)
-	o.post(o.letter(0, "of the first topic"))
+	o.post(o.deadLetter(0, "of the first topic"))
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
 }
 
 func laterRunsSendTheRest(o office) {
 	o.create("filters-too", 1)
-	recent := o.letter(2, "c")
+	recent := o.deadLetter(2, "c")
 	recent.Timestamp = time.Now()
-	o.post(o.letter(0, "a"), o.letter(1, "b", "message", exhausted), recent, o.letter(0, "d", "topic", "filters-too"))
+	o.post(o.deadLetter(0, "a"), o.deadLetter(1, "b", "message", exhausted), recent, o.deadLetter(0, "d", "topic", "filters-too"))
 	o.send(resend.Filter{Since: time.Now().Add(-time.Hour)}, "1 sent, 0 before, 0 twice, 3 unpicked")
 	o.wantJobs(o.jobs, "c")
 	o.send(resend.Filter{Cause: resend.Exhausted}, "1 sent, 0 before, 0 twice, 3 unpicked")
@@ -278,8 +278,8 @@ func noise(n int) string {
 func obstaclesStopNoOther(o office) {
 	o.create("roomy", 1, "max.message.bytes", "4000000")
 	packs, large := strings.Repeat("z", 8<<20), noise(3<<20)
-	o.post(o.letter(0, ""), o.letter(1, large), o.letter(2, "a", "topic", "late"), o.letter(3, packs), o.letter(4, "b"),
-		o.letter(5, large, "topic", "roomy"), o.letter(6, "c", "topic", o.dlq))
+	o.post(o.deadLetter(0, ""), o.deadLetter(1, large), o.deadLetter(2, "a", "topic", "late"), o.deadLetter(3, packs), o.deadLetter(4, "b"),
+		o.deadLetter(5, large, "topic", "roomy"), o.deadLetter(6, "c", "topic", o.dlq))
 	o.send(all, "3 sent, 0 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 2 topic-gone, 6 refused")
 	o.wantJobs(o.jobs, "b", packs)
 	o.wantJobs("roomy", large)
@@ -292,7 +292,7 @@ func obstaclesStopNoOther(o office) {
 func refusalsStopNoOther(o office) {
 	o.create("keyed", 1, "cleanup.policy", "compact")
 	for i, value := range []string{"a", "b", "c", "d", "e"} {
-		l := o.letter(i, value, "topic", "keyed")
+		l := o.deadLetter(i, value, "topic", "keyed")
 		if value != "c" {
 			l.Key = l.Value
 		}
@@ -408,7 +408,7 @@ func operatorsAtOnce(o office) {
 func frozenRunWakesUp(first office) {
 	for step := range int32(3) {
 		o := newOffice(first.t, first.Cluster, fmt.Sprint("frozen", step))
-		o.post(o.letter(0, "a"), o.letter(1, "b"))
+		o.post(o.deadLetter(0, "a"), o.deadLetter(1, "b"))
 		other := o.prepare(dialPlainly, all)
 		var writes atomic.Int32
 		frozen := &tap{onProduce: func() bool {
@@ -434,8 +434,8 @@ func (o office) trim(offset int64) {
 }
 
 func parcelOfExpiredLetters(o office) {
-	o.post(o.letter(0, "a"))
-	o.post(o.letter(1, "b"))
+	o.post(o.deadLetter(0, "a"))
+	o.post(o.deadLetter(1, "b"))
 	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
 		o.t.Fatal("it has not died")
 	}
@@ -455,8 +455,8 @@ func memoryHasABound(o office) {
 		o.must(err)
 	}
 	o.trim(6)
-	o.post(o.letter(6, strings.Repeat("z", 2<<20)))
-	o.post(o.letter(7, "a"))
+	o.post(o.deadLetter(6, strings.Repeat("z", 2<<20)))
+	o.post(o.deadLetter(7, "a"))
 	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order)
 	if o.must(err); p.Jobs != 1 || p.IsWhole() || !strings.Contains(p.Unread[0].Why, "offsets 6 to 6") {
 		o.t.Errorf("%+v", p.Report)
@@ -465,7 +465,7 @@ func memoryHasABound(o office) {
 
 func foreignLedger(o office) {
 	o.create(resend.LedgerOf(o.dlq), 1)
-	o.post(o.letter(0, "a"), &kgo.Record{Topic: resend.LedgerOf(o.dlq), Key: []byte(group), Value: []byte(`{"version":2}`)})
+	o.post(o.deadLetter(0, "a"), &kgo.Record{Topic: resend.LedgerOf(o.dlq), Key: []byte(group), Value: []byte(`{"version":2}`)})
 	_, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: group, From: o.dlq})
 	if !strings.Contains(fmt.Sprint(err), "version 2") {
 		o.t.Error(err)
@@ -475,7 +475,7 @@ func foreignLedger(o office) {
 // A claim in the ledger that names a different topic than its dead letters must not be carried out.
 func forgedClaim(o office) {
 	o.create("elsewhere", 1)
-	o.post(o.letter(0, "a"))
+	o.post(o.deadLetter(0, "a"))
 	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
 		o.t.Fatal("it has not died")
 	}
@@ -501,9 +501,9 @@ func (d dropping) Write(p []byte) (int, error) {
 }
 
 func silentLeader(o office) {
-	other := o.letter(0, "b", "partition", "1")
+	other := o.deadLetter(0, "b", "partition", "1")
 	other.Partition = 1
-	o.post(o.letter(0, "unanswered"), other)
+	o.post(o.deadLetter(0, "unanswered"), other)
 	conn := o.connect(func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dialPlainly(ctx, address)
 		return dropping{conn, "unanswered"}, err
@@ -530,7 +530,7 @@ func skippedJobsAreLeft(o office) {
 			return err == nil
 		})
 	}
-	o.post(o.letter(0, "a"), o.letter(0, "b", "topic", "skipped-too"))
+	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "b", "topic", "skipped-too"))
 	o.send(all, "0 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip, 1 would-skip")
 	begin("skipped-too")
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip")
@@ -539,9 +539,9 @@ func skippedJobsAreLeft(o office) {
 }
 
 func laterLettersWait(o office) {
-	o.post(o.letter(0, "a"))
+	o.post(o.deadLetter(0, "a"))
 	p := o.prepare(dialPlainly, all)
-	o.post(o.letter(1, "b"))
+	o.post(o.deadLetter(1, "b"))
 	_, err := p.Send(o.t.Context())
 	o.must(err)
 	o.wantJobs(o.jobs, "a")
@@ -576,7 +576,7 @@ func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 	for _, topic := range []string{o.jobs, o.dlq, "secret"} {
 		o.create(topic, 1)
 	}
-	o.post(o.letter(0, "a", "topic", "secret"), o.letter(0, "b"))
+	o.post(o.deadLetter(0, "a", "topic", "secret"), o.deadLetter(0, "b"))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.SASL(plain.Auth{User: "olga", Pass: consoletest.Password}.AsMechanism()))
 	o.must(err)
 	defer cl.Close()

@@ -121,8 +121,8 @@ func (r *run) countCovered(p *claimedBatch, l *deadLetter) {
 }
 
 // send claims and resends dead letters from one partition of the dead letter topic, in as many claims as necessary.
-func (r *run) send(ctx context.Context, letters []*deadLetter) error {
-	for len(letters) > 0 {
+func (r *run) send(ctx context.Context, deadLetters []*deadLetter) error {
+	for len(deadLetters) > 0 {
 		if r.ledgerTopic == nil {
 			if err := r.createLedger(ctx); err != nil {
 				return err
@@ -131,7 +131,7 @@ func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 		// Take the ledger offset before the check. The check may read the ledger further, but the claim is valid
 		// only for the state that all its dead letters were checked against.
 		seen := r.ledger.next
-		due, err := r.stillUnclaimed(ctx, letters)
+		due, err := r.stillUnclaimed(ctx, deadLetters)
 		if err != nil || len(due) == 0 {
 			return err
 		}
@@ -142,19 +142,19 @@ func (r *run) send(ctx context.Context, letters []*deadLetter) error {
 			return err
 		}
 		if won == nil {
-			letters = due
+			deadLetters = due
 			continue
 		}
 		if err := r.deliverOwn(ctx, won, loads); err != nil {
 			return err
 		}
-		letters = rest
+		deadLetters = rest
 	}
 	return nil
 }
 
-func (r *run) stillUnclaimed(ctx context.Context, letters []*deadLetter) (due []*deadLetter, _ error) {
-	for _, l := range letters {
+func (r *run) stillUnclaimed(ctx context.Context, deadLetters []*deadLetter) (due []*deadLetter, _ error) {
+	for _, l := range deadLetters {
 		if r.ledger.covering(l) != nil {
 			isDue, err := r.needsClaim(ctx, l)
 			if err != nil {
@@ -176,10 +176,10 @@ func (r *run) stillUnclaimed(ctx context.Context, letters []*deadLetter) (due []
 
 // pack builds one claim from the dead letters, and returns it with the dead letters of each batch and those that
 // did not fit. A duplicate of a packed dead letter also goes into `rest`, where this claim will later cover it.
-func (r *run) pack(letters []*deadLetter) (l *claimSet, loads [][]*deadLetter, rest []*deadLetter) {
-	l = &claimSet{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.offsets.ends, Partition: letters[0].partition}
+func (r *run) pack(deadLetters []*deadLetter) (l *claimSet, loads [][]*deadLetter, rest []*deadLetter) {
+	l = &claimSet{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.offsets.ends, Partition: deadLetters[0].partition}
 	index, packed, room := map[topicPartition]int{}, map[fingerprint]bool{}, []int{}
-	for _, x := range letters {
+	for _, x := range deadLetters {
 		t := r.targets[x.origin.topic]
 		to := topicPartition{x.origin.topic, x.origin.partition % t.partitions}
 		i, exists := index[to]
@@ -228,13 +228,13 @@ func (r *run) deliverOwn(ctx context.Context, l *claimSet, loads [][]*deadLetter
 	failures, err := r.deliver(ctx, l, loads)
 	var suspects [][]*deadLetter
 	for i, why := range failures {
-		switch letters := loads[i]; {
+		switch deadLetters := loads[i]; {
 		case why == nil:
-			r.report.countRecords(l.Batches[i].Topic, len(letters))
-		case len(letters) > 1 && isAboutRecords(why):
-			suspects = append(suspects, letters[:len(letters)/2], letters[len(letters)/2:])
+			r.report.countRecords(l.Batches[i].Topic, len(deadLetters))
+		case len(deadLetters) > 1 && isAboutRecords(why):
+			suspects = append(suspects, deadLetters[:len(deadLetters)/2], deadLetters[len(deadLetters)/2:])
 		default:
-			r.report.noteUnsent(obstacleIn(why), letters...)
+			r.report.noteUnsent(obstacleIn(why), deadLetters...)
 		}
 	}
 	for _, half := range suspects {
@@ -248,24 +248,24 @@ func (r *run) deliverOwn(ctx context.Context, l *claimSet, loads [][]*deadLetter
 // finish sends an open batch of another run, which may have crashed. Afterwards the batch has an outcome, or p.err
 // is set.
 func (r *run) finish(ctx context.Context, p *claimedBatch) error {
-	var letters []*deadLetter
+	var deadLetters []*deadLetter
 	var unreadable error
 	where := span{p.claim.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
 	err := r.eachDeadLetter(ctx, where, func(l *deadLetter) error {
 		// Check the topic, so that a forged claim cannot redirect a record to another topic.
-		if p.has(l) && l.origin.topic == p.Topic && len(letters) < claimRecordsMax {
-			letters = append(letters, l.clone())
+		if p.has(l) && l.origin.topic == p.Topic && len(deadLetters) < claimRecordsMax {
+			deadLetters = append(deadLetters, l.clone())
 		}
 		return nil
 	}, func(why error) { unreadable = why })
 	var prints []byte
-	for _, l := range letters {
+	for _, l := range deadLetters {
 		prints = append(prints, l.fingerprint[:]...)
 	}
 	index := slices.Index(p.claim.Batches, p)
 	if slices.Equal(prints, p.Fingerprints) {
 		loads := make([][]*deadLetter, len(p.claim.Batches))
-		loads[index] = letters
+		loads[index] = deadLetters
 		_, err := r.deliver(ctx, p.claim, loads)
 		return err
 	}
@@ -283,9 +283,9 @@ func (r *run) deliver(ctx context.Context, l *claimSet, loads [][]*deadLetter) (
 	ctx = context.WithoutCancel(ctx)
 	failures := make([]error, len(loads))
 	var writers fanout.Group
-	for i, letters := range loads {
-		if len(letters) > 0 {
-			writers.Go(func() { failures[i] = r.write(ctx, l, l.Batches[i], letters) })
+	for i, deadLetters := range loads {
+		if len(deadLetters) > 0 {
+			writers.Go(func() { failures[i] = r.write(ctx, l, l.Batches[i], deadLetters) })
 		}
 	}
 	writers.Wait()
@@ -310,9 +310,9 @@ func (r *run) deliver(ctx context.Context, l *claimSet, loads [][]*deadLetter) (
 
 // write produces one claimed batch. The broker stores it only once, however many runs send it, because it always
 // has the claim's producer id and starts at sequence 0.
-func (r *run) write(ctx context.Context, l *claimSet, p *claimedBatch, letters []*deadLetter) error {
+func (r *run) write(ctx context.Context, l *claimSet, p *claimedBatch, deadLetters []*deadLetter) error {
 	by := record.Producer{ID: kafka.ProducerID(l.Producer), Epoch: kafka.ProducerEpoch(l.Epoch)}
-	batch, err := buildBatch(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
+	batch, err := buildBatch(deadLetters, by, r.Clock.Now(), r.targets[p.Topic].limit)
 	if err != nil {
 		return permanentError{err}
 	}

@@ -40,8 +40,8 @@ type History struct {
 	Jobs      map[RecordID]string
 	Exchanges []*Exchange
 	// DeadLetters holds the values of the dead letters, by the original partition and offset in their headers.
-	Letters map[RecordID]string
-	Counts  Counts
+	DeadLetters map[RecordID]string
+	Counts      Counts
 }
 
 // Verdict is the result of checking a History. Unaccounted, Again and Other list the violations, and are empty if
@@ -71,7 +71,7 @@ func (h *History) Judge() (v Verdict) {
 		v.acknowledged(x, fates)
 	}
 	for at, value := range h.Jobs {
-		letter, isLettered := h.Letters[at]
+		letter, isLettered := h.DeadLetters[at]
 		switch f := fates[at]; {
 		case isLettered && letter != value:
 			v.Unaccounted = append(v.Unaccounted, fmt.Sprintf("%+v is %q, and its dead letter %q", at, value, letter))

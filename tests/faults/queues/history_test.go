@@ -10,9 +10,9 @@ import (
 // exceeded the delivery limit.
 func sound() *History {
 	return &History{
-		Jobs:    map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
-		Letters: map[RecordID]string{{0, 1}: "b", {0, 3}: "d"},
-		Counts:  Counts{Accepted: 2, DeadLetters: 2},
+		Jobs:        map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
+		DeadLetters: map[RecordID]string{{0, 1}: "b", {0, 3}: "d"},
+		Counts:      Counts{Accepted: 2, DeadLetters: 2},
 		Exchanges: []*Exchange{
 			{Broker: "A", Sent: 1, Answered: 2, Delivered: []int64{0, 1, 2, 3}},
 			{Broker: "A", Sent: 3, Answered: 6, Accepts: []int64{0}, Rejects: []int64{1}, Confirmed: true},
@@ -46,9 +46,9 @@ func TestJudgeFindsEachFault(t *testing.T) {
 		{"accepted twice", adding(confirming("B", 0)), "and again by B"},
 		{"a job is skipped", func(h *History) { h.Exchanges[2].Accepts = nil }, "Offset:2} is not accepted"},
 		{"its acceptance was refused", func(h *History) { h.Exchanges[2].Refused = true }, "Offset:2} is not accepted"},
-		{"a letter is lost", func(h *History) { delete(h.Letters, RecordID{0, 3}) }, "Offset:3} is not accepted"},
-		{"that of a reject is", func(h *History) { delete(h.Letters, RecordID{0, 1}) }, "confirmed as rejected, and has no dead letter"},
-		{"a letter is no copy", func(h *History) { h.Letters[RecordID{0, 1}] = "" }, `is "b", and its dead letter ""`},
+		{"a letter is lost", func(h *History) { delete(h.DeadLetters, RecordID{0, 3}) }, "Offset:3} is not accepted"},
+		{"that of a reject is", func(h *History) { delete(h.DeadLetters, RecordID{0, 1}) }, "confirmed as rejected, and has no dead letter"},
+		{"a letter is no copy", func(h *History) { h.DeadLetters[RecordID{0, 1}] = "" }, `is "b", and its dead letter ""`},
 		{"a job is given up", func(h *History) { h.Counts.GivenUp++ }, "GivenUp:1"},
 		{"one is not counted", func(h *History) { h.Counts.Accepted-- }, "Accepted:1"},
 		{"an acceptance is counted as a letter", func(h *History) { h.Counts = Counts{Accepted: 1, DeadLetters: 3} }, "DeadLetters:3"},

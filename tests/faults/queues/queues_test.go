@@ -245,7 +245,7 @@ func (s *stage) finish() *queues.History {
 	h.Exchanges, err = s.crew.Exchanges()
 	s.must(err)
 	s.must(s.Await(rig.Limit(waitTimeout), func(ctx context.Context) (err error) {
-		h.Letters, err = s.readLetters(ctx)
+		h.DeadLetters, err = s.readLetters(ctx)
 		return err
 	}))
 	return h
