@@ -56,7 +56,7 @@ func newSchemaCopier(s *Service, name string) *schemaCopier {
 	return &schemaCopier{s: s, name: name, wanted: make(chan struct{}, 1), ended: make(chan struct{}),
 		found: mirrorcall.Schemas{State: mirrorcall.RegistryUnknown},
 		follower: schemacopy.Syncer{Here: s.o.Schemas, Link: name, Cluster: s.o.Quorum.Image().ClusterID().String(),
-			RoleOf: func(subject string) schemacopy.SubjectRole { return s.claimOn(name, subject) }}}
+			RoleOf: func(subject string) schemacopy.SubjectRole { return s.subjectRole(name, subject) }}}
 }
 
 // work copies schemas once, with either a quick check for new ids or a full copy, and returns how long to wait

@@ -28,7 +28,7 @@ func (s *Service) isCopying(image *meta.Image, link string) bool {
 // subjectRole returns how a schema subject relates to the link. A subject belongs to the link while the subject's
 // topic is one of the link's mirrors. A subject without a local topic is shared with the link until the link stops
 // copying altogether.
-func (s *Service) claimOn(link, subject string) schemacopy.SubjectRole {
+func (s *Service) subjectRole(link, subject string) schemacopy.SubjectRole {
 	image := s.o.Quorum.Image()
 	switch t := image.Served().TopicByName(schema.TopicOf(subject)); {
 	case s.o.Config.LinkSkipsSchemas(link):
@@ -43,5 +43,5 @@ func (s *Service) claimOn(link, subject string) schemacopy.SubjectRole {
 // FollowsSubject reports whether a schema subject that the link has copied is still read-only in this cluster. It
 // never blocks.
 func (s *Service) FollowsSubject(link, subject string) bool {
-	return s.claimOn(link, subject) != schemacopy.NotCopied
+	return s.subjectRole(link, subject) != schemacopy.NotCopied
 }
