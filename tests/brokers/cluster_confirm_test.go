@@ -14,7 +14,7 @@ import (
 )
 
 // isolateAndAlter cuts broker b off from the network, and then changes a topic setting through the other brokers.
-func (f *flock) alterBehindItsBack(b *box, topic, key, value string) {
+func (f *flock) isolateAndAlter(b *box, topic, key, value string) {
 	f.t.Helper()
 	f.world.Network.Partition([]string{b.host}, append(f.others(b), "client"), true)
 	<-time.After(5 * time.Second) // until the broker is fenced and another broker leads the quorum
@@ -50,7 +50,7 @@ func TestRetention_ADeposedLeaderWaitsForTheController(t *testing.T) {
 			f.produce(c, topic, 0, 0, 3)
 		}
 		old := f.leader(c, "raised", 0)
-		f.alterBehindItsBack(old, "raised", "retention.ms", "-1")
+		f.isolateAndAlter(old, "raised", "retention.ms", "-1")
 		<-time.After(30 * time.Second)
 		f.rejoin(old)
 		<-time.After(15 * time.Second)
@@ -80,7 +80,7 @@ func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 		}
 		k.put("a=1", "a=2", "b=1")
 		away := k.boxes[int(k.leader(k.c, "kv", 0).id)%3]
-		k.alterBehindItsBack(away, "kv", "cleanup.policy", "delete")
+		k.isolateAndAlter(away, "kv", "cleanup.policy", "delete")
 		<-time.After(40 * time.Second)
 		k.rejoin(away)
 		<-time.After(15 * time.Second)

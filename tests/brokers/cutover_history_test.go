@@ -149,7 +149,7 @@ func TestHistory_AWayBackRaisesNoOffsetPastWhatTheSourceHasLost(t *testing.T) {
 			s.here.seek("billing", "invoices", 0)
 			s.here.seek("billing", "orders", 25)
 			s.rewind(older)
-			s.wantBack(s.way("invoices"))
+			s.wantFailback(s.way("invoices"))
 			if got := s.there.position("billing", "orders"); got != 20 {
 				t.Errorf("%s: billing is at %d of the source, which gives the offsets from 20 on to other records", promoted, got)
 			}

@@ -167,7 +167,7 @@ func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
 		s := startPromoted(t, 1)
 		older := s.there.boxes[0].copyDisk()
 		s.here.writeKeyed("orders", 10, 15, 15)
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		s.unseen(func() {
 			s.rewind(older)
 			s.write("orders", 100, 110)
@@ -175,7 +175,7 @@ func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
 		})
 		s.awaitLosses("orders-0 uncertain 10 to 14 open")
 		s.awaitTroubles("warning uncompared")
-		if again := s.wantBack(s.way("orders")); !slices.Equal(again.Unchecked, []string{"orders"}) {
+		if again := s.wantFailback(s.way("orders")); !slices.Equal(again.Unchecked, []string{"orders"}) {
 			t.Errorf("another run does not say that it could not check: %+v", again)
 		}
 		s.acceptAll()
@@ -187,7 +187,7 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.writeKeyed("orders", 10, 15, 15)
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		s.wantCleanRestart()
 		s.there.mustTrim("orders", 15)
 		s.wantCleanRestart()
@@ -195,7 +195,7 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPrices(t, append(slices.Clone(quickCompaction), "min.compaction.lag.ms", "0")...)
 		s.here.put("prices", "tea", []byte("old"))
-		s.wantBack(s.way("prices"))
+		s.wantFailback(s.way("prices"))
 		<-time.After(30 * time.Second)
 		s.there.put("prices", "tea", []byte("new"))
 		s.there.awaitCompacted("prices", "tea=old")
@@ -225,7 +225,7 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	})
 	bubble(t, func(t *testing.T) { // the source must not treat the client's records as duplicates of the failback's
 		s := start(t)
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		code := s.tryWriteAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
 		if _, end := s.there.ends("orders"); code != kerr.InvalidProducerEpoch.Code {
 			t.Errorf("the source has answered five more records with code %d, and ends at %d", code, end)

@@ -101,7 +101,7 @@ func TestMirrorSchemas_AreReadOnlyUntilTheirTopicIsPromoted_AndGoBack(t *testing
 		s.ours.want("GET /subjects/shop.Order/versions", "", "[1,2]")
 		s.wantSchemaTrouble("")
 
-		if p := s.wantBack(s.way("orders")); p.Schemas.IDs != 2 || len(p.Schemas.Left) > 0 {
+		if p := s.wantFailback(s.way("orders")); p.Schemas.IDs != 2 || len(p.Schemas.Left) > 0 {
 			t.Errorf("two ids should have gone back: %+v", p.Schemas)
 		}
 		s.wantSameAnswers("/subjects/orders-value/versions/2")
@@ -281,7 +281,7 @@ func TestMirrorSchemas_OfARegistryAtAURL(t *testing.T) {
 		s.theirs.register("orders-value", orderSchema(4))
 		s.carryOut(cutover.Promotion{}, p)
 		s.wantSameAnswers("/schemas?deleted=true")
-		if p := s.wantBack(s.way("orders")); len(p.Schemas.Left) != 1 {
+		if p := s.wantFailback(s.way("orders")); len(p.Schemas.Left) != 1 {
 			t.Errorf("the way back should say that it carries no schemas: %+v", p.Schemas)
 		}
 	})

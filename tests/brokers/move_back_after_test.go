@@ -22,7 +22,7 @@ func startRewound(t *testing.T) sites {
 	older := s.there.boxes[0].copyDisk()
 	s.here.writeKeyed("orders", 10, 15, 15)
 	s.here.seek("billing", "orders", 12)
-	s.wantBack(s.way("orders"))
+	s.wantFailback(s.way("orders"))
 	s.wantLostThere(false)
 	s.rewind(older)
 	return s
@@ -47,14 +47,14 @@ func TestMoveBack_ReturnsAgainWhatTheSourceHasLost(t *testing.T) {
 					t.Fatal("the only copy was deleted")
 				}
 			}
-			s.wantBack(s.way("orders"))
+			s.wantFailback(s.way("orders"))
 			s.wantSameRecords("orders", 15)
 			if got := s.there.position("billing", "orders"); got != 12 {
 				t.Errorf("the group is at %d", got)
 			}
 			s.write("orders", 15, 18)
 			s.wantLostThere(false)
-			if again := s.wantBack(s.way("orders")); again.IsDue() {
+			if again := s.wantFailback(s.way("orders")); again.IsDue() {
 				t.Errorf("a third run has done something: %+v", again)
 			}
 		})
@@ -91,7 +91,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		s.write("orders", 5, 10)
 		s.mirror("orders")
 		s.promoteOnly("orders")
-		s.wantBack(s.way("orders")) // a failback with no records to copy
+		s.wantFailback(s.way("orders")) // a failback with no records to copy
 		whole := s.there.boxes[0].copyDisk()
 		s.rewind(older)
 		s.write("orders", 100, 105)
@@ -114,7 +114,7 @@ func TestMoveBack_ReturnedRecordsAreOlderThanLateOnes(t *testing.T) {
 		for _, key := range []string{"a", "b", "c"} {
 			s.here.put("prices", key, []byte("1"))
 		}
-		s.wantBack(s.way("prices"))
+		s.wantFailback(s.way("prices"))
 		s.there.put("prices", "a", []byte("2"))
 		s.there.put("prices", "b", nil)
 		s.there.put("prices", "c", []byte("2"))
@@ -146,16 +146,16 @@ func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 		s.here.seek("set-back-before", "in", 1)
 		w := s.way("out")
 		w.Groups = groups
-		s.wantBack(w)
+		s.wantFailback(w)
 		if got := s.there.position("set-back-before", "in"); got != 1 {
 			t.Errorf("a group that was set back to 1 here begins at %d there", got)
 		}
 		for _, g := range groups {
 			s.there.seek(g, "in", 10)
 		}
-		s.wantBack(w)
+		s.wantFailback(w)
 		s.here.seek("set-back-later", "in", 2)
-		plan := s.wantBack(s.way("in"))
+		plan := s.wantFailback(s.way("in"))
 		for g, want := range map[string]int64{"went-on": 10, "set-back-later": 2, "set-back-before": 10} {
 			if got := s.there.position(g, "in"); got != want {
 				t.Errorf("group %s is at %d, want %d", g, got, want)
@@ -181,7 +181,7 @@ func TestMoveBack_NamesAGroupWhoseInputWasMadeAnew(t *testing.T) {
 		w := s.way("out")
 		w.Groups = []string{"app"}
 		s.wantKept(w, failback.GroupUnfit, "group app")
-		if plan := s.wantBack(s.way("out")); len(plan.Groups) != 1 || s.there.position("app", "in") >= 0 {
+		if plan := s.wantFailback(s.way("out")); len(plan.Groups) != 1 || s.there.position("app", "in") >= 0 {
 			t.Errorf("the group is not named, or has got an offset: %+v", plan.Groups)
 		}
 	})

@@ -39,7 +39,7 @@ func (s sites) way(topics string, opts ...kgo.Opt) failbacksteps.Failback {
 	return w
 }
 
-func goBack(ctx context.Context, w failbacksteps.Failback) (failbacksteps.Plan, error) {
+func runFailback(ctx context.Context, w failbacksteps.Failback) (failbacksteps.Plan, error) {
 	p, err := w.Plan(ctx)
 	if err == nil {
 		err = w.Execute(ctx, &p)
@@ -47,9 +47,9 @@ func goBack(ctx context.Context, w failbacksteps.Failback) (failbacksteps.Plan, 
 	return p, err
 }
 
-func (s sites) wantBack(w failbacksteps.Failback) failbacksteps.Plan {
+func (s sites) wantFailback(w failbacksteps.Failback) failbacksteps.Plan {
 	s.t.Helper()
-	p, err := goBack(s.t.Context(), w)
+	p, err := runFailback(s.t.Context(), w)
 	if err != nil || !p.Returned {
 		s.t.Fatalf("not moved back: %v, %v", p.Obstacles, err)
 	}
@@ -59,7 +59,7 @@ func (s sites) wantBack(w failbacksteps.Failback) failbacksteps.Plan {
 // wantKept checks that the failback is refused with an obstacle of the given cause for the resource `place`.
 func (s sites) wantKept(w failbacksteps.Failback, cause mirrorsource.Cause, place string) failbacksteps.Plan {
 	s.t.Helper()
-	p, err := goBack(s.t.Context(), w)
+	p, err := runFailback(s.t.Context(), w)
 	isWanted := func(o failback.Obstacle) bool { return o.Cause == cause && o.Resource == place }
 	if err != nil || p.Returned || !slices.ContainsFunc(p.Obstacles, isWanted) {
 		s.t.Fatalf("want a refusal for %q of %q: %v, %v", cause, place, p.Obstacles, err)
@@ -214,7 +214,7 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 			}
 			p.mustEnd(kgo.TryCommit)
 		})
-		plan := s.wantBack(s.way("orders"))
+		plan := s.wantFailback(s.way("orders"))
 		ended.Wait()
 		s.wantSameRecords("orders", 15)
 		if got := plan.Topics[0]; got.Records != 6 || got.Partitions[1].SourceTo != 1 {
@@ -234,7 +234,7 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 
 		s.write("orders", 15, 18)
 		s.there.seek("at-end", "orders", 18)
-		if again := s.wantBack(s.way("orders")); again.IsDue() || s.there.position("at-end", "orders") != 18 {
+		if again := s.wantFailback(s.way("orders")); again.IsDue() || s.there.position("at-end", "orders") != 18 {
 			t.Errorf("a second run has done something: %+v", again)
 		}
 		s.wantLate(0)
@@ -266,7 +266,7 @@ func (s sites) interrupt(n int) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
-	if p, err := goBack(ctx, s.way("orders", atRequest(kmsg.Produce, n, cancel))); !errors.Is(err, context.Canceled) {
+	if p, err := runFailback(ctx, s.way("orders", atRequest(kmsg.Produce, n, cancel))); !errors.Is(err, context.Canceled) {
 		s.t.Fatalf("the run was not interrupted: %v, %v", p.Obstacles, err)
 	}
 	<-time.After(time.Second)
@@ -283,7 +283,7 @@ func TestMoveBack_IsInterruptedAtEveryRequest(t *testing.T) {
 		for n, isBack := 1, false; !isBack; n++ {
 			ctx, cancel := context.WithCancel(t.Context())
 			w := s.way("orders", atRequest(-1, n, cancel))
-			p, err := goBack(ctx, w)
+			p, err := runFailback(ctx, w)
 			if isBack = p.Returned; !isBack && ctx.Err() == nil {
 				t.Fatalf("run %d: %v, %v", n, p.Obstacles, err)
 			}
@@ -313,9 +313,9 @@ func TestMoveBack_RunsOverlap(t *testing.T) {
 			first := s.way("orders")
 			other.Go(func() {
 				<-begin
-				s.wantBack(first)
+				s.wantFailback(first)
 			})
-			s.wantBack(s.way("orders", atRequest(kmsg.Produce, 2, func() {
+			s.wantFailback(s.way("orders", atRequest(kmsg.Produce, 2, func() {
 				close(begin)
 				<-time.After(lead)
 			})))
@@ -420,7 +420,7 @@ func TestMoveBack_HoldsHereWhileTheSourceCompacts(t *testing.T) {
 			t.Errorf("the troubles are %v", troubles)
 		}
 		want := s.here.records("orders")
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		got := s.there.records("orders")
 		if len(want) != 50 || !slices.Equal(got[len(got)-3:], want[47:]) || s.there.position("billing", "orders") != 12 {
 			t.Errorf("here:\n%q\nthere:\n%q", want, got)
@@ -442,7 +442,7 @@ func TestMoveBack_IsGivenUpAndTriedAgain(t *testing.T) {
 		s.wantNextOffset("orders", 41)
 		s.wantLate(0)
 
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		s.wantSameRecords("orders", 41)
 		if _, err := s.way("orders").PlanAbort(t.Context(), false); err == nil {
 			t.Fatal("a topic that has gone back is opened without force")
@@ -523,7 +523,7 @@ func TestMoveBack_OutlastsLeadersOnBothSides(t *testing.T) {
 		s.here.writeKeyed("orders", 10, 90, 90)
 		var stops sync.WaitGroup
 		leaders := []*box{s.here.leader(s.here.admin, "orders", 0), s.there.leader(s.there.admin, "orders", 0)}
-		s.wantBack(s.way("orders", atRequest(kmsg.Produce, 5, func() {
+		s.wantFailback(s.way("orders", atRequest(kmsg.Produce, 5, func() {
 			for _, b := range leaders {
 				stops.Go(func() { b.kill(1) })
 			}
@@ -556,7 +556,7 @@ func TestMoveBack_AClosedTopicKnowsItsLastBatches(t *testing.T) {
 			return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
 		}
 		first := send(0)
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		if again, next := send(0), send(1); first != nil || again != nil || !errors.Is(next, kerr.PolicyViolation) {
 			t.Errorf("the batch: %v; again: %v; the next: %v", first, again, next)
 		}
@@ -572,7 +572,7 @@ func TestMoveBack_GivesUpOnAnOpenTransaction(t *testing.T) {
 			t.Errorf("the plan is %+v", p)
 		}
 		<-time.After(10 * time.Minute)
-		s.wantBack(s.way("orders"))
+		s.wantFailback(s.way("orders"))
 		s.wantSameRecords("orders", 12)
 	})
 }

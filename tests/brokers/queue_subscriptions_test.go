@@ -191,7 +191,7 @@ func TestQueue_MovesBackWithItsSubscriptions(t *testing.T) {
 			<-time.After(5 * time.Second)
 			w := s.way("orders")
 			w.Groups = []string{"work"}
-			s.wantBack(w)
+			s.wantFailback(w)
 			s.topic("jobs", 1)
 			s.there.produce(s.there.admin, "jobs", 0, 0, 2)
 			s.there.wantsWholeQueue()
@@ -211,7 +211,7 @@ func TestQueue_MovesBackToTheStartOfWhatOnlyTheSourceHas(t *testing.T) {
 				s.here.visit("orders", "jobs")
 				<-time.After(5 * time.Second)
 				yardOf(s.there).addPartition(3)
-				s.wantBack(s.way("orders"))
+				s.wantFailback(s.way("orders"))
 				worker := yardOf(s.there).hire("a")
 				worker.partition = 1
 				worker.gets(10, "0-2x1")

@@ -35,7 +35,7 @@ func features() []feature {
 		{name: "retries", prepare: retriesSettings, begin: beginRetries},
 		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
-		{name: "way-back", prepare: linkTo(homeLink), begin: beginWayBack},
+		{name: "way-back", prepare: linkTo(homeLink), begin: beginFailback},
 		{name: "schema-standby", prepare: linkTo(schemasLink), begin: beginSchemaStandby},
 		{name: "upheavals", prepare: startFickle, begin: beginUpheavals},
 		{name: "backups", prepare: mountStore, begin: beginBackups},

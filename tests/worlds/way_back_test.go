@@ -15,7 +15,7 @@ const homeLink = "home"
 
 // beginFailback migrates a topic to the main cluster, writes to it there, and fails back to the source, all during
 // the faults.
-func beginWayBack(w *world) func() {
+func beginFailback(w *world) func() {
 	const topic = "returning"
 	choice, err := cutover.ParseSelector(topic)
 	w.must(err)
