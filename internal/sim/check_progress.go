@@ -21,7 +21,7 @@ const (
 	quietMax = produceGive + time.Second
 	// reassignMax is the longest that a reassignment between healthy brokers may take. Any other reassignment must
 	// be listed as stuck within unlistedMax.
-	moveMax     = 25 * time.Second
+	reassignMax = 25 * time.Second
 	unlistedMax = reassignment.IdleTimeout + waitMax
 )
 
@@ -148,7 +148,7 @@ func (x *progressCheck) checkReassignment(p meta.Partition) {
 	w := x.w
 	what := fmt.Sprintf("the move of %s-%d to %v", w.check.newest.TopicByID(p.TopicID).Name, p.Index, p.Target())
 	isUnfit := func(id kafka.BrokerID) bool { return !hasRoom(w.node(id)) || w.node(id).lag > 0 }
-	it := x.noteWait(what, x.serves(p, works) && !slices.ContainsFunc(p.Target(), isUnfit), moveMax)
+	it := x.noteWait(what, x.serves(p, works) && !slices.ContainsFunc(p.Target(), isUnfit), reassignMax)
 	isListed := slices.ContainsFunc(w.nodes, func(n *node) bool { return works(n) && n.moving.listsAsStuck(p) })
 	if isListed {
 		w.count("looks at a stuck move")

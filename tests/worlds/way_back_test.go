@@ -32,7 +32,7 @@ func beginFailback(w *world) func() {
 			m.mark.advance()
 		}
 		s.writeLot(5, dice)
-		m.moveBack(dice)
+		m.failBack(dice)
 		s.site = w.source.site
 	})
 	return func() {
@@ -44,7 +44,7 @@ func beginFailback(w *world) func() {
 	}
 }
 
-func (m *copying) moveBack(dice *rand.Rand) {
+func (m *copying) failBack(dice *rand.Rand) {
 	m.w.main.operate("mirror move-back", dice, func(ctx context.Context, here *ops.Conn) error {
 		return m.w.source.runOnce(ctx, dice, func(ctx context.Context, there *ops.Conn) error {
 			way := failbacksteps.Failback{Link: m.through(here), Source: there.Client}

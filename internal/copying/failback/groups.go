@@ -105,13 +105,13 @@ type GroupPlan struct {
 func (g Groups) Choose() (c GroupPlan) {
 	here, there := byName(g.Here), byName(g.There)
 	names := slices.Concat(slices.Collect(maps.Keys(here)), slices.Collect(maps.Keys(there)), g.Named)
-	ofMoves, ofOthers := map[string][]uint64{}, map[string][]uint64{}
+	ofBound, ofOthers := map[string][]uint64{}, map[string][]uint64{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
 		isBound := isNamed || g.readsFailbackTopic(h) || g.readsFailbackTopic(t)
 		m := g.resetOf(name, h, t, isBound)
 		if isBound {
-			g.addDigests(ofMoves, h, mirrorsource.Group{})
+			g.addDigests(ofBound, h, mirrorsource.Group{})
 		} else if h.Members == 0 && t.Error == nil {
 			g.addDigests(ofOthers, h, t)
 		}
@@ -145,7 +145,7 @@ func (g Groups) Choose() (c GroupPlan) {
 	c.GroupDigests = map[string][]uint64{}
 	for topic := range g.Shared {
 		if g.Topics[topic] == Stays {
-			c.GroupDigests[topic] = slices.Concat(ofMoves[topic], ofOthers[topic])
+			c.GroupDigests[topic] = slices.Concat(ofBound[topic], ofOthers[topic])
 		}
 	}
 	return c
@@ -265,9 +265,9 @@ func (g Groups) raise(m *GroupReset, x Offset) {
 
 // OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
 // fail back.
-func (g Groups) OutsidePartitions(moves []GroupReset) (places []kafka.TopicPartition) {
+func (g Groups) OutsidePartitions(resets []GroupReset) (places []kafka.TopicPartition) {
 	seen := map[kafka.TopicPartition]bool{}
-	for _, m := range moves {
+	for _, m := range resets {
 		for _, x := range m.Offsets {
 			if place := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != FailsBack && !seen[place] {
 				seen[place], places = true, append(places, place)

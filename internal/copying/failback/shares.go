@@ -23,9 +23,9 @@ func missingSubscriptions(here, there mirrorsource.Group, given []Offset) (topic
 }
 
 // ShareTopics returns the sorted, distinct topics that the share groups among the given resets read.
-func (g Groups) ShareTopics(moves []GroupReset) (topics []string) {
+func (g Groups) ShareTopics(resets []GroupReset) (topics []string) {
 	here := byName(g.Here)
-	for _, m := range moves {
+	for _, m := range resets {
 		topics = append(topics, here[m.Group].ShareTopics...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
@@ -35,10 +35,10 @@ func (g Groups) ShareTopics(moves []GroupReset) (topics []string) {
 // offset there. In this cluster a share group reads a newly added partition from its start, but the source would
 // treat the partition as older than the group and start at "latest". `starts` holds the source's log start offsets
 // for the topics from ShareTopics.
-func (g Groups) AddStarts(moves []GroupReset, starts mirrorsource.Offsets) {
+func (g Groups) AddStarts(resets []GroupReset, starts mirrorsource.Offsets) {
 	here, there := byName(g.Here), byName(g.There)
-	for i := range moves {
-		m := &moves[i]
+	for i := range resets {
+		m := &resets[i]
 		has := offsetsOf(there[m.Group])
 		for _, x := range m.Offsets {
 			has[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}] = x.There

@@ -115,14 +115,14 @@ func resultFor(list []mirrorcall.SettingsResult, group string) ([]mirrorcall.Set
 // there, so that local retention also waits for the group. A normal promotion copies the whole list, but a forced
 // promotion or a restore does not.
 func (x *groupSettingsCopier) copyRetentionGroups(ctx context.Context, list []mirrorcall.SettingsResult, all []mirrorsource.Group,
-	moved []string) (
+	migrated []string) (
 	[]mirrorcall.SettingsResult, error) {
 	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
 	for i := range all {
 		for _, c := range all[i].Commits {
 			t := image.Served().TopicByName(c.Topic)
 			isMirror := isCopiedBy(t, meta.Link{Name: x.link}) && !t.Mirror.IsStandby()
-			if isMirror && slices.Contains(moved, all[i].Name) && !slices.Contains(readers[c.Topic], all[i].Name) {
+			if isMirror && slices.Contains(migrated, all[i].Name) && !slices.Contains(readers[c.Topic], all[i].Name) {
 				readers[c.Topic] = append(readers[c.Topic], all[i].Name)
 			}
 		}

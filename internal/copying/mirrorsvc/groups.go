@@ -35,10 +35,10 @@ const (
 // commit sends the offsets in call.Commits to the groups' coordinators in this cluster, and returns one result per
 // group, in the same order.
 func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.CommitResult {
-	moved := make([]mirrorcall.CommitResult, len(call.Commits))
+	results := make([]mirrorcall.CommitResult, len(call.Commits))
 	fail := func(at []int, why *mirrorsource.Error) {
 		for _, i := range at {
-			moved[i] = mirrorcall.CommitResult{Group: call.Commits[i].Name, Error: why}
+			results[i] = mirrorcall.CommitResult{Group: call.Commits[i].Name, Error: why}
 		}
 	}
 	offsets, err := s.offsetsTopic(ctx, len(call.Commits) > 0)
@@ -70,11 +70,11 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 				continue
 			}
 			for n, i := range at {
-				moved[i] = answer.CommitResults[n]
+				results[i] = answer.CommitResults[n]
 			}
 		}
 	})
-	return moved
+	return results
 }
 
 // offsetsTopic returns the __consumer_offsets topic. If `needed` is true and no group has caused the topic to be
@@ -92,26 +92,26 @@ func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, e
 
 // commitHere commits the offsets in call.Commits on this broker, which is the coordinator of those groups.
 func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirrorcall.CommitResult {
-	moved, groups := make([]mirrorcall.CommitResult, len(call.Commits)), map[int]mirrorsource.Group{}
+	results, groups := make([]mirrorcall.CommitResult, len(call.Commits)), map[int]mirrorsource.Group{}
 	for i, g := range call.Commits {
 		groups[i] = g
 	}
 	forEachConcurrently(groups, func(i int, g mirrorsource.Group) {
-		moved[i].Group = g.Name
+		results[i].Group = g.Name
 		// Store the subscriptions first. If the offsets are then refused, the share group gets records again
 		// instead of skipping them.
 		if len(g.ShareTopics) > 0 && !call.DryRun {
-			if moved[i].Error = s.storeSubscriptions(ctx, g.Name, g.ShareTopics); moved[i].Error != nil {
+			if results[i].Error = s.storeSubscriptions(ctx, g.Name, g.ShareTopics); results[i].Error != nil {
 				return
 			}
 		}
 		for commits := range slices.Chunk(g.Commits, commitsAtOnce) {
-			if moved[i].Error = s.commitSome(ctx, call, commits, &moved[i]); moved[i].Error != nil {
+			if results[i].Error = s.commitSome(ctx, call, commits, &results[i]); results[i].Error != nil {
 				return
 			}
 		}
 	})
-	return moved
+	return results
 }
 
 func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []mirrorsource.Commit,

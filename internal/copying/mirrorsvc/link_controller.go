@@ -264,12 +264,12 @@ func (k *linkController) commit(ctx context.Context, groups []mirrorsource.Group
 		}
 		call.Commits = append(call.Commits, g)
 	}
-	for _, moved := range k.s.commit(ctx, call) {
-		if moved.Error != nil {
-			listed = append(listed, mirrorcall.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
+	for _, result := range k.s.commit(ctx, call) {
+		if result.Error != nil {
+			listed = append(listed, mirrorcall.Note{Group: result.Group, Partition: -1, Error: *result.Error})
 			continue
 		}
-		copied = append(copied, moved.Group)
+		copied = append(copied, result.Group)
 	}
 	return copied, listed
 }

@@ -36,9 +36,9 @@ func (k *linkController) subscribe(ctx context.Context, l meta.Link, groups []mi
 			call.Commits = append(call.Commits, mirrorsource.Group{Name: g.Name, ShareTopics: g.ShareTopics})
 		}
 	}
-	for _, moved := range k.s.commit(ctx, call) {
-		if moved.Error != nil {
-			listed = append(listed, mirrorcall.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
+	for _, result := range k.s.commit(ctx, call) {
+		if result.Error != nil {
+			listed = append(listed, mirrorcall.Note{Group: result.Group, Partition: -1, Error: *result.Error})
 		}
 	}
 	return listed, nil
@@ -46,12 +46,12 @@ func (k *linkController) subscribe(ctx context.Context, l meta.Link, groups []mi
 
 // subscribe subscribes the migrated share groups to the topics that they read but get no start offset in. If
 // unbegun is true, it also subscribes the share groups that have no offsets at all.
-func (x *groupSettingsCopier) subscribe(ctx context.Context, list []mirrorcall.SettingsResult, all []mirrorsource.Group, moved []string,
+func (x *groupSettingsCopier) subscribe(ctx context.Context, list []mirrorcall.SettingsResult, all []mirrorsource.Group, migrated []string,
 	unbegun bool) []mirrorcall.SettingsResult {
 	call := mirrorcall.Call{Kind: mirrorcall.RaiseHere, Link: x.link, DryRun: x.dryRun}
 	for i := range all {
 		g := &all[i]
-		if awaited := x.topicsWithoutOffsets(g); len(awaited) > 0 && (slices.Contains(moved, g.Name) || unbegun && len(g.Commits) == 0) {
+		if awaited := x.topicsWithoutOffsets(g); len(awaited) > 0 && (slices.Contains(migrated, g.Name) || unbegun && len(g.Commits) == 0) {
 			call.Commits = append(call.Commits, mirrorsource.Group{Name: g.Name, ShareTopics: awaited})
 		}
 	}

@@ -207,14 +207,14 @@ func (l Link) Create(ctx context.Context, c CreateRequest, plan *CopyPlan) error
 	}
 	var outcome []GroupMigration
 	_, err := l.await(ctx, func() (waits string, _ error) {
-		moves := slices.Clone(plan.Groups)
-		err := l.raiseOffsets(ctx, moves, false)
-		for _, m := range moves {
+		migrations := slices.Clone(plan.Groups)
+		err := l.raiseOffsets(ctx, migrations, false)
+		for _, m := range migrations {
 			if m.Error != nil && !isPermanent(m.Error.Cause) { // the group's coordinator may not know the new topic yet
 				waits = "group " + m.Group + ": " + m.Error.Text
 			}
 		}
-		outcome = moves
+		outcome = migrations
 		return waits, err
 	})
 	plan.Groups = outcome

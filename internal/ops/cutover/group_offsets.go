@@ -27,11 +27,11 @@ func (l Link) groupOffsets(ctx context.Context, topics []string) ([]mirrorcall.G
 
 // migrationFor returns the last migration in the list if it belongs to the group. Otherwise it appends a new
 // migration for the group and returns that.
-func migrationFor(moves *[]GroupMigration, group string) *GroupMigration {
-	if n := len(*moves); n == 0 || (*moves)[n-1].Group != group {
-		*moves = append(*moves, GroupMigration{Group: group, Offsets: []mirrorsource.Commit{}})
+func migrationFor(migrations *[]GroupMigration, group string) *GroupMigration {
+	if n := len(*migrations); n == 0 || (*migrations)[n-1].Group != group {
+		*migrations = append(*migrations, GroupMigration{Group: group, Offsets: []mirrorsource.Commit{}})
 	}
-	return &(*moves)[len(*moves)-1]
+	return &(*migrations)[len(*migrations)-1]
 }
 
 // offsetsInDeleted returns the committed offsets that exist only in deleted mirrors of the given topics.
@@ -114,9 +114,9 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 
 // expectInherited makes each new mirror verify, when it reaches the inherited offsets, that the source still has
 // the same records below them.
-func (l Link) expectInherited(ctx context.Context, moves []GroupMigration) error {
+func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) error {
 	highest := map[kafka.TopicPartition]kafka.Offset{}
-	for _, m := range moves {
+	for _, m := range migrations {
 		for _, x := range m.Offsets {
 			highest[at(x.Topic, x.Partition)] = max(highest[at(x.Topic, x.Partition)], x.Offset)
 		}
@@ -151,9 +151,9 @@ func (s sourceSnapshot) offsetOf(p mirrorcall.GroupOffset) kafka.Offset {
 
 // inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
 // has too. If that is uncertain, a group reads records again and never skips any.
-func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) (moves []GroupMigration) {
+func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) (migrations []GroupMigration) {
 	for _, p := range left {
-		m := migrationFor(&moves, p.Group)
+		m := migrationFor(&migrations, p.Group)
 		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Diverged
 		if end := there.ends.Of(p.Topic, p.Partition); end <= to {
 			to, change = end, Limited
@@ -164,7 +164,7 @@ func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histor
 		p.Offset = to
 		m.Offsets, m.Raised = append(m.Offsets, p.Commit), m.Raised+1
 	}
-	return moves
+	return migrations
 }
 
 // uninherited returns an obstacle for each group whose offsets are still in a deleted mirror, because the command

@@ -33,10 +33,10 @@ func (l Link) copyGroupSettings(ctx context.Context, moves []GroupMigration, cal
 }
 
 // attachGroupSettings copies the settings of the migrated groups, and stores each result in the group's migration.
-func (l Link) attachGroupSettings(ctx context.Context, moves []GroupMigration, dryRun bool) {
-	for _, settled := range l.copyGroupSettings(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
-		if i := slices.IndexFunc(moves, func(m GroupMigration) bool { return m.Group == settled.Group }); i >= 0 {
-			moves[i].Settings = &settled
+func (l Link) attachGroupSettings(ctx context.Context, migrations []GroupMigration, dryRun bool) {
+	for _, settled := range l.copyGroupSettings(ctx, migrations, mirrorcall.Call{DryRun: dryRun}) {
+		if i := slices.IndexFunc(migrations, func(m GroupMigration) bool { return m.Group == settled.Group }); i >= 0 {
+			migrations[i].Settings = &settled
 		}
 	}
 }

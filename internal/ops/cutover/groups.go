@@ -259,23 +259,23 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 		return nil, err
 	}
 	earlier := l.uninherited(ctx, status, copying(status.Topics))
-	readAt, moves := l.Conn.Clock.Now(), make([]GroupMigration, len(groups))
+	readAt, migrations := l.Conn.Clock.Now(), make([]GroupMigration, len(groups))
 	var here topicSet
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
 		status, err := l.Status(ctx)
 		here = topicSetOf(status.Topics)
 		for i, g := range groups {
-			moves[i] = here.migrationOf(g)
-			if moves[i].Error = here.whyNotMigratable(g, active[g.Name]); moves[i].Error != nil {
+			migrations[i] = here.migrationOf(g)
+			if migrations[i].Error = here.whyNotMigratable(g, active[g.Name]); migrations[i].Error != nil {
 				continue
 			}
 			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Resource == "" || o.Resource == "group "+g.Name }); k >= 0 {
-				moves[i].Error = mirrorsource.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
+				migrations[i].Error = mirrorsource.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Fix(l.Name, earlier[k].Cause))
 				continue
 			}
 			why := here.behind(g, ends, ago)
-			if moves[i].Error = why; why != nil && !isPermanent(why.Cause) {
+			if migrations[i].Error = why; why != nil && !isPermanent(why.Cause) {
 				waits = why.Text
 			}
 		}
@@ -284,31 +284,31 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	if err != nil {
 		return nil, err
 	}
-	l.capToSharedHistory(ctx, here, moves)
-	l.attachGroupSettings(ctx, moves, true)
-	return moves, l.raiseOffsets(ctx, moves, true)
+	l.capToSharedHistory(ctx, here, migrations)
+	l.attachGroupSettings(ctx, migrations, true)
+	return migrations, l.raiseOffsets(ctx, migrations, true)
 }
 
 // MigrateGroups commits the offsets of the groups that PlanGroups found no error for. It plans those groups again
 // first, so it migrates only the groups that still pass the checks.
 func (l Link) MigrateGroups(ctx context.Context, planned []GroupMigration) ([]GroupMigration, error) {
-	moves := slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error != nil })
-	if len(moves) > 0 {
+	migrations := slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error != nil })
+	if len(migrations) > 0 {
 		var names []string
-		for _, m := range moves {
+		for _, m := range migrations {
 			names = append(names, m.Group)
 		}
 		var err error
 		// Plan again, because the operator may have taken minutes to confirm.
-		if moves, err = l.PlanGroups(ctx, names); err != nil {
+		if migrations, err = l.PlanGroups(ctx, names); err != nil {
 			return nil, err
 		}
 	}
-	err := l.raiseOffsets(ctx, moves, false)
+	err := l.raiseOffsets(ctx, migrations, false)
 	if err == nil {
-		l.attachGroupSettings(ctx, moves, false)
+		l.attachGroupSettings(ctx, migrations, false)
 	}
-	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error == nil })...), err
+	return append(migrations, slices.DeleteFunc(slices.Clone(planned), func(m GroupMigration) bool { return m.Error == nil })...), err
 }
 
 // activeHere maps the name of every group in this cluster to whether the group has members.
@@ -332,7 +332,7 @@ const commitsAtOnce = 300
 
 // raiseOffsets commits the offsets of the migrations that have no error, and records the result in each migration.
 // It never lowers an offset.
-func (l Link) raiseOffsets(ctx context.Context, moves []GroupMigration, dryRun bool) error {
+func (l Link) raiseOffsets(ctx context.Context, migrations []GroupMigration, dryRun bool) error {
 	var batch []mirrorsource.Group
 	var into []*GroupMigration
 	size := 0
@@ -354,8 +354,8 @@ func (l Link) raiseOffsets(ctx context.Context, moves []GroupMigration, dryRun b
 		batch, into, size = nil, nil, 0
 		return nil
 	}
-	for i := range moves {
-		m := &moves[i]
+	for i := range migrations {
+		m := &migrations[i]
 		m.Changes = slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Kind == NoMetadata })
 		if m.Raised, m.Higher = 0, nil; m.Error != nil {
 			continue

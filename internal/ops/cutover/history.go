@@ -133,10 +133,10 @@ func divergedFrom(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 // capToSharedHistory lowers the migrations' offsets to the point up to which both clusters are known to have the
 // same records. Only promoted topics are compared again. A mirror has passed its own divergence check, but a
 // promoted topic's late records may not have been detected yet.
-func (l Link) capToSharedHistory(ctx context.Context, here topicSet, moves []GroupMigration) {
+func (l Link) capToSharedHistory(ctx context.Context, here topicSet, migrations []GroupMigration) {
 	byPlace := map[kafka.TopicPartition]*history{}
 	var all []*history
-	for _, m := range moves {
+	for _, m := range migrations {
 		for _, x := range m.Offsets {
 			if t, place := here[x.Topic], at(x.Topic, x.Partition); m.Error == nil && !t.IsCopying() && byPlace[place] == nil {
 				byPlace[place] = historyOf(t, x.Partition)
@@ -152,8 +152,8 @@ func (l Link) capToSharedHistory(ctx context.Context, here topicSet, moves []Gro
 	}
 	var capped []cappedOffset
 	var topics []string
-	for i := range moves {
-		m := &moves[i]
+	for i := range migrations {
+		m := &migrations[i]
 		for k, x := range m.Offsets {
 			limit := divergedFrom(here[x.Topic], x.Partition)
 			if h := byPlace[at(x.Topic, x.Partition)]; h != nil {

@@ -152,7 +152,7 @@ func briefWaitReason(crossings []AffectedGroup, ago time.Duration) string {
 
 // groupMigrations returns the offset migration of each affected group, based on the plan's snapshot of the source.
 // For a standby's topics it reports only the adjusted offsets, because sync rounds copy those offsets.
-func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
+func (p PromotionPlan) groupMigrations() (migrations []GroupMigration) {
 	inside, known := topicSetOf(p.scope.topics), topicSetOf(p.scope.status.Topics)
 	all := topicSetOf(slices.Concat(p.scope.topics, p.scope.others()))
 	for _, x := range p.Partial.Groups {
@@ -166,10 +166,10 @@ func (p PromotionPlan) groupMigrations() (moves []GroupMigration) {
 			return all[topic].Name != "" || known[topic].Phase == standbyPhase
 		})
 		if len(m.Offsets)+len(m.Changes) > 0 {
-			moves = append(moves, m)
+			migrations = append(migrations, m)
 		}
 	}
-	return moves
+	return migrations
 }
 
 // dropOptionalGroups removes the failed or unnecessary migrations of groups that read no promoted topic and were

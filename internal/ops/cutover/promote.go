@@ -410,8 +410,8 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	return list, err
 }
 
-func migrationObstacles(moves []GroupMigration) (list []Obstacle) {
-	for _, m := range moves {
+func migrationObstacles(migrations []GroupMigration) (list []Obstacle) {
+	for _, m := range migrations {
 		if m.Error != nil {
 			list = append(list, obstacle(NotMigrated, "group "+m.Group, "%s", m.Error.Text))
 		}

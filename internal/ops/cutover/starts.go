@@ -58,7 +58,7 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 
 // toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
 // by group. Share groups are not raised, because they move to the log start by themselves.
-func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) (moves []GroupMigration) {
+func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) (migrations []GroupMigration) {
 	here := topicSetOf(topics)
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
 	// lies beyond its end.
@@ -72,18 +72,18 @@ func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all
 		start := all[at(p.Topic, p.Partition)].LogStart
 		// Only report the change. The group's coordinator lowers the offset itself.
 		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start {
-			m := migrationFor(&moves, p.Group)
+			m := migrationFor(&migrations, p.Group)
 			m.Changes = append(m.Changes, changeOf(Unproven, p.Commit, min(p.Offset, here.end(p.Commit))))
 		}
 		if p.Deleted || p.Share || here[p.Topic].Name == "" || p.Offset < 0 || p.Offset >= start {
 			continue
 		}
-		m := migrationFor(&moves, p.Group)
+		m := migrationFor(&migrations, p.Group)
 		m.Changes = append(m.Changes, changeOf(ToStart, p.Commit, start))
 		p.Offset = start
 		m.Offsets, m.Raised = append(m.Offsets, p.Commit), m.Raised+1
 	}
-	return moves
+	return migrations
 }
 
 // fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the

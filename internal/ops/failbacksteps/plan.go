@@ -228,8 +228,8 @@ func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	return w.checkShares(ctx, p)
 }
 
-func (w Failback) addStarts(ctx context.Context, groups failback.Groups, moves []failback.GroupReset) error {
-	topics := groups.ShareTopics(moves)
+func (w Failback) addStarts(ctx context.Context, groups failback.Groups, migrations []failback.GroupReset) error {
+	topics := groups.ShareTopics(migrations)
 	if len(topics) == 0 {
 		return nil
 	}
@@ -245,7 +245,7 @@ func (w Failback) addStarts(ctx context.Context, groups failback.Groups, moves [
 		counts[name] = len(t.Partitions)
 	}
 	starts, err := w.there().offsets(ctx, mirrorsource.Start, counts)
-	groups.AddStarts(moves, starts)
+	groups.AddStarts(migrations, starts)
 	return err
 }
 

@@ -35,19 +35,19 @@ func admin(cl *kgo.Client) *kadm.Client {
 
 // The source has two brokers, so its partition leaders change with each kill and then change back.
 func TestMoveFromKafka44(t *testing.T) {
-	m := newMove(t, sites.Kafka{Release: sites.Kafka44, Brokers: 2, Set: []string{"leader.imbalance.check.interval.seconds=3"}})
+	m := newMigration(t, sites.Kafka{Release: sites.Kafka44, Brokers: 2, Set: []string{"leader.imbalance.check.interval.seconds=3"}})
 	m.here = sites.StartHoldfast(t, 3, sites.Link(old, m.kafka.Addr())...)
 	m.run(2)
 }
 
 func TestMoveFromKafka28(t *testing.T) {
-	m := newMove(t, sites.Kafka{Release: sites.Kafka28})
+	m := newMigration(t, sites.Kafka{Release: sites.Kafka28})
 	m.here = sites.StartHoldfast(t, 3, sites.Link(old, m.kafka.Addr())...)
 	m.run(1)
 }
 
 func TestMoveWithoutTopicIDs(t *testing.T) {
-	m := newMove(t, sites.Kafka{Release: sites.Kafka28, Set: []string{"inter.broker.protocol.version=2.7"}})
+	m := newMigration(t, sites.Kafka{Release: sites.Kafka28, Set: []string{"inter.broker.protocol.version=2.7"}})
 	m.here = sites.StartHoldfast(t, 3, sites.Link(old, m.kafka.Addr())...)
 	topics, err := admin(m.there).ListTopics(within(t), plain)
 	if err != nil || topics[plain].ID != (kadm.TopicID{}) {
@@ -61,7 +61,7 @@ func TestMoveWithoutTopicIDs(t *testing.T) {
 func TestMoveOverSASLWithACLs(t *testing.T) {
 	const user, password, wrong = "link", "the-right-secret", "the-wrong-secret"
 	secured := fmt.Sprint("localhost:", rig.FreePort(t)) // the host name in the certificate
-	m := newMove(t, sites.Kafka{Release: sites.Kafka44, Secured: secured})
+	m := newMigration(t, sites.Kafka{Release: sites.Kafka44, Secured: secured})
 	settings := func(password string) []string {
 		return sites.Link(old, secured, "security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "ssl.ca.location="+rig.Authority(),
 			"sasl.username="+user, "sasl.password="+password)
@@ -103,7 +103,7 @@ func TestMoveOverSASLWithACLs(t *testing.T) {
 }
 
 // migration is an Apache Kafka cluster that is migrated to Holdfast.
-type move struct {
+type migration struct {
 	t     *testing.T
 	began time.Time
 	kind  sites.Kafka
@@ -112,9 +112,9 @@ type move struct {
 	here  sites.Holdfast
 }
 
-func newMove(t *testing.T, kind sites.Kafka) *move {
+func newMigration(t *testing.T, kind sites.Kafka) *migration {
 	t.Parallel()
-	m := &move{t: t, began: time.Now(), kind: kind, kafka: sites.NewKafka(t, kind)}
+	m := &migration{t: t, began: time.Now(), kind: kind, kafka: sites.NewKafka(t, kind)}
 	m.kafka.Start()
 	m.there = newClient(t, m.kafka.Addr())
 	awaitBrokers(t, m.there, len(m.kafka.Places))
@@ -139,7 +139,7 @@ func awaitBrokers(t *testing.T, cl *kgo.Client, count int) {
 }
 
 // run performs the whole migration. Each round kills a Holdfast broker, and then a broker of each cluster at once.
-func (m *move) run(rounds int) {
+func (m *migration) run(rounds int) {
 	t, seed := m.t, rig.Seed(m.t)
 	load := startLoad(t, m.kafka.Addr(), seed)
 	load.goesOn(t)
@@ -190,7 +190,7 @@ func (m *move) run(rounds int) {
 		Figures: fmt.Sprintf("%d records equal; %d transactions committed, %d aborted", equal, load.commits.Load(), load.aborts.Load())})
 }
 
-func (m *move) killBoth(there, here int) {
+func (m *migration) killBoth(there, here int) {
 	m.kafka.Kill(there)
 	m.here.Kill(here)
 	m.here.Start()
@@ -205,7 +205,7 @@ func (m *move) killBoth(there, here int) {
 }
 
 // awaitOtherLeaders waits until the source has replaced the broker `dead` as leader and the mirror copies again.
-func (m *move) awaitOtherLeaders(dead int32) {
+func (m *migration) awaitOtherLeaders(dead int32) {
 	m.t.Helper()
 	cl := newClient(m.t, m.kafka.Places[0].Addr)
 	defer cl.Close()
@@ -221,7 +221,7 @@ func (m *move) awaitOtherLeaders(dead int32) {
 	m.awaitCopying()
 }
 
-func (m *move) awaitCopying() {
+func (m *migration) awaitCopying() {
 	m.t.Helper()
 	m.here.AwaitPartitions(old, "all partitions copy", func(_ string, p mirrorcall.Progress) bool {
 		return p.State == mirrorcall.Copying && p.End > 0
@@ -230,7 +230,7 @@ func (m *move) awaitCopying() {
 
 // awaitEnds waits until the mirror has reached the source's end offsets. It first waits for the last transaction
 // markers, which Kafka writes after replying to the producer.
-func (m *move) awaitEnds() {
+func (m *migration) awaitEnds() {
 	m.t.Helper()
 	var ends kadm.ListedOffsets
 	sites.Await(m.t, "no transaction is open at the source", func() error {
@@ -253,7 +253,7 @@ func (m *move) awaitEnds() {
 }
 
 // compare checks that the mirror has the source's records, and returns the number of equal records.
-func (m *move) compare() int {
+func (m *migration) compare() int {
 	t, here := m.t, newClient(m.t, m.here.Addr())
 	want, got := read(t, m.there, plain, stamped, transactional), read(t, here, plain, stamped, transactional)
 	wantEqual(t, "the copy", got, want)
@@ -311,7 +311,7 @@ func alsoIn(all, other logs) logs {
 
 // writeOnBothSides simulates one producer that has migrated and one that still writes to the source. Both records
 // get the same offset, and Holdfast must report the write to the source.
-func (m *move) writeOnBothSides() {
+func (m *migration) writeOnBothSides() {
 	t := m.t
 	moved, forgotten := &kgo.Record{Topic: transactional, Partition: 1}, &kgo.Record{Topic: transactional, Partition: 1}
 	must(t, newClient(t, m.here.Addr()).ProduceSync(within(t), moved).FirstErr())
