@@ -49,14 +49,14 @@ func (x *progressCheck) hasQuorum() bool {
 
 // serves reports whether the partition should be able to accept writes: a majority of voters works, and at least
 // min ISR replicas, one of them eligible as leader, are on brokers for which isUsable returns true.
-func (x *progressCheck) serves(p meta.Partition, isSound func(*node) bool) bool {
-	sound := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
+func (x *progressCheck) serves(p meta.Partition, isUsable func(*node) bool) bool {
+	usable := slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool {
 		// A replica that is still being added does not count. Its reassignment has a separate time limit.
 		isArriving := slices.Contains(p.Adding, id) && !p.InSync(id)
-		return isArriving || !isSound(x.w.node(id))
+		return isArriving || !isUsable(x.w.node(id))
 	})
 	isEligible := func(id kafka.BrokerID) bool { return p.InSync(id) || slices.Contains(p.ELR, id) }
-	return x.hasQuorum() && len(sound) >= p.MinISR && slices.ContainsFunc(sound, isEligible)
+	return x.hasQuorum() && len(usable) >= p.MinISR && slices.ContainsFunc(usable, isEligible)
 }
 
 // takesMarkers reports whether the partition should be able to accept transaction markers. Unlike for other writes,

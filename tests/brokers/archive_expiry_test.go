@@ -32,7 +32,7 @@ func (v vault) expireOrders() {
 	v.setForAll(config.ArchiveHistoryKey, "0")
 	v.eventually("the records leave the store", func() bool { return len(v.stored(".chunk")) == 0 })
 	v.setForAll(config.ArchiveHistoryKey, "86400000")
-	v.soundPoint()
+	v.verifiedPoint()
 }
 
 func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {

@@ -32,7 +32,7 @@ func newHeir(t *testing.T) (h heir) {
 	h.vault = v.another(1)
 	h.awaitRestore(h.beginRestore(restoreOrders))
 	h.call(claimCall)
-	h.soundPoint()
+	h.verifiedPoint()
 	return h
 }
 
@@ -122,7 +122,7 @@ func TestHidden_APointWhoseObjectsWentMeanwhileIsNamedAndNeverComplete(t *testin
 		h.stopAll()
 		other.awaitRestore(other.beginRestore(restoreOrders))
 		other.call(claimCall)
-		other.soundPoint()
+		other.verifiedPoint()
 		other.wantExpired("the next owner", h.hidden)
 		other.setForAll(config.ArchiveIntervalKey, "5000")
 		other.setForAll(config.ArchiveHistoryKey, "0")

@@ -35,12 +35,12 @@ func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 			pages      int
 		}{{"a chunk of the manifest", chunks[len(chunks)-2], 0}, {"a chunk of a page", chunks[3], 1}, {"a page", pages[1], 1}} {
 			before := v.stored("")
-			point := v.soundPoint()
+			point := v.verifiedPoint()
 			spoilers["altered"](v, c.name)
 			if notes := v.damage(point); len(notes) != 1 {
 				t.Fatalf("%s: found %v", c.what, notes)
 			}
-			v.soundPoint()
+			v.verifiedPoint()
 			chunks, pages := v.added(".chunk", before), v.added(".page", before)
 			if len(chunks) != 1 || len(pages) != c.pages || !slices.Contains(v.stored(""), c.name) {
 				t.Errorf("%s: new are %q and %q", c.what, chunks, pages)
@@ -61,7 +61,7 @@ func TestMend_KeepsWhatTheLogStillHasOfADamagedChunk(t *testing.T) {
 		v.mustTrim("orders", 4)
 		spoilers["lost"](v, v.stored(".chunk")[1])
 		v.damage(point)
-		v.wantRestored("orders", v.soundPoint(), v.records("orders"))
+		v.wantRestored("orders", v.verifiedPoint(), v.records("orders"))
 	})
 }
 
@@ -86,7 +86,7 @@ func TestSound_ReadingKeepsToItsBudgetAndOutlastsTheController(t *testing.T) {
 		const budget, records, size = 100_000, 40, 500_000
 		v := startVault(t, 1, config.ArchiveReadBytesKey, "100000")
 		v.topic("orders", 1)
-		v.soundPoint()
+		v.verifiedPoint()
 		c := v.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer c.Close()
 		for range records {

@@ -41,7 +41,7 @@ func (v vault) reading() archivecall.ReadBackStatus {
 }
 
 // verifiedPoint creates a restore point, waits until it is verified, and returns its name.
-func (v vault) soundPoint() string {
+func (v vault) verifiedPoint() string {
 	v.t.Helper()
 	point := v.point().Point
 	v.eventually("point "+point+" is sound", func() bool { return v.reading().Verified == point })
@@ -75,7 +75,7 @@ func (v vault) threeLots() {
 	v.topic("orders", 1)
 	for lot := range 3 {
 		v.produce(v.admin, "orders", 0, 3*lot, 3*lot+3)
-		v.soundPoint()
+		v.verifiedPoint()
 	}
 }
 
@@ -92,7 +92,7 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 					v.threeLots()
 					spoil(v, v.stored(c.kind)[c.which])
 					v.awaitTrouble(archivestatus.Damaged, trouble.Warning)
-					v.wantRestored("orders", v.soundPoint(), v.records("orders"))
+					v.wantRestored("orders", v.verifiedPoint(), v.records("orders"))
 					v.awaitVerdicts(c.want)
 				})
 			})
@@ -111,7 +111,7 @@ func TestSound_ANewChunkIsReadBack(t *testing.T) {
 			t.Errorf("the command has waited for the reading, or the point is sound without it: %s", got)
 		}
 		v.awaitVerdicts("ssssd")
-		v.wantRestored("orders", v.soundPoint(), v.records("orders"))
+		v.wantRestored("orders", v.verifiedPoint(), v.records("orders"))
 	})
 }
 
@@ -141,7 +141,7 @@ func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.
 			}
 			v.stopAll()
 			v.startAll()
-			v.soundPoint()
+			v.verifiedPoint()
 			v.awaitVerdicts("sssds")
 			v.must(v.store.Rename("/away", name))
 			v.awaitVerdicts("sssss")
@@ -235,7 +235,7 @@ func TestSound_AClaimKeepsWhatIsKnownOfDamage(t *testing.T) {
 		drill.stopAll()
 		v.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "If that was a drill")
 		v.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
-		v.soundPoint()
+		v.verifiedPoint()
 		if got := v.verdicts(); !strings.HasPrefix(got, "uuudu") {
 			t.Errorf("the points are %s", got)
 		}
@@ -249,8 +249,8 @@ func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
 		point, had := v.reading().Verified, v.records("orders")
 		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 		v.mustTrim("orders", 9)
-		v.soundPoint()
-		v.soundPoint()
+		v.verifiedPoint()
+		v.verifiedPoint()
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("it expires", func() bool { return v.state().Points == 1 })
 		call := restoreAs("orders", "copy", point)
@@ -279,7 +279,7 @@ func TestSound_OldObjectsThatHangKeepNoNewPointWaiting(t *testing.T) {
 		v.topic("other", 1)
 		v.produce(v.admin, "other", 0, 0, 3)
 		began := time.Now()
-		if v.soundPoint(); time.Since(began) > 15*time.Second {
+		if v.verifiedPoint(); time.Since(began) > 15*time.Second {
 			t.Errorf("it took %v", time.Since(began))
 		}
 	})
@@ -343,7 +343,7 @@ func TestSound_OneFailingManifestStopsNoPoint(t *testing.T) {
 		v.startAll()
 		v.topic("other", 1)
 		v.produce(v.admin, "other", 0, 0, 3)
-		point := v.soundPoint()
+		point := v.verifiedPoint()
 		v.wantRestored("other", point, v.records("other"))
 		v.wantRestored("orders", point, v.records("orders"))
 		v.awaitVerdicts("sssds")
@@ -368,14 +368,14 @@ func TestSound_AChunkThatOnlyOldPointsHaveIsScrubbedAndNotUploadedAgain(t *testi
 		v := startVault(t, 1, config.ArchiveScrubKey, "60000")
 		v.threeLots()
 		v.mustTrim("orders", 3)
-		v.soundPoint()
-		v.soundPoint()
+		v.verifiedPoint()
+		v.verifiedPoint()
 		chunks := v.stored(".chunk")
 		spoilers["altered"](v, chunks[0])
 		v.eventually("the damage is traced", func() bool {
 			return strings.HasPrefix(v.verdicts(), "sddd") && strings.HasSuffix(v.verdicts(), "s")
 		})
-		if v.soundPoint(); !slices.Equal(v.stored(".chunk"), chunks) {
+		if v.verifiedPoint(); !slices.Equal(v.stored(".chunk"), chunks) {
 			t.Errorf("beside %s there are %q", path.Base(chunks[0]), v.stored(".chunk"))
 		}
 	})
@@ -409,7 +409,7 @@ func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("three points are deleted", func() bool { return len(v.stored(".point")) == 1 })
 		v.setForAll(config.ArchiveHistoryKey, "86400000")
-		v.soundPoint()
+		v.verifiedPoint()
 		v.stopAll()
 		v.must(vfs.WriteFile(v.store, oldest, content))
 		if points := v.another(1).listed(); len(points) != 3 {
@@ -433,9 +433,9 @@ func TestSound_APointThatLandsLateIsReadBack(t *testing.T) {
 		v.eventually("the point is being stored", isStoring.Load)
 		v.stopAll()
 		v.startAll()
-		v.soundPoint()
+		v.verifiedPoint()
 		<-time.After(3 * time.Minute)
-		v.soundPoint()
+		v.verifiedPoint()
 		v.awaitVerdicts("sssssss")
 	})
 }

@@ -269,7 +269,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 				first := v.records("orders")
 				v.produce(v.admin, "orders", 0, 3, 6)
 				v.seek("billing", "orders", 5)
-				bad := v.soundPoint()
+				bad := v.verifiedPoint()
 				v.must(spoil(v.store, v.stored(".chunk")[1]))
 
 				number := v.beginRestore(restoreAs("orders", "copy", ""))

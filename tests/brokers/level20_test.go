@@ -18,7 +18,7 @@ func TestLevel20_Opens(t *testing.T) {
 		}
 		chunks := v.stored(".chunk")
 		v.produce(v.admin, "orders", 0, 9, 10)
-		point := v.soundPoint()
+		point := v.verifiedPoint()
 		if added := v.added(".chunk", chunks); len(added) != 1 {
 			t.Errorf("new are %q", added)
 		}

@@ -111,7 +111,7 @@ func TestSignsTelemetryDisturbsNoClient(t *testing.T) {
 		c.fetch = []string{"sh", "-c", "python3 -m venv venv && venv/bin/pip install -q " + c.age}
 		p := startCareless(t, c)
 		rig.CreateTopics(t, rig.NewClient(t, on.addr), rig.Topic{Name: topic, Partitions: 1})
-		must(t, errors.Join(p.open(on.addr, topic, withDefaults), p.hand(topic, soundRecords, smallRecord), p.flush(topic)))
+		must(t, errors.Join(p.open(on.addr, topic, withDefaults), p.hand(topic, goodRecords, smallRecord), p.flush(topic)))
 		time.Sleep(sizetest.Pick(2*time.Second, telemetry.Interval*5/4))
 		must(t, p.close(topic))
 		if warnings, missing := p.exit(t), p.missing(t, on.addr, topic); len(warnings) > 0 || missing > 0 {

@@ -42,7 +42,7 @@ var (
 )
 
 // Each producer first writes goodRecords records that succeed, and then failingRecords records that fail.
-const soundRecords, failingRecords = 3, 7
+const goodRecords, failingRecords = 3, 7
 
 // dropCase is one producer configuration with one cause of failure.
 type dropCase struct {
@@ -55,7 +55,7 @@ func (d dropCase) topic() string {
 	return d.mishap.name + "-" + d.name + "-" + strings.ReplaceAll(d.mode, "=", "")
 }
 
-func (d dropCase) handSound() error   { return d.hand(d.topic(), soundRecords, smallRecord) }
+func (d dropCase) handGood() error    { return d.hand(d.topic(), goodRecords, smallRecord) }
 func (d dropCase) handFailing() error { return d.hand(d.topic(), failingRecords, d.mishap.size) }
 func (d dropCase) await() error       { return d.flush(d.topic()) }
 func (d dropCase) end() error         { return d.close(d.topic()) }
@@ -73,7 +73,7 @@ func TestSignsOfCarelessClients(t *testing.T) {
 		sideBySide(t, programs, func(p *careless) error { return p.play(of, steps) })
 	}
 	play(mishaps, func(d dropCase) error { return d.createTopic(t, cl) })
-	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handSound, dropCase.await)
+	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood, dropCase.await)
 	denyWrites(t, c, cl, noRight.name)
 	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, dropCase.handFailing, dropCase.await, dropCase.end)
 
@@ -81,7 +81,7 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handFailing, dropCase.await)
 	play([]mishap{outageThenEnd}, dropCase.end)
 	must(t, c.Start())
-	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handSound,
+	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handGood,
 		dropCase.await, dropCase.end)
 
 	page := evidencePage + judgeDrops(t, c, programs)

@@ -79,7 +79,7 @@ func spoilObjects(w *world, b blow) func() {
 		// The operator may have stopped a broker, and a partition without a leader makes restore points incomplete.
 		w.main.startMissing()
 		w.awaitArchive("each point that is called complete can be read", began, b.dice, w.findsNoSecretDamage)
-		w.awaitSoundPoint(time.Now(), b.dice)
+		w.awaitVerifiedPoint(time.Now(), b.dice)
 		for _, putBack := range putBacks {
 			putBack()
 		}
@@ -177,12 +177,12 @@ func (w *world) readAlone(ctx context.Context, point string) error {
 }
 
 // awaitVerifiedPoint waits for a verified restore point that began after the given time and can be read.
-func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
+func (w *world) awaitVerifiedPoint(after time.Time, dice *rand.Rand) {
 	w.awaitArchive("a sound point follows", after, dice, func(ctx context.Context, c *ops.Conn) error {
 		answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
 		for _, p := range slices.Backward(answer.Points) {
 			if p.Health != nil && p.Health.Verdict == archivecall.VerdictVerified && timeOf(p.Began).After(after) {
-				return w.trySound(ctx, c, p.Point)
+				return w.tryVerified(ctx, c, p.Point)
 			}
 		}
 		return errors.Join(err, errors.New("there is none"))
@@ -191,7 +191,7 @@ func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
 
 // tryVerified checks that a verified restore point is readable. The point may lack only topics that are being
 // restored, because those restores may be waiting for the damaged objects.
-func (w *world) trySound(ctx context.Context, c *ops.Conn, point string) error {
+func (w *world) tryVerified(ctx context.Context, c *ops.Conn, point string) error {
 	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
 	for _, t := range answer.Topics {
 		if t.IsIncomplete() && !t.IsBeingRestored() {
@@ -210,7 +210,7 @@ func refuseDeletions(w *world, b blow) func() {
 	heal := w.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 	return func() {
 		w.main.startMissing()
-		w.awaitSoundPoint(time.Now(), b.dice)
+		w.awaitVerifiedPoint(time.Now(), b.dice)
 		heal()
 	}
 }

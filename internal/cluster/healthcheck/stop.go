@@ -275,11 +275,11 @@ func describeOutage(p Partition, left []kafka.BrokerID) string {
 // checkRemainingReplicas checks a partition that would stay writable after the stop. It reports if all remaining
 // in-sync brokers have corrupt data, or if only one replica would remain.
 func (j *stopChecker) checkRemainingReplicas(p Partition, left []kafka.BrokerID) {
-	isSound := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
+	isIntact := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
 	switch {
 	case !slices.ContainsFunc(p.Replicas, j.stops):
 	// Even a stopped replica that is out of sync may have the only intact copy of the corrupt records.
-	case !slices.ContainsFunc(left, isSound):
+	case !slices.ContainsFunc(left, isIntact):
 		const advice = "`holdfast cluster health` names the damaged partitions: let them be repaired (--wait), or do what it says"
 		j.addFinding(p, obstacleKind{severity: Problem, advice: advice},
 			"its last safe copy may be there: the other brokers that are in sync have found damaged records, of this partition or another")

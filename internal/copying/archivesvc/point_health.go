@@ -23,24 +23,24 @@ func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timest
 		}
 		return time.Duration(max(0, now-at)) * time.Millisecond
 	}
-	scrub, soundness, sound := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
+	scrub, verification, verified := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
 	r := &archivecall.ReadBackStatus{ScrubInterval: settings.Archive.ScrubInterval}
 	r.ScrubAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
 	for p := range image.PointsFrom(0) {
 		switch {
 		case p.Stored == 0:
-		case soundness.IsDamaged(p):
+		case verification.IsDamaged(p):
 			r.DamagedPoints++
 		case p.Read == 0:
 			if r.Unread++; r.NextPercent == 0 {
 				r.Next, r.NextPercent = p.ID.String(), archivestore.PercentRead(image, p.ID)
 			}
-		case p.Lacking == 0 && soundness.IsVerified(p):
-			sound = p
+		case p.Lacking == 0 && verification.IsVerified(p):
+			verified = p
 		}
 	}
-	if r.SoundAge, r.ReadAge = age(sound.Began), age(sound.Read); sound.Read != 0 {
-		r.Verified = sound.ID.String()
+	if r.SoundAge, r.ReadAge = age(verified.Began), age(verified.Read); verified.Read != 0 {
+		r.Verified = verified.ID.String()
 	}
 	if newest := newestStored(image); newest != nil {
 		r.Percent = archivestore.PercentRead(image, newest.ID)

@@ -41,7 +41,7 @@ func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
 	o.Interval, o.History, o.ExpiryBlocked = settings.Archive.Interval, settings.Archive.History, controller.ExpiryBlocker(image, settings)
-	soundness := image.Verification()
+	verification := image.Verification()
 	for p := range image.PointsFrom(0) {
 		if p.Stored == 0 {
 			continue
@@ -49,7 +49,7 @@ func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 		if o.Points++; o.Points == 1 {
 			o.OldestAge = age(p.Began)
 		}
-		if o.Age, o.Lacking = age(p.Began), p.Lacking; p.Lacking == 0 && !soundness.IsDamaged(p) {
+		if o.Age, o.Lacking = age(p.Began), p.Lacking; p.Lacking == 0 && !verification.IsDamaged(p) {
 			o.CompleteAge = o.Age
 		}
 	}

@@ -89,9 +89,9 @@ func (p *restorePlanner) verifiedPointHint() string {
 }
 
 func (p *restorePlanner) verifiedBefore(number int64) *meta.Point {
-	soundness := p.image.Verification()
+	verification := p.image.Verification()
 	for x := p.image.PointBefore(number); x != nil; x = p.image.PointBefore(x.ID.Number) {
-		if x.Lacking == 0 && soundness.IsVerified(x) {
+		if x.Lacking == 0 && verification.IsVerified(x) {
 			return x
 		}
 	}

@@ -193,11 +193,11 @@ func (m *markerSearch) read(s segmentPart) error {
 	w := logfile.NewWalk(s.from, s.name, s.at, s.size)
 	defer w.Close()
 	behind := int64(-1) // the position after the last processed batch; a batch at this position must have the next offset
-	sound := border{s.at, s.base}
+	intact := border{s.at, s.base}
 	for ranges := s.corrupt; !m.isDone(); {
 		for ; len(ranges) > 0 && ranges[0].Position <= w.Position; ranges = ranges[1:] {
 			w.Position = max(w.Position, min(ranges[0].end(), s.size))
-			sound = border{w.Position, ranges[0].To}
+			intact = border{w.Position, ranges[0].To}
 		}
 		at := w.Position
 		h, err := w.Next()
@@ -208,9 +208,9 @@ func (m *markerSearch) read(s segmentPart) error {
 			}
 		}
 		_, corrupt := errors.AsType[*CorruptionError](err)
-		isMisplaced := err == nil && (h.BaseOffset > max(m.next, sound.next) || at == behind && h.BaseOffset != m.next)
+		isMisplaced := err == nil && (h.BaseOffset > max(m.next, intact.next) || at == behind && h.BaseOffset != m.next)
 		if (corrupt || isMisplaced) && len(m.newCorruption) < woundsMax {
-			m.newCorruption = append(m.newCorruption, &CorruptionError{File: s.name, Position: at, Walked: at - max(sound.at, behind)})
+			m.newCorruption = append(m.newCorruption, &CorruptionError{File: s.name, Position: at, Walked: at - max(intact.at, behind)})
 		}
 		if corrupt {
 			w.Position = at

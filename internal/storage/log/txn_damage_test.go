@@ -15,14 +15,14 @@ import (
 // flipped is a log whose producer state was rebuilt after one random bit was flipped in a closed segment.
 type flipped struct {
 	*txnWorld
-	plain bool
-	sound map[kafka.Offset][]byte // the original bytes of every batch
+	plain  bool
+	intact map[kafka.Offset][]byte // the original bytes of every batch
 }
 
 // newFlipped writes random transactions, some of which stay open, and flips a bit. Every third seed writes no
 // transactions.
 func newFlipped(t *testing.T, seed uint64, mutant uint8) *flipped {
-	w := &flipped{txnWorld: newTxnWorld(seed, mutant), plain: seed%3 == 2, sound: map[kafka.Offset][]byte{}}
+	w := &flipped{txnWorld: newTxnWorld(seed, mutant), plain: seed%3 == 2, intact: map[kafka.Offset][]byte{}}
 	for range 20 {
 		switch id := kafka.ProducerID(w.dice.IntN(6)); {
 		case w.plain || id == 0:
@@ -40,7 +40,7 @@ func newFlipped(t *testing.T, seed uint64, mutant uint8) *flipped {
 		must(t, err)
 		batches, err := batchesOf(rng)
 		must(t, err)
-		if w.sound[h.BaseOffset] = batches[0]; i == victim {
+		if w.intact[h.BaseOffset] = batches[0]; i == victim {
 			file, at = rng.Source.Name(), rng.Position+w.dice.Int64N(rng.Length)
 		}
 		rng.Source.Release()
@@ -84,7 +84,7 @@ func (w *flipped) repair(t *testing.T) error {
 	for _, corruptRange := range w.l.Wounds() {
 		var batches []byte
 		for at := corruptRange.From; at < corruptRange.To; at++ {
-			batches = append(batches, w.sound[at]...)
+			batches = append(batches, w.intact[at]...)
 		}
 		must(t, w.l.Heal(&corruptRange, batches))
 	}

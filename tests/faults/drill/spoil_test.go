@@ -91,13 +91,13 @@ func startSpoiling(t *testing.T) *spoiling {
 func (s *spoiling) round(topic, kind, way string) {
 	rig.CreateTopics(s.t, s.client, rig.Topic{Name: topic, Partitions: 1, Replicas: 2})
 	s.write(topic)
-	point := s.awaitSound()
+	point := s.awaitVerified()
 	dir := s.dirOf(point, topic)
 	for kind == archive.KindPage && len(s.names(dir, kind)) == 0 {
 		s.write(topic)
 		s.brokers.Do("archive", "point")
 	}
-	name := s.choose(s.awaitSound(), dir, kind)
+	name := s.choose(s.awaitVerified(), dir, kind)
 	began := time.Now()
 	s.spoil(name, way)
 	switch kind {
@@ -112,7 +112,7 @@ func (s *spoiling) round(topic, kind, way string) {
 	}
 	named := time.Since(began)
 	s.write(topic)
-	point = s.awaitSound()
+	point = s.awaitVerified()
 	s.t.Logf("%s %s: named or put back after %.1f s, and a sound point after %.1f s", kind, way, named.Seconds(),
 		time.Since(began).Seconds())
 	s.restore(point, topic)
@@ -126,7 +126,7 @@ func (s *spoiling) write(topic string) {
 }
 
 // awaitVerified waits for a verified restore point that began after the call, and returns its name.
-func (s *spoiling) awaitSound() string {
+func (s *spoiling) awaitVerified() string {
 	began := time.Now()
 	return s.brokers.AwaitBackups("a new point is sound", func(status archivecall.Status) error {
 		// The reported age may date from the start of the status request, so allow a margin.

@@ -8,7 +8,7 @@ import (
 
 // validHistory has four records: one accepted, one rejected, one whose accept got no response, and one that
 // exceeded the delivery limit.
-func sound() *History {
+func validHistory() *History {
 	return &History{
 		Jobs:        map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
 		DeadLetters: map[RecordID]string{{0, 1}: "b", {0, 3}: "d"},
@@ -53,7 +53,7 @@ func TestJudgeFindsEachFault(t *testing.T) {
 		{"one is not counted", func(h *History) { h.Counts.Accepted-- }, "Accepted:1"},
 		{"an acceptance is counted as a letter", func(h *History) { h.Counts = Counts{Accepted: 1, DeadLetters: 3} }, "DeadLetters:3"},
 	} {
-		h := sound()
+		h := validHistory()
 		c.doctor(h)
 		v := h.Judge()
 		found := strings.Join(slices.Concat(v.Unaccounted, v.Again, v.Other), "\n")
