@@ -17,13 +17,13 @@ import (
 type schemaAuth struct{ n *Node }
 
 // Refusal implements schemaapi.Authorizer.
-func (g schemaAuth) Refusal(by schema.Caller, right schemaapi.Permission, topic string) string {
-	return g.n.api.SchemaRefusal(by, right, topic)
+func (g schemaAuth) Refusal(by schema.Caller, perm schemaapi.Permission, topic string) string {
+	return g.n.api.SchemaRefusal(by, perm, topic)
 }
 
 // Has implements schemaapi.Authorizer.
-func (g schemaAuth) Has(by schema.Caller, right schemaapi.Permission, topic string) bool {
-	return g.n.api.HasSchemaPermission(by, right, topic)
+func (g schemaAuth) Has(by schema.Caller, perm schemaapi.Permission, topic string) bool {
+	return g.n.api.HasSchemaPermission(by, perm, topic)
 }
 
 func (g schemaAuth) logIn(ctx context.Context, v schemaapi.HTTPCaller) (schema.Caller, error) {

@@ -33,11 +33,11 @@ type mishap struct {
 var (
 	tooLargeForTopic  = mishap{"large", "above the topic's limit", overTopicLimit, false}
 	tooLargeForClient = mishap{"huge", "above the client's limit", overOwnLimit, false}
-	noRight           = mishap{"denied", "no right", smallRecord, false}
+	noPermission      = mishap{"denied", "no right", smallRecord, false}
 	outageThenEnd     = mishap{"ends", "outage, then it ends", smallRecord, true}
 	outageThenMore    = mishap{"continues", "outage, then it writes on", smallRecord, true}
 
-	mishaps       = []mishap{tooLargeForTopic, tooLargeForClient, noRight, outageThenEnd, outageThenMore}
+	mishaps       = []mishap{tooLargeForTopic, tooLargeForClient, noPermission, outageThenEnd, outageThenMore}
 	carelessModes = []string{withDefaults, withIdempotence, withoutAcks}
 )
 
@@ -74,8 +74,8 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	}
 	play(mishaps, func(d dropCase) error { return d.createTopic(t, cl) })
 	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood, dropCase.await)
-	denyWrites(t, c, cl, noRight.name)
-	play([]mishap{tooLargeForTopic, tooLargeForClient, noRight}, dropCase.handFailing, dropCase.await, dropCase.end)
+	denyWrites(t, c, cl, noPermission.name)
+	play([]mishap{tooLargeForTopic, tooLargeForClient, noPermission}, dropCase.handFailing, dropCase.await, dropCase.end)
 
 	must(t, c.Node(3).Stop(time.Minute))
 	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handFailing, dropCase.await)

@@ -165,11 +165,11 @@ func (a *App) chooseBootstrap(c ops.ClientConfig) (ask, silent []string) {
 
 // firstMatch calls `matches` on all items concurrently, and returns the item whose call is the quickest to return
 // true. It returns "" if no item matches.
-func firstMatch(list []string, right func(string) bool) string {
+func firstMatch(list []string, matches func(string) bool) string {
 	answers := make(chan string, len(list))
 	for _, b := range list {
 		go func() {
-			if !right(b) {
+			if !matches(b) {
 				b = ""
 			}
 			answers <- b

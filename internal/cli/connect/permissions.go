@@ -146,8 +146,8 @@ func (x requirement) advice(path, user string, names []string) string {
 			allow = allow.With("--"+x.resource, name)
 		}
 	}
-	rights := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.operations))
-	text := fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.\n", path, rights, on, allow) +
+	permissions := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.operations))
+	text := fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.\n", path, permissions, on, allow) +
 		"A rule that denies outranks that; `holdfast acl list` shows the rules."
 	if user == "" {
 		text += " To log in as a user, add -F FILE or --profile NAME."

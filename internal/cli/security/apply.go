@@ -116,8 +116,8 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 
 // stopText tells the user how to continue after a change has failed.
 func stopText(err error, changes []*change) string {
-	tookRights := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
-	if errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.ContainsFunc(changes, tookRights) {
+	revokedAccess := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.ContainsFunc(changes, revokedAccess) {
 		return "stopped: the changes so far have taken this login's own rights. Correct the file, and apply it as another " +
 			"administrator, or without a login on a broker's machine"
 	}

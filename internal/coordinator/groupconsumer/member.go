@@ -38,8 +38,8 @@ func (p *profile) patternKey() string {
 // sameSubscription reports whether the profiles p and q give the assignor the same input, so that replacing one
 // with the other needs no new target assignment.
 func (p *profile) sameSubscription(q *profile) bool {
-	rights := p.pattern == "" && !p.isClassic() && !q.isClassic() || p.Principal == q.Principal && p.Host == q.Host
-	return rights && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
+	sameAccess := p.pattern == "" && !p.isClassic() && !q.isClassic() || p.Principal == q.Principal && p.Host == q.Host
+	return sameAccess && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
 		slices.Equal(p.topics, q.topics)
 }
 

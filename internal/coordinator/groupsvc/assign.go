@@ -90,14 +90,14 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 // take notifies the groups in `shards` of the collected metadata changes, and removes and returns the queued jobs.
 func (a *assigner) take(shards []*shard) []queuedJob {
 	a.mu.Lock()
-	jobs, topics, rights := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.permissionsChanged
+	jobs, topics, permissionsChanged := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.permissionsChanged
 	a.mu.jobs, a.mu.topics, a.mu.permissionsChanged = nil, map[string]struct{}{}, false
 	a.mu.Unlock()
 	for _, s := range shards {
 		if len(topics) > 0 {
 			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().MetadataChanged(now, topics) })
 		}
-		if rights {
+		if permissionsChanged {
 			s.Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.Consumers().MetadataChanged(now, nil) })
 		}
 	}

@@ -136,8 +136,8 @@ func (s Source) readable(ctx context.Context, positions []*PartitionLag) []*Part
 	// If this request fails, every topic is tried and the leaders check the permissions.
 	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...)
 	return slices.DeleteFunc(positions, func(p *PartitionLag) bool {
-		rights := m.Topics[p.Topic].AuthorizedOperations
-		return slices.Contains(rights, kadm.OpDescribe) && !slices.Contains(rights, kadm.OpRead)
+		allowed := m.Topics[p.Topic].AuthorizedOperations
+		return slices.Contains(allowed, kadm.OpDescribe) && !slices.Contains(allowed, kadm.OpRead)
 	})
 }
 

@@ -27,7 +27,7 @@ func TestRights_CountForTheNextRequest(t *testing.T) {
 		for round := range 3 {
 			for _, allowed := range []bool{false, true} {
 				if allowed {
-					grant(boss, "User:ann", "*", []right{onTopic(mayWrite, "t"), onTopic(mayRead, "t")})
+					grant(boss, "User:ann", "*", []aclGrant{onTopic(mayWrite, "t"), onTopic(mayRead, "t")})
 				} else {
 					ask[*kmsg.DeleteACLsResponse](boss, remove)
 				}
@@ -65,7 +65,7 @@ func TestRights_WhereNoRuleNamesATopic(t *testing.T) {
 			if code := write(ann); (code == kafka.ErrNone) != (open == "true") {
 				t.Errorf("open is %s, and no rule names the topic: %v", open, code)
 			}
-			grant(boss, "User:bob", "*", []right{onTopic(mayRead, "t")})
+			grant(boss, "User:bob", "*", []aclGrant{onTopic(mayRead, "t")})
 			if code := write(ann); code != kafka.ErrTopicAuthorizationFailed {
 				t.Errorf("open is %s, and a rule names the topic: %v", open, code)
 			}
@@ -87,9 +87,9 @@ func BenchmarkFetch_ManyPartitions(b *testing.B) {
 			defer boss.c.Close()
 			defer ann.c.Close()
 			boss.createTopic("t", partitions)
-			grant(boss, "User:ann", "*", []right{onTopic(mayRead, "t")})
+			grant(boss, "User:ann", "*", []aclGrant{onTopic(mayRead, "t")})
 			for i := range 100 {
-				grant(boss, fmt.Sprint("User:app-", i), "*", []right{onTopic(mayRead, fmt.Sprint("t", i))})
+				grant(boss, fmt.Sprint("User:app-", i), "*", []aclGrant{onTopic(mayRead, fmt.Sprint("t", i))})
 			}
 			boss.setSecurity(mode)
 			q := fetchFrom(0, func(q *kmsg.FetchRequest) {

@@ -17,7 +17,7 @@ func TestDeadLetterTopic_NeedsAlterOnTheCluster(t *testing.T) {
 		defer l.stop()
 		boss, ann := l.as("boss"), l.as("ann")
 		boss.setSecurity("enforce")
-		grant(boss, "User:ann", "*", []right{onGroup(mayAlterConfigs, "g")})
+		grant(boss, "User:ann", "*", []aclGrant{onGroup(mayAlterConfigs, "g")})
 		change := func(op kmsg.IncrementalAlterConfigOp, key string, value *string) kafka.ErrorCode {
 			q := incremental(groupResource, "g", op, key, value)
 			return kafka.ErrorCode(ask[*kmsg.IncrementalAlterConfigsResponse](ann, q).Resources[0].ErrorCode)
@@ -33,7 +33,7 @@ func TestDeadLetterTopic_NeedsAlterOnTheCluster(t *testing.T) {
 			wantCode(t, "another setting", replace(config.ShareLockKey, "20000"), kafka.ErrNone)
 		}
 		tryAll(kafka.ErrClusterAuthorizationFailed)
-		grant(boss, "User:ann", "*", []right{onCluster(mayAlter)})
+		grant(boss, "User:ann", "*", []aclGrant{onCluster(mayAlter)})
 		tryAll(kafka.ErrNone)
 	})
 }

@@ -101,7 +101,7 @@ func TestObserving_LetsPassAndTells(t *testing.T) {
 			t.Errorf("the watch did not begin anew: %+v", s.Refusals)
 		}
 		_ = write()
-		grant(boss, "User:ANONYMOUS", "10.0.0.7", []right{onTopic(mayWrite, "t")})
+		grant(boss, "User:ANONYMOUS", "10.0.0.7", []aclGrant{onTopic(mayWrite, "t")})
 		if s := l.access(); len(s.Refusals) != 0 {
 			t.Errorf("what a rule allows by now is listed: %+v", s.Refusals)
 		}

@@ -18,7 +18,7 @@ func TestProducer_NobodyElseWritesInItsEpoch(t *testing.T) {
 		defer boss.c.Close()
 		boss.createTopic("t", 1)
 		for _, user := range []string{"ann", "bob"} {
-			grant(boss, "User:"+user, "*", []right{onTopic(mayWrite, "t")})
+			grant(boss, "User:"+user, "*", []aclGrant{onTopic(mayWrite, "t")})
 		}
 		boss.setSecurity("enforce")
 		ann, bob := &idempotent{conn: l.as("ann")}, &idempotent{conn: l.as("bob")}

@@ -8,7 +8,7 @@ import (
 )
 
 // aclGrant is an Allow ACL for one client.
-type right struct {
+type aclGrant struct {
 	op   kmsg.ACLOperation
 	kind kmsg.ACLResourceType
 	name string
@@ -18,7 +18,7 @@ type right struct {
 // a client with none.
 type entitled struct {
 	name   string // golden file name; starts with the API key
-	rights []right
+	grants []aclGrant
 	q      func(*groundwork) kmsg.Request
 }
 
@@ -36,32 +36,32 @@ const (
 	mayAlterConfigs    = kmsg.ACLOperationAlterConfigs
 )
 
-func onTopic(op kmsg.ACLOperation, name string) right {
-	return right{op, kmsg.ACLResourceTypeTopic, name}
+func onTopic(op kmsg.ACLOperation, name string) aclGrant {
+	return aclGrant{op, kmsg.ACLResourceTypeTopic, name}
 }
 
-func onGroup(op kmsg.ACLOperation, name string) right {
-	return right{op, kmsg.ACLResourceTypeGroup, name}
+func onGroup(op kmsg.ACLOperation, name string) aclGrant {
+	return aclGrant{op, kmsg.ACLResourceTypeGroup, name}
 }
 
-func onCluster(op kmsg.ACLOperation) right {
-	return right{op, kmsg.ACLResourceTypeCluster, "kafka-cluster"}
+func onCluster(op kmsg.ACLOperation) aclGrant {
+	return aclGrant{op, kmsg.ACLResourceTypeCluster, "kafka-cluster"}
 }
 
-func onTransaction(op kmsg.ACLOperation, name string) right {
-	return right{op, kmsg.ACLResourceTypeTransactionalId, name}
+func onTransaction(op kmsg.ACLOperation, name string) aclGrant {
+	return aclGrant{op, kmsg.ACLResourceTypeTransactionalId, name}
 }
 
 // theTopics holds a topic that the client may use, one that it may not use, and one that does not exist.
 var theTopics = []string{"t", "u", "nothing"}
 
-func rights() []entitled {
-	return slices.Concat(dataRights(), groupRights(), adminRights(), otherRights(), transactionRights(), liveGroupRights(), shareRights())
+func aclCases() []entitled {
+	return slices.Concat(dataACLCases(), groupACLCases(), adminACLCases(), otherACLCases(), transactionACLCases(), liveGroupACLCases(), shareACLCases())
 }
 
-func dataRights() []entitled {
+func dataACLCases() []entitled {
 	return []entitled{
-		{"00_produce", []right{onTopic(mayWrite, "t")}, func(w *groundwork) kmsg.Request {
+		{"00_produce", []aclGrant{onTopic(mayWrite, "t")}, func(w *groundwork) kmsg.Request {
 			q := kmsg.NewPtrProduceRequest()
 			q.Acks, q.TimeoutMillis = -1, 5000
 			for i, id := range [][16]byte{w.t, w.u, {9}} {
@@ -70,7 +70,7 @@ func dataRights() []entitled {
 			}
 			return q
 		}},
-		{"01_fetch", []right{onTopic(mayRead, "t")}, func(w *groundwork) kmsg.Request {
+		{"01_fetch", []aclGrant{onTopic(mayRead, "t")}, func(w *groundwork) kmsg.Request {
 			q := kmsg.NewPtrFetchRequest()
 			q.ReplicaID, q.MaxBytes, q.SessionEpoch = -1, 1000, -1
 			for i, id := range [][16]byte{w.t, w.u, {9}} {
@@ -84,7 +84,7 @@ func dataRights() []entitled {
 			}
 			return q
 		}},
-		{"02_list_offsets", []right{onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
+		{"02_list_offsets", []aclGrant{onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrListOffsetsRequest()
 			q.ReplicaID, q.TimeoutMillis = -1, 1000
 			for _, name := range theTopics {
@@ -95,18 +95,18 @@ func dataRights() []entitled {
 			}
 			return q
 		}},
-		{"03_metadata", []right{onTopic(mayDescribe, "t")}, metadataOf(theTopics...)},
-		{"03_metadata_all", []right{onTopic(mayRead, "t")}, metadataOf()},
-		{"03_metadata_create", []right{onTopic(mayDescribe, "n"), onTopic(mayCreate, "nothing")}, metadataOf("n", "nothing")},
-		{"03_metadata_cluster", []right{onCluster(mayDescribe), onCluster(mayAlter)}, metadataOf("t")},
-		{"03_metadata_id", []right{onTopic(mayDescribe, "t")}, func(w *groundwork) kmsg.Request {
+		{"03_metadata", []aclGrant{onTopic(mayDescribe, "t")}, metadataOf(theTopics...)},
+		{"03_metadata_all", []aclGrant{onTopic(mayRead, "t")}, metadataOf()},
+		{"03_metadata_create", []aclGrant{onTopic(mayDescribe, "n"), onTopic(mayCreate, "nothing")}, metadataOf("n", "nothing")},
+		{"03_metadata_cluster", []aclGrant{onCluster(mayDescribe), onCluster(mayAlter)}, metadataOf("t")},
+		{"03_metadata_id", []aclGrant{onTopic(mayDescribe, "t")}, func(w *groundwork) kmsg.Request {
 			q := metadataOf()(w).(*kmsg.MetadataRequest)
 			for _, id := range [][16]byte{w.t, w.u, {9}} {
 				q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{TopicID: id})
 			}
 			return q
 		}},
-		{"21_delete_records", []right{onTopic(mayDelete, "t")}, func(*groundwork) kmsg.Request {
+		{"21_delete_records", []aclGrant{onTopic(mayDelete, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDeleteRecordsRequest()
 			q.TimeoutMillis = 5000
 			for _, name := range theTopics {
@@ -115,9 +115,9 @@ func dataRights() []entitled {
 			}
 			return q
 		}},
-		{"22_init_producer_id", []right{{kmsg.ACLOperationIdempotentWrite, kmsg.ACLResourceTypeCluster, "kafka-cluster"}}, initProducer},
-		{"22_init_producer_id_writer", []right{onTopic(mayWrite, "anything")}, initProducer},
-		{"23_offset_for_leader_epoch", []right{onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
+		{"22_init_producer_id", []aclGrant{{kmsg.ACLOperationIdempotentWrite, kmsg.ACLResourceTypeCluster, "kafka-cluster"}}, initProducer},
+		{"22_init_producer_id_writer", []aclGrant{onTopic(mayWrite, "anything")}, initProducer},
+		{"23_offset_for_leader_epoch", []aclGrant{onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrOffsetForLeaderEpochRequest()
 			q.ReplicaID = -1
 			for _, name := range theTopics {
@@ -128,22 +128,22 @@ func dataRights() []entitled {
 			}
 			return q
 		}},
-		{"61_describe_producers", []right{onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
+		{"61_describe_producers", []aclGrant{onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeProducersRequest()
 			for _, name := range theTopics {
 				q.Topics = append(q.Topics, kmsg.DescribeProducersRequestTopic{Topic: name, Partitions: []int32{2}})
 			}
 			return q
 		}},
-		{"65_describe_transactions", []right{onTransaction(mayDescribe, "x")}, func(*groundwork) kmsg.Request {
+		{"65_describe_transactions", []aclGrant{onTransaction(mayDescribe, "x")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeTransactionsRequest()
 			q.TransactionalIDs = []string{"x", "y"}
 			return q
 		}},
-		{"66_list_transactions", []right{onTransaction(mayDescribe, "x")},
+		{"66_list_transactions", []aclGrant{onTransaction(mayDescribe, "x")},
 			func(*groundwork) kmsg.Request { return kmsg.NewPtrListTransactionsRequest() }},
-		{"75_describe_topic_partitions", []right{onTopic(mayDescribe, "t")}, topicPartitionsOf(theTopics...)},
-		{"75_describe_topic_partitions_all", []right{onTopic(mayWrite, "t")}, topicPartitionsOf()},
+		{"75_describe_topic_partitions", []aclGrant{onTopic(mayDescribe, "t")}, topicPartitionsOf(theTopics...)},
+		{"75_describe_topic_partitions_all", []aclGrant{onTopic(mayWrite, "t")}, topicPartitionsOf()},
 	}
 }
 
@@ -173,63 +173,63 @@ func topicPartitionsOf(names ...string) func(*groundwork) kmsg.Request {
 	}
 }
 
-func groupRights() []entitled {
+func groupACLCases() []entitled {
 	return []entitled{
-		{"28_txn_offset_commit", []right{onTransaction(mayWrite, "x"), onGroup(mayRead, "g"), onTopic(mayRead, "t")}, txnCommitTo("g")},
-		{"28_txn_offset_commit_group", []right{onTransaction(mayWrite, "x"), onTopic(mayRead, "t")}, txnCommitTo("g")},
-		{"08_offset_commit", []right{onGroup(mayRead, "g"), onTopic(mayRead, "t")}, commitTo("g")},
-		{"08_offset_commit_topics", []right{onTopic(mayRead, "t")}, commitTo("g")},
-		{"09_offset_fetch", []right{onGroup(mayDescribe, "g"), onTopic(mayDescribe, "t")}, offsetsOf(theTopics...)},
-		{"09_offset_fetch_all", []right{onGroup(mayDescribe, "g"), onTopic(mayDescribe, "t")}, offsetsOf()},
-		{"10_find_coordinator", []right{onGroup(mayDescribe, "g")}, func(*groundwork) kmsg.Request {
+		{"28_txn_offset_commit", []aclGrant{onTransaction(mayWrite, "x"), onGroup(mayRead, "g"), onTopic(mayRead, "t")}, txnCommitTo("g")},
+		{"28_txn_offset_commit_group", []aclGrant{onTransaction(mayWrite, "x"), onTopic(mayRead, "t")}, txnCommitTo("g")},
+		{"08_offset_commit", []aclGrant{onGroup(mayRead, "g"), onTopic(mayRead, "t")}, commitTo("g")},
+		{"08_offset_commit_topics", []aclGrant{onTopic(mayRead, "t")}, commitTo("g")},
+		{"09_offset_fetch", []aclGrant{onGroup(mayDescribe, "g"), onTopic(mayDescribe, "t")}, offsetsOf(theTopics...)},
+		{"09_offset_fetch_all", []aclGrant{onGroup(mayDescribe, "g"), onTopic(mayDescribe, "t")}, offsetsOf()},
+		{"10_find_coordinator", []aclGrant{onGroup(mayDescribe, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrFindCoordinatorRequest()
 			q.CoordinatorKey, q.CoordinatorKeys = "g", []string{"g", "h"}
 			return q
 		}},
-		{"11_join_group", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
+		{"11_join_group", []aclGrant{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrJoinGroupRequest()
 			// If authorized, the join still fails for its invalid timeout.
 			q.Group, q.SessionTimeoutMillis, q.ProtocolType = "g", 1, "consumer"
 			q.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
 			return q
 		}},
-		{"12_heartbeat", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
+		{"12_heartbeat", []aclGrant{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrHeartbeatRequest()
 			q.Group, q.MemberID = "g", "nobody"
 			return q
 		}},
-		{"13_leave_group", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
+		{"13_leave_group", []aclGrant{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrLeaveGroupRequest()
 			q.Group, q.MemberID = "g", "nobody"
 			q.Members = []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}}
 			return q
 		}},
-		{"14_sync_group", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
+		{"14_sync_group", []aclGrant{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrSyncGroupRequest()
 			q.Group, q.MemberID, q.ProtocolType, q.Protocol = "g", "nobody", text("consumer"), text("range")
 			return q
 		}},
-		{"15_describe_groups", []right{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
+		{"15_describe_groups", []aclGrant{onGroup(mayRead, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeGroupsRequest()
 			q.Groups, q.IncludeAuthorizedOperations = []string{"g", "h"}, true
 			return q
 		}},
-		{"16_list_groups", []right{onGroup(mayDelete, "g")}, func(*groundwork) kmsg.Request { return kmsg.NewPtrListGroupsRequest() }},
-		{"16_list_groups_cluster", []right{onCluster(mayDescribe)},
+		{"16_list_groups", []aclGrant{onGroup(mayDelete, "g")}, func(*groundwork) kmsg.Request { return kmsg.NewPtrListGroupsRequest() }},
+		{"16_list_groups_cluster", []aclGrant{onCluster(mayDescribe)},
 			func(*groundwork) kmsg.Request { return kmsg.NewPtrListGroupsRequest() }},
-		{"42_delete_groups", []right{onGroup(mayDelete, "gone")}, func(*groundwork) kmsg.Request {
+		{"42_delete_groups", []aclGrant{onGroup(mayDelete, "gone")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDeleteGroupsRequest()
 			q.Groups = []string{"gone", "h"}
 			return q
 		}},
-		{"47_offset_delete", []right{onGroup(mayDelete, "g"), onTopic(mayRead, "t")}, offsetDelete},
-		{"47_offset_delete_topics", []right{onTopic(mayRead, "t")}, offsetDelete},
-		{"68_consumer_group_heartbeat", []right{onGroup(mayRead, "g"), onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
+		{"47_offset_delete", []aclGrant{onGroup(mayDelete, "g"), onTopic(mayRead, "t")}, offsetDelete},
+		{"47_offset_delete_topics", []aclGrant{onTopic(mayRead, "t")}, offsetDelete},
+		{"68_consumer_group_heartbeat", []aclGrant{onGroup(mayRead, "g"), onTopic(mayDescribe, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 			q.Group, q.MemberID, q.MemberEpoch = "g", "nobody", 7
 			return q
 		}},
-		{"69_consumer_group_describe", []right{onGroup(mayDescribe, "g")}, func(*groundwork) kmsg.Request {
+		{"69_consumer_group_describe", []aclGrant{onGroup(mayDescribe, "g")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrConsumerGroupDescribeRequest()
 			q.Groups = []string{"g"}
 			return q
@@ -292,64 +292,64 @@ func offsetsOf(names ...string) func(*groundwork) kmsg.Request {
 	}
 }
 
-func adminRights() []entitled {
+func adminACLCases() []entitled {
 	return []entitled{
-		{"19_create_topics", []right{onTopic(mayCreate, "n")}, createOf("n", "nothing", "t")},
-		{"19_create_topics_cluster", []right{onCluster(mayCreate)}, createOf("n", "t")},
-		{"19_create_topics_configs", []right{onTopic(mayCreate, "n"), onTopic(mayDescribeConfigs, "n")}, createOf("n")},
-		{"20_delete_topics", []right{onTopic(mayDelete, "nothing")}, deleteOf},
-		{"20_delete_topics_described", []right{onTopic(mayDescribe, "t"), onTopic(mayDescribe, "nothing")}, deleteOf},
-		{"20_delete_topics_cluster", []right{onCluster(mayDelete)}, func(*groundwork) kmsg.Request {
+		{"19_create_topics", []aclGrant{onTopic(mayCreate, "n")}, createOf("n", "nothing", "t")},
+		{"19_create_topics_cluster", []aclGrant{onCluster(mayCreate)}, createOf("n", "t")},
+		{"19_create_topics_configs", []aclGrant{onTopic(mayCreate, "n"), onTopic(mayDescribeConfigs, "n")}, createOf("n")},
+		{"20_delete_topics", []aclGrant{onTopic(mayDelete, "nothing")}, deleteOf},
+		{"20_delete_topics_described", []aclGrant{onTopic(mayDescribe, "t"), onTopic(mayDescribe, "nothing")}, deleteOf},
+		{"20_delete_topics_cluster", []aclGrant{onCluster(mayDelete)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDeleteTopicsRequest()
 			q.TimeoutMillis, q.TopicNames = 5000, []string{"nothing"}
 			q.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: text("nothing")}}
 			return q
 		}},
-		{"29_describe_acls", []right{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
+		{"29_describe_acls", []aclGrant{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeACLsRequest()
 			q.ResourceType, q.ResourcePatternType, q.Principal, q.Operation, q.PermissionType = 1, 1, text("User:nobody"), 1, 1
 			return q
 		}},
-		{"30_create_acls", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"30_create_acls", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrCreateACLsRequest()
 			q.Creations = []kmsg.CreateACLsRequestCreation{{ResourceType: 2, ResourceName: "z", ResourcePatternType: 3,
 				Principal: "User:z", Host: "*", Operation: 3, PermissionType: 3}}
 			return q
 		}},
-		{"31_delete_acls", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"31_delete_acls", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDeleteACLsRequest()
 			q.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Principal: text("User:nobody"),
 				Operation: 1, PermissionType: 1}}
 			return q
 		}},
-		{"32_describe_configs", []right{onTopic(mayDescribeConfigs, "t")}, func(*groundwork) kmsg.Request {
+		{"32_describe_configs", []aclGrant{onTopic(mayDescribeConfigs, "t")}, func(*groundwork) kmsg.Request {
 			return describeAll(describe(topicResource, "t", "retention.ms"), describe(topicResource, "u", "retention.ms"),
 				describe(topicResource, "nothing"),
 				describe(brokerResource, "1", "log.retention.ms"), describe(brokerResource, "", "log.retention.ms"), describe(32, "g",
 					"x"), describe(16, "m", "x"))
 		}},
-		{"32_describe_configs_cluster", []right{onCluster(mayDescribeConfigs)}, func(*groundwork) kmsg.Request {
+		{"32_describe_configs_cluster", []aclGrant{onCluster(mayDescribeConfigs)}, func(*groundwork) kmsg.Request {
 			return describeAll(describe(topicResource, "t", "retention.ms"), describe(brokerResource, "", "log.retention.ms"))
 		}},
-		{"33_alter_configs", []right{onTopic(mayAlterConfigs, "t")}, func(*groundwork) kmsg.Request {
+		{"33_alter_configs", []aclGrant{onTopic(mayAlterConfigs, "t")}, func(*groundwork) kmsg.Request {
 			return alterAll(true, alter(topicResource, "t"), alter(topicResource, "u"), alter(topicResource, "nothing"),
 				alter(brokerResource, "1"))
 		}},
-		{"33_alter_configs_cluster", []right{onCluster(mayAlterConfigs)}, func(*groundwork) kmsg.Request {
+		{"33_alter_configs_cluster", []aclGrant{onCluster(mayAlterConfigs)}, func(*groundwork) kmsg.Request {
 			return alterAll(true, alter(topicResource, "t"), alter(brokerResource, "1"))
 		}},
-		{"34_alter_replica_log_dirs", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"34_alter_replica_log_dirs", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrAlterReplicaLogDirsRequest()
 			q.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/elsewhere",
 				Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "t", Partitions: []int32{0}}}}}
 			return q
 		}},
-		{"35_describe_log_dirs", []right{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
+		{"35_describe_log_dirs", []aclGrant{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeLogDirsRequest()
 			q.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "t", Partitions: []int32{0}}}
 			return q
 		}},
-		{"37_create_partitions", []right{onTopic(mayAlter, "t")}, func(*groundwork) kmsg.Request {
+		{"37_create_partitions", []aclGrant{onTopic(mayAlter, "t")}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrCreatePartitionsRequest()
 			q.TimeoutMillis, q.ValidateOnly = 5000, true
 			for _, name := range theTopics {
@@ -357,21 +357,21 @@ func adminRights() []entitled {
 			}
 			return q
 		}},
-		{"43_elect_leaders", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"43_elect_leaders", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrElectLeadersRequest()
 			q.TimeoutMillis, q.Topics = 5000, []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}
 			return q
 		}},
-		{"44_incremental_alter_configs", []right{onTopic(mayAlterConfigs, "t")}, incrementally},
-		{"44_incremental_alter_configs_cluster", []right{onCluster(mayAlterConfigs)}, incrementally},
-		{"45_alter_partition_reassignments", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"44_incremental_alter_configs", []aclGrant{onTopic(mayAlterConfigs, "t")}, incrementally},
+		{"44_incremental_alter_configs_cluster", []aclGrant{onCluster(mayAlterConfigs)}, incrementally},
+		{"45_alter_partition_reassignments", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			return reassignQuestions()[0].q
 		}},
-		{"46_list_partition_reassignments", []right{onCluster(mayDescribe)},
+		{"46_list_partition_reassignments", []aclGrant{onCluster(mayDescribe)},
 			func(*groundwork) kmsg.Request { return listReassignmentsQuestions()[0].q }},
-		{"48_describe_client_quotas", []right{onCluster(mayDescribeConfigs)},
+		{"48_describe_client_quotas", []aclGrant{onCluster(mayDescribeConfigs)},
 			func(*groundwork) kmsg.Request { return kmsg.NewPtrDescribeClientQuotasRequest() }},
-		{"49_alter_client_quotas", []right{onCluster(mayAlterConfigs)}, func(*groundwork) kmsg.Request {
+		{"49_alter_client_quotas", []aclGrant{onCluster(mayAlterConfigs)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrAlterClientQuotasRequest()
 			q.ValidateOnly = true
 			q.Entries = []kmsg.AlterClientQuotasRequestEntry{{Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user",
@@ -379,24 +379,24 @@ func adminRights() []entitled {
 				Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1}}}}
 			return q
 		}},
-		{"50_describe_user_scram_credentials", []right{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
+		{"50_describe_user_scram_credentials", []aclGrant{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 			q.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: "nobody"}}
 			return q
 		}},
-		{"51_alter_user_scram_credentials", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"51_alter_user_scram_credentials", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 			q.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
 			return q
 		}},
-		{"55_describe_quorum", []right{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request { return describeQuorumQuestions()[4].q }},
-		{"57_update_features", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request { return updateFeaturesQuestions()[0].q }},
-		{"60_describe_cluster", []right{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
+		{"55_describe_quorum", []aclGrant{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request { return describeQuorumQuestions()[4].q }},
+		{"57_update_features", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request { return updateFeaturesQuestions()[0].q }},
+		{"60_describe_cluster", []aclGrant{onCluster(mayDescribe)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrDescribeClusterRequest()
 			q.EndpointType, q.IncludeClusterAuthorizedOperations = 1, true
 			return q
 		}},
-		{"64_unregister_broker", []right{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"64_unregister_broker", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrUnregisterBrokerRequest()
 			q.BrokerID = 9
 			return q
@@ -411,7 +411,7 @@ func adminRights() []entitled {
 			q.ClientInstanceID = [16]byte{1}
 			return q
 		}},
-		{"74_list_config_resources", []right{onCluster(mayDescribeConfigs)}, func(*groundwork) kmsg.Request {
+		{"74_list_config_resources", []aclGrant{onCluster(mayDescribeConfigs)}, func(*groundwork) kmsg.Request {
 			q := kmsg.NewPtrListConfigResourcesRequest()
 			q.ResourceTypes = []int8{4}
 			return q

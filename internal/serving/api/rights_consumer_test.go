@@ -11,11 +11,11 @@ import (
 const liveGroupCase = "69_consumer_group_describe_"
 
 // liveGroupACLCases returns the cases about the group "live". They must run after all cases that list groups.
-func liveGroupRights() []entitled {
+func liveGroupACLCases() []entitled {
 	describe := func(*groundwork) kmsg.Request { return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"live"}} }
 	return []entitled{
-		{liveGroupCase + "topics", []right{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "t")}, describe},
-		{liveGroupCase + "other_topics", []right{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "u")}, describe},
+		{liveGroupCase + "topics", []aclGrant{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "t")}, describe},
+		{liveGroupCase + "other_topics", []aclGrant{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "u")}, describe},
 	}
 }
 

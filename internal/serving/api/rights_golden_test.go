@@ -31,7 +31,7 @@ import (
 var recordRights = flag.String("kafka.sasl", "",
 	"HOST:PORT of the SASL listener of -kafka: record its answers to clients with and without rights")
 
-func rightsPath(name string) string {
+func aclGoldenPath(name string) string {
 	return filepath.Join("testdata", "kafka", "rights", name+".txt")
 }
 
@@ -67,23 +67,23 @@ func TestRecordRights(t *testing.T) {
 		return &conn{t: t, c: nc, client: "test"}
 	}
 	admin := dial(*recordFrom)
-	w := prepareRights(admin)
-	for i, x := range rights() {
-		grant(admin, fmt.Sprintf("User:c%d", i), "*", x.rights)
+	w := prepareACLFixture(admin)
+	for i, x := range aclCases() {
+		grant(admin, fmt.Sprintf("User:c%d", i), "*", x.grants)
 	}
 	<-time.After(time.Second) // Kafka responds before its brokers have applied the ACLs.
 	versions := kafkasVersions(t)
-	for i, x := range rights() {
+	for i, x := range aclCases() {
 		if *recordOnly != "" && *recordOnly != x.name {
 			continue
 		}
 		admin.prepareCase(x)
-		facts := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
+		facts := aclFacts(t, w, x, versions, func(entitled bool) *conn {
 			c := dial(*recordRights)
 			c.login(map[bool]string{true: fmt.Sprintf("c%d", i), false: "c99"}[entitled])
 			return c
 		})
-		if err := os.WriteFile(rightsPath(x.name), []byte(facts), 0o644); err != nil {
+		if err := os.WriteFile(aclGoldenPath(x.name), []byte(facts), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -105,7 +105,7 @@ func (c *conn) login(user string) {
 }
 
 // prepareACLFixture creates the topics and groups that the ACL cases refer to.
-func prepareRights(c *conn) *groundwork {
+func prepareACLFixture(c *conn) *groundwork {
 	prepareGolden(c)
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 12, []kmsg.MetadataRequestTopic{{Topic: text("t")}, {Topic: text("u")}}
@@ -136,7 +136,7 @@ func (c *conn) commit(group string, w *groundwork) int16 {
 }
 
 // grant creates Allow ACLs for a principal and host.
-func grant(c *conn, principal, host string, list []right) {
+func grant(c *conn, principal, host string, list []aclGrant) {
 	c.t.Helper()
 	q := kmsg.NewPtrCreateACLsRequest()
 	q.Version = 3
@@ -154,7 +154,7 @@ func grant(c *conn, principal, host string, list []right) {
 
 // aclFacts sends one case's request in every version, with and without the permissions, and formats the responses.
 // Consecutive versions with the same response share one entry.
-func rightsFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
+func aclFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
 	var out bytes.Buffer
 	for _, with := range []bool{false, true} {
 		c := dial(with)
@@ -246,7 +246,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		int16(kmsg.CreateDelegationToken): true, int16(kmsg.RenewDelegationToken): true,
 		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
 	}
-	for _, x := range rights() {
+	for _, x := range aclCases() {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
@@ -258,7 +258,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 			continue
 		}
 		for need := &n; need != nil; need = need.AsGood {
-			if !slices.ContainsFunc(rights(), func(x entitled) bool { return x.tries(need) }) {
+			if !slices.ContainsFunc(aclCases(), func(x entitled) bool { return x.tries(need) }) {
 				t.Errorf("%s, field %q: nobody has asked Apache Kafka what the right %s on %s changes: add it to rights_cases_test.go",
 					kmsg.NameForKey(int16(n.API)), n.Field, need.Operation, need.Resource)
 			}
@@ -280,7 +280,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 
 // tries reports whether the case is for the API of n, and grants the permission that n requires.
 func (x entitled) tries(n *api.Need) bool {
-	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.rights, func(r right) bool {
+	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.grants, func(r aclGrant) bool {
 		rules := access.None().With(access.Rule{Resource: access.Resource(r.kind), Pattern: access.Literal, Name: r.name,
 			Principal: access.Everybody, Host: access.Wildcard, Operation: access.Operation(r.op), Permission: access.Allow})
 		return rules.Decide(access.Request{Operation: n.Operation, Resource: n.Resource, Name: r.name}) == access.Allowed
@@ -294,25 +294,25 @@ func TestRightsAreKafkas(t *testing.T) {
 		defer l.stop()
 		admin := l.as("boss")
 		defer admin.c.Close()
-		w := prepareRights(admin)
-		for i, x := range rights() {
-			grant(admin, "User:ANONYMOUS", fmt.Sprintf("10.0.0.%d", i), x.rights)
+		w := prepareACLFixture(admin)
+		for i, x := range aclCases() {
+			grant(admin, "User:ANONYMOUS", fmt.Sprintf("10.0.0.%d", i), x.grants)
 		}
 		admin.setSecurity("enforce")
 		versions, used := kafkasVersions(t), make([]bool, len(unlike))
-		for i, x := range rights() {
-			want, err := os.ReadFile(rightsPath(x.name))
+		for i, x := range aclCases() {
+			want, err := os.ReadFile(aclGoldenPath(x.name))
 			if err != nil {
 				t.Fatal(err)
 			}
 			admin.prepareCase(x)
-			got := rightsFacts(t, w, x, versions, func(entitled bool) *conn {
+			got := aclFacts(t, w, x, versions, func(entitled bool) *conn {
 				c := l.dialFrom(map[bool]string{true: fmt.Sprintf("10.0.0.%d", i), false: "10.0.1.0"}[entitled])
 				// A client that skips ApiVersions is treated as librdkafka, which gets different error codes.
 				ask[*kmsg.ApiVersionsResponse](c, apiVersions())
 				return c
 			})
-			compareRights(t, x.name, used, string(want), got)
+			compareACLFacts(t, x.name, used, string(want), got)
 		}
 		for i, u := range used {
 			if !u {
@@ -342,7 +342,7 @@ func (c *conn) setSecurity(mode string) {
 
 // compareACLFacts compares responses version by version, because the ranges of versions with equal responses may
 // differ.
-func compareRights(t *testing.T, file string, used []bool, want, got string) {
+func compareACLFacts(t *testing.T, file string, used []bool, want, got string) {
 	t.Helper()
 	w, g := byVersion(want), byVersion(got)
 	for _, question := range slices.Sorted(maps.Keys(w)) {

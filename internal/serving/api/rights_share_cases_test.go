@@ -4,14 +4,14 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 
 // shareACLCases returns cases for the share group s, which the first case joins, and the share group r, which stays
 // empty.
-func shareRights() []entitled {
+func shareACLCases() []entitled {
 	join := func(topics ...string) func(*groundwork) kmsg.Request {
 		return func(*groundwork) kmsg.Request {
 			return &kmsg.ShareGroupHeartbeatRequest{GroupID: "s", MemberID: "worker", SubscribedTopicNames: topics}
 		}
 	}
-	member, reader := []right{onGroup(mayRead, "s"), onTopic(mayDescribe, "t")}, []right{onGroup(mayRead, "s"), onTopic(mayRead, "t")}
-	viewer := []right{onGroup(mayDescribe, "s"), onTopic(mayDescribe, "t")}
+	member, reader := []aclGrant{onGroup(mayRead, "s"), onTopic(mayDescribe, "t")}, []aclGrant{onGroup(mayRead, "s"), onTopic(mayRead, "t")}
+	viewer := []aclGrant{onGroup(mayDescribe, "s"), onTopic(mayDescribe, "t")}
 	return []entitled{
 		{"76_share_group_heartbeat", member, join("t")},
 		{"76_share_group_heartbeat_topics", member, join("t", "u")},
@@ -36,7 +36,7 @@ func shareRights() []entitled {
 			}
 			return &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{g}}
 		}},
-		{"91_alter_share_group_offsets", []right{onGroup(mayRead, "r"), onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
+		{"91_alter_share_group_offsets", []aclGrant{onGroup(mayRead, "r"), onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
 			q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "r"}
 			for _, topic := range theTopics {
 				q.Topics = append(q.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic,
@@ -44,7 +44,7 @@ func shareRights() []entitled {
 			}
 			return q
 		}},
-		{"92_delete_share_group_offsets", []right{onGroup(mayDelete, "r"), onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
+		{"92_delete_share_group_offsets", []aclGrant{onGroup(mayDelete, "r"), onTopic(mayRead, "t")}, func(*groundwork) kmsg.Request {
 			q := &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "r"}
 			for _, topic := range theTopics {
 				q.Topics = append(q.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})

@@ -54,8 +54,8 @@ func connOf(by schema.Caller) *Conn {
 
 // SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
 // schemaapi.Authorizer.Refusal.
-func (a *API) SchemaRefusal(by schema.Caller, right schemaapi.Permission, topic string) string {
-	if c, row := connOf(by), schemaRows[right]; !a.may(c, row.key, row.field, topic) {
+func (a *API) SchemaRefusal(by schema.Caller, perm schemaapi.Permission, topic string) string {
+	if c, row := connOf(by), schemaRows[perm]; !a.may(c, row.key, row.field, topic) {
 		return needs(c, row.key, row.field, topic)
 	}
 	return ""
@@ -63,8 +63,8 @@ func (a *API) SchemaRefusal(by schema.Caller, right schemaapi.Permission, topic 
 
 // HasSchemaPermission reports whether the caller has the permission on the topic, without auditing a denial. It
 // backs schemaapi.Authorizer.Has.
-func (a *API) HasSchemaPermission(by schema.Caller, right schemaapi.Permission, topic string) bool {
-	return a.sees(connOf(by), schemaRows[right].key, schemaRows[right].field, topic)
+func (a *API) HasSchemaPermission(by schema.Caller, perm schemaapi.Permission, topic string) bool {
+	return a.sees(connOf(by), schemaRows[perm].key, schemaRows[perm].field, topic)
 }
 
 // CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token

@@ -216,7 +216,7 @@ func TestUndelete_TagsAndTheAuditLog(t *testing.T) {
 
 // Undelete must be denied if any one of its four permissions is missing.
 func TestUndelete_NeedsEveryRight(t *testing.T) {
-	all := []right{onCluster(mayAlter), onTopic(mayDelete, "old"), onTopic(mayRead, "old"), onTopic(mayCreate, "new")}
+	all := []aclGrant{onCluster(mayAlter), onTopic(mayDelete, "old"), onTopic(mayRead, "old"), onTopic(mayCreate, "new")}
 	for lacks := range all {
 		bubble(t, func(t *testing.T) {
 			l := startRuled(t)
@@ -250,7 +250,7 @@ func TestPurge_NeedsDeleteOnTheOldName(t *testing.T) {
 		if p.ErrorCode != int16(kafka.ErrTopicAuthorizationFailed) || p.Topic != nil || strings.Contains(*p.ErrorMessage, "payroll") {
 			t.Errorf("without a right: %+v", p)
 		}
-		grant(boss, "User:ann", "*", []right{onTopic(mayDelete, "payroll")})
+		grant(boss, "User:ann", "*", []aclGrant{onTopic(mayDelete, "payroll")})
 		wantCode(t, "with it", ann.removeID(id, wire.RemovalPurge), kafka.ErrNone)
 	})
 }

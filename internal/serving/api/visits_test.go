@@ -158,7 +158,7 @@ func TestFetch_AnIdleSessionHearsOfChanges(t *testing.T) {
 			want kafka.ErrorCode
 		}{
 			{"rules are enforced", func() { boss.setSecurity("enforce") }, kafka.ErrTopicAuthorizationFailed},
-			{"a rule lets ann in", func() { grant(boss, "User:ann", "*", []right{onTopic(mayRead, "t")}) }, kafka.ErrNone},
+			{"a rule lets ann in", func() { grant(boss, "User:ann", "*", []aclGrant{onTopic(mayRead, "t")}) }, kafka.ErrNone},
 			{"records are deleted", func() { ask[*kmsg.DeleteRecordsResponse](boss, remove) }, kafka.ErrNone},
 			{"the topic is deleted", func() { boss.deleteTopic("t") }, kafka.ErrUnknownTopicOrPartition},
 			{"it is there again", func() { boss.createTopic("t", 1) }, kafka.ErrOffsetOutOfRange},

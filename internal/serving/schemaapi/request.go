@@ -30,17 +30,17 @@ type request struct {
 	grantingSubject string
 }
 
-func (s *Service) has(by schema.Caller, right Permission, subject string) bool {
-	return by.IsBroker || s.o.Authorizer.Has(by, right, schema.TopicOf(subject))
+func (s *Service) has(by schema.Caller, perm Permission, subject string) bool {
+	return by.IsBroker || s.o.Authorizer.Has(by, perm, schema.TopicOf(subject))
 }
 
 func (r *request) mayDescribe(subject string) bool { return r.s.has(r.By, Describe, subject) }
 
-func (r *request) require(right Permission, subject string) error {
+func (r *request) require(perm Permission, subject string) error {
 	if r.By.IsBroker {
 		return nil
 	}
-	if why := r.s.o.Authorizer.Refusal(r.By, right, schema.TopicOf(subject)); why != "" {
+	if why := r.s.o.Authorizer.Refusal(r.By, perm, schema.TopicOf(subject)); why != "" {
 		return schema.Errorf(schema.Forbidden, "%s", why)
 	}
 	return nil
@@ -60,21 +60,21 @@ func (r *request) name() (string, error) {
 
 // subject returns the subject in the URL path, and an error if the caller lacks the given permission on it. Anyone
 // may read the global settings, and changing them needs ALTER on the cluster.
-func (r *request) subject(right Permission) (string, error) {
+func (r *request) subject(perm Permission) (string, error) {
 	name, err := r.name()
 	switch {
-	case err != nil, name == schema.Global && right == Describe:
+	case err != nil, name == schema.Global && perm == Describe:
 		return name, err
 	case name == schema.Global:
-		right = AlterCluster
+		perm = AlterCluster
 	}
-	return name, r.require(right, name)
+	return name, r.require(perm, name)
 }
 
 // subjectVersion returns the subject and the version number in the URL path, after checking the caller's permission
 // on the subject.
-func (r *request) subjectVersion(right Permission) (subject string, number int32, _ error) {
-	subject, err := r.subject(right)
+func (r *request) subjectVersion(perm Permission) (subject string, number int32, _ error) {
+	subject, err := r.subject(perm)
 	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
 		return subject, schema.Latest, err
 	}
