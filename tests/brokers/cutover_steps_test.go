@@ -32,7 +32,7 @@ func (c *cutter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time
 
 // interruptAt runs `command`, cancels it at call number `call`, and reports whether the command made that many
 // calls.
-func (s sites) cutAt(call int64, command func(context.Context, cutover.Link) error) (wasCut bool, _ error) {
+func (s sites) interruptAt(call int64, command func(context.Context, cutover.Link) error) (wasCut bool, _ error) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
 	c, l := &cutter{cancel: cancel}, s.link()
@@ -120,7 +120,7 @@ func TestSteps_EachCommandCutAtEachCall(t *testing.T) {
 					s.awaitEnd("a", 10)
 					run, want := prepare(s)
 					var err error
-					if wasCut, err = s.cutAt(call, run); err != nil {
+					if wasCut, err = s.interruptAt(call, run); err != nil {
 						err = run(t.Context(), s.link())
 					}
 					if got := s.here.position("billing", "a"); err != nil || got != want || call == 1 && !wasCut {

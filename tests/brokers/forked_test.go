@@ -19,8 +19,8 @@ import (
 // other records at those offsets, becomes the only replica, and loses power. The group must still get broker 3's
 // records.
 func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
-		y.cut()
+	withTruncationRig(t, func(y truncationRig) {
+		y.forceTruncation()
 		h := y.hire("worker")
 		h.gets(100, "0-49x1")
 		h.says(sharepartition.Accept, 0, 49, kafka.ErrNone)
@@ -108,14 +108,14 @@ func (y yard) appendUncommitted(leader *box, n int) {
 
 // withTruncatedQueue runs `test` with a share group that has finished offsets 0 to 39, and has no members while the
 // log is truncated to 20 and grows to 50.
-func inCutQueue(t *testing.T, test func(y cutYard)) {
-	inCutYard(t, func(y cutYard) {
+func withTruncatedQueue(t *testing.T, test func(y truncationRig)) {
+	withTruncationRig(t, func(y truncationRig) {
 		h := y.hire("worker")
 		h.gets(100, "0-39x1")
 		h.accepts(0, 39)
 		h.close()
 		h.beat(-1)
-		y.cut()
+		y.forceTruncation()
 		test(y)
 	})
 }
@@ -123,7 +123,7 @@ func inCutQueue(t *testing.T, test func(y cutYard)) {
 // The stored state of an idle share-partition must be rewound after a truncation. Backups copy the stored state,
 // and the log forgets a truncation once the log start offset passes it.
 func TestForked_AStoppedQueueGoesBackInItsStoredState(t *testing.T) {
-	inCutQueue(t, func(y cutYard) {
+	withTruncatedQueue(t, func(y truncationRig) {
 		<-time.After(5 * time.Second)
 		y.gaps.must(y.boxes[1].stop())
 		answer := ask[*kmsg.DescribeShareGroupOffsetsResponse](y.lineToGroups(), &kmsg.DescribeShareGroupOffsetsRequest{
@@ -135,7 +135,7 @@ func TestForked_AStoppedQueueGoesBackInItsStoredState(t *testing.T) {
 }
 
 func TestForked_ATrimBeyondTheCutCountsAsExpired(t *testing.T) {
-	inCutQueue(t, func(y cutYard) {
+	withTruncatedQueue(t, func(y truncationRig) {
 		y.trimJobs(30)
 		if f := y.figures(0); f.Start != 30 || f.Expired < 10 {
 			y.t.Errorf("10 new jobs are gone, and the queue has %+v", f)

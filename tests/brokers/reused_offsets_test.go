@@ -15,16 +15,16 @@ import (
 
 // truncationRig is a cluster of five brokers with the topic "jobs" on brokers 2 and 3, and the coordinators on
 // broker 1. Broker 2 is down, and has only 20 of the 40 records.
-type cutYard struct {
+type truncationRig struct {
 	yard
 	gaps gapShop
 }
 
-func inCutYard(t *testing.T, test func(y cutYard)) {
+func withTruncationRig(t *testing.T, test func(y truncationRig)) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 5, "group.initial.rebalance.delay.ms", "0", "group.consumer.session.timeout.ms", "60000")
 		f.begin()
-		y := cutYard{yard: yardOf(f)}
+		y := truncationRig{yard: yardOf(f)}
 		y.gaps = gapShop{f.flock, f.admin, y.adm}
 		y.createOn(y.admin, "jobs", 1, "1", 3, 2)
 		y.createOn(y.admin, "a", 1, "1", 3, 2)
@@ -46,14 +46,14 @@ func inCutYard(t *testing.T, test func(y cutYard)) {
 	})
 }
 
-func (y cutYard) produceBoth(from, to int) {
+func (y truncationRig) produceBoth(from, to int) {
 	y.produce(y.admin, "jobs", 0, from, to)
 	y.produce(y.admin, "a", 0, from, to)
 }
 
 // forceTruncation stops broker 3, forces the election of broker 2's shorter replicas, and writes 30 new records at
 // offsets 20 to 49.
-func (y cutYard) cut() {
+func (y truncationRig) forceTruncation() {
 	y.t.Helper()
 	y.gaps.must(y.boxes[2].stop())
 	y.gaps.must(y.boxes[1].start(y.t.Context()))
@@ -104,7 +104,7 @@ func commitAsMember(group, topic string, at int64, j *kmsg.JoinGroupResponse) *k
 }
 
 func TestReusedOffsets_GroupsThatWereAwayReadTheNewRecords(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
+	withTruncationRig(t, func(y truncationRig) {
 		l, withEpoch := y.lineToGroups(), commitAt(8, "epoch", "jobs", 40)
 		withEpoch.Topics[0].Partitions[0].LeaderEpoch = 0
 		for _, q := range []*kmsg.OffsetCommitRequest{commitAt(2, "plain", "jobs", 40), withEpoch, commitAt(8, "behind", "jobs", 7)} {
@@ -112,7 +112,7 @@ func TestReusedOffsets_GroupsThatWereAwayReadTheNewRecords(t *testing.T) {
 		}
 		pending := y.offsetWriter()
 		pending.write(40)
-		y.cut()
+		y.forceTruncation()
 		<-time.After(2 * time.Second)
 		pending.end(true)
 		y.wantOffset(true, 20, kafka.ErrNone)
@@ -126,7 +126,7 @@ func TestReusedOffsets_GroupsThatWereAwayReadTheNewRecords(t *testing.T) {
 }
 
 func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
+	withTruncationRig(t, func(y truncationRig) {
 		l := y.lineToGroups()
 		classic, modern := l.foundReading("classic", "jobs"), &beater{line: l, id: "modern-member-0123456789"}
 		wantRefusal(y.t, "the first heartbeat", modern.beat(subscribing("jobs")), kafka.ErrNone)
@@ -138,7 +138,7 @@ func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 		for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("classic", "jobs", 40, classic), own, alone} {
 			wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
 		}
-		y.cut()
+		y.forceTruncation()
 		<-time.After(2 * time.Second)
 		beat := ask[*kmsg.HeartbeatResponse](l, beatAs("classic", classic))
 		wantRefusal(y.t, "a heartbeat before any commit", kafka.ErrorCode(beat.ErrorCode), kafka.ErrUnknownMemberID)
@@ -157,12 +157,12 @@ func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 }
 
 func TestReusedOffsets_AQueueDeliversTheNewJobs(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
+	withTruncationRig(t, func(y truncationRig) {
 		h := y.hire("worker")
 		h.gets(100, "0-39x1")
 		h.says(sharepartition.Accept, 0, 39, kafka.ErrNone)
 		h.close()
-		y.cut()
+		y.forceTruncation()
 		y.hire("next").gets(100, "20-49x1")
 	})
 }
@@ -298,10 +298,10 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 }
 
 func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
+	withTruncationRig(t, func(y truncationRig) {
 		l := y.lineToGroups()
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 40)), kafka.ErrNone)
-		y.cut()
+		y.forceTruncation()
 		<-time.After(20 * time.Second)
 		y.admin.ForceMetadataRefresh() // so that the client does not pick the stopped broker
 		<-time.After(10 * time.Second)

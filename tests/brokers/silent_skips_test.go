@@ -18,8 +18,8 @@ import (
 // The groups have consumed broker 2's records from offset 20 on. A second forced recovery brings back broker 3's
 // different records at offsets 20 to 39, so the groups must be rewound.
 func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
-	inCutYard(t, func(y cutYard) {
-		y.cut()
+	withTruncationRig(t, func(y truncationRig) {
+		y.forceTruncation()
 		l, h := y.lineToGroups(), y.hire("worker")
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "g", "jobs", 25)), kafka.ErrNone)
 		h.gets(100, "0-49x1")

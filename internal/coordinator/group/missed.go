@@ -200,24 +200,24 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 
 // rewindCounted handles a truncation of partition p to the offset `logEnd`. New records reuse the offsets from
 // there on, so a later deletion of those offsets must not be ignored as a duplicate report.
-func (s *missed) rewindCounted(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
-	if h := s.get(k); h.counted(p) > cut {
+func (s *missed) rewindCounted(k missedKey, p kafka.PartitionIndex, logEnd kafka.Offset) {
+	if h := s.get(k); h.counted(p) > logEnd {
 		s.weight -= k.weight(h)
-		h.setCounted(p, cut)
+		h.setCounted(p, logEnd)
 		s.weight += k.weight(h)
 	}
 }
 
 // capSkipped handles a truncation of partition p to the offset `logEnd`. It lowers skippedTo in the partition's
 // gaps, so that no gap points an operator to skipped records that do not exist any more.
-func (s *missed) capSkipped(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
+func (s *missed) capSkipped(k missedKey, p kafka.PartitionIndex, logEnd kafka.Offset) {
 	h := s.get(k)
 	if h == nil {
 		return
 	}
 	for i := range h.gaps {
 		x := &h.gaps[i]
-		if end := max(cut, x.skippedFrom()); x.partition == p && (x.skippedTo > end || x.isOpen() && x.to > cut) {
+		if end := max(logEnd, x.skippedFrom()); x.partition == p && (x.skippedTo > end || x.isOpen() && x.to > logEnd) {
 			x.skippedTo = end
 			s.unsaved[k] = struct{}{}
 		}

@@ -281,15 +281,15 @@ func (m *Machine) appendChecks(checks []TruncationCheck, g *group, key kafka.Top
 // ApplyTruncations applies the leaders' replies to one group's truncation checks, and returns the offsets that were
 // rewound. If the members may have read records that are lost, they are forced to rejoin. Consumers fetch committed
 // offsets only after joining, and not every client detects a truncation by itself.
-func (m *Machine) ApplyTruncations(now kafka.Timestamp, name string, cuts []TruncationResult) (Effects, []Rewind) {
+func (m *Machine) ApplyTruncations(now kafka.Timestamp, name string, results []TruncationResult) (Effects, []Rewind) {
 	o := m.begin(now)
 	g := m.groups[name]
 	if g == nil {
 		return o.finish(), nil
 	}
 	s := truncationPass{o: o, g: g}
-	for _, cut := range cuts {
-		s.applyToPartition(cut)
+	for _, result := range results {
+		s.applyToPartition(result)
 	}
 	if s.mustRejoin {
 		o.expelMembers(g)
@@ -307,18 +307,18 @@ type truncationPass struct {
 	mustRejoin bool // true if a member's position may be beyond a truncation point
 }
 
-func (s *truncationPass) applyToPartition(cut TruncationResult) {
-	key, found := s.g.find(cut.ID.TopicID, cut.ID.Partition)
+func (s *truncationPass) applyToPartition(result TruncationResult) {
+	key, found := s.g.find(result.ID.TopicID, result.ID.Partition)
 	if !found {
 		return
 	}
 	t := s.g.offsets[key.Topic]
-	if c, there := t.partitions[key.Partition]; there && s.applyToOffset(key, &c, cut) {
+	if c, there := t.partitions[key.Partition]; there && s.applyToOffset(key, &c, result) {
 		s.o.amend(s.g, key, c)
 	}
 	pending := t.pending[key.Partition]
 	for i := range pending {
-		if s.applyToOffset(key, &pending[i].committed, cut) {
+		if s.applyToOffset(key, &pending[i].committed, result) {
 			s.o.amended.postpone(offsetKey{s.g.name, key})
 		}
 	}
@@ -326,43 +326,43 @@ func (s *truncationPass) applyToPartition(cut TruncationResult) {
 
 // applyToOffset applies a truncation result to the offset c: it marks the offset as verified, and rewinds the
 // offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
-func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, cut TruncationResult) bool {
-	log, _ := s.o.logOf(cut.ID)
-	if meant, unverified := log.needsCheck(*c); !unverified || meant != cut.OffsetEpoch || c.topicID != cut.ID.TopicID {
+func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, result TruncationResult) bool {
+	log, _ := s.o.logOf(result.ID)
+	if meant, unverified := log.needsCheck(*c); !unverified || meant != result.OffsetEpoch || c.topicID != result.ID.TopicID {
 		return false
 	}
-	c.logEpoch = some(cut.CurrentEpoch)
+	c.logEpoch = some(result.CurrentEpoch)
 	// A mirror recopies the same records in its later leader epochs, so offsets up to the log end at the promotion
 	// remain valid.
-	if log.mayPredatePromotion(*c) && cut.OffsetEpoch >= log.RecoveredIn {
-		cut.End = max(cut.End, log.ForcePromotedEnd)
+	if log.mayPredatePromotion(*c) && result.OffsetEpoch >= log.RecoveredIn {
+		result.End = max(result.End, log.ForcePromotedEnd)
 	}
 	// After a data loss, a consumer may have read beyond the truncation point even if its last commit is below that
 	// point.
-	hasLost := cut.OffsetEpoch < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
-	if c.offset <= cut.End && !hasLost {
+	hasLost := result.OffsetEpoch < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
+	if c.offset <= result.End && !hasLost {
 		return true
 	}
-	if cut.End <= cut.Start && cut.OffsetEpoch < log.LostBefore {
-		cut.End = min(cut.End, log.KeptTo)
+	if result.End <= result.Start && result.OffsetEpoch < log.LostBefore {
+		result.End = min(result.End, log.KeptTo)
 	}
-	isBeyond := c.offset > cut.End
+	isBeyond := c.offset > result.End
 	topic := listedAs(s.o.catalog(), key.Topic, c.topicID)
 	if isBeyond {
 		// Never rewind below the log start offset, where auto.offset.reset=latest would skip the remaining records.
-		to := max(cut.End, cut.Start)
+		to := max(result.End, result.Start)
 		s.rewinds = append(s.rewinds, Rewind{kafka.TopicPartition{Topic: topic, Partition: key.Partition}, c.offset, to})
 		c.offset, c.leaderEpoch = to, kafka.NoLeaderEpoch
 	}
-	if !c.reusedFrom.isSet() || int64(cut.End) < c.reusedFrom.value() {
-		c.reusedFrom = some(cut.End)
+	if !c.reusedFrom.isSet() || int64(result.End) < c.reusedFrom.value() {
+		c.reusedFrom = some(result.End)
 	}
 	s.mustRejoin = s.mustRejoin || s.g.subscribes(topic)
-	s.o.restarts.forget(s.g.name, cut.ID)
-	s.o.missed.rewindCounted(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
-	s.o.missed.capSkipped(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
+	s.o.restarts.forget(s.g.name, result.ID)
+	s.o.missed.rewindCounted(missedKey{s.g.name, c.topicID}, key.Partition, result.End)
+	s.o.missed.capSkipped(missedKey{s.g.name, c.topicID}, key.Partition, result.End)
 	if isBeyond {
-		s.o.noteBelowStart(s.g.name, cut.ID, cut.End, cut.Start)
+		s.o.noteBelowStart(s.g.name, result.ID, result.End, result.Start)
 	}
 	return true
 }

@@ -31,30 +31,30 @@ func truncationRequest(checks []group.TruncationCheck) *wire.FindCutsRequest {
 
 // truncationResults pairs each truncation check with the epoch end offset from the leader's response. Checks that
 // the leader could not answer are omitted.
-func truncationResults(checks []group.TruncationCheck, response *wire.FindCutsResponse) (cuts []group.TruncationResult) {
+func truncationResults(checks []group.TruncationCheck, response *wire.FindCutsResponse) (results []group.TruncationResult) {
 	if len(response.Ends) != len(checks) {
 		return nil
 	}
 	for i, end := range response.Ends {
 		if end >= 0 {
-			cuts = append(cuts, group.TruncationResult{TruncationCheck: checks[i], End: kafka.Offset(end)})
+			results = append(results, group.TruncationResult{TruncationCheck: checks[i], End: kafka.Offset(end)})
 		}
 	}
-	return cuts
+	return results
 }
 
 // withStarts asks the leaders for the log start offsets and adds them to the truncation results. A result is
 // omitted if its log start offset could not be obtained.
-func (a *Querier) withStarts(ctx context.Context, cuts []group.TruncationResult) (complete []group.TruncationResult) {
-	ids := make([]kafka.TopicIDPartition, len(cuts))
-	for i := range cuts {
-		ids[i] = cuts[i].ID
+func (a *Querier) withStarts(ctx context.Context, results []group.TruncationResult) (complete []group.TruncationResult) {
+	ids := make([]kafka.TopicIDPartition, len(results))
+	for i := range results {
+		ids[i] = results[i].ID
 	}
 	starts := a.Starts(ctx, a.Image(), ids)
-	for _, cut := range cuts {
-		if start, known := starts[cut.ID]; known {
-			cut.Start = start
-			complete = append(complete, cut)
+	for _, result := range results {
+		if start, known := starts[result.ID]; known {
+			result.Start = start
+			complete = append(complete, result)
 		}
 	}
 	return complete

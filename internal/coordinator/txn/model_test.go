@@ -353,7 +353,7 @@ func (w *model) append(s *shelf, t Transaction, each *work) kafka.ErrorCode {
 
 // truncateCoordinator simulates a forced recovery of the coordinator's log. The partition leaders change too, and
 // forget the transaction numbers.
-func (w *model) cutCoordinator() {
+func (w *model) truncateCoordinator() {
 	w.log = w.log[:max(len(w.log)-w.r.IntN(6), 1)]
 	w.pending, w.network = nil, nil
 	w.settings.TruncatedAt = w.settings.Epoch + 1
@@ -367,7 +367,7 @@ func (w *model) cutCoordinator() {
 }
 
 // truncatePartition simulates a forced recovery of a partition that loses the batches of an ongoing transaction.
-func (w *model) cutShelf(s *shelf) {
+func (w *model) truncatePartition(s *shelf) {
 	if e := w.m.entries[theID]; e.state == Ongoing && e.trust == intact && s.of(e.txn.ID).open == e.txn {
 		s.epoch++
 		s.settle(s.of(e.txn.ID), func(*work) bool { return false })
@@ -476,13 +476,13 @@ func (w *model) step(late *[]func()) {
 		w.abort()
 	case n < 993 && w.losses:
 		*late = nil
-		w.cutCoordinator()
+		w.truncateCoordinator()
 	case n < 993 && w.remakes: // a recovery from a copy that has every record
 		w.settings.RecoveredAt = w.settings.Epoch + 1
 		w.changes++
 		w.load()
 	case n < 996 && w.losses:
-		w.cutShelf(w.shelves[n%2])
+		w.truncatePartition(w.shelves[n%2])
 	default:
 		w.resolve()
 	}

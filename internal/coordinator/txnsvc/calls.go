@@ -99,12 +99,12 @@ func (c *Coordinator) AddPartitions(from txn.Client, q txn.AddRequest) *Call {
 func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 	id := q.TransactionalID
 	from.Truncated = func(p txn.Partition) bool {
-		cut := c.truncated(p)
-		if cut {
+		truncated := c.truncated(p)
+		if truncated {
 			c.o.Log.Warn("a commit is refused: a partition has lost records since it joined the transaction, which can only abort",
 				"transactional_id", id, "topic", p.Topic, "partition", p.Index)
 		}
-		return cut
+		return truncated
 	}
 	return c.call(from, q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *coordruntime.Ticket {
 		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {

@@ -230,8 +230,8 @@ func (t *Transaction) applyCoordinatorReport(x *healthcheck.Transaction) {
 			t.Doubt = "its coordinator has lost records, and a later transaction of its producer may be among them"
 		}
 	}
-	for _, cut := range x.Truncated {
-		if p := t.byPartition[topicPartition{cut.Topic, int32(cut.Partition)}]; p != nil {
+	for _, truncated := range x.Truncated {
+		if p := t.byPartition[topicPartition{truncated.Topic, int32(truncated.Partition)}]; p != nil {
 			p.Truncated = true
 		}
 	}

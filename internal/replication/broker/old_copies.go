@@ -71,13 +71,13 @@ type renewStorage struct {
 }
 
 // Renew implements partition.Storage.
-func (r renewStorage) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
+func (r renewStorage) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (truncate func() error, err error) {
 	defer r.b.setAsideSince.Store(true)
 	// The first attempt claims at most one other in-sync replica, so that Dir.Renew either keeps the old log or
 	// fails.
-	cut, err = r.Dir.Renew(l, epoch, min(inSync, 1))
+	truncate, err = r.Dir.Renew(l, epoch, min(inSync, 1))
 	if inSync <= 1 || !errors.Is(err, vfs.ErrNoSpace) {
-		return cut, err
+		return truncate, err
 	}
 	if !r.b.pollReadCheck(kafka.TopicIDPartition{TopicID: l.Key().TopicID, Partition: l.Key().Partition}) {
 		return nil, fmt.Errorf("%s has missed deleted keys and has to be copied anew, but its old copy cannot be set aside, and stays "+

@@ -37,7 +37,7 @@ func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
 // the partition's turn lock.
 func (t Tail) setAside(from kafka.Offset, leader isr.BlindSpot) error {
 	p := t.p
-	return p.giveUp(func() (cut func() error, err error) {
+	return p.giveUp(func() (truncate func() error, err error) {
 		restored := leader.IsRestore(p.log.Ages().LastAppend())
 		return func() error { return p.storage.Cut(p.log, from) }, p.storage.SetAside(p.log, from, restored)
 	})

@@ -24,7 +24,7 @@ const enoughInSync = 2
 // The parameter `inSync` is the number of other in-sync replicas. If the disk has no room for the old copy and
 // enough replicas are in sync, no copy is kept. The log is a prefix of their logs, so each of them has all of its
 // records that are still valid.
-func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
+func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (truncate func() error, err error) {
 	start, end := l.Start(), l.End()
 	// A log that ends further below Reaped is only a partial new copy, and is not worth keeping. A log that ends
 	// one offset below Reaped may be complete; see compaction.Ledger.AfterLostTail.

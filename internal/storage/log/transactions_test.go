@@ -156,7 +156,7 @@ func TestTransactions_DamageDoesNotStopRetention(t *testing.T) {
 	retain := func(mutant uint8) *txnWorld {
 		w, _ := damagedMarker(t, mutant)
 		must(t, errors.Join(w.l.Sync(), w.l.TruncateSuffix(9))) // so that no marker follows the corrupt one
-		w.forgetCut()
+		w.forgetTruncated()
 		w.high, w.committed, w.o.Config.RetentionBytes = 9, 9, 0
 		w.l.SetConfig(w.o.Config)
 		_, err := w.l.Retain(1000, w.high)

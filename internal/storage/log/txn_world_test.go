@@ -125,7 +125,7 @@ func (w *txnWorld) commit(high kafka.Offset) error {
 	return nil
 }
 
-func (w *txnWorld) forgetCut() {
+func (w *txnWorld) forgetTruncated() {
 	w.story = slices.DeleteFunc(w.story, func(h record.Header) bool { return h.BaseOffset >= w.l.End() })
 }
 
@@ -144,7 +144,7 @@ func (w *txnWorld) reopen(disk *vfs.Mem, without ...string) (err error) {
 		return err
 	}
 	w.l = l
-	w.forgetCut()
+	w.forgetTruncated()
 	return nil
 }
 
@@ -180,7 +180,7 @@ func (w *txnWorld) step() error {
 		}
 		err := w.l.TruncateSuffix(w.boundary(w.committed, w.l.End()))
 		if err == nil { // After a crash, the restart shows whether the truncation happened.
-			w.forgetCut()
+			w.forgetTruncated()
 		}
 		return err
 	case n < 36:
