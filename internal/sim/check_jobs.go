@@ -86,7 +86,7 @@ type shareReset struct {
 	isRefused, isConfirmed bool
 }
 
-func newJobBook(w *World, settings config.ShareGroup) shareCheck {
+func newShareCheck(w *World, settings config.ShareGroup) shareCheck {
 	return shareCheck{w: w, settings: settings, partitions: map[kafka.TopicIDPartition]*sharePartition{}}
 }
 

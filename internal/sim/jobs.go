@@ -62,7 +62,7 @@ func newShareFeature(w *World) *shareFeature {
 	if !w.chance(4) {
 		x.settings[config.DeadLetterTopicKey] = deadLetterTopic
 	}
-	x.check = newJobBook(w, groupSettings().ShareGroupInForce(x.settings))
+	x.check = newShareCheck(w, groupSettings().ShareGroupInForce(x.settings))
 	x.planted = sharePlant{shareFaults: w.plant.jobs}
 	return x
 }

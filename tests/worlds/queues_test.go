@@ -126,7 +126,7 @@ func (q *queue) finish(due []*entry, dice *rand.Rand) {
 		q.w.insist("group "+q.group+" finishes its jobs", func(ctx context.Context) error {
 			letters, err := q.site.readOnce(ctx, deadLetters, 0)
 			for _, r := range letters.records {
-				if e := q.jobOf(r); e != nil {
+				if e := q.originalOf(r); e != nil {
 					q.accepted.add(e)
 				}
 			}
@@ -139,7 +139,7 @@ func (q *queue) finish(due []*entry, dice *rand.Rand) {
 }
 
 // originalOf returns the original record of a dead letter, or nil if the dead letter belongs to another group.
-func (q *queue) jobOf(letter *kgo.Record) *entry {
+func (q *queue) originalOf(letter *kgo.Record) *entry {
 	for _, h := range letter.Headers {
 		if h.Key == "__dlq.errors.group" && string(h.Value) != q.group {
 			return nil

@@ -51,7 +51,7 @@ func (oneTopic) Racks(string) [][]string                       { return nil }
 func (oneTopic) MayDescribe(groupconsumer.Caller, string) bool { return true }
 
 // modelRecord is a record in the model's log. After the log loses its tail, an offset may hold a different record.
-type job struct {
+type modelRecord struct {
 	epoch kafka.LeaderEpoch
 	// The record's outcomes since the last offset reset.
 	accepted, lettered, skipped, confirmed bool
@@ -65,7 +65,7 @@ type leader struct {
 	epoch   kafka.LeaderEpoch
 	ahead   kafka.Timestamp // how far the leader's clock is ahead of the model's
 	isSolo  bool            // the session holds a suspect record and nothing else
-	log     []*job
+	log     []*modelRecord
 	lease   *sharepartition.Lease
 	session sharepartition.Holder // 0 if there is no session
 	ready   sharepartition.Revision
@@ -76,7 +76,7 @@ type leader struct {
 
 type pledge struct {
 	sharepartition.PendingAck
-	job      *job
+	job      *modelRecord
 	pausedTo kafka.Timestamp // end of the backoff, for a release
 }
 
@@ -205,7 +205,7 @@ func (m *model) reset() {
 	}
 	for i, j := range m.now.log {
 		// a leader may still write the dead letter
-		*j = job{epoch: j.epoch, skipped: i < to, isGuilty: j.isGuilty, wasLast: j.wasLast}
+		*j = modelRecord{epoch: j.epoch, skipped: i < to, isGuilty: j.isGuilty, wasLast: j.wasLast}
 	}
 }
 
@@ -262,7 +262,7 @@ func (m *model) serve(x message) {
 }
 
 func (l *leader) endOf(epoch kafka.LeaderEpoch) kafka.Offset {
-	if i := slices.IndexFunc(l.log, func(j *job) bool { return j.epoch > epoch }); i >= 0 {
+	if i := slices.IndexFunc(l.log, func(j *modelRecord) bool { return j.epoch > epoch }); i >= 0 {
 		return kafka.Offset(i)
 	}
 	return kafka.Offset(len(l.log))
@@ -430,7 +430,7 @@ func (m *model) act() {
 	m.time += kafka.Timestamp(m.IntN(20) / 19)
 	switch n := m.IntN(100); {
 	case n < 8:
-		l.log = append(l.log, &job{epoch: l.epoch})
+		l.log = append(l.log, &modelRecord{epoch: l.epoch})
 	case n < 23:
 		m.send(l)
 	case n < 40:
@@ -491,7 +491,7 @@ func (m *model) drain() {
 		m.confirm(l)
 	}
 	m.check()
-	if i := slices.IndexFunc(l.log, func(j *job) bool { return !j.accepted && !j.lettered && !j.skipped }); i >= 0 {
+	if i := slices.IndexFunc(l.log, func(j *modelRecord) bool { return !j.accepted && !j.lettered && !j.skipped }); i >= 0 {
 		m.failf("offset %d is never delivered", i)
 	}
 }

@@ -20,14 +20,14 @@ const pieceBytes = 4 << 20
 func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, mayContinue func() bool) []archivecall.ReadResult {
 	outcomes := make([]archivecall.ReadResult, len(tasks))
 	_ = inParallel(len(tasks), func(i int) error { // Errors are returned per task, in its result.
-		job := tasks[i]
-		r := manifestReader{a: a, dir: archive.Dir(job.ID), knownDamaged: slices.Clone(job.KnownDamaged), mayContinue: mayContinue}
-		r.Next = job.From
-		if job.Baseline.Name != "" && !slices.Contains(job.KnownDamaged, job.Baseline.Name) {
-			r.baseline = &manifestLookup{a: a, dir: r.dir, object: job.Baseline}
+		task := tasks[i]
+		r := manifestReader{a: a, dir: archive.Dir(task.ID), knownDamaged: slices.Clone(task.KnownDamaged), mayContinue: mayContinue}
+		r.Next = task.From
+		if task.Baseline.Name != "" && !slices.Contains(task.KnownDamaged, task.Baseline.Name) {
+			r.baseline = &manifestLookup{a: a, dir: r.dir, object: task.Baseline}
 		}
 		if i == 0 || mayContinue() {
-			r.end(r.manifest(ctx, job.Manifest))
+			r.end(r.manifest(ctx, task.Manifest))
 		}
 		outcomes[i] = r.ReadResult
 		return nil

@@ -77,8 +77,8 @@ func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Wal
 			}
 		}
 	}
-	for _, jobs := range [][]partitionTask{s.open, s.waiting} {
-		slices.SortFunc(jobs, func(x, y partitionTask) int { return comparePartitions(x.ID, y.ID) })
+	for _, tasks := range [][]partitionTask{s.open, s.waiting} {
+		slices.SortFunc(tasks, func(x, y partitionTask) int { return comparePartitions(x.ID, y.ID) })
 	}
 	return s
 }

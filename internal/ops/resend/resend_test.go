@@ -31,9 +31,9 @@ import (
 // dlqFixture has a source topic with two partitions, and a dead letter topic to which the test writes directly.
 type office struct {
 	*consoletest.Cluster
-	t         *testing.T
-	jobs, dlq string
-	writer    *kgo.Client
+	t          *testing.T
+	topic, dlq string
+	writer     *kgo.Client
 }
 
 const group = "workers"
@@ -45,7 +45,7 @@ func newOffice(t *testing.T, c *consoletest.Cluster, name string) office {
 	o.must(err)
 	t.Cleanup(writer.Close)
 	o.beginAt("earliest", group, "others")
-	o.create(o.jobs, 2)
+	o.create(o.topic, 2)
 	o.create(o.dlq, 2, "max.message.bytes", "16000000")
 	return o
 }
@@ -94,7 +94,7 @@ func (o office) deadLetter(offset int, value string, told ...string) *kgo.Record
 	if value != "" {
 		r.Value = []byte(value)
 	}
-	all := []string{"topic", o.jobs, "partition", "0", "offset", strconv.Itoa(offset), "group", group, "delivery.count", "1",
+	all := []string{"topic", o.topic, "partition", "0", "offset", strconv.Itoa(offset), "group", group, "delivery.count", "1",
 		"message", "Offset rejected by client."}
 	for pair := range slices.Chunk(told, 2) {
 		all[slices.Index(all, pair[0])+1] = pair[1]
@@ -183,7 +183,7 @@ func (o office) read(topic string) (all []*kgo.Record) {
 	return all
 }
 
-func (o office) wantJobs(topic string, want ...string) {
+func (o office) wantRecords(topic string, want ...string) {
 	o.t.Helper()
 	var got []string
 	for _, r := range o.read(topic) {
@@ -214,7 +214,7 @@ func isANewJob(o office) {
 	began := time.Now().Truncate(time.Millisecond)
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
 	o.send(all, "0 sent, 1 before, 0 twice, 0 unpicked")
-	got := o.read(o.jobs)
+	got := o.read(o.topic)
 	if r := got[0]; len(got) != 1 || r.Partition != 1 || fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers) != "k v [{trace t}]" ||
 		r.Timestamp.Before(began) {
 		o.t.Errorf("%+v", r)
@@ -226,12 +226,12 @@ func sharedTopic(o office) {
 	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "a", "topic", "shared-too", "partition", "5"), o.deadLetter(1, "b", "group", "others"),
 		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.deadLetter(0, "a", "group", "others"))
 	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
-	o.wantJobs("shared-too", "a")
+	o.wantRecords("shared-too", "a")
 	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: "others", From: o.dlq})
 	o.must(err)
 	_, err = p.Send(o.t.Context())
 	o.must(err)
-	o.wantJobs(o.jobs, "a", "a", "b")
+	o.wantRecords(o.topic, "a", "a", "b")
 }
 
 func duplicatesAreSentOnce(o office) {
@@ -242,7 +242,7 @@ func duplicatesAreSentOnce(o office) {
 	o.send(resend.Filter{Cause: resend.Exhausted}, "0 sent, 1 before, 0 twice, 3 unpicked")
 	o.post(o.deadLetter(0, "a")) // the group was reset, and the record failed again
 	o.send(all, "1 sent, 4 before, 0 twice, 0 unpicked")
-	o.wantJobs(o.jobs, "a", "a")
+	o.wantRecords(o.topic, "a", "a")
 }
 
 func madeAnew(o office) {
@@ -260,11 +260,11 @@ func laterRunsSendTheRest(o office) {
 	recent.Timestamp = time.Now()
 	o.post(o.deadLetter(0, "a"), o.deadLetter(1, "b", "message", exhausted), recent, o.deadLetter(0, "d", "topic", "filters-too"))
 	o.send(resend.Filter{Since: time.Now().Add(-time.Hour)}, "1 sent, 0 before, 0 twice, 3 unpicked")
-	o.wantJobs(o.jobs, "c")
+	o.wantRecords(o.topic, "c")
 	o.send(resend.Filter{Cause: resend.Exhausted}, "1 sent, 0 before, 0 twice, 3 unpicked")
-	o.send(resend.Filter{Until: time.Now().Add(-time.Hour), Topics: []string{o.jobs}}, "1 sent, 1 before, 0 twice, 2 unpicked")
+	o.send(resend.Filter{Until: time.Now().Add(-time.Hour), Topics: []string{o.topic}}, "1 sent, 1 before, 0 twice, 2 unpicked")
 	o.send(all, "1 sent, 3 before, 0 twice, 0 unpicked")
-	o.wantJobs(o.jobs, "a", "b", "c")
+	o.wantRecords(o.topic, "a", "b", "c")
 }
 
 func noise(n int) string {
@@ -281,8 +281,8 @@ func obstaclesStopNoOther(o office) {
 	o.post(o.deadLetter(0, ""), o.deadLetter(1, large), o.deadLetter(2, "a", "topic", "late"), o.deadLetter(3, packs), o.deadLetter(4, "b"),
 		o.deadLetter(5, large, "topic", "roomy"), o.deadLetter(6, "c", "topic", o.dlq))
 	o.send(all, "3 sent, 0 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 2 topic-gone, 6 refused")
-	o.wantJobs(o.jobs, "b", packs)
-	o.wantJobs("roomy", large)
+	o.wantRecords(o.topic, "b", packs)
+	o.wantRecords("roomy", large)
 	o.create("late", 1)
 	o.send(all, "1 sent, 3 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 6 refused")
 }
@@ -304,7 +304,7 @@ func refusalsStopNoOther(o office) {
 			o.t.Errorf("%s, want %s", summary(done), want)
 		}
 	}
-	o.wantJobs("keyed", "a", "b", "d", "e")
+	o.wantRecords("keyed", "a", "b", "d", "e")
 }
 
 // tap is the fake network of a resend run. It calls onProduce before each Produce request, and drops the response
@@ -381,7 +381,7 @@ func killedAtEveryWrite(first office) {
 				o.t.Errorf("step %d: %s, and the plan was %s", step, summary(done), summary(p.Report))
 			}
 		}
-		o.wantJobs(o.jobs, values...)
+		o.wantRecords(o.topic, values...)
 	}
 }
 
@@ -400,7 +400,7 @@ func operatorsAtOnce(o office) {
 		})
 	}
 	runs.Wait()
-	o.wantJobs(o.jobs, values...)
+	o.wantRecords(o.topic, values...)
 }
 
 // One run is paused before each of its writes in turn while a second run does all the work. No record may be resent
@@ -421,7 +421,7 @@ func frozenRunWakesUp(first office) {
 		}}
 		_, err := o.prepare(frozen.dial, all).Send(o.t.Context())
 		o.must(err)
-		o.wantJobs(o.jobs, "a", "b")
+		o.wantRecords(o.topic, "a", "b")
 	}
 }
 
@@ -441,7 +441,7 @@ func parcelOfExpiredLetters(o office) {
 	}
 	o.trim(1)
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
-	o.wantJobs(o.jobs, "b")
+	o.wantRecords(o.topic, "b")
 }
 
 func memoryHasABound(o office) {
@@ -480,11 +480,11 @@ func forgedClaim(o office) {
 		o.t.Fatal("it has not died")
 	}
 	claim := o.read(resend.LedgerOf(o.dlq))[0]
-	claim.Value = []byte(strings.NewReplacer(`"`+o.jobs+`"`, `"elsewhere"`, `"seen":0`, `"seen":9`).Replace(string(claim.Value)))
+	claim.Value = []byte(strings.NewReplacer(`"`+o.topic+`"`, `"elsewhere"`, `"seen":0`, `"seen":9`).Replace(string(claim.Value)))
 	o.post(&kgo.Record{Topic: claim.Topic, Key: claim.Key, Value: claim.Value})
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
-	o.wantJobs("elsewhere")
-	o.wantJobs(o.jobs, "a")
+	o.wantRecords("elsewhere")
+	o.wantRecords(o.topic, "a")
 }
 
 // writeDroppingConn fails every write that contains `text`.
@@ -516,7 +516,7 @@ func silentLeader(o office) {
 		o.t.Error(summary(done))
 	}
 	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
-	o.wantJobs(o.jobs, "b", "unanswered")
+	o.wantRecords(o.topic, "b", "unanswered")
 }
 
 func skippedJobsAreLeft(o office) {
@@ -534,7 +534,7 @@ func skippedJobsAreLeft(o office) {
 	o.send(all, "0 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip, 1 would-skip")
 	begin("skipped-too")
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip")
-	begin(o.jobs)
+	begin(o.topic)
 	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
 }
 
@@ -544,21 +544,21 @@ func laterLettersWait(o office) {
 	o.post(o.deadLetter(1, "b"))
 	_, err := p.Send(o.t.Context())
 	o.must(err)
-	o.wantJobs(o.jobs, "a")
+	o.wantRecords(o.topic, "a")
 	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
 }
 
 func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 	o := newOffice(t, consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
 	values := o.postMany(2000)
-	topics, err := o.Admin.ListTopics(t.Context(), o.jobs)
+	topics, err := o.Admin.ListTopics(t.Context(), o.topic)
 	o.must(err)
-	leader := slices.IndexFunc([]int32{topics[o.jobs].Partitions[0].Leader, topics[o.jobs].Partitions[1].Leader},
+	leader := slices.IndexFunc([]int32{topics[o.topic].Partitions[0].Leader, topics[o.topic].Partitions[1].Leader},
 		func(id int32) bool { return id != 1 }) // broker 1 is the run's bootstrap broker
 	var writes atomic.Int32
 	network := &tap{onProduce: func() bool {
 		if writes.Add(1) == 5 {
-			o.Stop(int(topics[o.jobs].Partitions[int32(leader)].Leader) - 1)
+			o.Stop(int(topics[o.topic].Partitions[int32(leader)].Leader) - 1)
 		}
 		return true
 	}}
@@ -566,14 +566,14 @@ func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 	if o.must(err); done.Jobs != 2000 {
 		t.Error(summary(done))
 	}
-	o.wantJobs(o.jobs, values...)
+	o.wantRecords(o.topic, values...)
 }
 
 func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{"offsets.topic.num.partitions=1"}})
 	c.AddUser("olga")
 	o := office{c, t, "jobs", "dlq.jobs", c.Client}
-	for _, topic := range []string{o.jobs, o.dlq, "secret"} {
+	for _, topic := range []string{o.topic, o.dlq, "secret"} {
 		o.create(topic, 1)
 	}
 	o.post(o.deadLetter(0, "a", "topic", "secret"), o.deadLetter(0, "b"))
@@ -592,7 +592,7 @@ func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 			kadm.NewACLs().Allow("User:olga").AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Operations(rights...))
 		o.must(err)
 	}
-	allow(o.jobs, kadm.OpWrite)
+	allow(o.topic, kadm.OpWrite)
 	allow("secret", kadm.OpRead)
 	allow(o.dlq, kadm.OpRead)
 	for _, right := range []kadm.ACLOperation{kadm.OpRead, kadm.OpCreate, kadm.OpWrite} {

@@ -37,7 +37,7 @@ type Counts struct{ Unfinished, Accepted, DeadLetters, GivenUp, Expired int64 }
 // History holds everything that was produced, delivered and acknowledged in one test run.
 type History struct {
 	// Records holds the values of the produced records, by their acknowledged partition and offset.
-	Jobs      map[RecordID]string
+	Records   map[RecordID]string
 	Exchanges []*Exchange
 	// DeadLetters holds the values of the dead letters, by the original partition and offset in their headers.
 	DeadLetters map[RecordID]string
@@ -65,12 +65,12 @@ type recordOutcome struct {
 // Judge checks the history against the share group guarantees that the package comment lists.
 func (h *History) Judge() (v Verdict) {
 	exchanges := slices.SortedFunc(slices.Values(h.Exchanges), func(a, b *Exchange) int { return cmp.Compare(a.Answered, b.Answered) })
-	fates := make(map[RecordID]recordOutcome, len(h.Jobs))
+	fates := make(map[RecordID]recordOutcome, len(h.Records))
 	for i, x := range exchanges {
 		v.delivered(x, exchanges[i+1:], fates)
 		v.acknowledged(x, fates)
 	}
-	for at, value := range h.Jobs {
+	for at, value := range h.Records {
 		letter, isLettered := h.DeadLetters[at]
 		switch f := fates[at]; {
 		case isLettered && letter != value:
@@ -87,10 +87,10 @@ func (h *History) Judge() (v Verdict) {
 			v.Unaccounted = append(v.Unaccounted, fmt.Sprintf("%+v is not accepted, and has no dead letter", at))
 		}
 	}
-	if c := h.Counts; c.Unfinished+c.GivenUp+c.Expired != 0 || c.Accepted+c.DeadLetters != int64(len(h.Jobs)) ||
+	if c := h.Counts; c.Unfinished+c.GivenUp+c.Expired != 0 || c.Accepted+c.DeadLetters != int64(len(h.Records)) ||
 		c.Accepted < v.Confirmed || c.DeadLetters > v.Lettered {
 		v.Other = append(v.Other, fmt.Sprintf("of %d jobs %d are confirmed as accepted and %d others have a letter; the group shows %+v",
-			len(h.Jobs), v.Confirmed, v.Lettered, c))
+			len(h.Records), v.Confirmed, v.Lettered, c))
 	}
 	return v
 }

@@ -10,7 +10,7 @@ import (
 // exceeded the delivery limit.
 func validHistory() *History {
 	return &History{
-		Jobs:        map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
+		Records:     map[RecordID]string{{0, 0}: "a", {0, 1}: "b", {0, 2}: "c", {0, 3}: "d"},
 		DeadLetters: map[RecordID]string{{0, 1}: "b", {0, 3}: "d"},
 		Counts:      Counts{Accepted: 2, DeadLetters: 2},
 		Exchanges: []*Exchange{
