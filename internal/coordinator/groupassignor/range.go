@@ -27,9 +27,9 @@ func assignRange(g Group) [][]Partition {
 			}
 		}
 		next := int32(0)
-		for place, m := range members {
+		for rank, m := range members {
 			share := g.Topics[t].Partitions / len(members)
-			if place < g.Topics[t].Partitions%len(members) {
+			if rank < g.Topics[t].Partitions%len(members) {
 				share++
 			}
 			for range share {

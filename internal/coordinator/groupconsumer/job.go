@@ -142,8 +142,8 @@ func (v *assignorInput) addTopics() {
 	}
 	for _, w := range v.topicSets {
 		for _, name := range w.names {
-			if place := all[name]; place >= 0 {
-				w.indexes = append(w.indexes, place)
+			if index := all[name]; index >= 0 {
+				w.indexes = append(w.indexes, index)
 			}
 		}
 	}
@@ -169,14 +169,14 @@ func (v *assignorInput) add(name string) int32 {
 func (v *assignorInput) addMember(c *memberSnapshot, w *topicSet) {
 	m := groupassignor.Member{ID: c.id, Instance: c.instance, Rack: c.rack, Topics: w.indexes}
 	for _, held := range c.assigned {
-		if place, exists := v.topicIndexes[held.TopicID]; exists {
-			m.Owned = append(m.Owned, groupassignor.Partition{Topic: place, Index: int32(held.Partition)})
+		if index, exists := v.topicIndexes[held.TopicID]; exists {
+			m.Owned = append(m.Owned, groupassignor.Partition{Topic: index, Index: int32(held.Partition)})
 		}
 	}
 	for _, p := range c.target {
-		place, exists := v.topicIndexes[p.TopicID]
+		index, exists := v.topicIndexes[p.TopicID]
 		if _, held := find(c.assigned, p); exists && !held {
-			m.Promised = append(m.Promised, groupassignor.Partition{Topic: place, Index: int32(p.Partition)})
+			m.Promised = append(m.Promised, groupassignor.Partition{Topic: index, Index: int32(p.Partition)})
 		}
 	}
 	v.group.Members = append(v.group.Members, m)

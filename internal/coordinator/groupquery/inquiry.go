@@ -69,11 +69,11 @@ func (x *Inquiry) AddResponse(from kafka.BrokerID, response *wire.FindPositionsR
 }
 
 func (x *Inquiry) addGroup(group string, answer wire.FindPositionsResponseGroup) {
-	places := x.slots[group]
-	if answer.ErrorCode != 0 || answer.Exists && len(answer.Positions) != len(places) {
+	slots := x.slots[group]
+	if answer.ErrorCode != 0 || answer.Exists && len(answer.Positions) != len(slots) {
 		return
 	}
-	for i, p := range places {
+	for i, p := range slots {
 		switch {
 		case !answer.Exists:
 			p.Status = groupretention.NoGroup

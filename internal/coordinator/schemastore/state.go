@@ -60,13 +60,13 @@ type guidEntry struct {
 func Empty() *State {
 	byID := func(a, b use) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.subject, b.subject)) }
 	byGUID := func(a, b guidEntry) int { return cmp.Or(cmp.Compare(a.guid, b.guid), cmp.Compare(a.id, b.id)) }
-	byPlace := func(a, b pin) int {
+	byVersion := func(a, b pin) int {
 		return cmp.Or(compareSubjectVersions(a.subjectVersion, b.subjectVersion), cmp.Compare(a.by, b.by))
 	}
 	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare),
 		versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
 		uses:     ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
-		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
+		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byVersion)}
 }
 
 // Size returns the number of schema ids and the approximate memory of the whole state, in bytes.

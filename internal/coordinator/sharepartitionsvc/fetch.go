@@ -43,12 +43,12 @@ func (x *Exchange) tryFetch() {
 	s.waiting = x
 	news := false
 	for i, first := 0, s.nextPartition; i < len(s.partitions) && x.phase != fetchDone; i++ {
-		place, before := (first+i)%len(s.partitions), x.records
-		if seat := s.partitions[place]; seat.fetches {
+		index, before := (first+i)%len(s.partitions), x.records
+		if seat := s.partitions[index]; seat.fetches {
 			news = l.fetchFrom(seat) || news
 		}
 		if before == 0 && x.records > 0 {
-			s.nextPartition = place + 1
+			s.nextPartition = index + 1
 		}
 	}
 	switch {

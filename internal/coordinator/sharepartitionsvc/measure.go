@@ -66,8 +66,8 @@ func (d *Dispatcher) byLeader(states []sharegroup.State, figures []wire.QueueFig
 
 func (m *measureRequest) take(response wire.Message) {
 	if answer, ok := response.(*wire.MeasureQueuesResponse); ok && len(answer.Queues) == len(m.results) {
-		for i, place := range m.results {
-			*place = answer.Queues[i]
+		for i, result := range m.results {
+			*result = answer.Queues[i]
 		}
 	}
 }

@@ -57,9 +57,9 @@ func comparePartitions(x, y kafka.TopicIDPartition) int {
 // newReadPlan plans the reads of a restore point, resuming from the progress saved in `w`. It skips partitions
 // whose manifest is the same in the already verified point `beside`.
 func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Walk) *pointReadPlan {
-	s, others, places := &pointReadPlan{baseline: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
+	s, others, resumeAt := &pointReadPlan{baseline: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
 	for _, p := range w.Open {
-		places[p.ID] = p.Offset
+		resumeAt[p.ID] = p.Offset
 	}
 	for id, t := range point.ByID() {
 		for i, p := range t.Partitions {
@@ -67,7 +67,7 @@ func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Wal
 			j := partitionTask{topic: t.Name, part: p,
 				ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
 					Manifest: manifestOf(t, index), Baseline: manifestOf(others[id], index)}}
-			from, isOpen := places[j.ID]
+			from, isOpen := resumeAt[j.ID]
 			switch j.From = from; {
 			case j.Manifest.Name == "" || j.Manifest == j.Baseline:
 			case isOpen:

@@ -32,6 +32,6 @@ type Obstacle struct {
 func (o Obstacle) String() string { return strings.TrimPrefix(o.Resource+": "+o.Text, ": ") }
 
 // Obstaclef returns an Obstacle with a formatted text.
-func Obstaclef(cause mirrorsource.Cause, place, format string, args ...any) Obstacle {
-	return Obstacle{Cause: cause, Resource: place, Text: fmt.Sprintf(format, args...)}
+func Obstaclef(cause mirrorsource.Cause, resource, format string, args ...any) Obstacle {
+	return Obstacle{Cause: cause, Resource: resource, Text: fmt.Sprintf(format, args...)}
 }

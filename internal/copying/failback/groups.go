@@ -265,16 +265,16 @@ func (g Groups) raise(m *GroupReset, x Offset) {
 
 // OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
 // fail back.
-func (g Groups) OutsidePartitions(resets []GroupReset) (places []kafka.TopicPartition) {
+func (g Groups) OutsidePartitions(resets []GroupReset) (partitions []kafka.TopicPartition) {
 	seen := map[kafka.TopicPartition]bool{}
 	for _, m := range resets {
 		for _, x := range m.Offsets {
-			if place := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != FailsBack && !seen[place] {
-				seen[place], places = true, append(places, place)
+			if tp := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != FailsBack && !seen[tp] {
+				seen[tp], partitions = true, append(partitions, tp)
 			}
 		}
 	}
-	return places
+	return partitions
 }
 
 func byPartition(a, b mirrorsource.Commit) int {

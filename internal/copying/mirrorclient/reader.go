@@ -115,7 +115,7 @@ func (s *session) request(f mirrorsvc.Fetch) *kmsg.FetchRequest {
 	q := kmsg.NewPtrFetchRequest()
 	q.SessionID, q.SessionEpoch, q.IsolationLevel = s.id, s.epoch, readCommitted
 	q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(f.Wait.Milliseconds()), 1, int32(f.MaxBytes)
-	places := map[string]int{}
+	topicIndex := map[string]int{}
 	// Rotate which partition comes first, because without a session the source fills its response in request order.
 	for n := range f.Partitions {
 		i := (n + s.fetches) % len(f.Partitions)
@@ -130,14 +130,14 @@ func (s *session) request(f mirrorsvc.Fetch) *kmsg.FetchRequest {
 			continue
 		}
 		k.FetchPartition = w
-		if _, named := places[w.Topic]; !named {
-			places[w.Topic] = len(q.Topics)
+		if _, named := topicIndex[w.Topic]; !named {
+			topicIndex[w.Topic] = len(q.Topics)
 			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: w.Topic, TopicID: w.ID})
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.FetchOffset = int32(w.Partition), int64(w.From)
 		p.CurrentLeaderEpoch, p.PartitionMaxBytes = int32(w.Epoch), partitionBytes
-		t := &q.Topics[places[w.Topic]]
+		t := &q.Topics[topicIndex[w.Topic]]
 		t.Partitions = append(t.Partitions, p)
 	}
 	if len(s.known) > len(f.Partitions) {
@@ -201,7 +201,7 @@ func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) ma
 // does not say whether the offset was below the start or beyond the end.
 func (r *reader) findStarts(ctx context.Context, wants []mirrorsource.FetchPartition, answers map[int]mirrorsource.Fetched) error {
 	q := kmsg.NewPtrListOffsetsRequest()
-	asked, places := map[kafka.TopicPartition]int{}, map[string]int{}
+	asked, topicIndex := map[kafka.TopicPartition]int{}, map[string]int{}
 	for i, f := range answers {
 		if !f.OutOfRange {
 			continue
@@ -210,13 +210,13 @@ func (r *reader) findStarts(ctx context.Context, wants []mirrorsource.FetchParti
 		asked[kafka.TopicPartition{Topic: w.Topic, Partition: w.Partition}] = i
 		answers[i] = mirrorsource.Fetched{Error: mirrorsource.Errorf(mirrorsource.NoLeader, "%s has not told where its log starts",
 			r.address)}
-		if _, named := places[w.Topic]; !named {
-			places[w.Topic] = len(q.Topics)
+		if _, named := topicIndex[w.Topic]; !named {
+			topicIndex[w.Topic] = len(q.Topics)
 			q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: w.Topic})
 		}
 		p := offsetAt(int32(w.Partition), earliest)
 		p.CurrentLeaderEpoch = int32(w.Epoch)
-		t := &q.Topics[places[w.Topic]]
+		t := &q.Topics[topicIndex[w.Topic]]
 		t.Partitions = append(t.Partitions, p)
 	}
 	if len(asked) == 0 {

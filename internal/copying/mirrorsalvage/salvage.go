@@ -142,10 +142,10 @@ func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
 	if len(r.Headers) < 2 || r.Headers[len(r.Headers)-2].Key != localOffsetHeader {
 		return 0, false
 	}
-	place := string(r.Headers[len(r.Headers)-2].Value)
-	digits, _, _ := strings.Cut(place, "@")
+	value := string(r.Headers[len(r.Headers)-2].Value)
+	digits, _, _ := strings.Cut(value, "@")
 	rewinds, err := strconv.ParseInt(digits, 10, 64)
-	return rewinds, err == nil && place == localOffsetValue(rewinds, r.Offset)
+	return rewinds, err == nil && value == localOffsetValue(rewinds, r.Offset)
 }
 
 func localOffsetValue(rewinds int64, at kafka.Offset) string {

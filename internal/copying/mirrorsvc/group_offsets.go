@@ -74,7 +74,7 @@ func (s *Service) groupOffsets(ctx context.Context, call mirrorcall.Call) (all [
 // newest sorts the committed offsets. If a group has offsets in several mirrors of one partition, deleted or
 // current, newest keeps only the offset in the latest mirror.
 func newest(image *meta.Image, all []mirrorcall.GroupOffset) []mirrorcall.GroupOffset {
-	byPlace := func(a, b mirrorcall.GroupOffset) int {
+	byGroupPartition := func(a, b mirrorcall.GroupOffset) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	}
 	lastsUntil := func(p mirrorcall.GroupOffset) kafka.Timestamp {
@@ -84,9 +84,9 @@ func newest(image *meta.Image, all []mirrorcall.GroupOffset) []mirrorcall.GroupO
 		return 1 << 62
 	}
 	slices.SortFunc(all, func(a, b mirrorcall.GroupOffset) int {
-		return cmp.Or(byPlace(a, b), cmp.Compare(lastsUntil(b), lastsUntil(a)))
+		return cmp.Or(byGroupPartition(a, b), cmp.Compare(lastsUntil(b), lastsUntil(a)))
 	})
-	return slices.CompactFunc(all, func(a, b mirrorcall.GroupOffset) bool { return byPlace(a, b) == 0 })
+	return slices.CompactFunc(all, func(a, b mirrorcall.GroupOffset) bool { return byGroupPartition(a, b) == 0 })
 }
 
 // groupOffsetsHere returns the committed offsets in a link's topics from the __consumer_offsets partitions

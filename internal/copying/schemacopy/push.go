@@ -107,12 +107,12 @@ func (p *Push) planIDs(all []schema.Schema) {
 // subjectsToPush returns the bundle's subjects that have versions, sorted by name. It adds a soft-deleted version
 // for each reference whose target version is not in the bundle.
 func subjectsToPush(b schema.Bundle) (list []schema.Subject) {
-	subjects, places := InventoryOf(b).subjects, indexVersions(b.Subjects)
+	subjects, versions := InventoryOf(b).subjects, indexVersions(b.Subjects)
 	for _, x := range b.Schemas {
 		for _, r := range x.References {
-			if at, s := (versionKey{r.Subject, r.Version}), subjects[r.Subject]; places[at].ID == 0 {
-				places[at] = schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum, IsDeleted: true}
-				s.Name, s.Versions = r.Subject, append(slices.Clip(s.Versions), places[at])
+			if at, s := (versionKey{r.Subject, r.Version}), subjects[r.Subject]; versions[at].ID == 0 {
+				versions[at] = schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum, IsDeleted: true}
+				s.Name, s.Versions = r.Subject, append(slices.Clip(s.Versions), versions[at])
 				slices.SortFunc(s.Versions, func(a, b schema.Version) int { return cmp.Compare(a.Number, b.Number) })
 				subjects[r.Subject] = s
 			}

@@ -24,11 +24,11 @@ func (w *walker) findWithheld(ctx context.Context, known map[schema.ID]apiSchema
 		if len(wanted) == 0 {
 			break
 		}
-		var places []schema.Reference
-		if err := w.ask.getIfAny(ctx, fmt.Sprint("/schemas/ids/", id, "/versions?deleted=true"), &places); err != nil {
+		var uses []schema.Reference
+		if err := w.ask.getIfAny(ctx, fmt.Sprint("/schemas/ids/", id, "/versions?deleted=true"), &uses); err != nil {
 			return hasFound, fmt.Errorf("the soft-deleted versions of id %d cannot be read: %w", id, err)
 		}
-		for _, p := range places {
+		for _, p := range uses {
 			if at := (versionKey{p.Subject, p.Version}); wanted[at] {
 				w.subjects[at.subject].versions[at.number], hasFound = known[id], true
 				delete(wanted, at)

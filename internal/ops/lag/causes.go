@@ -72,8 +72,8 @@ func (g *Group) Causes() []Cause {
 			c.addConsumerCauses(g, p)
 		}
 	}
-	if by, places := g.OldestPending(); by != nil && by.AgeMs >= NormalDelay.Milliseconds() {
-		c.list = append(c.list, Cause{Reason: PendingOffsets, Places: places, By: by})
+	if by, partitions := g.OldestPending(); by != nil && by.AgeMs >= NormalDelay.Milliseconds() {
+		c.list = append(c.list, Cause{Reason: PendingOffsets, Places: partitions, By: by})
 	}
 	for i := range g.Members {
 		if m := &g.Members[i]; m.Reconciling != nil && len(m.Releasing) > 0 {

@@ -196,26 +196,26 @@ func byPartition(x, y PartitionLag) int {
 // partitionsOf returns the partitions that have a committed offset, and all existing partitions of the group's
 // topics. The map's values, which are for the owning members, are still nil.
 func (m *logOffsets) partitionsOf(d groupDescription, committed kadm.OffsetResponses) map[TopicPartition]*Member {
-	places, seen := map[TopicPartition]*Member{}, map[string]bool{}
+	owners, seen := map[TopicPartition]*Member{}, map[string]bool{}
 	addExisting := func(topic string) {
 		if len(m.ends[topic]) == 0 || seen[topic] {
 			return
 		}
 		seen[topic] = true
 		for number := range m.ends[topic] {
-			places[TopicPartition{topic, number}] = nil
+			owners[TopicPartition{topic, number}] = nil
 		}
 	}
 	for topic, partitions := range committed {
 		addExisting(topic)
 		for number := range partitions {
-			places[TopicPartition{topic, number}] = nil
+			owners[TopicPartition{topic, number}] = nil
 		}
 	}
 	for topic := range d.topics {
 		addExisting(topic)
 	}
-	return places
+	return owners
 }
 
 func partitionLagOf(at TopicPartition, owner *Member, committed kadm.OffsetResponses, m *logOffsets, asOf time.Time) PartitionLag {

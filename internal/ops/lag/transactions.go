@@ -59,9 +59,9 @@ func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Fail
 	for i := range list {
 		g := &list[i]
 		g.applyBlockingTxns(found)
-		if places := unstable[g.Group]; len(places) > 0 {
+		if partitions := unstable[g.Group]; len(partitions) > 0 {
 			if g.applyPendingOffsets(found, s.Conn.Clock.Now().UnixMilli()); len(g.Pending) == 0 {
-				gaps = append(gaps, FailedLookup{What: LookupPendingOwner, Group: g.Group, Partitions: places})
+				gaps = append(gaps, FailedLookup{What: LookupPendingOwner, Group: g.Group, Partitions: partitions})
 			}
 		}
 	}
@@ -116,14 +116,14 @@ func (g *Group) applyPendingOffsets(found *txns.Findings, nowMs int64) {
 
 // OldestPending returns the transaction with the group's oldest pending offset, and the partitions for which that
 // transaction has pending offsets. Only the oldest matters, because a busy group always has some recent ones.
-func (g *Group) OldestPending() (oldest *BlockingTxn, places []TopicPartition) {
+func (g *Group) OldestPending() (oldest *BlockingTxn, partitions []TopicPartition) {
 	if len(g.Pending) == 0 {
 		return nil, nil
 	}
 	for _, p := range g.Pending {
 		if p.By.Producer == g.Pending[0].By.Producer {
-			places = append(places, p.TopicPartition)
+			partitions = append(partitions, p.TopicPartition)
 		}
 	}
-	return &g.Pending[0].By, places
+	return &g.Pending[0].By, partitions
 }

@@ -76,20 +76,20 @@ func (t *Transaction) Note(p *Partition) string {
 // Ambiguity returns a warning that lists the partitions in which the open records may belong to another transaction
 // of the same producer epoch. The result is empty if there are none.
 func (t *Transaction) Ambiguity() string {
-	var places strings.Builder
+	var lines strings.Builder
 	for _, p := range t.Partitions {
 		if p.Ambiguous {
-			fmt.Fprintf(&places, "  %s-%d from offset %d\n", p.Topic, p.Partition, p.First)
+			fmt.Fprintf(&lines, "  %s-%d from offset %d\n", p.Topic, p.Partition, p.First)
 		}
 	}
-	if places.Len() == 0 {
+	if lines.Len() == 0 {
 		return ""
 	}
 	other := "a later transaction than the coordinator's, which began at the time above"
 	if t.Coordinator < 0 {
 		other = "any transaction of this producer epoch, unless the producer uses version 2"
 	}
-	return "\nWarning: in version 1 the transactions of a producer epoch look alike. What is open in\n" + places.String() +
+	return "\nWarning: in version 1 the transactions of a producer epoch look alike. What is open in\n" + lines.String() +
 		"may be " + other + ".\nA commit makes these records visible. Only the producer's own log, or the records themselves, " +
 		"prove their result.\n"
 }
