@@ -23,10 +23,10 @@ import (
 )
 
 // outages maps each failing broker to the way it fails. A broker that is not in the map keeps running.
-type fates map[kafka.BrokerID]risk.Kind
+type outages map[kafka.BrokerID]risk.Kind
 
 // complete reports whether the outages amount to one of the given failures, or to something worse.
-func (all fates) complete(failures []risk.Failure, later bool) bool {
+func (all outages) complete(failures []risk.Failure, later bool) bool {
 	return slices.ContainsFunc(failures, func(f risk.Failure) bool {
 		hit := 0
 		for _, id := range f.Of {
@@ -97,9 +97,9 @@ func (p riskPlan) ids() (ids []kafka.BrokerID) {
 
 // everyOutage lists all combinations of broker failures. If the brokers are also the voters, a majority keeps its
 // disks, because otherwise only an operator could recover the cluster.
-func (p riskPlan) everyFate() (list []fates) {
+func (p riskPlan) everyOutage() (list []outages) {
 	for n := range 1 << (2 * p.brokers) {
-		all, disks := fates{}, 0
+		all, disks := outages{}, 0
 		for i, id := range p.ids() {
 			if digit := n >> (2 * i) & 3; digit > 0 {
 				all[id], disks = risk.Kind(digit-1), disks+digit/3
@@ -110,7 +110,7 @@ func (p riskPlan) everyFate() (list []fates) {
 		}
 	}
 	if p.apart {
-		list = append(list, fates{1: risk.PowerCut})
+		list = append(list, outages{1: risk.PowerCut})
 	}
 	return list
 }
@@ -214,7 +214,7 @@ func (x *riskTrial) ask() risk.Report {
 
 // injectFailures makes brokers fail at the worst moment: just after an acks=all write, and after an acks=1 write
 // that no follower has.
-func (x *riskTrial) strike(all fates) {
+func (x *riskTrial) strike(all outages) {
 	var hosts []string
 	for _, id := range x.plan.ids() {
 		hosts = append(hosts, x.boxes[id-1].host)
@@ -307,7 +307,7 @@ const electionsEnd = 7 * time.Second
 
 // tryRisk injects the failures, compares the result with the doctor command's prediction, and counts the outcomes
 // in `seen`.
-func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[string]int) {
+func tryRisk(t *testing.T, seed uint64, plan riskPlan, all outages, seen map[string]int) {
 	x := newRiskTrial(t, seed, plan)
 	defer x.stopAll()
 	defer x.c.Close()
@@ -363,7 +363,7 @@ func tryRisk(t *testing.T, seed uint64, plan riskPlan, all fates, seen map[strin
 func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 	sizetest.SkipSweep(t)
 	seen := map[string]int{}
-	try := func(seed uint64, all fates) {
+	try := func(seed uint64, all outages) {
 		t.Run(fmt.Sprint(seed, all), func(t *testing.T) {
 			bubble(t, func(t *testing.T) { tryRisk(t, seed, drawRiskPlan(seed), all, seen) })
 		})
@@ -372,7 +372,7 @@ func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 		if !sizetest.Full() && seed != 1 && seed != 11 { // these two seeds cover every outcome
 			continue
 		}
-		every := drawRiskPlan(seed).everyFate()
+		every := drawRiskPlan(seed).everyOutage()
 		dice := rand.New(rand.NewPCG(seed, 1))
 		one, other := every[dice.IntN(len(every))], every[dice.IntN(len(every))]
 		if len(other) < len(one) { // smaller sets of failures are more informative
@@ -381,7 +381,7 @@ func TestRisk_BrokersLoseWhatTheDoctorNames(t *testing.T) {
 		try(seed, one)
 	}
 	for seed := range uint64(sizetest.Pick(0, 4)) {
-		for _, all := range drawRiskPlan(1000 + seed).everyFate() {
+		for _, all := range drawRiskPlan(1000 + seed).everyOutage() {
 			try(1000+seed, all)
 		}
 	}

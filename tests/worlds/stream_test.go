@@ -44,16 +44,16 @@ type entry struct {
 	tombstone bool
 	sent      time.Time
 
-	fate    fate
+	outcome sendOutcome
 	offset  int64     // set once the record is acknowledged
 	settled time.Time // when the record was acknowledged or aborted
 	seenIn  string    // seenIn names the first reader that saw the record as committed, or is empty.
 }
 
-type fate int
+type sendOutcome int
 
 const (
-	unknown fate = iota
+	unknown sendOutcome = iota
 	acknowledged
 	aborted
 )
@@ -63,7 +63,7 @@ func (e *entry) String() string {
 }
 
 func (e *entry) wasAcknowledgedBefore(t time.Time) bool {
-	return e.fate == acknowledged && e.settled.Before(t)
+	return e.outcome == acknowledged && e.settled.Before(t)
 }
 
 // newStream creates a topic and returns its stream. `settings` are alternating keys and values.
@@ -119,7 +119,7 @@ func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (
 func (s *stream) acknowledge(e *entry, offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e.fate, e.offset, e.settled = acknowledged, offset, time.Now()
+	e.outcome, e.offset, e.settled = acknowledged, offset, time.Now()
 	s.checker.Ack(e.value, kafka.Offset(offset))
 	s.w.record("%s: %v is acknowledged", s.topic, e)
 }
@@ -222,9 +222,9 @@ func (s *stream) identify(who string, r *kgo.Record) *entry {
 	switch {
 	case err != nil || e == nil || e.partition != r.Partition || e.key != string(r.Key):
 		s.w.fail("%s has a record at offset %d that was not sent to %s-%d: %v, %v", who, r.Offset, s.topic, r.Partition, value, err)
-	case e.fate == aborted:
+	case e.outcome == aborted:
 		s.w.fail("%s has %v of %s, whose transaction was aborted", who, e, s.topic)
-	case e.fate == acknowledged && e.offset != r.Offset:
+	case e.outcome == acknowledged && e.offset != r.Offset:
 		s.w.fail("%s has %v of %s at offset %d", who, e, s.topic, r.Offset)
 	case e.seenIn == "":
 		e.seenIn = who
@@ -266,7 +266,7 @@ func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*ent
 		case e.partition != partition || has[e]:
 		case s.mayLack == nil || !s.mayLack(e, until):
 			s.w.fail("%s lacks %v of %s, acknowledged at %s; it has %d records", c.what, e, s.topic, s.w.stamp(e.settled), len(records))
-		case s.keys > 0 && kept != nil && !kept.tombstone && kept.fate == acknowledged && kept.offset < e.offset && !rewritten[e.key]:
+		case s.keys > 0 && kept != nil && !kept.tombstone && kept.outcome == acknowledged && kept.offset < e.offset && !rewritten[e.key]:
 			s.w.fail("%s has set key %s of %s back from %v to %v", c.what, e.key, s.topic, e, kept)
 		}
 	}

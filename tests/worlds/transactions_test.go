@@ -87,7 +87,7 @@ func (s *stream) abort(entries []*entry) {
 		if e.seenIn != "" {
 			s.w.fail("%s has had %v of %s while its transaction was open", e.seenIn, e, s.topic)
 		}
-		e.fate, e.settled = aborted, time.Now()
+		e.outcome, e.settled = aborted, time.Now()
 		s.checker.Fail(e.value)
 		s.w.record("%s: %v is aborted", s.topic, e.value)
 	}

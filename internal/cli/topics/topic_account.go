@@ -93,17 +93,17 @@ func (a *App) printAccount(found account.Account) error {
 }
 
 func accountText(found account.Account) string {
-	fateWidth, amountWidth := 0, 0
+	outcomeWidth, amountWidth := 0, 0
 	for _, s := range found.Stages {
 		for _, f := range s.Figures {
-			fateWidth, amountWidth = max(fateWidth, len(f.Fate.Words())), max(amountWidth, len(f.Amount()))
+			outcomeWidth, amountWidth = max(outcomeWidth, len(f.Fate.Words())), max(amountWidth, len(f.Amount()))
 		}
 	}
 	var lines []string
 	for _, s := range found.Stages {
 		lines = append(lines, s.Title())
 		for _, f := range s.Figures {
-			lines = append(lines, fmt.Sprintf("  %-*s  %*s  %s", fateWidth, f.Fate.Words(), amountWidth, f.Amount(), f.RestsOn))
+			lines = append(lines, fmt.Sprintf("  %-*s  %*s  %s", outcomeWidth, f.Fate.Words(), amountWidth, f.Amount(), f.RestsOn))
 		}
 		for _, note := range s.Notes {
 			lines = append(lines, "  - "+note)

@@ -272,9 +272,9 @@ func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic)
 		d.noteUncopied(t, asked)
 	}
 	if c.Force || asked.Hold {
-		fate := t.Lifecycle
-		fate.HeldUntil = max(fate.HeldUntil, cmp.Or(c.At, d.in.Now)+kafka.Timestamp(ForcedHold.Milliseconds()))
-		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate})
+		state := t.Lifecycle
+		state.HeldUntil = max(state.HeldUntil, cmp.Or(c.At, d.in.Now)+kafka.Timestamp(ForcedHold.Milliseconds()))
+		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: state})
 	}
 	d.emit(&m)
 	d.bumpLeaderEpochs(t, 0)

@@ -261,11 +261,11 @@ func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error
 	if err := d.adoptGroups(t, asked); err != nil {
 		return err
 	}
-	m, fate := *t.Mirror, t.Lifecycle
+	m, state := *t.Mirror, t.Lifecycle
 	m.Link, m.Phase, m.Ends = "", meta.Promoted, asked.Ends
 	m.Diverged = c.incompletePartitions(t)
-	fate.HeldUntil = max(fate.HeldUntil, c.At+kafka.Timestamp(max(c.Hold, ForcedHold).Milliseconds()))
-	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate}, &m)
+	state.HeldUntil = max(state.HeldUntil, c.At+kafka.Timestamp(max(c.Hold, ForcedHold).Milliseconds()))
+	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: state}, &m)
 	d.bumpLeaderEpochs(t, 0)
 	return nil
 }

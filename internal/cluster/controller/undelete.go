@@ -49,9 +49,9 @@ type EndHolds struct {
 func (d *decision) softDelete(t *meta.Topic, c DeleteTopics) {
 	at := cmp.Or(c.At, d.in.Now)
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
-	fate := t.Lifecycle
-	fate.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
-	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Lifecycle: fate})
+	state := t.Lifecycle
+	state.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
+	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Lifecycle: state})
 }
 
 // keepsDeleted reports whether deleted topics are kept so that they can be undeleted.
@@ -74,9 +74,9 @@ func (d *decision) noteReused(name string, by kafka.TopicID) {
 		if t.ID == by || t.Deleted.Reused {
 			continue
 		}
-		fate, deletion := t.Lifecycle, *t.Deleted
-		deletion.Reused, fate.Deleted = true, &deletion
-		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: fate})
+		state, deletion := t.Lifecycle, *t.Deleted
+		deletion.Reused, state.Deleted = true, &deletion
+		d.emit(&meta.TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: state})
 	}
 }
 

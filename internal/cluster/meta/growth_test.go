@@ -38,7 +38,7 @@ func deletion(n int, name string) *meta.TopicLifecycle {
 }
 
 // checkDeletedTopics compares the image's indexes of soft-deleted topics with a scan of all topics.
-func checkFates(t *rapid.T, image *meta.Image) {
+func checkDeletedTopics(t *rapid.T, image *meta.Image) {
 	var volume meta.TopicTotals
 	held, deleted := slices.Collect(image.Held()), image.DeletedTopics()
 	for _, x := range image.Topics() {

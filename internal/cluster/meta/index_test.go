@@ -52,7 +52,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 						id, shares[id], replicas, got, h.image.ReplicaCount())
 				}
 			}
-			checkFates(t, h.image)
+			checkDeletedTopics(t, h.image)
 			checkPartitionIndexes(t, h.image)
 			tight += checkNeedingAllReplicas(t, h.image)
 			unsettled += len(want)

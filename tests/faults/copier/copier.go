@@ -100,11 +100,11 @@ func (c *Copier) runClient(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		fate, err := c.transact(ctx, t, records[:PerTransaction])
+		outcome, err := c.transact(ctx, t, records[:PerTransaction])
 		if err != nil {
 			return err
 		}
-		if fate == Committed {
+		if outcome == Committed {
 			records = records[PerTransaction:]
 		}
 	}

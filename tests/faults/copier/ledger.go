@@ -64,18 +64,18 @@ func (l *Ledger) Begin(first Source, count int) int {
 }
 
 // SetOutcome records the outcome of the transaction with the given number.
-func (l *Ledger) SetOutcome(number int, fate Outcome) {
+func (l *Ledger) SetOutcome(number int, outcome Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.transactions[number].outcome = fate
+	l.transactions[number].outcome = outcome
 }
 
 // Count returns the number of transactions with the given outcome.
-func (l *Ledger) Count(fate Outcome) (n int) {
+func (l *Ledger) Count(outcome Outcome) (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, t := range l.transactions {
-		if t.outcome == fate {
+		if t.outcome == outcome {
 			n++
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // outcome of the third is unknown.
 func TestJudge(t *testing.T) {
 	var ledger copier.Ledger
-	for _, fate := range []copier.Outcome{copier.Aborted, copier.Committed, copier.Unknown} {
-		ledger.SetOutcome(ledger.Begin(copier.Source{}, 2), fate)
+	for _, outcome := range []copier.Outcome{copier.Aborted, copier.Committed, copier.Unknown} {
+		ledger.SetOutcome(ledger.Begin(copier.Source{}, 2), outcome)
 	}
 	of := func(transaction int) (copies []copier.Copy) {
 		for i := range int64(4) {

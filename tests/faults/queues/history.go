@@ -65,14 +65,14 @@ type recordOutcome struct {
 // Judge checks the history against the share group guarantees that the package comment lists.
 func (h *History) Judge() (v Verdict) {
 	exchanges := slices.SortedFunc(slices.Values(h.Exchanges), func(a, b *Exchange) int { return cmp.Compare(a.Answered, b.Answered) })
-	fates := make(map[RecordID]recordOutcome, len(h.Records))
+	outcomes := make(map[RecordID]recordOutcome, len(h.Records))
 	for i, x := range exchanges {
-		v.delivered(x, exchanges[i+1:], fates)
-		v.acknowledged(x, fates)
+		v.delivered(x, exchanges[i+1:], outcomes)
+		v.acknowledged(x, outcomes)
 	}
 	for at, value := range h.Records {
 		letter, isLettered := h.DeadLetters[at]
-		switch f := fates[at]; {
+		switch f := outcomes[at]; {
 		case isLettered && letter != value:
 			v.Unaccounted = append(v.Unaccounted, fmt.Sprintf("%+v is %q, and its dead letter %q", at, value, letter))
 		case f.isRejected && !isLettered:
@@ -95,11 +95,11 @@ func (h *History) Judge() (v Verdict) {
 	return v
 }
 
-func (v *Verdict) delivered(x *Exchange, later []*Exchange, fates map[RecordID]recordOutcome) {
+func (v *Verdict) delivered(x *Exchange, later []*Exchange, outcomes map[RecordID]recordOutcome) {
 	for _, offset := range x.Delivered {
 		at := RecordID{x.Partition, offset}
 		v.Deliveries++
-		switch accepted := fates[at].accepted; {
+		switch accepted := outcomes[at].accepted; {
 		case accepted == nil || x.Sent < accepted.Answered:
 		case x.Broker != accepted.Broker && x.isDeposed(later):
 			v.ByDeposed++
@@ -116,22 +116,22 @@ func (x *Exchange) isDeposed(later []*Exchange) bool {
 	return next >= 0 && later[next].Broker != x.Broker
 }
 
-func (v *Verdict) acknowledged(x *Exchange, fates map[RecordID]recordOutcome) {
+func (v *Verdict) acknowledged(x *Exchange, outcomes map[RecordID]recordOutcome) {
 	for _, offset := range x.Accepts {
 		at := RecordID{x.Partition, offset}
-		f := fates[at]
+		f := outcomes[at]
 		if x.Confirmed && f.accepted != nil {
 			v.Again = append(v.Again, fmt.Sprintf("%+v is confirmed as accepted by %s, and again by %s", at, f.accepted.Broker, x.Broker))
 		} else if x.Confirmed {
 			f.accepted = x
 		}
 		f.mayBeAccepted = f.mayBeAccepted || !x.Refused
-		fates[at] = f
+		outcomes[at] = f
 	}
 	for _, offset := range x.Rejects {
 		at := RecordID{x.Partition, offset}
-		f := fates[at]
+		f := outcomes[at]
 		f.isRejected = f.isRejected || x.Confirmed
-		fates[at] = f
+		outcomes[at] = f
 	}
 }

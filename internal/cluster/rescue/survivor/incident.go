@@ -22,9 +22,9 @@ func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
 	x := meta.Incident{Cause: meta.ClusterRecovered}
 	x.At = o.At
 	x.Reason = fmt.Sprintf("the cluster was founded anew (%s) from broker %d, without brokers %v", o.Founding, o.Self, plan.Lost)
-	for _, fate := range []Fate{Remade, Behind, Waits, Whole} {
+	for _, outcome := range []Fate{Remade, Behind, Waits, Whole} {
 		for _, p := range plan.Partitions {
-			if p.Fate == fate {
+			if p.Fate == outcome {
 				cut := cuts[kafka.TopicPartition{Topic: p.Topic, Partition: p.Index}]
 				x.Add(meta.Range{Topic: p.Topic, Partition: p.Index, From: cut, To: kafka.NoOffset})
 			}
