@@ -86,17 +86,17 @@ const maxStuckChecks = 10
 
 // shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
 // problem. The oldest problem comes first.
-func shareGroupChecks(troubles []sharepartitionsvc.Problem) (list []healthcheck.Check) {
+func shareGroupChecks(problems []sharepartitionsvc.Problem) (list []healthcheck.Check) {
 	type subject struct {
 		groupTopic
 		kind wire.QueueProblem
 	}
-	troubles = slices.DeleteFunc(troubles, func(t sharepartitionsvc.Problem) bool { return t.For < healthcheck.StuckAfter })
-	slices.SortStableFunc(troubles, func(x, y sharepartitionsvc.Problem) int { return cmp.Compare(y.For, x.For) })
+	problems = slices.DeleteFunc(problems, func(t sharepartitionsvc.Problem) bool { return t.For < healthcheck.StuckAfter })
+	slices.SortStableFunc(problems, func(x, y sharepartitionsvc.Problem) int { return cmp.Compare(y.For, x.For) })
 	of := func(t sharepartitionsvc.Problem) subject { return subject{groupTopic{t.Group, t.Topic}, t.Kind} }
 	partitions := map[subject]int{}
 	var firsts []sharepartitionsvc.Problem
-	for _, t := range troubles {
+	for _, t := range problems {
 		if partitions[of(t)]++; partitions[of(t)] == 1 {
 			firsts = append(firsts, t)
 		}

@@ -102,7 +102,7 @@ func (p page) markOld(isOld func(commit string) bool) {
 // result returns the result cell for a promise, given the runs of its test suites.
 func (p promise) result(runs []outcome) string {
 	var results []rig.Result
-	var troubles []string
+	var problems []string
 	ends := map[string]string{} // ends holds each test's final status. A test may be skipped in one suite and pass in another.
 	for _, run := range runs {
 		results = append(results, slices.DeleteFunc(slices.Clone(run.results), func(r rig.Result) bool { return !p.has(r.Test) })...)
@@ -111,31 +111,31 @@ func (p promise) result(runs []outcome) string {
 				ends[test] = end
 			}
 			if p.has(test) && end != passed && end != skipped {
-				troubles = append(troubles, failure+": "+run.suite.name+" "+test)
+				problems = append(problems, failure+": "+run.suite.name+" "+test)
 			}
 		}
 		if run.err != nil && (p.tests == "" || len(run.ends) == 0) {
-			troubles = append(troubles, failure+": "+run.suite.name)
+			problems = append(problems, failure+": "+run.suite.name)
 		}
 	}
 	for _, r := range results {
 		if r.NotShown != "" {
-			troubles = append(troubles, notShown+": "+r.Test+": "+r.NotShown)
+			problems = append(problems, notShown+": "+r.Test+": "+r.NotShown)
 		}
 	}
 	var left []string
 	for _, test := range strings.Fields(p.tests) {
 		switch ends[test] {
 		case "":
-			troubles = append(troubles, notRun+": "+test)
+			problems = append(problems, notRun+": "+test)
 		case skipped:
 			left = append(left, test)
 		}
 	}
-	slices.Sort(troubles)
+	slices.Sort(problems)
 	switch {
-	case len(troubles) > 0:
-		return strings.Join(troubles, "<br>")
+	case len(problems) > 0:
+		return strings.Join(problems, "<br>")
 	case len(left) == len(ends):
 		return notRun
 	case p.suites == unitSuite:

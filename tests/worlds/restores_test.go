@@ -95,7 +95,7 @@ func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 				return err
 			// The restore continues when the damaged object is put back.
 			case stage == restore.Damaged && w.store.hasSpoilt(""):
-				return fmt.Errorf("it has the stage %d: %v", stage, r.Troubles)
+				return fmt.Errorf("it has the stage %d: %v", stage, r.Problems)
 			case stage != restore.Unseen && stage != restore.Running:
 				w.fail("restore %d has the stage %d: %+v", number, stage, r)
 			}

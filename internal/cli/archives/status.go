@@ -43,18 +43,18 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	troubles := append([]archivestatus.Finding{}, archivestatus.Findings(s)...)
+	findings := append([]archivestatus.Finding{}, archivestatus.Findings(s)...)
 	err = r.Show(struct {
 		archivecall.Status
 		Troubles []archivestatus.Finding `json:"troubles"`
-	}{s, troubles}, func(p *page, wide bool) {
+	}{s, findings}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
 		r.writeRestores(p, s.Restores, wide)
-		for _, t := range troubles {
+		for _, t := range findings {
 			writeProblem(p, t)
 		}
 	})
-	if trouble.HasProblem(troubles) {
+	if trouble.HasProblem(findings) {
 		return display.CmpOr(err, command.Exit(command.ExitBad))
 	}
 	return err

@@ -192,8 +192,8 @@ func majority(voters int) string {
 }
 
 func (h *Health) controllers(c *Cluster) {
-	if trouble := NoController(c.Brokers); trouble != "" {
-		h.add(Problem, "%s", trouble)
+	if problem := NoController(c.Brokers); problem != "" {
+		h.add(Problem, "%s", problem)
 	} else if c.NoController {
 		h.add(Problem, "no controller is known: %s; topics and leaders cannot change", majority(0))
 	}

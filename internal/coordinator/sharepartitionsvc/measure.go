@@ -124,8 +124,8 @@ func (d *Dispatcher) measurePartition(key partitionKey, part *partition.Partitio
 		if p.leader.lease.HasToken(x.Token) {
 			q = p.leader.lease.State()
 		}
-		if trouble, c := p.leader.problem(d.now()); c != nil {
-			out.Trouble, out.Why = int8(trouble), c.why
+		if problem, c := p.leader.problem(d.now()); c != nil {
+			out.Trouble, out.Why = int8(problem), c.why
 		}
 	}
 	if m.needsLoad = len(x.State) == 0; m.needsLoad {

@@ -159,7 +159,7 @@ type RestoreStatus struct {
 	Throttle int64 `json:"throttle,omitzero"`
 	// Problems lists up to ItemsMax partitions that are not copying because of an error. Stopped is the longest
 	// time for which one of them has been stopped.
-	Troubles []PartitionError `json:"troubles,omitzero"`
+	Problems []PartitionError `json:"troubles,omitzero"`
 	Stopped  time.Duration    `json:"stopped_ns,omitzero"`
 	// Stalled says why the restore cannot finish, if the reason is not specific to a partition.
 	Stalled *objects.Error `json:"stalled,omitzero"`

@@ -54,7 +54,7 @@ func (r *storeMonitor) archive(id string) (archivestore.Archive, bool) {
 func (r *storeMonitor) probe(ctx context.Context) {
 	of := r.s.o.Quorum.Image().Archive()
 	r.mu.Lock()
-	isTroubled := r.lastError != nil
+	isFailing := r.lastError != nil
 	isDue := of != nil && (!r.s.now().Before(r.next) || r.found != "" && r.found != of.ID)
 	r.mu.Unlock()
 	if !isDue {
@@ -64,7 +64,7 @@ func (r *storeMonitor) probe(ctx context.Context) {
 	a, err := r.s.o.Stores.Archive("", of.ID)
 	switch {
 	case err != nil:
-	case isTroubled && of.IsOwned():
+	case isFailing && of.IsOwned():
 		// Ignore the warnings: the sweeper reports a store that refuses deletions.
 		_, err = a.Check(bounded, r.s.o.Env, archivestore.RetryProbesMax)
 	default:

@@ -116,7 +116,7 @@ func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) e
 	return err
 }
 
-func (c *schemaCopier) store(ctx context.Context, there *schemacopy.Snapshot) (troubles []mirrorsource.Error, _ error) {
+func (c *schemaCopier) store(ctx context.Context, there *schemacopy.Snapshot) (problems []mirrorsource.Error, _ error) {
 	obstacles, err := c.follower.Sync(ctx, there)
 	if err != nil {
 		return nil, fmt.Errorf("store the schemas here: %w", err)
@@ -136,10 +136,10 @@ func (c *schemaCopier) store(ctx context.Context, there *schemacopy.Snapshot) (t
 			list = append(list[:problemsShown], fmt.Sprintf("%d more are not taken", len(list)-problemsShown))
 		}
 		for _, text := range list {
-			troubles = append(troubles, mirrorsource.Error{Cause: cause, Text: clipText(text)})
+			problems = append(problems, mirrorsource.Error{Cause: cause, Text: clipText(text)})
 		}
 	}
-	return troubles, nil
+	return problems, nil
 }
 
 func causeOfObstacle(o schema.Obstacle) mirrorsource.Cause {

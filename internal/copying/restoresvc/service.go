@@ -128,8 +128,8 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
 				x.Copied++
 			}
-			if p.Problem != nil && len(x.Troubles) < archivecall.ItemsMax {
-				x.Troubles = append(x.Troubles, archivecall.PartitionError{Topic: t.Name, Partition: state.Index,
+			if p.Problem != nil && len(x.Problems) < archivecall.ItemsMax {
+				x.Problems = append(x.Problems, archivecall.PartitionError{Topic: t.Name, Partition: state.Index,
 					Error: storeErrorOf(p.Problem)})
 			}
 		}

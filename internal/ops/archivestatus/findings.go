@@ -188,9 +188,9 @@ func restoreFinding(r archivecall.RestoreStatus) Finding {
 	if why := ExpiryOf(r); why != nil {
 		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
 	}
-	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
-		return Finding{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
-			Text: name + " has stopped in " + partitionsText(r.Troubles[i:i+1], 1)}
+	if i := slices.IndexFunc(r.Problems, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
+		return Finding{Severity: trouble.Problem, Cause: r.Problems[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
+			Text: name + " has stopped in " + partitionsText(r.Problems[i:i+1], 1)}
 	}
 	switch {
 	case r.Phase == "creating":
@@ -202,9 +202,9 @@ func restoreFinding(r archivecall.RestoreStatus) Finding {
 	case r.Stalled != nil:
 		return Finding{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
 			Cure: Fix(r.Stalled.Cause)}
-	case len(r.Troubles) > 0:
-		return Finding{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Fix(r.Troubles[0].Cause),
-			Text: name + " waits in " + partitionsText(r.Troubles, len(r.Troubles))}
+	case len(r.Problems) > 0:
+		return Finding{Severity: trouble.Warning, Cause: r.Problems[0].Cause, Cure: Fix(r.Problems[0].Cause),
+			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))}
 	}
 	return Finding{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
@@ -213,8 +213,8 @@ func restoreFinding(r archivecall.RestoreStatus) Finding {
 // ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise
 // nil.
 func ExpiryOf(r archivecall.RestoreStatus) *objects.Error {
-	if i := slices.IndexFunc(r.Troubles, func(n archivecall.PartitionError) bool { return n.Cause == archivecall.Expired }); i >= 0 {
-		return &r.Troubles[i].Error
+	if i := slices.IndexFunc(r.Problems, func(n archivecall.PartitionError) bool { return n.Cause == archivecall.Expired }); i >= 0 {
+		return &r.Problems[i].Error
 	}
 	if r.Stalled != nil && r.Stalled.Cause == archivecall.Expired {
 		return r.Stalled

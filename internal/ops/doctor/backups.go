@@ -9,11 +9,11 @@ import (
 
 // addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
 // destroy them together with a replica.
-func addBackups(c *risk.Cluster, troubles []archivestatus.Finding, err error) {
+func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 	}
-	for _, x := range troubles {
+	for _, x := range problems {
 		f := risk.Finding{Level: risk.Warning, Cause: risk.BackupBehind, What: "a restore would lack records", Why: display.Clean(x.Text),
 			Advice: x.Cure}
 		switch {

@@ -30,8 +30,8 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	}
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)
-	troubles, err := s.Backups(ctx, a)
-	addBackups(&facts, troubles, err)
+	problems, err := s.Backups(ctx, a)
+	addBackups(&facts, problems, err)
 	return facts, nil
 }
 

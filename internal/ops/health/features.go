@@ -12,8 +12,8 @@ import (
 
 // reasonsOf converts a feature's problems into health messages, skipping transient ones. They are not broker health
 // checks, so a mirror source or an object store can never make a broker unready or block its stop.
-func reasonsOf[C ~string](prefix string, troubles []trouble.Issue[C]) (reasons []healthcheck.Reason) {
-	for _, t := range troubles {
+func reasonsOf[C ~string](prefix string, problems []trouble.Issue[C]) (reasons []healthcheck.Reason) {
+	for _, t := range problems {
 		r := healthcheck.Reason{Severity: healthcheck.Warning, Text: display.Clean(prefix + t.String())}
 		if t.Severity == trouble.Problem {
 			r.Severity = healthcheck.Problem
@@ -45,9 +45,9 @@ func mirrorReasons(links []mirrorstatus.Link, err error) (reasons []healthcheck.
 
 // backupReasons returns the health messages about backups. `transient` is true if the backup status could not be
 // fetched.
-func backupReasons(troubles []archivestatus.Finding, err error) (reasons []healthcheck.Reason, transient bool) {
+func backupReasons(problems []archivestatus.Finding, err error) (reasons []healthcheck.Reason, transient bool) {
 	if err != nil {
 		return unknownReason(err), true
 	}
-	return reasonsOf("archive: ", troubles), false
+	return reasonsOf("archive: ", problems), false
 }

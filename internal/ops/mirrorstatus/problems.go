@@ -62,15 +62,15 @@ func gather(name string, found []finding) []Problem {
 			topics[kind] = append(topics[kind], f.topic)
 		}
 	}
-	troubles := []Problem{}
+	problems := []Problem{}
 	for _, f := range firsts {
 		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
-		troubles = append(troubles, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
+		problems = append(problems, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
 			Cure:   cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
 	}
-	trouble.Sort(troubles)
-	return troubles
+	trouble.Sort(problems)
+	return problems
 }
 
 const resourcesShown = 4

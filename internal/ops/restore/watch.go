@@ -75,7 +75,7 @@ func (w *Watcher) running(r archivecall.RestoreStatus) Stage {
 // Errors returns the errors that keep a restore from progressing. The text of each error includes the partition, if
 // there is one.
 func Errors(r archivecall.RestoreStatus) (list []objects.Error) {
-	for _, n := range r.Troubles {
+	for _, n := range r.Problems {
 		list = append(list, objects.Error{Cause: n.Cause, Text: PartitionErrorText(n)})
 	}
 	if r.Stalled != nil {

@@ -13,7 +13,7 @@ import (
 func troubled(cause objects.Cause) archivecall.Status {
 	note := archivecall.PartitionError{Topic: "orders", Error: objects.Error{Cause: cause}}
 	return archivecall.Status{
-		Restores: []archivecall.RestoreStatus{{Number: 2, Running: true, Troubles: []archivecall.PartitionError{note}}}}
+		Restores: []archivecall.RestoreStatus{{Number: 2, Running: true, Problems: []archivecall.PartitionError{note}}}}
 }
 
 func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {

@@ -22,7 +22,7 @@ type PartitionError struct {
 
 // Begin returns the cursor for a new scan. A partition whose leader does not respond stays in the cursor with
 // unknown offsets, so that the scan never appears complete.
-func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []PartitionError) {
+func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, problems []PartitionError) {
 	partitions := s.Partitions
 	first := int64(timeStart)
 	if !s.Time.IsZero() {
@@ -38,14 +38,14 @@ func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, troubles []Partit
 	ends := l.List(ctx, answering, timeEnd)
 	for _, p := range partitions {
 		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
-			c, troubles = append(c, Span{p, unknown, unknown}), append(troubles, PartitionError{p, err})
+			c, problems = append(c, Span{p, unknown, unknown}), append(problems, PartitionError{p, err})
 			continue
 		}
 		if span := (Span{p, max(starts[p].Offset, s.Offset), ends[p].Offset}); starts[p].Offset >= 0 && !span.isEmpty() {
 			c = append(c, span)
 		}
 	}
-	return c, troubles
+	return c, problems
 }
 
 // Tail is the result of one poll for new records.

@@ -127,8 +127,8 @@ type idCounter struct {
 }
 
 func (c *idCounter) read(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) {
-	spans, troubles := scan.Begin(ctx, l, scan.Start{Partitions: partitions})
-	for _, t := range troubles {
+	spans, problems := scan.Begin(ctx, l, scan.Start{Partitions: partitions})
+	for _, t := range problems {
 		c.addUnchecked("partition %d was not read: %v", t.Partition, t.Err)
 	}
 	for _, s := range spans {
