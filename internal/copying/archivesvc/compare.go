@@ -36,12 +36,12 @@ type comparison struct {
 func (h localTopics) differing(ctx context.Context, a archivestore.Archive, all []*comparison) (notes []archivecall.PartitionError) {
 	bounded, cancel := h.s.withTimeout(ctx, requestTimeout)
 	defer cancel()
-	lanes := map[int][]*comparison{}
+	byWorker := map[int][]*comparison{}
 	for i, c := range all {
-		lanes[i%samplesAtOnce] = append(lanes[i%samplesAtOnce], c)
+		byWorker[i%samplesAtOnce] = append(byWorker[i%samplesAtOnce], c)
 	}
-	inParallel(lanes, func(_ int, lane []*comparison) {
-		for _, c := range lane {
+	inParallel(byWorker, func(_ int, assigned []*comparison) {
+		for _, c := range assigned {
 			c.sample, c.readErr = a.LastBatch(bounded, c.listed, c.index)
 		}
 	})

@@ -239,12 +239,12 @@ func (c *copier) fetchBudget(now time.Time) (wait time.Duration, maxBytes int) {
 	throttle := c.link().Throttle
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lanes := max(1, len(c.fetchers))
-	maxBytes = min(max(repliesMax/lanes, replyMin), replyMax)
+	fetchers := max(1, len(c.fetchers))
+	maxBytes = min(max(repliesMax/fetchers, replyMin), replyMax)
 	if throttle == 0 {
 		return 0, maxBytes
 	}
-	return c.throttledUntil.Sub(now), int(min(int64(maxBytes), max(throttle/int64(2*lanes), 1)))
+	return c.throttledUntil.Sub(now), int(min(int64(maxBytes), max(throttle/int64(2*fetchers), 1)))
 }
 
 // chargeThrottle counts appended bytes towards the link's rate and its throttle.

@@ -71,8 +71,8 @@ func (p *pointSource) Describe(_ context.Context, names []string) (mirrorsource.
 		for _, x := range t.Partitions {
 			// Add Index/fetcherCount to the sum. With the remainder alone, a broker that leads every fourth
 			// partition would use only two fetchers.
-			lane := (int(t.ID[0]) + int(x.Index) + int(x.Index)/fetcherCount) % fetcherCount
-			described.Partitions = append(described.Partitions, mirrorsource.Partition{Leader: fmt.Sprint("lane ", lane)})
+			fetcher := (int(t.ID[0]) + int(x.Index) + int(x.Index)/fetcherCount) % fetcherCount
+			described.Partitions = append(described.Partitions, mirrorsource.Partition{Leader: fmt.Sprint("lane ", fetcher)})
 		}
 		c.Topics[name] = described
 	}
