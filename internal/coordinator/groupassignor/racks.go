@@ -9,10 +9,10 @@ import (
 // partition count, so the balance is preserved. A member first gets the partitions that the previous target
 // assignment promised, then partitions with a replica in the member's rack, and then any others.
 func (t *uniformRun) redistribute(p *pool) {
-	seats := slices.SortedFunc(slices.Values(p.members), func(a, b *memberState) int { return a.order - b.order })
+	members := slices.SortedFunc(slices.Values(p.members), func(a, b *memberState) int { return a.order - b.order })
 	moving := map[Partition]bool{}
 	room := map[*memberState]int{}
-	for _, s := range seats {
+	for _, s := range members {
 		s.assigned = slices.DeleteFunc(s.assigned, func(p Partition) bool {
 			if !t.isNewOwner(s, p) {
 				return false
@@ -22,7 +22,7 @@ func (t *uniformRun) redistribute(p *pool) {
 			return true
 		})
 	}
-	for _, s := range seats {
+	for _, s := range members {
 		for _, promised := range s.Promised {
 			if room[s] > 0 && moving[promised] {
 				delete(moving, promised)
@@ -39,15 +39,15 @@ func (t *uniformRun) redistribute(p *pool) {
 	slices.SortFunc(left, func(a, b Partition) int {
 		return cmp.Or(len(t.racks(a))-len(t.racks(b)), int(a.Topic-b.Topic), int(a.Index-b.Index))
 	})
-	t.assignByRack(left, roundRobinSlots(seats, room))
+	t.assignByRack(left, roundRobinSlots(members, room))
 }
 
 // roundRobinSlots lists each member m room[m] times, in round-robin order such as a, b, c, a, b. Assigning
 // partitions in this order gives each member a part of every topic.
-func roundRobinSlots(seats []*memberState, room map[*memberState]int) (all []*memberState) {
-	for len(seats) > 0 {
-		seats = slices.DeleteFunc(seats, func(s *memberState) bool { return room[s] == 0 })
-		for _, s := range seats {
+func roundRobinSlots(members []*memberState, room map[*memberState]int) (all []*memberState) {
+	for len(members) > 0 {
+		members = slices.DeleteFunc(members, func(s *memberState) bool { return room[s] == 0 })
+		for _, s := range members {
 			room[s]--
 			all = append(all, s)
 		}

@@ -44,8 +44,8 @@ func (x *Exchange) tryFetch() {
 	news := false
 	for i, first := 0, s.nextPartition; i < len(s.partitions) && x.phase != fetchDone; i++ {
 		index, before := (first+i)%len(s.partitions), x.records
-		if seat := s.partitions[index]; seat.fetches {
-			news = l.fetchFrom(seat) || news
+		if entry := s.partitions[index]; entry.fetches {
+			news = l.fetchFrom(entry) || news
 		}
 		if before == 0 && x.records > 0 {
 			s.nextPartition = index + 1

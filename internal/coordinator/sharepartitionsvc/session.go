@@ -131,10 +131,10 @@ func (d *Dispatcher) endSession(s *session) {
 	s.conn.sessions = slices.DeleteFunc(s.conn.sessions, func(x *session) bool { return x == s })
 	s.conn = nil
 	s.interrupt()
-	seats, now := s.partitions, d.now()
+	entries, now := s.partitions, d.now()
 	s.partitions, s.byID = nil, nil
 	d.recentlyClosed.add(s.key, now)
-	for _, x := range seats {
+	for _, x := range entries {
 		if t := x.p.leader; x.holds && t != nil && t.lease.State() != nil {
 			t.lease.State().ReleaseAll(s.holder, t.limits(), now, t.failureKind(s, now))
 			t.reserveAfter = 0

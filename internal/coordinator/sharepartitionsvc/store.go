@@ -171,8 +171,8 @@ func (t *leaderState) onLoaded(now kafka.Timestamp, answer wire.StoreQueuesRespo
 		t.warn("a share group stood beyond the end of the log, and goes back to it", "stood", s.Next, "end", end)
 	}
 	ready := t.lease.Loaded(answer.Token, s, end, t.owner.d.clockReading())
-	for _, seat := range t.owner.sessions {
-		seat.ready = max(seat.ready, ready)
+	for _, entry := range t.owner.sessions {
+		entry.ready = max(entry.ready, ready)
 	}
 	t.store = retryState{}
 }
