@@ -49,15 +49,15 @@ func unlessHung[T any](hung <-chan struct{}, f, otherwise func() T) T {
 }
 
 // guardView wraps a function that collects the broker's status, so that the caller never blocks on a hung disk.
-func (n *Node) guardView(look func() admin.View) func() admin.View {
+func (n *Node) guardView(collect func() admin.View) func() admin.View {
 	return func() admin.View {
 		switch {
 		case !n.built.Load():
-			return look()
+			return collect()
 		case n.probe.Reading().Hangs > 0:
 			return n.hungView()
 		default:
-			return unlessHung(n.probe.Hung(), look, n.hungView)
+			return unlessHung(n.probe.Hung(), collect, n.hungView)
 		}
 	}
 }

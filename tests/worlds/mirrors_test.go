@@ -50,7 +50,7 @@ func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
 	m.w.during(func(writing context.Context) { m.writeUntil(writing, m.w.dice("load of "+m.topic)) }, func() {
 		for ctx.Err() == nil {
 			m.mark.advance()
-			m.look(dice)
+			m.checkOnce(dice)
 			<-time.After(between(dice, time.Second, 4*time.Second))
 		}
 	})
@@ -59,7 +59,7 @@ func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
 
 // checkOnce runs one status or verify command and checks its result against the mirror. A failed command is not a
 // violation, because only results must be true.
-func (m *copying) look(dice *rand.Rand) {
+func (m *copying) checkOnce(dice *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
 	if err := m.w.main.runOnce(ctx, dice, oneOf(dice, m.tryStatus, m.tryStatus, m.tryVerify)); err != nil {
@@ -134,7 +134,7 @@ func (m *copying) create(dice *rand.Rand) {
 func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 	m.w.main.operate(fmt.Sprintf("mirror promote %s, force %t", m.link, how.Force), dice, func(ctx context.Context, c *ops.Conn) error {
 		if !how.Force {
-			m.look(dice)
+			m.checkOnce(dice)
 		}
 		link := m.through(c)
 		if err := m.acceptUnchecked(ctx, link); err != nil {

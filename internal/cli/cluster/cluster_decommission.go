@@ -228,10 +228,10 @@ func (o *decommission) runLegacy(ctx context.Context, adm *kadm.Client) error {
 	if err := o.Confirm(o.yes || !work, o.question()); err != nil {
 		return err
 	}
-	err = connect.Follow(ctx, o.App.App, o.wait, func(looking context.Context) (connect.Progress, error) {
+	err = connect.Follow(ctx, o.App.App, o.wait, func(fetchCtx context.Context) (connect.Progress, error) {
 		stepping, cancel := context.WithTimeout(ctx, legacyStepTimeout)
 		defer cancel()
-		return older.advance(looking, stepping, adm)
+		return older.advance(fetchCtx, stepping, adm)
 	})
 	return connect.IfUnfinished(err, "Moves, if there are any, go on. Run the command again, or with a longer --wait.")
 }

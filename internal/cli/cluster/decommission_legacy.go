@@ -54,8 +54,8 @@ func (o *legacyDecommission) plan(d removalPlanner) (work bool, err error) {
 
 // advance fetches the cluster's state and takes the next step. A failed fetch is retried by the caller, but a
 // failed step ends the command.
-func (o *legacyDecommission) advance(looking, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
-	d, err := o.fetchState(looking, adm)
+func (o *legacyDecommission) advance(fetchCtx, stepping context.Context, adm *kadm.Client) (connect.Progress, error) {
+	d, err := o.fetchState(fetchCtx, adm)
 	if err != nil {
 		return connect.Progress{}, err
 	}

@@ -223,12 +223,12 @@ func (o *operation) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse
 
 // follow calls `poll` repeatedly and shows the progress until the operation is complete. With --no-wait it returns
 // at once.
-func (o *operation) follow(ctx context.Context, look func(context.Context) (connect.Progress, error)) error {
+func (o *operation) follow(ctx context.Context, poll func(context.Context) (connect.Progress, error)) error {
 	if o.detach {
 		o.Talk("begun on %s; `holdfast cluster moves` shows the progress", o.Target)
 		return nil
 	}
-	return connect.IfUnfinished(connect.Follow(ctx, o.App.App, o.wait, look),
+	return connect.IfUnfinished(connect.Follow(ctx, o.App.App, o.wait, poll),
 		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.",
 			shell.Holdfast(o.commandText())))
 }

@@ -68,7 +68,7 @@ func IfUnfinished(err error, fix string) error {
 // Follow calls `poll`, at least once, until the operation is done or `limit` has passed, and prints the progress. A
 // failed poll is retried, as during an election, unless its error is a failure.Failure or a cluster authorization
 // failure.
-func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.Context) (Progress, error)) error {
+func Follow(ctx context.Context, a *App, limit time.Duration, poll func(context.Context) (Progress, error)) error {
 	if a.NoAnswerTimer != nil { // Stop the "no answer yet" warning, because Follow prints its own progress.
 		a.NoAnswerTimer.Stop()
 	}
@@ -77,7 +77,7 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 	said, saidAt := Progress{}, began
 	for pause := ops.HealthEvery; ; pause = min(pause+ops.HealthEvery/2, pollPauseMax) {
 		one, cancel := context.WithTimeout(ctx, watchAnswerMax)
-		p, err := look(one)
+		p, err := poll(one)
 		cancel()
 		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {

@@ -14,17 +14,17 @@ func (l *Lifecycle) whileLeading(ctx context.Context, leader kafka.BrokerID) (co
 	ctx, cancel := context.WithCancel(ctx)
 	now := l.o.Env.Clock
 	began := now.Now()
-	var look func()
-	look = func() {
+	var check func()
+	check = func() {
 		switch {
 		case ctx.Err() != nil:
 		case l.o.Quorum.Leader() == leader && now.Since(began) < l.o.Settings().SessionTimeout/2:
-			now.AfterFunc(l.patience(), look)
+			now.AfterFunc(l.patience(), check)
 		default:
 			cancel()
 		}
 	}
-	first := now.AfterFunc(l.patience(), look)
+	first := now.AfterFunc(l.patience(), check)
 	return ctx, func() {
 		first.Stop()
 		cancel()

@@ -90,7 +90,7 @@ func (d *SlowBrokerMonitor) recordReport(q *wire.ReportHeartbeatRequest) {
 }
 
 func (d *SlowBrokerMonitor) run(ctx context.Context) {
-	for look := 0; d.l.pause(ctx, time.Second/evaluationsPerSecond, nil); look++ {
+	for round := 0; d.l.pause(ctx, time.Second/evaluationsPerSecond, nil); round++ {
 		if !d.l.sessions.leads() {
 			d.reset()
 			d.l.pauseAsController(ctx, 0)
@@ -101,7 +101,7 @@ func (d *SlowBrokerMonitor) run(ctx context.Context) {
 		cutOff := d.l.Detours.cutOff()
 		var next controller.Command
 		d.with(func(j *slowbroker.Detector, m slowbroker.Input) {
-			if look%evaluationsPerSecond == 0 {
+			if round%evaluationsPerSecond == 0 {
 				m.CutOff = cutOff
 				j.Tick(m)
 			}

@@ -91,7 +91,7 @@ func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
 			failf("the controller plans on and on")
 		}
 		c.add(1000*mib, "c")
-		c.look()
+		c.planOnce()
 		c.disks[5].foreign = 950 * mib // the reassignment is canceled for lack of space, but retried later
 		c.expect("[1 2 4] [1 2 4]")
 		c.disks[5].foreign = 0
@@ -148,11 +148,11 @@ func TestCancel_TakesTheMovesBack(t *testing.T) {
 	story(t, "aaaa", func(c *cluster) {
 		c.place(2, mib, 1, 2, 3)
 		c.mark(meta.Draining, 3)
-		c.look()
+		c.planOnce()
 		c.mark(meta.Staying, 3)
 		c.expect("[1 2 3] [1 2 3]")
 		c.do(controller.SetBalancing{On: true})
-		c.look()
+		c.planOnce()
 		c.do(controller.SetBalancing{})
 		if c.expect("[1 2 3] [1 2 3]"); c.seen["cancel"] != 3 {
 			failf("%v", c.seen)
@@ -214,7 +214,7 @@ func TestNext_HaltedWritesDoNotWaitForADrain(t *testing.T) {
 		c.place(1, mib, 1, 5)
 		c.stop(time.Minute, 5)
 		c.mark(meta.Draining, 2)
-		c.look() // starts four transfers from broker 1 that never finish
+		c.planOnce() // starts four transfers from broker 1 that never finish
 		c.stop(time.Hour, 5)
 		if next := c.plan().Next(); len(next) != 1 || next[0].Cause != meta.ReassignReplace {
 			failf("want the replacement alone: %v", next)

@@ -41,7 +41,7 @@ func (c *cluster) storm() {
 	events := append(c.events(), grow, fill)
 	for range 40 {
 		events[c.r.IntN(len(events))]()
-		c.look()
+		c.planOnce()
 		if c.r.IntN(2) == 0 {
 			c.replicate()
 		}

@@ -204,7 +204,7 @@ func (c *cluster) plan() *reassignment.Plan { return reassignment.Make(c.input()
 
 // planOnce runs one planning round, as package reassignmentsvc does on the controller. It reports whether anything
 // changed.
-func (c *cluster) look() bool {
+func (c *cluster) planOnce() bool {
 	in, before := c.input(), c.image
 	plan := reassignment.Make(in)
 	if len(plan.Moves) > 0 && !reassignment.HasWork(in) {
@@ -304,7 +304,7 @@ func (c *cluster) admit(p meta.Partition, isr ids) {
 // settle alternates planning and replication until neither makes progress.
 func (c *cluster) settle() {
 	for range 500 {
-		if planned, copied := c.look(), c.replicate(); !planned && !copied {
+		if planned, copied := c.planOnce(), c.replicate(); !planned && !copied {
 			c.checkRest()
 			return
 		}

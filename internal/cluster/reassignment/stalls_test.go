@@ -66,7 +66,7 @@ func TestStalls_AreListedAndGiveTheirPlace(t *testing.T) {
 		c.add(ample, "", "", "", "")
 		c.place(6, 16*mib, 1, 2, 3)
 		c.mark(meta.Draining, 3)
-		c.look()
+		c.planOnce()
 		plan := c.watchFor(6*time.Minute, x.each)
 		var got reassignment.Stuck
 		if len(plan.Stuck) > 0 {

@@ -51,8 +51,8 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, err
 	if len(seen) > 0 {
 		return &tailState{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
-	look := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
-	return &tailState{Search: s, Seen: look.Seen, Troubles: look.Errors}, nil
+	poll := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
+	return &tailState{Search: s, Seen: poll.Seen, Troubles: poll.Errors}, nil
 }
 
 // tail streams new records until the browser disconnects or Timing.TailMax has passed. It polls the end offsets,
@@ -100,19 +100,19 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 	if err != nil {
 		return err
 	}
-	look := scan.Follow(ctx, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
+	poll := scan.Follow(ctx, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
 	wasCalm := len(t.Troubles) == 0
-	t.Seen, t.Troubles = look.Seen, look.Errors
-	if len(look.New) == 0 && wasCalm && len(t.Troubles) == 0 {
+	t.Seen, t.Troubles = poll.Seen, poll.Errors
+	if len(poll.New) == 0 && wasCalm && len(t.Troubles) == 0 {
 		return nil
 	}
-	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: look.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
+	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: poll.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
 		Decoders: p.decoders(r, t.Search.keys), Limit: pageRecords, Time: p.timing.First})
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
 	t.update(page)
-	t.Written += look.New.Offsets()
+	t.Written += poll.New.Offsets()
 	t.Shown += int64(len(page.Entries))
 	t.Troubles = append(t.Troubles, page.Errors...)
 	if len(page.Left) > 0 {

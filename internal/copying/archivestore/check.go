@@ -102,7 +102,7 @@ var ErrNoSentinel = errors.New("whether all brokers have the same store was not 
 // WithSentinel stores a temporary sentinel object, calls `check` with its name, and deletes the object. Brokers
 // look for the sentinel to prove that they use the same store: a copy of the store would have the archive's marker,
 // but not the sentinel.
-func (a Archive) WithSentinel(ctx context.Context, e env.Env, look func(name string)) error {
+func (a Archive) WithSentinel(ctx context.Context, e env.Env, check func(name string)) error {
 	left, err := a.clearProbes(ctx, e.Clock.Now())
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func (a Archive) WithSentinel(ctx context.Context, e env.Env, look func(name str
 	if err := a.Store.Put(ctx, a.probePath(name), []byte(name)); err != nil {
 		return err
 	}
-	look(name)
+	check(name)
 	_ = a.deleteProbes(ctx, name) // Each broker's own check already warns if deletions fail.
 	return nil
 }

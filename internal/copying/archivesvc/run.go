@@ -30,10 +30,10 @@ func (s *Service) Run(ctx context.Context) {
 	}
 	var group sync.WaitGroup
 	defer group.Wait()
-	every := func(look func(context.Context), signal chan struct{}) {
+	every := func(poll func(context.Context), signal chan struct{}) {
 		group.Go(func() {
 			for ok := true; ok; ok = s.wait(ctx, pollInterval, signal) {
-				look(ctx)
+				poll(ctx)
 			}
 		})
 	}

@@ -12,8 +12,8 @@ func (c TopicSelector) Among(s mirrorcall.Status) []mirrorcall.Topic { return c.
 
 // Await calls `poll` until `poll` reports nothing left to wait for, or until Link.Wait has elapsed. It exports
 // await for package failbacksteps.
-func (l Link) Await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
-	return l.await(ctx, look)
+func (l Link) Await(ctx context.Context, poll func() (waits string, _ error)) (string, error) {
+	return l.await(ctx, poll)
 }
 
 // StoreFailbackStep stores one step of a failback in the cluster's metadata.

@@ -200,12 +200,12 @@ func (l Link) progressf(format string, args ...any) {
 // await calls `poll` at least once, and repeats the call until `poll` returns an empty `waits`. When Link.Wait has
 // elapsed, await returns the last `waits`. A failed call is also repeated, for example during a leader election,
 // unless waiting cannot fix the error.
-func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
+func (l Link) await(ctx context.Context, poll func() (waits string, _ error)) (string, error) {
 	now := l.Conn.Clock
 	began := now.Now()
 	toldAt := began.Add(ops.WaitNoticeDelay - progressEvery)
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
-		waits, err := look()
+		waits, err := poll()
 		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {
 		case isFinal, errors.Is(err, kerr.ClusterAuthorizationFailed), err == nil && waits == "", now.Since(began) >= l.Wait:

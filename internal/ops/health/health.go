@@ -51,7 +51,7 @@ func Check(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 // CheckBySize is like Check, for a caller that already knows whether the cluster is large.
 func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	h, err := CheckOnce(ctx, a, adm, large)
-	for look := 0; look < rechecksMax && err == nil && h.mayBeTransient && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
+	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); try++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
 		h, err = CheckOnce(ctx, a, adm, large)

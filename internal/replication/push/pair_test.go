@@ -141,7 +141,7 @@ func (x *pair) write(size int) {
 
 // readParked evaluates the parked fetch on the leader, as the fetch session would, and applies the response to the
 // follower.
-func (x *pair) look() partition.ReadResult {
+func (x *pair) readParked() partition.ReadResult {
 	x.t.Helper()
 	got := x.leader.Read(partition.ReadRequest{From: x.asked.From, CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch,
 		LogStart: x.asked.LogStart, MaxBytes: 4 << 20, Replica: follows, ReplicaEpoch: incarnation, Pusher: x.sender})
@@ -170,7 +170,7 @@ func (x *pair) fetchAll() bool {
 		if p, matched := x.follower.Progress(); matched {
 			x.succeeds(x.leader.ReplicaDurable(follows, incarnation, p.Epoch, p.Durable))
 		}
-		if x.look().Pushed {
+		if x.readParked().Pushed {
 			return true
 		}
 	}
@@ -203,7 +203,7 @@ func (x *pair) wantFetching() {
 	if x.heard.IsPushed() {
 		x.t.Fatalf("the session has heard nothing that ends its wait: %04b", x.heard)
 	}
-	if got := x.look(); got.Pushed || !got.Urgent && got.Code == kafka.ErrNone {
+	if got := x.readParked(); got.Pushed || !got.Urgent && got.Code == kafka.ErrNone {
 		x.t.Fatalf("the parked fetch is not answered: %+v", got)
 	}
 	x.fetchAll()

@@ -15,7 +15,7 @@ func TestPush_CountsWhenItIsDurable(t *testing.T) {
 	before := x.committed()
 	x.write(100)
 	x.write(100)
-	if x.deliver() < 200 || !x.heard.IsPushed() || !x.look().Pushed {
+	if x.deliver() < 200 || !x.heard.IsPushed() || !x.readParked().Pushed {
 		t.Fatalf("the records were not pushed, or the fetch was woken: %04b", x.heard)
 	}
 	x.receiver.Progressed(x.follower.Partition)
@@ -103,13 +103,13 @@ func TestPush_NewsAreToldAgainAtTheNewPosition(t *testing.T) {
 	x.write(10)
 	x.deliver()
 	x.trim(2)
-	if got := x.look(); !got.Urgent || got.Range.Length > 0 {
+	if got := x.readParked(); !got.Urgent || got.Range.Length > 0 {
 		t.Errorf("the old position is answered with %+v", got)
 	}
 	if x.asked, _ = x.follower.FetchPosition(); !x.asked.Pushed {
 		t.Error("the fetcher is not told to repeat the progress")
 	}
-	if got := x.look(); !got.Urgent || x.follower.Log().Start() != 2 {
+	if got := x.readParked(); !got.Urgent || x.follower.Log().Start() != 2 {
 		t.Errorf("the new position is answered with %+v, and the follower starts at %d", got, x.follower.Log().Start())
 	}
 }

@@ -34,9 +34,9 @@ type AccessRefusal struct {
 }
 
 // accessStatus returns the handler for GET /v1/access.
-func accessStatus(look func() View) http.HandlerFunc {
+func accessStatus(getView func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		v := look()
+		v := getView()
 		if v.Access == nil {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return

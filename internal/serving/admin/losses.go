@@ -59,9 +59,9 @@ type IncidentRange struct {
 }
 
 // lossLedger returns the handler for GET /v1/losses.
-func lossLedger(look func() View) http.HandlerFunc {
+func lossLedger(getView func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		v := look()
+		v := getView()
 		if v.Losses == nil {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return

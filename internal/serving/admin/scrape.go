@@ -20,13 +20,13 @@ import (
 // scraper serves GET /metrics. Metrics with few series go through the Prometheus registry, which builds them all in
 // memory. Metrics with one series per partition, topic or committed offset are streamed.
 type scraper struct {
-	look   func() View
-	system *prometheus.Registry
-	slots  chan struct{}
+	getView func() View
+	system  *prometheus.Registry
+	slots   chan struct{}
 }
 
-func newScraper(look func() View) *scraper {
-	s := &scraper{look: look, system: prometheus.NewRegistry(), slots: make(chan struct{}, scrapesInFlight)}
+func newScraper(getView func() View) *scraper {
+	s := &scraper{getView: getView, system: prometheus.NewRegistry(), slots: make(chan struct{}, scrapesInFlight)}
 	s.system.MustRegister(diskCollector{}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return s
 }
@@ -40,7 +40,7 @@ func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%d scrapes are under way already: try again later", scrapesInFlight), http.StatusServiceUnavailable)
 		return
 	}
-	v, own := s.look(), prometheus.NewRegistry()
+	v, own := s.getView(), prometheus.NewRegistry()
 	own.MustRegister(collector{&v})
 	built, err := prometheus.Gatherers{own, s.system}.Gather()
 	if err != nil {

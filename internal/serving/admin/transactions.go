@@ -31,9 +31,9 @@ type TxnOutcomes struct {
 const transactionsShown = 10_000
 
 // transactionStatus returns the handler for GET /v1/transactions.
-func transactionStatus(look func() View) http.HandlerFunc {
+func transactionStatus(getView func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		v := look()
+		v := getView()
 		if refusedForHang(w, &v) {
 			return
 		}

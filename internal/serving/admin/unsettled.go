@@ -74,7 +74,7 @@ func UnsettledQuery(absent healthcheck.Absent) string {
 // absentMax limits the absent brokers in a query, because every partition is checked against all of them.
 const absentMax = 1000
 
-func unsettled(look func() View) http.HandlerFunc {
+func unsettled(getView func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var absent healthcheck.Absent
 		for _, text := range strings.FieldsFunc(r.URL.Query().Get("absent"), func(c rune) bool { return c == ',' }) {
@@ -86,7 +86,7 @@ func unsettled(look func() View) http.HandlerFunc {
 			}
 			absent = append(absent, kafka.BrokerID(id))
 		}
-		v := look()
+		v := getView()
 		if v.Unsettled == nil {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return
@@ -95,10 +95,10 @@ func unsettled(look func() View) http.HandlerFunc {
 	}
 }
 
-func margin(look func() View) http.HandlerFunc {
+func margin(getView func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		m := risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
-		if v := look(); v.Risks != nil {
+		if v := getView(); v.Risks != nil {
 			m = v.Risks().Margin
 		}
 		answer(w, m)

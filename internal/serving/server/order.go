@@ -87,8 +87,8 @@ func (c *conn) awaitEarlier(order api.Order) error {
 	q.waits.Store(true)
 	defer q.waits.Store(false)
 	c.frameSince.Store(0) // Suspend the read timeout, because the client is not causing this wait.
-	look := c.s.o.Clock.NewTimer(disconnectPoll)
-	defer look.Stop()
+	poll := c.s.o.Clock.NewTimer(disconnectPoll)
+	defer poll.Stop()
 	for {
 		held := c.isHeldUp(order)
 		switch {
@@ -103,8 +103,8 @@ func (c *conn) awaitEarlier(order api.Order) error {
 		select {
 		case <-q.wake:
 		case <-c.room:
-		case <-look.C():
-			look.Reset(disconnectPoll)
+		case <-poll.C():
+			poll.Reset(disconnectPoll)
 		case <-c.gone:
 			return net.ErrClosed
 		}

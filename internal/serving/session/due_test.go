@@ -150,7 +150,7 @@ func (w *dueWorld) partition(i int) *Partition {
 }
 
 // scan reads the due partitions while further changes happen, and usually sends a response.
-func (w *dueWorld) look() {
+func (w *dueWorld) scan() {
 	room, answered := w.r.IntN(6), w.r.IntN(4) > 0
 	var seen []ReadResult
 	for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
@@ -236,7 +236,7 @@ func (w *dueWorld) play(steps int) (err error) {
 		case 2, 3:
 			w.tell()
 		case 4, 5:
-			w.look()
+			w.scan()
 		case 6:
 			err = w.ask()
 		case 7:

@@ -63,7 +63,7 @@ func (t *Transactions) covered(k *segmentState) logfile.Covered {
 
 // consult calls `visit` with the transaction index of the segment s while holding Log.mu, and loads the index first
 // if necessary. It does nothing for a segment without transactions.
-func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex)) error {
+func (t *Transactions) consult(s *Segment, visit func(*logfile.TransactionIndex)) error {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	held := s.transactions
@@ -86,7 +86,7 @@ func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex))
 			return err
 		}
 	}
-	look(index)
+	visit(index)
 	return nil
 }
 
@@ -187,9 +187,9 @@ func (x *segmentTransactions) loaded() *logfile.TransactionIndex {
 // rebuild builds the transaction index of s from its batches, including those appended meanwhile. Corruption above
 // the log start offset makes the rebuild fail, because corrupt bytes may hold a marker.
 func (t *Transactions) rebuild(s *Segment) (*logfile.TransactionIndex, error) {
-	for looks := 0; ; looks++ {
+	for attempt := 0; ; attempt++ {
 		index, err := t.tryRebuild(s)
-		if err == nil || looks == looksMax || !t.l.takeDown(err) {
+		if err == nil || attempt == looksMax || !t.l.takeDown(err) {
 			return index, err
 		}
 	}

@@ -178,7 +178,7 @@ func (c *check) checkEpochs() {
 // checkProducerTables checks that each stored producer table can be decoded and does not extend past the log end
 // offset.
 func (c *check) checkProducerTables() {
-	look := func(ends []kafka.Offset, suffix string, decode func([]byte, kafka.Offset) (*producer.Table, error)) {
+	checkFiles := func(ends []kafka.Offset, suffix string, decode func([]byte, kafka.Offset) (*producer.Table, error)) {
 		for _, end := range ends {
 			name := logfile.FileName(end, suffix)
 			b, err := vfs.ReadFile(c.fsys, path.Join(c.dir, name), logfile.WindowTableMax)
@@ -193,14 +193,14 @@ func (c *check) checkProducerTables() {
 			}
 		}
 	}
-	look(c.inv.Windows, logfile.SuffixWindow, func(b []byte, end kafka.Offset) (*producer.Table, error) {
+	checkFiles(c.inv.Windows, logfile.SuffixWindow, func(b []byte, end kafka.Offset) (*producer.Table, error) {
 		t, err := producer.DecodeWindow(b, 0)
 		if err == nil && t.End() != end {
 			err = fmt.Errorf("ends at %d: %w", t.End(), logfile.ErrContent)
 		}
 		return t, err
 	})
-	look(c.inv.Snapshots, logfile.SuffixSnapshot, func(b []byte, end kafka.Offset) (*producer.Table, error) {
+	checkFiles(c.inv.Snapshots, logfile.SuffixSnapshot, func(b []byte, end kafka.Offset) (*producer.Table, error) {
 		return producer.Decode(b, end, 0)
 	})
 }

@@ -41,7 +41,7 @@ func TestViewersOfGroupsStayWithinTheBudget(t *testing.T) {
 				all.Go(func() {
 					for n := first; n < viewers; n += atOnce {
 						for _, path := range []string{"/groups", "/groups?page=7", "/group?name=reader-1"} {
-							look(t, n, "http://"+place.Admin+path)
+							viewPage(t, n, "http://"+place.Admin+path)
 						}
 					}
 				})
@@ -84,7 +84,7 @@ func fill(t *testing.T, address string) {
 
 // viewPage requests a console page until it shows all lags. Each viewer has its own source address, so viewers
 // share no cache.
-func look(t *testing.T, viewer int, url string) {
+func viewPage(t *testing.T, viewer int, url string) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, byte(2+viewer))}}
 	client := http.Client{Transport: &http.Transport{DialContext: dialer.DialContext}, Timeout: time.Minute}
 	defer client.CloseIdleConnections()

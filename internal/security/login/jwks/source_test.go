@@ -22,7 +22,7 @@ import (
 )
 
 // fetchOnce fetches the key set once and returns the number of keys.
-func firstLook(t *testing.T, o jwks.Options) int {
+func fetchOnce(t *testing.T, o jwks.Options) int {
 	t.Helper()
 	o.Refresh, o.Net, o.Clock, o.Log = time.Hour, vnet.TCP{}, clock.NewSim(time.Unix(1000, 0)), slog.New(slog.DiscardHandler)
 	k, err := jwks.New(o)
@@ -88,7 +88,7 @@ func TestKeys_BehindAnAuthorityAndAProxy(t *testing.T) {
 		"no proxy without TLS": {jwks.Options{URL: plain.URL, Proxy: through}, 2, 0},
 	} {
 		tunnels.Store(0)
-		if n := firstLook(t, c.o); n != c.keys || int(tunnels.Load()) != c.tunnels {
+		if n := fetchOnce(t, c.o); n != c.keys || int(tunnels.Load()) != c.tunnels {
 			t.Errorf("%s: %d keys, %d tunnels", what, n, tunnels.Load())
 		}
 	}
