@@ -286,7 +286,7 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 			l.wantOffset("restarted", "jobs", -1)
 			lagCheck := y.lineToGroups() // a monitoring client on the same host as the consumers
 			lagCheck.wantOffset("alone", "jobs", -1)
-			lagCheck.wantTold("member", 0)
+			lagCheck.wantFetchedOffset("member", 0)
 			for i, want := range []kafka.ErrorCode{kafka.ErrUnknownMemberID, kafka.ErrNone, kafka.ErrNone} {
 				wantRefusal(y.t, "a commit of "+commits[i].Group, l.commit(commits[i]), want)
 			}
@@ -312,7 +312,7 @@ func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
 }
 
 // wantFetchedOffset checks the group's committed offset in jobs-0, requesting it by partition as a consumer does.
-func (l *line) wantTold(group string, want int64) {
+func (l *line) wantFetchedOffset(group string, want int64) {
 	l.t.Helper()
 	if at, code := l.offset(group, "jobs", false); at != want || code != kafka.ErrNone {
 		l.t.Errorf("group %s is told %d (%v), want %d", group, at, code, want)
@@ -347,7 +347,7 @@ func TestReusedOffsets_ATopicThatWasMadeAnewAndTrimmed(t *testing.T) {
 			l.foundReading("member", "jobs")
 			l.foundReading("stopped", "jobs")
 			for _, group := range []string{"member", "stopped", "stopped"} {
-				l.wantTold(group, 10)
+				l.wantFetchedOffset(group, 10)
 				gaps.wantMissed(group, "trim 0 to 9")
 			}
 			l.wantOffset("new", "jobs", -1)

@@ -75,7 +75,7 @@ func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 				}
 			}
 			y.swap()
-			l.wantTold("restarted", 2)
+			l.wantFetchedOffset("restarted", 2)
 			if isSwept {
 				<-time.After(90 * time.Second)
 			}
@@ -86,7 +86,7 @@ func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 			} else {
 				wantRefusal(y.t, "a position that was kept", code, kafka.ErrUnknownMemberID)
 				member = l.foundReading("member", "jobs")
-				l.wantTold("member", 2)
+				l.wantFetchedOffset("member", 2)
 				wantRefusal(y.t, "a commit", l.commit(commitAsMember("member", "jobs", 31, member)), kafka.ErrNone)
 				gaps.wantMissed("member", "")
 			}
@@ -112,13 +112,13 @@ func TestSkips_NeitherALookAtTheOffsetNorASeekHidesAKeptPosition(t *testing.T) {
 		<-time.After(2 * time.Second)
 		y.createOn(y.admin, "jobs", 1, "1", 1)
 		y.fill(30)
-		l.wantTold("member", 0)
+		l.wantFetchedOffset("member", 0)
 		wantRefusal(y.t, "a position that was kept", l.commit(commitAsMember("member", "jobs", 30, member)), kafka.ErrUnknownMemberID)
 		tool := y.lineToGroups()
 		for _, group := range []string{"running", "restarted"} {
 			wantRefusal(y.t, "a seek", tool.commit(commitAt(8, group, "jobs", 0)), kafka.ErrNone)
 		}
-		l.wantTold("restarted", 0)
+		l.wantFetchedOffset("restarted", 0)
 		for group, want := range map[string]string{"running": "offsets-reused 0 to 19, skipped 0 to 19", "restarted": ""} {
 			wantRefusal(y.t, "a commit", l.commit(commitAt(8, group, "jobs", 20)), kafka.ErrNone)
 			wantRefusal(y.t, "a commit", l.commit(commitAt(8, group, "jobs", 30)), kafka.ErrNone)

@@ -19,16 +19,16 @@ const linksShown = 8
 // omitted, because that outage explains them and is reported separately.
 func (c *Cluster) BrokenLinks() (list []reach.Link) {
 	down := map[kafka.BrokerID]bool{}
-	var told []reach.Link
+	var reported []reach.Link
 	for _, b := range c.Brokers {
-		down[b.ID], told = b.isUnavailable(), append(told, b.Links...)
+		down[b.ID], reported = b.isUnavailable(), append(reported, b.Links...)
 	}
-	for _, l := range told {
+	for _, l := range reported {
 		if l.BothEndsAlive() {
 			down[l.From], down[l.To] = false, false
 		}
 	}
-	list = slices.DeleteFunc(told, func(l reach.Link) bool { return !l.State.IsBroken() || down[l.From] || down[l.To] })
+	list = slices.DeleteFunc(reported, func(l reach.Link) bool { return !l.State.IsBroken() || down[l.From] || down[l.To] })
 	slices.SortFunc(list, func(a, b reach.Link) int {
 		return cmp.Or(a.Pair().Compare(b.Pair()), cmp.Compare(a.From, b.From), cmp.Compare(a.State, b.State))
 	})

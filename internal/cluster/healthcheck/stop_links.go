@@ -22,16 +22,16 @@ type stopLinks struct {
 
 func newStopLinks(c *Cluster) (s stopLinks) {
 	s.broken = reach.BrokenOf(c.BrokenLinks())
-	var told []reach.Link
+	var reported []reach.Link
 	for _, b := range c.Brokers {
-		told = append(told, b.Links...)
+		reported = append(reported, b.Links...)
 		for _, check := range b.Checks {
 			if check.Cause == HoldsWeakAcks {
 				s.weakAcksLeaders = append(s.weakAcksLeaders, check.Subject)
 			}
 		}
 	}
-	s.unproven = reach.UnprovenOf(told)
+	s.unproven = reach.UnprovenOf(reported)
 	return s
 }
 

@@ -111,7 +111,7 @@ func (l *Lifecycle) AwaitClusterTime(ctx context.Context) {
 	}
 }
 
-func (l *Lifecycle) requestClusterTime(ctx context.Context) (told bool) {
+func (l *Lifecycle) requestClusterTime(ctx context.Context) (received bool) {
 	q, out := wire.NewReportHeartbeatRequest(), wire.NewReportHeartbeatResponse()
 	q.BrokerID, q.OnlyClock = int32(l.self), true
 	switch leader := l.o.Quorum.Leader(); leader {

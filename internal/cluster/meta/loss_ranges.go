@@ -148,8 +148,8 @@ func (l LossRanges) FirstOpen(cause RangeCause) (LossRange, bool) {
 func (l LossRanges) Uncovered(r LossRange) (parts []LossRange) {
 	// RangeEarlier ranges lie below RangeSkipped ranges, so the relevant ranges come in ascending order.
 	for _, known := range l.List {
-		tells := known.Cause == r.Cause || known.Cause == RangeEarlier && r.Cause == RangeSkipped
-		if !tells || known.State == RangeRewound || known.To <= r.From || r.To <= known.From {
+		applies := known.Cause == r.Cause || known.Cause == RangeEarlier && r.Cause == RangeSkipped
+		if !applies || known.State == RangeRewound || known.To <= r.From || r.To <= known.From {
 			continue
 		}
 		if r.From < known.From {

@@ -107,12 +107,12 @@ func sizesOn(r *console.Request, m member) map[string]int64 {
 	}
 	// The error is ignored, and the page shows the sizes as unknown.
 	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesTTL, func(ctx context.Context) (map[string]int64, error) {
-		told := describeLogDirs(ctx, r, []int32{m.ID}, logDirsRequest())
-		if why := told.failed[m.ID]; why != "" {
+		results := describeLogDirs(ctx, r, []int32{m.ID}, logDirsRequest())
+		if why := results.failed[m.ID]; why != "" {
 			return nil, errors.New(why) // Return an error, because errors are cached only briefly.
 		}
 		sizes := map[string]int64{}
-		for at, replica := range told.byBroker[m.ID] {
+		for at, replica := range results.byBroker[m.ID] {
 			sizes[at.topic] += replica.Size
 		}
 		return sizes, nil

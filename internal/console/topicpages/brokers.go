@@ -52,13 +52,13 @@ func membersOf(r *console.Request) ([]member, error) {
 		if err != nil {
 			return nil, fmt.Errorf("list the brokers: %w", err)
 		}
-		var told brokerResults[admin.BrokerStatus]
+		var results brokerResults[admin.BrokerStatus]
 		if sees {
-			told = queryRoute[admin.BrokerStatus](ctx, r, allMembers, "/v1/status")
+			results = queryRoute[admin.BrokerStatus](ctx, r, allMembers, "/v1/status")
 		} else {
-			told.failed = unresponsiveAmong(ctx, r, answer.Brokers)
+			results.failed = unresponsiveAmong(ctx, r, answer.Brokers)
 		}
-		return newMembers(answer.Brokers, told), nil
+		return newMembers(answer.Brokers, results), nil
 	})
 }
 

@@ -60,16 +60,16 @@ func showCompaction(r *console.Request) error {
 func compactionOf(ctx context.Context, r *console.Request, t topic) (rows []compactionRow, missing []string) {
 	q := logDirsRequest(t)
 	q.Compaction = 1
-	told := describeLogDirs(ctx, r, replicaBrokers(t.partitions), q)
+	results := describeLogDirs(ctx, r, replicaBrokers(t.partitions), q)
 	for _, p := range t.partitions {
 		for _, id := range p.Replicas {
 			row := compactionRow{Partition: p.Partition, Broker: id, Leads: id == p.Leader}
-			if json.Unmarshal([]byte(told.byBroker[id][topicPartition{t.name, p.Partition}].Compaction), &row.Report) == nil {
+			if json.Unmarshal([]byte(results.byBroker[id][topicPartition{t.name, p.Partition}].Compaction), &row.Report) == nil {
 				rows = append(rows, row)
 			}
 		}
 	}
-	return rows, told.missing()
+	return rows, results.missing()
 }
 
 // Dirty returns the number of bytes that compaction has not processed yet.

@@ -38,7 +38,7 @@ func offsetRangesOf(ctx context.Context, r *console.Request, topics []topic) map
 			}
 		}
 	}
-	told := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
+	results := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
 		leader := broker(r, id)
 		starts, err := listOffsets(ctx, leader, led[id], earliest)
 		if err != nil {
@@ -54,7 +54,7 @@ func offsetRangesOf(ctx context.Context, r *console.Request, topics []topic) map
 		return spans, err
 	})
 	all := map[topicPartition]offsetRange{}
-	for _, spans := range told.byBroker {
+	for _, spans := range results.byBroker {
 		maps.Copy(all, spans)
 	}
 	return all

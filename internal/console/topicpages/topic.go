@@ -83,19 +83,19 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	if len(t.partitions) == 0 {
 		return nil
 	}
-	var told reports
+	var results reports
 	var spans map[topicPartition]offsetRange
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
 		s := admin.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
-		told = queryRoute[admin.PartitionStatuses](ctx, r, replicaBrokers(t.partitions), admin.PartitionsRoute+s.Query())
+		results = queryRoute[admin.PartitionStatuses](ctx, r, replicaBrokers(t.partitions), admin.PartitionsRoute+s.Query())
 	} else {
 		spans = offsetRangesOf(ctx, r, []topic{t})
 	}
 	set, _ := ackSettingsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
-		list[i] = newPartition(m, told)
+		list[i] = newPartition(m, results)
 		list[i].PageCache = list[i].PageCache || set.Durability == "page-cache"
 		if s, ok := spans[topicPartition{t.name, m.Partition}]; ok {
 			list[i].Start, list[i].HighWatermark = s.start, s.end

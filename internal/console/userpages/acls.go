@@ -74,12 +74,12 @@ func showDenied(r *console.Request) error {
 	if err != nil {
 		return fmt.Errorf("ask who would be refused: %w", err)
 	}
-	told, err := report(r)
+	access, err := report(r)
 	if err != nil {
 		return err
 	}
 	var all []neededPermission
-	for _, u := range told.Refused {
+	for _, u := range access.Refused {
 		for i, n := range u.Needs {
 			all = append(all, neededPermission{User: strings.TrimPrefix(string(u.Principal), "User:"), MissingPermission: n})
 			if i == len(u.Needs)-1 {
@@ -87,7 +87,7 @@ func showDenied(r *console.Request) error {
 			}
 		}
 	}
-	data := refusedPage{Mode: aclMode{AccessReport: told}}
+	data := refusedPage{Mode: aclMode{AccessReport: access}}
 	data.List, data.Pager = console.Paginate(r, all)
 	return render(r, "Access rules", "refused", data)
 }

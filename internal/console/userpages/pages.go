@@ -63,9 +63,9 @@ type aclMode struct {
 }
 
 func modeOf(r *console.Request) aclMode {
-	told, err := report(r)
+	access, err := report(r)
 	if err != nil {
 		return aclMode{Unknown: err.Error()}
 	}
-	return aclMode{AccessReport: told}
+	return aclMode{AccessReport: access}
 }

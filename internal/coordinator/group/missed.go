@@ -78,8 +78,8 @@ func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	if h == nil {
 		return 0
 	}
-	if told, known := h.countedTo[p]; known {
-		return told
+	if offset, known := h.countedTo[p]; known {
+		return offset
 	}
 	for _, x := range h.gaps {
 		if x.partition == p && x.cause.RaisesStart() {

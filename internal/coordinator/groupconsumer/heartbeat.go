@@ -109,7 +109,7 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	if no := g.checkPatterns(&p); no != nil {
 		return no
 	}
-	said, told := !p.equal(&m.profile), m.assigned
+	said, assignedBefore := !p.equal(&m.profile), m.assigned
 	switch {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
@@ -128,7 +128,7 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	if r.report.present {
 		// The reported partitions cannot confirm an assignment that this heartbeat has just changed, because the
 		// member may be about to apply the previous assignment.
-		m.confirmed = same(m.assigned, r.report.owned) && slices.Equal(told, m.assigned)
+		m.confirmed = same(m.assigned, r.report.owned) && slices.Equal(assignedBefore, m.assigned)
 		m.reported = heard.fingerprint()
 	}
 	return nil

@@ -110,14 +110,14 @@ func (d *Dispatcher) onStoreResponse(s *storeRequest, response wire.Message) {
 }
 
 func (t *leaderState) onStoreResult(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
-	switch code, told := kafka.ErrorCode(answer.ErrorCode), t.fetchError(); {
+	switch code, oldError := kafka.ErrorCode(answer.ErrorCode), t.fetchError(); {
 	case code == kafka.ErrFencedStateEpoch: // The state was reset or deleted, or another leader has loaded it.
 		t.end()
 	case code == kafka.ErrRequestTimedOut: // The coordinator has already waited for the commit, so retry without a delay.
 		t.store.failed(now, code, "its partition of "+kafka.OffsetsTopic+" does not commit")
 		t.store.retryAt = now
 	case code != kafka.ErrNone:
-		if t.store.failed(now, code, whyUnstored(code)); t.fetchError() != told {
+		if t.store.failed(now, code, whyUnstored(code)); t.fetchError() != oldError {
 			t.owner.wakeAll()
 		}
 	case t.lease.State() != nil:

@@ -37,10 +37,10 @@ type logOffsets struct {
 // endOffsetError returns why the end offset of a partition is unknown, or nil if it is known. It returns errGone
 // only if the metadata shows that the partition does not exist, never because a leader did not respond.
 func (m *logOffsets) endOffsetError(p TopicPartition) error {
-	err, told := m.topics[p.Topic]
+	err, known := m.topics[p.Topic]
 	end, exists := m.ends.Lookup(p.Topic, p.Partition)
 	switch {
-	case !told:
+	case !known:
 		return explainTimeout(cmp.Or(m.err, errNoAnswer))
 	case errors.Is(err, kerr.UnknownTopicOrPartition), err == nil && !exists:
 		return errGone

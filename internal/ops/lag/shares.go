@@ -26,11 +26,11 @@ func (s Source) findShares(ctx context.Context, list []Group) {
 	if len(found) == 0 {
 		return
 	}
-	told := s.fetchShareOffsets(ctx, found)
+	offsets := s.fetchShareOffsets(ctx, found)
 	asOf := s.Conn.Clock.Now()
 	topics := s.newTopicSelection(len(found))
 	for _, g := range found {
-		for _, t := range told[g.Group].Topics {
+		for _, t := range offsets[g.Group].Topics {
 			topics.chosen[t.Topic] = true
 		}
 		topics.addNamed(ctx, g.subscribedTopics)
@@ -38,7 +38,7 @@ func (s Source) findShares(ctx context.Context, list []Group) {
 	m := s.fetchLogOffsets(ctx, topics.sorted())
 	for _, g := range found {
 		if g.Err == nil {
-			g.applyShareOffsets(told[g.Group].Topics, m, asOf)
+			g.applyShareOffsets(offsets[g.Group].Topics, m, asOf)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Gro
 func (s Source) fetchShareOffsets(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	q, told := kmsg.NewPtrDescribeShareGroupOffsetsRequest(), map[string]wire.DescribeShareGroupOffsetsResponseGroup{}
+	q, offsets := kmsg.NewPtrDescribeShareGroupOffsetsRequest(), map[string]wire.DescribeShareGroupOffsetsResponseGroup{}
 	for _, g := range groups {
 		q.Groups = append(q.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: g.Group})
 	}
@@ -140,11 +140,11 @@ func (s Source) fetchShareOffsets(ctx context.Context, groups []*Group) map[stri
 			continue
 		}
 		for _, g := range answer.Groups {
-			told[g.GroupID] = g
+			offsets[g.GroupID] = g
 		}
 	}
 	for _, g := range groups {
-		answer, answered := told[g.Group]
+		answer, answered := offsets[g.Group]
 		err := kerr.ErrorForCode(answer.ErrorCode)
 		if !answered {
 			err = explainTimeout(cmp.Or(failed, errNoAnswer))
@@ -154,7 +154,7 @@ func (s Source) fetchShareOffsets(ctx context.Context, groups []*Group) map[stri
 			g.Type = Share
 		}
 	}
-	return told
+	return offsets
 }
 
 // applyShareOffsets fills g.Offsets with every partition that the share group's coordinator reports or that a
@@ -171,9 +171,9 @@ func (g *Group) applyShareOffsets(topics []wire.DescribeShareGroupOffsetsRespons
 		}
 	}
 	for _, t := range topics {
-		for _, told := range t.Partitions {
-			p := m.withoutCommit(TopicPartition{t.Topic, told.Partition})
-			p.applyShareStats(g.Group, told, asOf)
+		for _, reported := range t.Partitions {
+			p := m.withoutCommit(TopicPartition{t.Topic, reported.Partition})
+			p.applyShareStats(g.Group, reported, asOf)
 			all[p.TopicPartition] = p
 		}
 	}
@@ -199,15 +199,15 @@ func (m *logOffsets) withoutCommit(at TopicPartition) PartitionLag {
 	return p
 }
 
-func (p *PartitionLag) applyShareStats(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
-	err, f := kerr.ErrorForCode(told.ErrorCode), told.Queue
+func (p *PartitionLag) applyShareStats(group string, reported wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
+	err, f := kerr.ErrorForCode(reported.ErrorCode), reported.Queue
 	if wire.QueueProblem(f.Trouble) != wire.NoProblem {
 		p.Stuck = new(healthcheck.DescribeStuck(wire.QueueProblem(f.Trouble), group, f.Why))
 	}
 	switch {
 	case err != nil:
 		p.Queue, p.Error, p.isHidden = unknownShareStats(), err.Error(), IsDenied(err)
-	case told.StartOffset < 0:
+	case reported.StartOffset < 0:
 	case f.Known:
 		p.Committed, p.Lag = f.Start, f.Lag()
 		p.End = max(p.End, f.End)
@@ -220,10 +220,10 @@ func (p *PartitionLag) applyShareStats(group string, told wire.DescribeShareGrou
 		if f.Oldest >= 0 {
 			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
 		}
-	case told.Lag >= 0: // Apache Kafka reports only the start offset and the lag.
-		p.Committed, p.Lag, p.Queue = told.StartOffset, told.Lag, unknownShareStats()
+	case reported.Lag >= 0: // Apache Kafka reports only the start offset and the lag.
+		p.Committed, p.Lag, p.Queue = reported.StartOffset, reported.Lag, unknownShareStats()
 	default:
-		p.Committed, p.Queue, p.Error = told.StartOffset, unknownShareStats(), errUnmeasured.Error()
+		p.Committed, p.Queue, p.Error = reported.StartOffset, unknownShareStats(), errUnmeasured.Error()
 	}
 }
 

@@ -67,7 +67,7 @@ type deadLetter struct {
 // and the original topic, partition and offset.
 func parseDeadLetter(r record.Record) (l deadLetter, ok bool) {
 	l = deadLetter{offset: int64(r.Offset), written: r.Timestamp, original: record.Record{Key: r.Key, Value: r.Value}}
-	told := map[string]string{}
+	dlq := map[string]string{}
 	sum := sha256.New()
 	note := func(field []byte) {
 		size := int64(len(field))
@@ -80,23 +80,23 @@ func parseDeadLetter(r record.Record) (l deadLetter, ok bool) {
 	note(r.Key)
 	note(r.Value)
 	for _, h := range r.Headers {
-		name, isTold := strings.CutPrefix(h.Key, headerPrefix)
-		if isTold {
-			told[name] = string(h.Value)
+		name, isDLQ := strings.CutPrefix(h.Key, headerPrefix)
+		if isDLQ {
+			dlq[name] = string(h.Value)
 		} else {
 			l.original.Headers = append(l.original.Headers, h)
 		}
 		// The fingerprint omits the delivery count and the cause. After a broker crash, the same record may get a
 		// second dead letter in which they differ.
-		if !isTold || name != "delivery.count" && name != "message" {
+		if !isDLQ || name != "delivery.count" && name != "message" {
 			note([]byte(h.Key))
 			note(h.Value)
 		}
 	}
-	partition, err := strconv.ParseUint(told["partition"], 10, 31)
-	l.group, l.cause, l.origin = told["group"], causeOf[told["message"]], topicPartition{told["topic"], int32(partition)}
+	partition, err := strconv.ParseUint(dlq["partition"], 10, 31)
+	l.group, l.cause, l.origin = dlq["group"], causeOf[dlq["message"]], topicPartition{dlq["topic"], int32(partition)}
 	l.fingerprint = fingerprint(sum.Sum(nil))
-	return l, err == nil && l.group != "" && l.origin.topic != "" && told["offset"] != ""
+	return l, err == nil && l.group != "" && l.origin.topic != "" && dlq["offset"] != ""
 }
 
 func (l *deadLetter) hasBody() bool {

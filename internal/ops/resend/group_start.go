@@ -27,9 +27,9 @@ func (r *run) findGroupStart(ctx context.Context) *groupStart {
 	group := r.plan.Group
 	o := &groupStart{group: group}
 	o.err = r.retry(ctx, func(ctx context.Context) error {
-		told := sharesettings.Offsets(ctx, kadm.NewClient(r.Client), group)[group]
-		if o.starts = told.Offsets; told.Err != nil {
-			return told.Err
+		described := sharesettings.Offsets(ctx, kadm.NewClient(r.Client), group)[group]
+		if o.starts = described.Offsets; described.Err != nil {
+			return described.Err
 		}
 		s := sharesettings.SettingsOf(ctx, r.Client, group)[group]
 		if o.isFromEarliest = s.OwnOffsetReset == "earliest"; errors.Is(s.Err, kerr.GroupAuthorizationFailed) {
@@ -66,9 +66,9 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 // obstacleAt returns why the group might not receive a record that is resent to the partition `at`, or nil if it
 // will receive the record.
 func (o *groupStart) obstacleAt(at topicPartition, ends kadm.ListedOffsets) *obstacle {
-	start, isTold := o.starts.Lookup(at.topic, at.partition)
+	start, hasStart := o.starts.Lookup(at.topic, at.partition)
 	end, hasEnd := ends.Lookup(at.topic, at.partition)
-	switch hasBegun := isTold && start.StartOffset >= 0; {
+	switch hasBegun := hasStart && start.StartOffset >= 0; {
 	case start.Err != nil:
 		return unknownStart(start.Err)
 	case !hasBegun && o.isFromEarliest:
@@ -97,11 +97,11 @@ func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets
 	}
 	// The error is ignored, because the caller checks the result of each partition.
 	_ = r.retry(ctx, func(ctx context.Context) error {
-		told, err := kadm.NewClient(r.Client).ListEndOffsets(ctx, topic)
-		if len(told) > 0 {
-			ends = told
+		listed, err := kadm.NewClient(r.Client).ListEndOffsets(ctx, topic)
+		if len(listed) > 0 {
+			ends = listed
 		}
-		return errors.Join(err, told.Error())
+		return errors.Join(err, listed.Error())
 	})
 	return ends
 }

@@ -43,11 +43,11 @@ func (f Faults) inject(round, receipt *compaction.Params) {
 	}
 }
 
-func (f Faults) everywhere(told, high kafka.Offset) kafka.Offset {
+func (f Faults) everywhere(reported, high kafka.Offset) kafka.Offset {
 	if f.OwnHorizon {
 		return high
 	}
-	return told
+	return reported
 }
 
 // stable returns the offset up to which a round may compact: the start of the oldest open transaction, unless

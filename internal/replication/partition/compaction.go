@@ -179,25 +179,25 @@ func (p *Partition) ReportUnreadable(err error) { p.tellUnreadable(err) }
 // order to detect missed tombstones.
 func (p *Partition) readWithCompaction(r ReadRequest) ReadResult {
 	for {
-		told := p.log.CompactionState()
+		state := p.log.CompactionState()
 		result := p.read(r)
 		// Compaction changed the log during the read, so retry. This happens once or twice per compaction.
-		if told != p.log.CompactionState() {
+		if state != p.log.CompactionState() {
 			if result.Range.Source != nil {
 				result.Range.Source.Release()
 			}
 			continue
 		}
-		told.Reaped = max(told.Reaped, result.orphaned)
+		state.Reaped = max(state.Reaped, result.orphaned)
 		switch {
-		case result.Code != kafka.ErrNone || told.SupersedeEnd == 0 || result.standing == electable:
-		case result.standing == perhapsElectable && r.From < told.Reaped:
+		case result.Code != kafka.ErrNone || state.SupersedeEnd == 0 || result.standing == electable:
+		case result.standing == perhapsElectable && r.From < state.Reaped:
 			if result.Range.Source != nil {
 				result.Range.Source.Release()
 			}
 			result.Range = log.Range{}
 		default:
-			result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = told.SupersedeEnd, told.Reaped, told.ReapCount
+			result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = state.SupersedeEnd, state.Reaped, state.ReapCount
 		}
 		return result
 	}
@@ -346,12 +346,12 @@ func (p *Partition) resetLog(r Replicated, a *after) error {
 
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch
 // response.
-func (p *Partition) noteHorizonLocked(told compaction.PeerState) {
-	if told.ReapableOnAll == 0 && told.CleanTarget == 0 && p.mu.reaping == nil {
+func (p *Partition) noteHorizonLocked(state compaction.PeerState) {
+	if state.ReapableOnAll == 0 && state.CleanTarget == 0 && p.mu.reaping == nil {
 		return
 	}
 	r := p.tombstonesLocked()
-	r.everywhere, r.wanted = told.ReapableOnAll, told.CleanTarget
+	r.everywhere, r.wanted = state.ReapableOnAll, state.CleanTarget
 }
 
 // CompactionOf returns the topic settings that determine when the log is compacted.

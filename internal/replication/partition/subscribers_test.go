@@ -11,13 +11,13 @@ import (
 
 // testSubscriber remembers a partition's read results, and which changes the partition has reported since.
 type testSubscriber struct {
-	of     *partition.Partition
-	told   partition.Change
-	answer [3]partition.ReadResult
+	of       *partition.Partition
+	notified partition.Change
+	answer   [3]partition.ReadResult
 }
 
 // Changed implements partition.Subscriber.
-func (s *testSubscriber) Changed(c partition.Change) { s.told |= c }
+func (s *testSubscriber) Changed(c partition.Change) { s.notified |= c }
 
 // Waits implements partition.Subscriber.
 func (s *testSubscriber) Waits() bool { return false }
@@ -49,10 +49,10 @@ func (w *chaos) checkNotified() {
 			s = &testSubscriber{of: n.Partition}
 			w.witnesses[n] = s
 			s.of.Subscribe(s)
-		} else if is := s.ask(); s.told == 0 && !reflect.DeepEqual(is, s.answer) {
+		} else if is := s.ask(); s.notified == 0 && !reflect.DeepEqual(is, s.answer) {
 			w.t.Errorf("%s has told nobody that its answers changed from %+v to %+v", n.name, s.answer, is)
 		}
-		s.told, s.answer = 0, s.ask()
+		s.notified, s.answer = 0, s.ask()
 	}
 }
 
@@ -78,14 +78,14 @@ func TestSubscribe(t *testing.T) {
 		{"a refused proposal", func() { a.ISRAnswered(isr.Answer{Refused: true}) }, partition.Altered},
 		{"the end of the leadership", func() { c.elect(b, a, b) }, partition.Altered},
 	} {
-		first.told, second.told = 0, 0
-		if x.do(); first.told != x.want || second.told != x.want {
-			t.Errorf("%s tells %b and %b, want %b", x.what, first.told, second.told, x.want)
+		first.notified, second.notified = 0, 0
+		if x.do(); first.notified != x.want || second.notified != x.want {
+			t.Errorf("%s tells %b and %b, want %b", x.what, first.notified, second.notified, x.want)
 		}
 	}
 	a.Unsubscribe(first)
-	first.told, second.told = 0, 0
-	if a.Resign(); first.told != 0 || second.told == 0 {
-		t.Errorf("after the first has gone: %b and %b", first.told, second.told)
+	first.notified, second.notified = 0, 0
+	if a.Resign(); first.notified != 0 || second.notified == 0 {
+		t.Errorf("after the first has gone: %b and %b", first.notified, second.notified)
 	}
 }

@@ -184,7 +184,7 @@ func aclFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int
 const closed = "(closed)\n"
 
 // aclRelevantFact matches the response fields that show what a client may do and see.
-var telling = regexp.MustCompile(`(ErrorCode|Operations|\.Topic|\.TopicID|\.Group|Topics|Groups|Name|\.Key) = `)
+var aclRelevantFact = regexp.MustCompile(`(ErrorCode|Operations|\.Topic|\.TopicID|\.Group|Topics|Groups|Name|\.Key) = `)
 
 // factsAbout sends a request and returns the response's authorization-related fields, one per line.
 func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
@@ -199,7 +199,7 @@ func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
 	facts := factWriter{ids: map[[16]byte]string{w.t: "t", w.u: "u", {9}: "nothing"}}
 	facts.write("", "", reflect.ValueOf(p).Elem())
 	lines := slices.DeleteFunc(facts.lines, func(line string) bool {
-		return !telling.MatchString(line) || strings.Contains(line,
+		return !aclRelevantFact.MatchString(line) || strings.Contains(line,
 			"].Configs[")
 	})
 	slices.Sort(lines)

@@ -133,7 +133,7 @@ func (w *dueWorld) change() {
 }
 
 // notify puts the oldest pending notification into the session's mailbox.
-func (w *dueWorld) tell() {
+func (w *dueWorld) notify() {
 	if len(w.untold) == 0 {
 		return
 	}
@@ -156,7 +156,7 @@ func (w *dueWorld) scan() {
 	for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
 		if w.r.IntN(3) == 0 {
 			w.change()
-			w.tell()
+			w.notify()
 		}
 		a := w.answer(p, room)
 		room -= a.Bytes
@@ -234,7 +234,7 @@ func (w *dueWorld) play(steps int) (err error) {
 		case 0, 1:
 			w.change()
 		case 2, 3:
-			w.tell()
+			w.notify()
 		case 4, 5:
 			w.scan()
 		case 6:

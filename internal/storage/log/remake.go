@@ -55,11 +55,11 @@ func (r *Rewrite) Remaining() Lost { return Lost{From: max(r.next, r.start), To:
 // The batches must continue at the start of Remaining. A replica has empty batches for compacted offsets, so
 // omitted offsets may be records and cause ErrOrder. If the other replica has removed tombstones since the copy
 // began, the error is ErrChanged.
-func (r *Rewrite) AddCopy(batches []byte, told compaction.PeerState) error {
-	if told.ReapCount != r.donor.ReapCount || told.Reaped != r.donor.Reaped {
+func (r *Rewrite) AddCopy(batches []byte, state compaction.PeerState) error {
+	if state.ReapCount != r.donor.ReapCount || state.Reaped != r.donor.Reaped {
 		return fmt.Errorf("remake log %s: the other replica has removed tombstones: %w", r.l.dir, ErrChanged)
 	}
-	r.donor = told
+	r.donor = state
 	for len(batches) > 0 && r.next < r.to {
 		h, err := record.ParseHeader(batches)
 		if err != nil || h.Size() > len(batches) {

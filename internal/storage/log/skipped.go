@@ -191,7 +191,7 @@ func (h *SkippedOffsets) CountDeleted(from, to kafka.Offset, committed bool) (n 
 
 // walk calls `visit` for each batch in [from, to) that has unused offsets and, if `aborted` is true, for each
 // aborted batch. It returns the offset that it reached within the budget.
-func (h *SkippedOffsets) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
+func (h *SkippedOffsets) walk(from, to kafka.Offset, aborted bool, b *Budget, visit func(tally)) kafka.Offset {
 	for from = h.l.nextSkippable(from, to); from < to && !b.isSpent(); from = h.l.nextSkippable(from, to) {
 		rng, ok := h.l.readPiece(from, to)
 		if !ok {
@@ -201,7 +201,7 @@ func (h *SkippedOffsets) walk(from, to kafka.Offset, aborted bool, b *Budget, te
 		err := h.l.eachBatch(rng, aborted, func(head *record.Header, isAborted bool) bool {
 			s := tallyOf(head, isAborted, from, to)
 			if s.skipped(true) > 0 || s.isInexact {
-				tell(s)
+				visit(s)
 			}
 			from = max(from, s.end)
 			b.Headers--

@@ -73,22 +73,22 @@ func (j *Evaluator) IsBestConnected(m Input, self kafka.BrokerID, voters []kafka
 	if j.reports == nil || m.Now.Sub(j.began) < m.MaxReportAge {
 		return true
 	}
-	told := j.reportedLinks(m)
-	broken := reach.BrokenOf(told)
-	return len(broken) > 0 && slices.Equal(broken.Best(append(j.eligibleVoters(m, self, voters), self), j.running(m, told)),
+	reported := j.reportedLinks(m)
+	broken := reach.BrokenOf(reported)
+	return len(broken) > 0 && slices.Equal(broken.Best(append(j.eligibleVoters(m, self, voters), self), j.running(m, reported)),
 		[]kafka.BrokerID{self})
 }
 
 // betterVoters returns the voters that reach the most running members, provided that they reach more than the
 // controller `self`. Unverified links count as broken for these candidates. In a tie, a demoted voter is left out.
 func (j *Evaluator) betterVoters(m Input, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
-	told := j.reportedLinks(m)
-	broken := reach.BrokenOf(told)
+	reported := j.reportedLinks(m)
+	broken := reach.BrokenOf(reported)
 	if len(broken) == 0 {
 		j.successor.seen = nil
 		return nil
 	}
-	running, unproven := j.successor.stableMembers(m.Now, j.running(m, told)), reach.UnprovenOf(told)
+	running, unproven := j.successor.stableMembers(m.Now, j.running(m, reported)), reach.UnprovenOf(reported)
 	best := unproven.Best(j.eligibleVoters(m, self, voters), running)
 	if len(best) == 0 || len(unproven.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
 		return nil
@@ -108,9 +108,9 @@ func (j *Evaluator) eligibleVoters(m Input, self kafka.BrokerID, voters []kafka.
 }
 
 // running returns the members that have sent a recent report, or that have replied to another broker's probe.
-func (j *Evaluator) running(m Input, told []reach.Link) []kafka.BrokerID {
+func (j *Evaluator) running(m Input, reported []reach.Link) []kafka.BrokerID {
 	ids := j.reporters(m, m.MaxReportAge)
-	for _, l := range told {
+	for _, l := range reported {
 		if l.BothEndsAlive() {
 			ids = append(ids, l.From, l.To)
 		}
