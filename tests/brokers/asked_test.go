@@ -18,13 +18,13 @@ import (
 // requestPlan holds the parameters that package tests/performance/visits passes to
 // TestRequestsBesideIdlePartitions: the number of idle partitions, the number of request rounds, and the directory
 // for the coverage counters.
-var asked string
+var requestPlan string
 
 func TestMain(m *testing.M) {
 	m.Run()
 	// Package coverage can clear and write a test's counters only after a first run has ended, so the tests run
 	// twice.
-	if asked = os.Getenv("HOLDFAST_ASKED"); asked != "" {
+	if requestPlan = os.Getenv("HOLDFAST_ASKED"); requestPlan != "" {
 		m.Run()
 	}
 }
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 // partitions, each of which is a separate topic.
 func TestRequestsBesideIdlePartitions(t *testing.T) {
 	partitions, rounds, counts := 10, 2, ""
-	if asked != "" {
-		if _, err := fmt.Sscanf(asked, "%d %d %q", &partitions, &rounds, &counts); err != nil {
+	if requestPlan != "" {
+		if _, err := fmt.Sscanf(requestPlan, "%d %d %q", &partitions, &rounds, &counts); err != nil {
 			t.Fatal(err)
 		}
 	}

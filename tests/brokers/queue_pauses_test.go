@@ -229,7 +229,7 @@ func TestAttempts_DuringAnUpgrade(t *testing.T) {
 }
 
 // getsUnbounded is like gets, but fetches in batch-optimized mode, in which `records` is not a strict limit.
-func (h *hand) asksFor(records int32, want string) {
+func (h *hand) getsUnbounded(records int32, want string) {
 	h.yard.t.Helper()
 	q := h.fetchRequest(records)
 	q.ShareAcquireMode = 0
@@ -242,12 +242,12 @@ func TestPace_AQuickWorkerEarnsThreeTimesWhatItAsksFor(t *testing.T) {
 	inYard(t, 1, nil, func(y yard) {
 		y.fill(200)
 		a := y.hire("a")
-		a.asksFor(5, "0-4x1")
+		a.getsUnbounded(5, "0-4x1")
 		<-time.After(9 * time.Second)
 		a.accepts(0, 4)
-		a.asksFor(5, "5-12x1")
+		a.getsUnbounded(5, "5-12x1")
 		a.accepts(5, 12)
-		a.asksFor(5, "13-27x1")
+		a.getsUnbounded(5, "13-27x1")
 	})
 }
 

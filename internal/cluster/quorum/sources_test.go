@@ -9,14 +9,14 @@ import (
 )
 
 // pullSimulator simulates an observer's pulls, to test which node `sources` chooses.
-type asker struct {
+type pullSimulator struct {
 	sources
 	now time.Time
 }
 
 // ask simulates `times` pulls and returns the chosen nodes. A node replies after half a second with its entry in
 // `results`, or with success if it has none. A failed pull takes the full timeout.
-func (a *asker) ask(times int, nodes []kafka.BrokerID, results map[kafka.BrokerID]pullResult) (asked []kafka.BrokerID) {
+func (a *pullSimulator) ask(times int, nodes []kafka.BrokerID, results map[kafka.BrokerID]pullResult) (asked []kafka.BrokerID) {
 	for range times {
 		node, took := a.next(sight{nodes: nodes})
 		if results[node] != pullFailed {
@@ -28,7 +28,7 @@ func (a *asker) ask(times int, nodes []kafka.BrokerID, results map[kafka.BrokerI
 	return asked
 }
 
-func (a *asker) takes(node kafka.BrokerID, result pullResult, took time.Duration) {
+func (a *pullSimulator) takes(node kafka.BrokerID, result pullResult, took time.Duration) {
 	a.now = a.now.Add(took)
 	a.noteResult(node, result, a.now.Add(-took), a.now)
 }
@@ -65,7 +65,7 @@ func TestSources_WhoIsAsked(t *testing.T) {
 			{ids{1, 2, 3}, nil, ids{1, 1}},
 		},
 	} {
-		var a asker
+		var a pullSimulator
 		for i, s := range steps {
 			if got := a.ask(len(s.want), s.nodes, s.results); !slices.Equal(got, s.want) {
 				t.Errorf("%s, step %d: it asks %v, want %v", name, i, got, s.want)
@@ -76,7 +76,7 @@ func TestSources_WhoIsAsked(t *testing.T) {
 
 func TestSources_ASlowAnswerGetsThrough(t *testing.T) {
 	const takes = 9 * time.Second
-	var a asker
+	var a pullSimulator
 	three := sight{nodes: []kafka.BrokerID{1, 2, 3}}
 	for tries := 0; ; tries++ {
 		node, timeout := a.next(three)
@@ -101,7 +101,7 @@ func TestSources_ASlowAnswerGetsThrough(t *testing.T) {
 }
 
 func TestSources_FailuresFarApartDoNotAddUp(t *testing.T) {
-	var a asker
+	var a pullSimulator
 	three := sight{nodes: []kafka.BrokerID{1, 2, 3}}
 	for _, node := range slices.Repeat(three.nodes, 2) {
 		a.takes(node, pullServed, time.Millisecond)

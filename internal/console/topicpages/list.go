@@ -103,16 +103,16 @@ func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []km
 		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, reassignments: arrivals, liveness: now}
 	}
 	var sizes brokerResults[map[topicPartition]logDirEntry]
-	var asking fanout.Group
+	var queries fanout.Group
 	if len(topics) > 0 && r.SeesCluster() {
 		var brokers []int32
 		for _, b := range live {
 			brokers = append(brokers, b.NodeID)
 		}
-		asking.Go(func() { sizes = describeLogDirs(r.Context(), r, brokers, logDirsRequest(topics...)) })
+		queries.Go(func() { sizes = describeLogDirs(r.Context(), r, brokers, logDirsRequest(topics...)) })
 	}
 	spans := offsetRangesOf(r.Context(), r, topics)
-	asking.Wait()
+	queries.Wait()
 	rows := make([]listRow, len(topics))
 	for i, t := range topics {
 		row := listRow{Name: t.name, Internal: shown[i].IsInternal, Partitions: len(t.partitions), Replicas: t.replicationFactor(),

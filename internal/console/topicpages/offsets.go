@@ -97,11 +97,11 @@ type logDirEntry = wire.DescribeLogDirsResponseDirTopicPartition
 func logDirsRequest(topics ...topic) *wire.DescribeLogDirsRequest {
 	q := &wire.DescribeLogDirsRequest{}
 	for _, t := range topics {
-		asked := wire.DescribeLogDirsRequestTopic{Topic: t.name}
+		requested := wire.DescribeLogDirsRequestTopic{Topic: t.name}
 		for _, p := range t.partitions {
-			asked.Partitions = append(asked.Partitions, p.Partition)
+			requested.Partitions = append(requested.Partitions, p.Partition)
 		}
-		q.Topics = append(q.Topics, asked)
+		q.Topics = append(q.Topics, requested)
 	}
 	return q
 }

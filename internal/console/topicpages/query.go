@@ -135,13 +135,13 @@ func (a brokerResults[T]) missing() (list []string) {
 }
 
 // queryBrokers calls `query` for each broker concurrently, with a shared timeout of brokerTimeout.
-func queryBrokers[T any](ctx context.Context, brokers []int32, ask func(ctx context.Context, id int32) (T, error)) brokerResults[T] {
+func queryBrokers[T any](ctx context.Context, brokers []int32, query func(ctx context.Context, id int32) (T, error)) brokerResults[T] {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	got, errs := make([]T, len(brokers)), make([]error, len(brokers))
 	var all fanout.Group
 	for i, id := range brokers {
-		all.Go(func() { got[i], errs[i] = ask(ctx, id) })
+		all.Go(func() { got[i], errs[i] = query(ctx, id) })
 	}
 	all.Wait()
 	a := newBrokerResults[T]()

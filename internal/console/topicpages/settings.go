@@ -32,11 +32,11 @@ type setting struct {
 
 // settingsOf fetches the given settings with DescribeConfigs, or all settings if `keys` is nil. The result is
 // sorted by key.
-func settingsOf(ctx context.Context, asked kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
+func settingsOf(ctx context.Context, from kmsg.Requestor, kind kmsg.ConfigResourceType, name string, keys []string) ([]setting, error) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
 	q.IncludeDocumentation = keys == nil
-	answer, err := q.RequestWith(ctx, asked)
+	answer, err := q.RequestWith(ctx, from)
 	if err != nil {
 		return nil, fmt.Errorf("read the settings: %w", err)
 	}

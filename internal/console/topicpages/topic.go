@@ -54,14 +54,14 @@ func showTopic(r *console.Request) error {
 	}
 	chosen, page.Pager = console.Paginate(r, chosen)
 	page.Whole = len(chosen) == len(t.partitions)
-	var asking fanout.Group // The queries run concurrently, so that an unresponsive broker delays the page only once.
-	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.withPartitions(chosen)) })
+	var queries fanout.Group // The queries run concurrently, so that an unresponsive broker delays the page only once.
+	queries.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.withPartitions(chosen)) })
 	if page.Ends {
-		asking.Go(func() { page.Findings = findingsOf(r, t) })
-		asking.Go(func() { page.Link = console.LinkOf(r, t.name) })
+		queries.Go(func() { page.Findings = findingsOf(r, t) })
+		queries.Go(func() { page.Link = console.LinkOf(r, t.name) })
 	}
 	page.Promise = durabilityOf(r, t)
-	asking.Wait()
+	queries.Wait()
 	for i, p := range page.Rows {
 		page.Rows[i].isMirror = page.Link != ""
 		page.Records.add(p.HighWatermark-p.Start, p.HighWatermark != unknown)

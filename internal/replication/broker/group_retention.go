@@ -67,21 +67,21 @@ func (b *Broker) Releases(ctx context.Context, list []*partition.Partition) (map
 func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, committed kafka.Offset,
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
-		asked     []*partition.Partition
+		queried   []*partition.Partition
 		questions []groupretention.OffsetQuery
 	)
 	for _, p := range list {
 		if q, ok := p.OffsetQuery(); ok {
-			asked, questions = append(asked, p), append(questions, q)
+			queried, questions = append(queried, p), append(questions, q)
 		}
 	}
-	if len(asked) == 0 {
+	if len(queried) == 0 {
 		return nil
 	}
-	releases := make(map[*partition.Partition]Release, len(asked))
+	releases := make(map[*partition.Partition]Release, len(queried))
 	for i, positions := range b.committedOffsets(ctx, committed, questions) {
-		released, least := asked[i].Release(confirmed, positions)
-		releases[asked[i]] = Release{Released: released, Least: least, positions: positions}
+		released, least := queried[i].Release(confirmed, positions)
+		releases[queried[i]] = Release{Released: released, Least: least, positions: positions}
 	}
 	return releases
 }

@@ -197,8 +197,8 @@ func (c *Cleaner) now() kafka.Timestamp {
 	return now
 }
 
-func (c *Cleaner) job(asked kafka.Offset) Job {
-	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Requested: asked,
+func (c *Cleaner) job(requested kafka.Offset) Job {
+	return Job{Settings: c.o.Settings(), Rand: c.o.Env.Rand, Now: c.now, WritableBytes: c.o.Disk.Spare, Requested: requested,
 		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 

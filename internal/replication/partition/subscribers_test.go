@@ -23,7 +23,7 @@ func (s *testSubscriber) Changed(c partition.Change) { s.notified |= c }
 func (s *testSubscriber) Waits() bool { return false }
 
 // readAll reads as a consumer at offset 0, at the high watermark and at the log end.
-func (s *testSubscriber) ask() (out [3]partition.ReadResult) {
+func (s *testSubscriber) readAll() (out [3]partition.ReadResult) {
 	o := s.of.Offsets()
 	for i, from := range []kafka.Offset{0, o.HighWatermark, o.LogEnd} {
 		r := s.of.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
@@ -49,10 +49,10 @@ func (w *chaos) checkNotified() {
 			s = &testSubscriber{of: n.Partition}
 			w.witnesses[n] = s
 			s.of.Subscribe(s)
-		} else if is := s.ask(); s.notified == 0 && !reflect.DeepEqual(is, s.answer) {
+		} else if is := s.readAll(); s.notified == 0 && !reflect.DeepEqual(is, s.answer) {
 			w.t.Errorf("%s has told nobody that its answers changed from %+v to %+v", n.name, s.answer, is)
 		}
-		s.notified, s.answer = 0, s.ask()
+		s.notified, s.answer = 0, s.readAll()
 	}
 }
 

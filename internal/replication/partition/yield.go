@@ -55,11 +55,11 @@ func (y *Yields) has(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) bool {
 
 // effectiveWaitLocked returns what a produce request must wait for. It upgrades acks=1 to a wait for the ISR if the
 // broker has agreed to hand over this leadership.
-func (p *Partition) effectiveWaitLocked(asked Wait) Wait {
-	if asked == WaitLocal && p.outward.yields.has(p.id, p.mu.epoch) {
+func (p *Partition) effectiveWaitLocked(requested Wait) Wait {
+	if requested == WaitLocal && p.outward.yields.has(p.id, p.mu.epoch) {
 		return WaitISR
 	}
-	return asked
+	return requested
 }
 
 // presumeWeakLocked runs when this replica becomes leader. If the topic allows acks=1, it assumes that any existing

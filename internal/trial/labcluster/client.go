@@ -29,11 +29,11 @@ const (
 // client is a minimal Kafka client that sends one request at a time. A client library would measure its timeouts by
 // the real clock, and would hide the errors after which it retries.
 type client struct {
-	name      string
-	net       vnet.Net
-	time      clock.Clock
-	conns     map[kafka.BrokerID]net.Conn
-	lastAsked kafka.BrokerID // lastBroker is the broker ID that the method `next` returned most recently.
+	name       string
+	net        vnet.Net
+	time       clock.Clock
+	conns      map[kafka.BrokerID]net.Conn
+	lastBroker kafka.BrokerID // lastBroker is the broker ID that the method `next` returned most recently.
 	// leader is the partition leader in the highest leader epoch that the client has seen.
 	leader kafka.BrokerID
 	epoch  int32
@@ -112,8 +112,8 @@ func (c *client) close() {
 
 // next returns the next broker ID in round-robin order.
 func (c *client) next() kafka.BrokerID {
-	c.lastAsked = c.lastAsked%Brokers + 1
-	return c.lastAsked
+	c.lastBroker = c.lastBroker%Brokers + 1
+	return c.lastBroker
 }
 
 // findLeader updates the partition leader with a Metadata request to the next broker, and returns the number of

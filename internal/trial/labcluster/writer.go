@@ -56,7 +56,7 @@ func (w *writer) prepare() error {
 	}
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Version, q.Topics = 4, []kmsg.CreateTopicsRequestTopic{topic}
-	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.lastAsked, q, slowLimit)
+	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.lastBroker, q, slowLimit)
 	if err != nil {
 		return err
 	}

@@ -37,15 +37,15 @@ func (s *store) explainPut(err error) error {
 	if !is {
 		return err
 	}
-	v, asked := r.diagnose(), s.settings.Encryption
+	v, requested := r.diagnose(), s.settings.Encryption
 	switch {
-	case v == accessDenied && asked == "":
+	case v == accessDenied && requested == "":
 		v.text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
 	case v == accessDenied:
 		v.text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
 			"and a KMS key needs kms:GenerateDataKey"
-	case v == declined && asked != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
-		v = diagnosis{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + asked + "; it may need https, or a KMS"}
+	case v == declined && requested != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
+		v = diagnosis{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + requested + "; it may need https, or a KMS"}
 	default:
 		return err
 	}
