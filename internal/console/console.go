@@ -94,8 +94,8 @@ func New(o Options) *Console {
 	var style strings.Builder
 	for _, f := range o.PageSets {
 		templates := parse(f)
-		for pattern, answer := range f.Routes {
-			mux.Handle(pattern, c.page(templates, answer))
+		for pattern, handler := range f.Routes {
+			mux.Handle(pattern, c.page(templates, handler))
 		}
 		c.nav, c.tabs = append(c.nav, f.Nav...), append(c.tabs, f.TopicTabs...)
 		style.WriteString(f.Style)

@@ -64,7 +64,7 @@ func (r *Request) Viewer() string { return addressOf(r.Request).Addr().String() 
 func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 
 // page returns the HTTP handler for one route. It authenticates the visitor, builds a Request and calls `handler`.
-func (c *Console) page(templates *template.Template, answer func(*Request) error) http.Handler {
+func (c *Console) page(templates *template.Template, handler func(*Request) error) http.Handler {
 	slots := make(semaphore, concurrentPages)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		e := c.o.Host.Entry()
@@ -84,11 +84,11 @@ func (c *Console) page(templates *template.Template, answer func(*Request) error
 			entry: e, visitor: v, cancel: cancel, releaseSlot: func() {}}
 		r.timeoutTimer = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
 		defer r.timeoutTimer.Stop()
-		r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, answer) }))
+		r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, handler) }))
 	})
 }
 
-func (r *Request) serve(slots semaphore, answer func(*Request) error) (err error) {
+func (r *Request) serve(slots semaphore, handler func(*Request) error) (err error) {
 	if r.entry.Hangs != "" {
 		return &httpError{http.StatusServiceUnavailable, r.entry.Hangs + ". Meanwhile, use the console of another broker"}
 	}
@@ -112,7 +112,7 @@ func (r *Request) serve(slots semaphore, answer func(*Request) error) (err error
 	}
 	r.Conn, r.Admin = r.state.conn, kadm.NewClient(r.state.conn.Client)
 	r.SlowConn = r.state.slowConn
-	return answer(r)
+	return handler(r)
 }
 
 // NewClient returns a new Kafka client that acts as the user, for consuming or producing in this request only. The
@@ -188,11 +188,11 @@ func (r *Request) MaySeeCluster() (bool, error) {
 	return cachedSmall(r, "sees the cluster", clusterInfoTTL, func(ctx context.Context) (bool, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeClusterAuthorizedOperations = true
-		answer, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
+		resp, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
 		if err != nil {
 			return false, err
 		}
-		allowed := kadm.DecodeACLOperations(answer.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations)
+		allowed := kadm.DecodeACLOperations(resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations)
 		return slices.Contains(allowed, kadm.OpDescribe), nil
 	})
 }
@@ -252,11 +252,11 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 	return cachedSmall(r, "brokers", clusterInfoTTL/2, func(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
 		q := kmsg.NewPtrMetadataRequest()
 		q.Topics = []kmsg.MetadataRequestTopic{} // An empty list requests no topics; nil would request all.
-		answer, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
+		resp, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		for _, b := range answer.(*kmsg.MetadataResponse).Brokers {
+		for _, b := range resp.(*kmsg.MetadataResponse).Brokers {
 			brokers = append(brokers, kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
 		}
 		slices.SortFunc(brokers, func(a, b kadm.BrokerDetail) int { return cmp.Compare(a.NodeID, b.NodeID) })

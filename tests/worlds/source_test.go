@@ -21,7 +21,7 @@ const sourceName = "source"
 type source struct{ *site }
 
 // responseFaults controls how a source's responses are altered on their way to a mirror link.
-type answers struct {
+type responseFaults struct {
 	// empty makes fetches succeed without records, like those of a Kafka cluster with slow tiered storage.
 	empty atomic.Bool
 	// delay is added to each response, whose contents may be stale when it arrives.

@@ -33,10 +33,10 @@ type world struct {
 	*trace
 	ground  *env.Test
 	main    *site
-	source  *source // nil without a mirror link
-	fickle  *fickle // nil without the feature "upheavals"
-	answers answers // applied to all mirror sources
-	store   *store  // nil without backups
+	source  *source        // nil without a mirror link
+	fickle  *fickle        // nil without the feature "upheavals"
+	answers responseFaults // applied to all mirror sources
+	store   *store         // nil without backups
 
 	histories histories
 

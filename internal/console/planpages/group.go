@@ -218,7 +218,7 @@ func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (proposal
 	return proposal{plan: shown, lossKinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
 		destructive: true, next: groupsURL, notice: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
 		apply: func() error {
-			answer, err := r.Admin.DeleteGroup(r.Context(), s.Group)
-			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
+			resp, err := r.Admin.DeleteGroup(r.Context(), s.Group)
+			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
 		}}, nil
 }

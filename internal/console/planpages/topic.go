@@ -99,8 +99,8 @@ func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 	return proposal{plan: shown, lossKinds: c.Kinds(), command: creationCommand(t), button: "Create the topic",
 		next: console.TopicURL(t.Name), notice: "Topic " + t.Name + " was created.",
 		apply: func() error {
-			answer, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
-			return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
+			resp, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
+			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
 		}}, nil
 }
 
@@ -234,12 +234,12 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 // alter sends a topic settings change through `send`, which either validates or applies the change.
 func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error),
 	c plan.Change) error {
-	answers, err := send(ctx, c.Configs, c.Topic)
+	responses, err := send(ctx, c.Configs, c.Topic)
 	if err != nil {
 		return err
 	}
-	answer, err := answers.On(c.Topic, nil)
-	return cmp.Or(brokerErrorOf(answer.Err, answer.ErrMessage), err)
+	resp, err := responses.On(c.Topic, nil)
+	return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
 }
 
 type topicDeletionPlan struct {
@@ -281,12 +281,12 @@ func deleteTopic(r *console.Request) (dialog, error) {
 func deleteByID(r *console.Request, id kadm.TopicID) error {
 	q := kmsg.NewPtrDeleteTopicsRequest()
 	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
-	answer, err := q.RequestWith(r.Context(), r.Conn.Client)
+	resp, err := q.RequestWith(r.Context(), r.Conn.Client)
 	switch {
 	case err != nil:
 		return err
-	case len(answer.Topics) != 1:
-		return fmt.Errorf("the broker has answered for %d topics", len(answer.Topics))
+	case len(resp.Topics) != 1:
+		return fmt.Errorf("the broker has answered for %d topics", len(resp.Topics))
 	}
-	return brokerErrorOf(kerr.ErrorForCode(answer.Topics[0].ErrorCode), display.Deref(answer.Topics[0].ErrorMessage))
+	return brokerErrorOf(kerr.ErrorForCode(resp.Topics[0].ErrorCode), display.Deref(resp.Topics[0].ErrorMessage))
 }

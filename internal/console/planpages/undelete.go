@@ -91,11 +91,11 @@ func (u undeletion) propose(r *console.Request) (proposal, error) {
 }
 
 func (u undeletion) send(r *console.Request, order ops.Undeletion) error {
-	answer, err := order.Send(r.Context(), r.Conn)
+	resp, err := order.Send(r.Context(), r.Conn)
 	if err != nil {
 		return err
 	}
-	err = brokerErrorOf(kerr.ErrorForCode(answer.ErrorCode), display.Deref(answer.ErrorMessage))
+	err = brokerErrorOf(kerr.ErrorForCode(resp.ErrorCode), display.Deref(resp.ErrorMessage))
 	if errors.Is(err, kerr.TopicAlreadyExists) && !u.IsRenamed() {
 		return failure.WithFix(err, "To have both topics, choose another name. To put this one in the place of the other, "+
 			"stop that topic's clients, delete it, and come back here.")

@@ -45,9 +45,9 @@ func membersOf(r *console.Request) ([]member, error) {
 	return console.Cached(r, "members", clusterTTL, func(ctx context.Context) ([]member, error) {
 		q := kmsg.NewPtrDescribeClusterRequest()
 		q.IncludeFencedBrokers = true
-		answer, err := q.RequestWith(ctx, localBroker(r))
+		resp, err := q.RequestWith(ctx, localBroker(r))
 		if err == nil {
-			err = kerr.ErrorForCode(answer.ErrorCode)
+			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("list the brokers: %w", err)
@@ -56,9 +56,9 @@ func membersOf(r *console.Request) ([]member, error) {
 		if sees {
 			results = queryRoute[admin.BrokerStatus](ctx, r, allMembers, "/v1/status")
 		} else {
-			results.failed = unresponsiveAmong(ctx, r, answer.Brokers)
+			results.failed = unresponsiveAmong(ctx, r, resp.Brokers)
 		}
-		return newMembers(answer.Brokers, results), nil
+		return newMembers(resp.Brokers, results), nil
 	})
 }
 

@@ -73,12 +73,12 @@ func listOffsets(ctx context.Context, leader kmsg.Requestor, places []topicParti
 		last := &q.Topics[len(q.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}
-	answer, err := q.RequestWith(ctx, leader)
+	resp, err := q.RequestWith(ctx, leader)
 	if err != nil {
 		return nil, err
 	}
 	offsets := map[topicPartition]int64{}
-	for _, t := range answer.Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
 				offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
@@ -122,12 +122,12 @@ func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32,
 		if err != nil {
 			return nil, err
 		}
-		var answer wire.DescribeLogDirsResponse
-		if err := answer.Decode(reply.AppendTo(nil), reply.Version); err != nil {
+		var decoded wire.DescribeLogDirsResponse
+		if err := decoded.Decode(reply.AppendTo(nil), reply.Version); err != nil {
 			return nil, err
 		}
 		replicas := map[topicPartition]logDirEntry{}
-		for _, dir := range answer.Dirs {
+		for _, dir := range decoded.Dirs {
 			if err := kerr.ErrorForCode(dir.ErrorCode); err != nil {
 				return nil, err
 			}
@@ -137,7 +137,7 @@ func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32,
 				}
 			}
 		}
-		return replicas, kerr.ErrorForCode(answer.ErrorCode)
+		return replicas, kerr.ErrorForCode(decoded.ErrorCode)
 	})
 }
 

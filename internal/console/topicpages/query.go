@@ -43,11 +43,11 @@ type retryOnce struct{ to kmsg.Requestor }
 
 // Request implements kmsg.Requestor.
 func (b retryOnce) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	answer, err := b.to.Request(ctx, q)
+	resp, err := b.to.Request(ctx, q)
 	if err != nil && ctx.Err() == nil {
 		return b.to.Request(ctx, q)
 	}
-	return answer, err
+	return resp, err
 }
 
 // allTopics returns the cached metadata of all topics that the user may see, sorted by name. Callers must not

@@ -94,7 +94,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 		x := replica{Broker: id, Role: outOfSync, Durable: unknown, Received: unknown, Bytes: unknown,
 			Down: slices.Contains(m.OfflineReplicas, id), Silent: results.failed[id], diskFull: results.byBroker[id].DiskFull,
 			demoted: results.byBroker[id].Demoted}
-		if _, answered := results.byBroker[id]; answered {
+		if _, responded := results.byBroker[id]; responded {
 			x.applyOwnReport(reportOf(results, id, m.Partition))
 		}
 		switch {

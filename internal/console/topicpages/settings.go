@@ -36,12 +36,12 @@ func settingsOf(ctx context.Context, from kmsg.Requestor, kind kmsg.ConfigResour
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: keys}}
 	q.IncludeDocumentation = keys == nil
-	answer, err := q.RequestWith(ctx, from)
+	resp, err := q.RequestWith(ctx, from)
 	if err != nil {
 		return nil, fmt.Errorf("read the settings: %w", err)
 	}
 	var list []setting
-	for _, resource := range answer.Resources {
+	for _, resource := range resp.Resources {
 		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
 			return nil, fmt.Errorf("read the settings: %w", err)
 		}

@@ -44,12 +44,12 @@ func (b *budget) baseShareLocked() int { return max(fetchBytesMin, b.total/4/max
 
 // renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
 // borrows again if its last response, of `received` bytes, was large.
-func (b *budget) renew(x *loan, answered, most int) int {
+func (b *budget) renew(x *loan, received, most int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.repayLocked(x)
 	own := min(most, b.baseShareLocked())
-	if answered < own/2 {
+	if received < own/2 {
 		return own
 	}
 	b.borrowers++

@@ -94,12 +94,12 @@ func (p GroupOffset) Why() string {
 // Unanswered returns the replies to the queries as if no coordinator had responded: every group has the status
 // NoResponse.
 func Unanswered(questions []OffsetQuery) [][]GroupOffset {
-	answers := make([][]GroupOffset, len(questions))
+	replies := make([][]GroupOffset, len(questions))
 	for i, q := range questions {
-		answers[i] = make([]GroupOffset, len(q.Groups))
+		replies[i] = make([]GroupOffset, len(q.Groups))
 		for k, group := range q.Groups {
-			answers[i][k].Group = group
+			replies[i][k].Group = group
 		}
 	}
-	return answers
+	return replies
 }

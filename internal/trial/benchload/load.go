@@ -99,7 +99,9 @@ func StartLoad(ctx context.Context, p Plan, c clock.Clock, reach []kgo.Opt, t To
 	ctx, l.stopSending = context.WithCancel(ctx)
 	for i, cl := range l.clients[:p.Producers] {
 		// Do not pass ctx, because records in flight would then fail when sending stops.
-		send := func(r *kgo.Record, answered func(*kgo.Record, error)) { cl.Produce(context.Background(), r, answered) }
+		send := func(r *kgo.Record, onResponse func(*kgo.Record, error)) {
+			cl.Produce(context.Background(), r, onResponse)
+		}
 		l.senders.Go(func() { newProducer(l, send).write(ctx, int64(i)) })
 	}
 	if p.EndToEnd {

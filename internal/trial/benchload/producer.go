@@ -25,10 +25,10 @@ type producer struct {
 
 // slot holds the memory of one unacknowledged record. It is reused after the response.
 type slot struct {
-	record   kgo.Record
-	value    []byte
-	due      time.Duration
-	answered func(*kgo.Record, error)
+	record     kgo.Record
+	value      []byte
+	due        time.Duration
+	onResponse func(*kgo.Record, error)
 }
 
 func newProducer(l *load, send func(*kgo.Record, func(*kgo.Record, error))) *producer {
@@ -91,7 +91,7 @@ func (p *producer) newSlot() *slot {
 		}
 		s.value[i], random = byte('A'+random%26), random/26
 	}
-	s.answered = func(_ *kgo.Record, err error) {
+	s.onResponse = func(_ *kgo.Record, err error) {
 		p.Tally.noteResponse(s.due, err)
 		p.free <- s
 	}
@@ -109,6 +109,6 @@ func (p *producer) sendSlot(s *slot, due time.Duration) bool {
 		binary.BigEndian.PutUint64(s.value[8:], uint64(due))
 	}
 	s.record, s.due = kgo.Record{Value: s.value}, due
-	p.send(&s.record, s.answered)
+	p.send(&s.record, s.onResponse)
 	return true
 }

@@ -159,11 +159,11 @@ func (t *Cluster) recover(now *Snapshot) error {
 		defer t.recovering.Store(false)
 		defer c.close()
 		for attempt := 0; attempt < recoverAttempts && c.pause(t.ctx); attempt++ {
-			answer, err := request[*kmsg.ElectLeadersResponse](c, c.next(), q, slowLimit)
-			if err != nil || len(answer.Topics) == 0 {
+			resp, err := request[*kmsg.ElectLeadersResponse](c, c.next(), q, slowLimit)
+			if err != nil || len(resp.Topics) == 0 {
 				continue
 			}
-			code := kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode)
+			code := kafka.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode)
 			if code == kafka.ErrNone || code == kafka.ErrElectionNotNeeded {
 				return
 			}

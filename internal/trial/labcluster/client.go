@@ -47,21 +47,21 @@ func (t *Cluster) client(host string) *client {
 }
 
 // request sends q to a broker and returns the response. After an error it closes the connection.
-func request[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limit time.Duration) (answer R, err error) {
+func request[R kmsg.Response](c *client, to kafka.BrokerID, q kmsg.Request, limit time.Duration) (resp R, err error) {
 	if c.conns[to] == nil {
 		if c.conns[to], err = c.net.Dial(addressOf(to), quickLimit); err != nil {
-			return answer, err
+			return resp, err
 		}
 		if err = c.introduce(c.conns[to]); err != nil {
 			c.disconnect(to)
-			return answer, err
+			return resp, err
 		}
 	}
-	answer = q.ResponseKind().(R)
-	if err = c.exchange(c.conns[to], q, answer, limit); err != nil {
+	resp = q.ResponseKind().(R)
+	if err = c.exchange(c.conns[to], q, resp, limit); err != nil {
 		c.disconnect(to)
 	}
-	return answer, err
+	return resp, err
 }
 
 func (c *client) introduce(conn net.Conn) error {
@@ -72,7 +72,7 @@ func (c *client) introduce(conn net.Conn) error {
 	return c.exchange(conn, q, q.ResponseKind(), quickLimit)
 }
 
-func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, limit time.Duration) error {
+func (c *client) exchange(conn net.Conn, q kmsg.Request, resp kmsg.Response, limit time.Duration) error {
 	if err := conn.SetDeadline(c.time.Now().Add(limit)); err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (c *client) exchange(conn net.Conn, q kmsg.Request, answer kmsg.Response, l
 	if _, err := io.ReadFull(conn, frame); err != nil {
 		return err
 	}
-	return answer.ReadFrom(frame[header:])
+	return resp.ReadFrom(frame[header:])
 }
 
 func (c *client) disconnect(id kafka.BrokerID) {
@@ -121,16 +121,16 @@ func (c *client) next() kafka.BrokerID {
 func (c *client) findLeader() (live int) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 8, []kmsg.MetadataRequestTopic{{Topic: new(Topic)}}
-	answer, err := request[*kmsg.MetadataResponse](c, c.next(), q, quickLimit)
+	resp, err := request[*kmsg.MetadataResponse](c, c.next(), q, quickLimit)
 	if err != nil {
 		return 0
 	}
-	for _, t := range answer.Topics {
+	for _, t := range resp.Topics {
 		if len(t.Partitions) > 0 && t.Partitions[0].LeaderEpoch >= c.epoch {
 			c.leader, c.epoch = kafka.BrokerID(t.Partitions[0].Leader), t.Partitions[0].LeaderEpoch
 		}
 	}
-	return len(answer.Brokers)
+	return len(resp.Brokers)
 }
 
 // pause waits before a retry. It returns false if ctx has ended.

@@ -36,13 +36,13 @@ func (m *machine) setDisk(d Disk) {
 	if m.diskChanged != nil {
 		close(m.diskChanged)
 	}
-	answers := make(chan struct{})
-	m.seen.Disk, m.diskChanged = d, answers
+	changed := make(chan struct{})
+	m.seen.Disk, m.diskChanged = d, changed
 	m.disk.SetLatency(m.time, func(op vfs.Op, name string, _ int) time.Duration {
 		direct := op == vfs.OpWrite && (path.Base(name) == journalName || path.Base(name) == probeName)
 		switch {
 		case d == Hanging && (direct || op == vfs.OpSync || op == vfs.OpSyncDir):
-			<-answers
+			<-changed
 		case d == Slow && direct:
 			return SlowWrite
 		case direct:

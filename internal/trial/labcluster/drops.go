@@ -32,11 +32,11 @@ func (c *client) fetchDropEvidence(broker kafka.BrokerID) (found *drop.Producer)
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, admin.ProducersRoute))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, int32(broker)))
-	answer, err := request[*kmsg.DescribeClusterResponse](c, broker, q, slowLimit)
+	resp, err := request[*kmsg.DescribeClusterResponse](c, broker, q, slowLimit)
 	if err != nil {
 		return nil
 	}
-	answer.UnknownTags.Each(func(tag uint32, value []byte) {
+	resp.UnknownTags.Each(func(tag uint32, value []byte) {
 		var report drop.Report
 		if tag != wire.ReportTag || json.Unmarshal((&kbin.Reader{Src: value}).CompactBytes(), &report) != nil || len(report.Flaws) > 0 {
 			return

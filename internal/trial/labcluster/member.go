@@ -61,11 +61,11 @@ func (m *member) follow(ctx context.Context) error {
 func (m *member) coordinator() (kafka.BrokerID, error) {
 	q := kmsg.NewPtrFindCoordinatorRequest()
 	q.Version, q.CoordinatorKey = 2, m.group
-	answer, err := request[*kmsg.FindCoordinatorResponse](m.client, m.next(), q, slowLimit)
+	resp, err := request[*kmsg.FindCoordinatorResponse](m.client, m.next(), q, slowLimit)
 	if err != nil {
 		return kafka.NoBroker, err
 	}
-	return kafka.BrokerID(answer.NodeID), errorOf(answer.ErrorCode)
+	return kafka.BrokerID(resp.NodeID), errorOf(resp.ErrorCode)
 }
 
 // committed fetches the group's committed offset. It returns 0 if the group has none.
@@ -76,14 +76,14 @@ func (m *member) committed() (kafka.Offset, error) {
 	}
 	q := kmsg.NewPtrOffsetFetchRequest()
 	q.Version, q.Group, q.Topics = 5, m.group, []kmsg.OffsetFetchRequestTopic{{Topic: Topic, Partitions: []int32{0}}}
-	answer, err := request[*kmsg.OffsetFetchResponse](m.client, at, q, slowLimit)
+	resp, err := request[*kmsg.OffsetFetchResponse](m.client, at, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}
-	if answer.ErrorCode != 0 || len(answer.Topics) == 0 {
-		return 0, errorOf(answer.ErrorCode)
+	if resp.ErrorCode != 0 || len(resp.Topics) == 0 {
+		return 0, errorOf(resp.ErrorCode)
 	}
-	p := answer.Topics[0].Partitions[0]
+	p := resp.Topics[0].Partitions[0]
 	return kafka.Offset(max(0, p.Offset)), errorOf(p.ErrorCode)
 }
 
@@ -97,11 +97,11 @@ func (m *member) commit(next kafka.Offset) error {
 	q := kmsg.NewPtrOffsetCommitRequest()
 	q.Version, q.Group = 7, m.group
 	q.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: Topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
-	answer, err := request[*kmsg.OffsetCommitResponse](m.client, at, q, slowLimit)
+	resp, err := request[*kmsg.OffsetCommitResponse](m.client, at, q, slowLimit)
 	if err != nil {
 		return err
 	}
-	return errorOf(answer.Topics[0].Partitions[0].ErrorCode)
+	return errorOf(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 func (m *member) logStart() (kafka.Offset, error) {
@@ -110,10 +110,10 @@ func (m *member) logStart() (kafka.Offset, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.Version = 2
 	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	answer, err := request[*kmsg.ListOffsetsResponse](m.client, m.leader, q, slowLimit)
+	resp, err := request[*kmsg.ListOffsetsResponse](m.client, m.leader, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}
-	got := answer.Topics[0].Partitions[0]
+	got := resp.Topics[0].Partitions[0]
 	return kafka.Offset(got.Offset), errorOf(got.ErrorCode)
 }

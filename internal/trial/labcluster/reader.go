@@ -102,14 +102,14 @@ func (r *reader) fetch(from kafka.BrokerID, next kafka.Offset) ([]LogRecord, err
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.MinBytes, q.MaxWaitMillis = 11, 1, int32(fetchWait.Milliseconds())
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	answer, err := request[*kmsg.FetchResponse](r.client, from, q, fetchWait+quickLimit)
+	resp, err := request[*kmsg.FetchResponse](r.client, from, q, fetchWait+quickLimit)
 	if err != nil {
 		return nil, err
 	}
-	if len(answer.Topics) == 0 {
-		return nil, errorOf(answer.ErrorCode)
+	if len(resp.Topics) == 0 {
+		return nil, errorOf(resp.ErrorCode)
 	}
-	got := answer.Topics[0].Partitions[0]
+	got := resp.Topics[0].Partitions[0]
 	if err := errorOf(got.ErrorCode); err != nil {
 		return nil, err
 	}

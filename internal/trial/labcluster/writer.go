@@ -56,11 +56,11 @@ func (w *writer) prepare() error {
 	}
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.Version, q.Topics = 4, []kmsg.CreateTopicsRequestTopic{topic}
-	answer, err := request[*kmsg.CreateTopicsResponse](w.client, w.lastBroker, q, slowLimit)
+	resp, err := request[*kmsg.CreateTopicsResponse](w.client, w.lastBroker, q, slowLimit)
 	if err != nil {
 		return err
 	}
-	if err := errorOf(answer.Topics[0].ErrorCode); err != nil && !errors.Is(err, kafka.ErrTopicAlreadyExists) {
+	if err := errorOf(resp.Topics[0].ErrorCode); err != nil && !errors.Is(err, kafka.ErrTopicAlreadyExists) {
 		return err
 	}
 	if w.findLeader(); w.leader == kafka.NoBroker {
@@ -76,14 +76,14 @@ func (w *writer) initProducerID() error {
 	}
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.Version = 1
-	answer, err := request[*kmsg.InitProducerIDResponse](w.client, w.leader, q, slowLimit)
+	resp, err := request[*kmsg.InitProducerIDResponse](w.client, w.leader, q, slowLimit)
 	if err != nil {
 		return err
 	}
-	if err := errorOf(answer.ErrorCode); err != nil {
+	if err := errorOf(resp.ErrorCode); err != nil {
 		return err
 	}
-	w.producer = &record.Producer{ID: kafka.ProducerID(answer.ProducerID), Epoch: kafka.ProducerEpoch(answer.ProducerEpoch)}
+	w.producer = &record.Producer{ID: kafka.ProducerID(resp.ProducerID), Epoch: kafka.ProducerEpoch(resp.ProducerEpoch)}
 	return nil
 }
 
@@ -118,11 +118,11 @@ func (w *writer) send(number int) (kafka.Offset, error) {
 	q := kmsg.NewPtrProduceRequest()
 	q.Version, q.Acks, q.TimeoutMillis = 8, w.acks, int32((slowLimit - quickLimit).Milliseconds())
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-	answer, err := request[*kmsg.ProduceResponse](w.client, w.leader, q, slowLimit)
+	resp, err := request[*kmsg.ProduceResponse](w.client, w.leader, q, slowLimit)
 	if err != nil {
 		return 0, err
 	}
-	p := answer.Topics[0].Partitions[0]
+	p := resp.Topics[0].Partitions[0]
 	err = errorOf(p.ErrorCode)
 	switch {
 	case errors.Is(err, kafka.ErrOutOfOrderSequenceNumber), errors.Is(err, kafka.ErrUnknownProducerID):

@@ -67,17 +67,17 @@ func (t *topic) describe(ctx context.Context, broker kmsg.Requestor) (kmsg.Metad
 	defer cancel()
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &t.name}}
-	answer, err := request.RequestWith(ctx, broker)
+	resp, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return kmsg.MetadataResponseTopic{}, identity{}, err
 	}
-	if len(answer.Topics) != 1 {
+	if len(resp.Topics) != 1 {
 		return kmsg.MetadataResponseTopic{}, identity{}, errNotInResponse
 	}
-	about := answer.Topics[0]
+	about := resp.Topics[0]
 	var is identity
-	if answer.ClusterID != nil {
-		is.cluster = *answer.ClusterID
+	if resp.ClusterID != nil {
+		is.cluster = *resp.ClusterID
 	}
 	if about.TopicID != [16]byte{} {
 		is.topic = base64.RawURLEncoding.EncodeToString(about.TopicID[:])
@@ -138,14 +138,14 @@ func (t *topic) offset(ctx context.Context, s *partitionLocation, which int64) (
 	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = s.Partition, s.LeaderEpoch, which
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: t.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	resp, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
 	if err != nil {
 		return 0, err
 	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, errNotInResponse
 	}
-	got := answer.Topics[0].Partitions[0]
+	got := resp.Topics[0].Partitions[0]
 	return offsetIn(got.ErrorCode, got.Offset)
 }
 
@@ -161,14 +161,14 @@ func (t *topic) storedEnd(ctx context.Context, s *partitionLocation) (int64, err
 	request.ReplicaID = -1 // -1 identifies a consumer.
 	request.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: t.name,
 		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
-	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	resp, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
 	if err != nil {
 		return 0, err
 	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, errNotInResponse
 	}
-	got := answer.Topics[0].Partitions[0]
+	got := resp.Topics[0].Partitions[0]
 	return offsetIn(got.ErrorCode, got.EndOffset)
 }
 
@@ -202,18 +202,18 @@ func (t *topic) fetch(ctx context.Context, s *partitionLocation, offset int64) (
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxBytes = fetchBytes
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: t.name, TopicID: s.topicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	answer, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
+	resp, err := request.RequestWith(ctx, t.client.Broker(int(s.Leader)))
 	if err == nil {
-		err = kerr.ErrorForCode(answer.ErrorCode)
+		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
 		return fetched{}, err
 	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return fetched{}, errNotInResponse
 	}
 	how := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, Topic: t.name, Partition: s.Partition}
-	got, next := kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], decompressor, nil)
+	got, next := kgo.ProcessFetchPartition(how, &resp.Topics[0].Partitions[0], decompressor, nil)
 	if got.Err != nil && len(got.Records) == 0 {
 		return fetched{}, got.Err
 	}

@@ -46,13 +46,13 @@ func (s *store) DeleteAll(ctx context.Context, allowed permit.Objects, names []s
 // deleteBatch deletes objects with one batch request, and trusts only the results that the response gives per key.
 // Objects that were neither deleted nor denied are then deleted individually.
 func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refused error) {
-	answers, err := s.requestBatchDelete(ctx, names)
+	codes, err := s.requestBatchDelete(ctx, names)
 	if err != nil {
 		return 0, err
 	}
 	var open []string
 	for _, name := range names {
-		switch code, isAnswered := answers[s.key(name)]; {
+		switch code, isAnswered := codes[s.key(name)]; {
 		case isAnswered && (code == deleted || code == "NoSuchKey"):
 			gone++
 		case code == "AccessDenied":
@@ -68,9 +68,9 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 // requestBatchDelete sends one DeleteObjects request and returns the result code for each key. The map is empty if
 // the batch is small, or if the server does not accept batch deletions.
 func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[string]string, error) {
-	answers := map[string]string{}
+	codes := map[string]string{}
 	if len(names) <= deletionsAtOnce/2 { // so few objects are deleted just as fast individually
-		return answers, nil
+		return codes, nil
 	}
 	batch := &types.Delete{}
 	for _, name := range names {
@@ -82,14 +82,14 @@ func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[str
 			return unlessDeclined(err)
 		}
 		for _, d := range out.Deleted {
-			answers[aws.ToString(d.Key)] = deleted
+			codes[aws.ToString(d.Key)] = deleted
 		}
 		for _, e := range out.Errors {
-			answers[aws.ToString(e.Key)] = cmp.Or(aws.ToString(e.Code), "InternalError")
+			codes[aws.ToString(e.Key)] = cmp.Or(aws.ToString(e.Code), "InternalError")
 		}
 		return nil
 	})
-	return answers, err
+	return codes, err
 }
 
 // unlessDeclined returns nil if the error may only mean that a server, proxy or policy rejects batch deletions. Any
