@@ -70,12 +70,12 @@ func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatReques
 
 // applyResponse passes the cluster time in a heartbeat response, if there is any, to this broker's wall clock.
 func (c *clocks) applyResponse(r *wire.ReportHeartbeatResponse, sent time.Time) {
-	switch judge, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp); {
+	switch expiry, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp); {
 	case c.o.Time == nil || stamp < 0:
-	case judge < 0:
+	case expiry < 0:
 		c.o.Time.SetPeerStamp(stamp, sent)
 	default:
-		median := walltime.Median{Expiry: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
+		median := walltime.Median{Expiry: expiry, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
 		c.o.Time.SetMedian(median, sent)
 	}
 }

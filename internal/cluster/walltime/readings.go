@@ -71,10 +71,10 @@ func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Durati
 	if len(present) <= voters/2 || slices.ContainsFunc(live, unheard) {
 		return Median{}, false
 	}
-	judge, of := lowerMedian(all, present, func(h receivedReading) kafka.Timestamp { return h.Trusted })
+	expiry, of := lowerMedian(all, present, func(h receivedReading) kafka.Timestamp { return h.Trusted })
 	counted, _ := lowerMedian(all, present, func(h receivedReading) kafka.Timestamp { return h.Trusted - h.Held })
 	slices.SortFunc(present, func(x, y receivedReading) int { return cmp.Compare(x.Shown, y.Shown) })
-	return Median{Expiry: judge, Held: max(judge-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
+	return Median{Expiry: expiry, Held: max(expiry-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
 }
 
 // lowerMedian returns the lower median of the readings' times, and the broker that supplied it. It sorts both
