@@ -12,7 +12,7 @@ import (
 // The report suggests the fewest commands that would allow the denied requests. It suggests no ACL for anonymous
 // clients.
 func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
-	s := &sick{access: admin.AccessStatus{Mode: "observe", Since: time.Now(), Logins: []string{"SASL_SSL://h:9094"}}}
+	s := &statusCluster{access: admin.AccessStatus{Mode: "observe", Since: time.Now(), Logins: []string{"SASL_SSL://h:9094"}}}
 	add := func(principal kafka.Principal, operation, resource, name string) {
 		s.access.Refusals = append(s.access.Refusals, admin.AccessRefusal{Principal: principal, Host: "10.0.0.7", Software: "java 4.3",
 			Operation: operation, Resource: resource, Name: name, Count: 2})

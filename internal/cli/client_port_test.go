@@ -17,10 +17,10 @@ import (
 
 // reporting returns a fake cluster of broker 0 and controller 7, without admin listeners. The controller replies
 // with `other`, a status or an error.
-func reporting(other any) *sick {
+func reporting(other any) *statusCluster {
 	well := admin.BrokerStatus{Checks: []admin.CheckStatus{{Name: "serving", OK: true}},
 		Members: []admin.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
-	s := &sick{status: well, voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}}
+	s := &statusCluster{status: well, voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}}
 	s.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
 		route, member := "", int32(0)
 		q.UnknownTags.Each(func(tag uint32, value []byte) {

@@ -16,7 +16,7 @@ import (
 
 // pair is a fake cluster of brokers 0 and 7. Metadata responses list only broker 0.
 type pair struct {
-	sick
+	statusCluster
 	receiver int32 // the broker that responds at broker 0's address
 	statuses map[int32]*admin.BrokerStatus
 	modes    map[int32]string

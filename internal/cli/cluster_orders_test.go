@@ -21,7 +21,7 @@ import (
 )
 
 // scriptedCluster is a fake cluster of brokers 0 and 4 with scripted responses. Broker 0 is the only voter.
-type ordered struct {
+type scriptedCluster struct {
 	level        int16
 	now, preview reassignment.Status
 	// after has the statuses returned after a reassignment request, one per query; the last repeats. An empty
@@ -58,11 +58,11 @@ func balancing(s reassignment.Status) reassignment.Status {
 	return s
 }
 
-func newOrdered(after ...reassignment.Status) *ordered {
-	return &ordered{level: 11, now: holding("staying", 0), preview: holding("draining", 10), after: after}
+func newScriptedCluster(after ...reassignment.Status) *scriptedCluster {
+	return &scriptedCluster{level: 11, now: holding("staying", 0), preview: holding("draining", 10), after: after}
 }
 
-func (o *ordered) report(route string) any {
+func (o *scriptedCluster) report(route string) any {
 	switch {
 	case route == admin.IntroductionRoute:
 		return admin.Introduction{Members: []admin.Member{{ID: 0, MayVote: true}, {ID: 4, MayVote: true}}}
@@ -76,7 +76,7 @@ func (o *ordered) report(route string) any {
 	return s
 }
 
-func (o *ordered) take(q *kmsg.AlterPartitionAssignmentsRequest, out *kmsg.AlterPartitionAssignmentsResponse) {
+func (o *scriptedCluster) take(q *kmsg.AlterPartitionAssignmentsRequest, out *kmsg.AlterPartitionAssignmentsResponse) {
 	if len(o.answers) > 0 {
 		why := "said the controller"
 		out.ErrorCode, out.ErrorMessage, o.answers = o.answers[0].Code, &why, o.answers[1:]
@@ -90,7 +90,7 @@ func (o *ordered) take(q *kmsg.AlterPartitionAssignmentsRequest, out *kmsg.Alter
 	out.UnknownTags.Set(wire.IntentTag, []byte{byte(decoded.Intent)})
 }
 
-func (o *ordered) start(t *testing.T) string {
+func (o *scriptedCluster) start(t *testing.T) string {
 	t.Helper()
 	c, addr := fake(t)
 	control := func(key kmsg.Key, answer func(q kmsg.Request, out kmsg.Response)) {
@@ -131,7 +131,7 @@ func (o *ordered) start(t *testing.T) string {
 	return addr
 }
 
-func (o *ordered) wantOrders(t *testing.T, want ...int8) {
+func (o *scriptedCluster) wantOrders(t *testing.T, want ...int8) {
 	t.Helper()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -151,11 +151,11 @@ func TestOrders(t *testing.T) {
 	stuck.StuckCount, stuck.Stuck = 1, []reassignment.StuckStatus{{Place: reassignment.Place{Topic: "a\x1b"}, Reason: "it has no leader"}}
 	gone.Brokers, gone.Retired = gone.Brokers[:1], []kafka.BrokerID{4}
 	drains := []reassignment.Status{holding("draining", 10), election, holding("draining", 0)}
-	noRoom := func(o *ordered) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
-	below := func(o *ordered) { o.level = 10 }
+	noRoom := func(o *scriptedCluster) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
+	below := func(o *scriptedCluster) { o.level = 10 }
 	for name, c := range map[string]struct {
 		line, typed string // typed is the input at a terminal
-		change      func(*ordered)
+		change      func(*scriptedCluster)
 		after       []reassignment.Status
 		code        int
 		says        []string
@@ -170,7 +170,7 @@ func TestOrders(t *testing.T) {
 		"a person says no":      {line: "decommission 4", typed: "no\n", code: 1, says: []string{"not confirmed"}},
 		"a person says yes":     {line: "drain 4", typed: "yes\n", after: drains, order: wire.IntentDrain, says: []string{"drained"}},
 		"past an election": {line: "drain 4 -y", after: drains, order: wire.IntentDrain,
-			change: func(o *ordered) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
+			change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
 			says:   []string{"10 move(s) and 10.0 GiB left, about 5 min", "the cluster does not answer", "broker 4: drained"}},
 		"the time is up": {line: "drain 4 -y --wait 0s", after: []reassignment.Status{stuck}, order: wire.IntentDrain, code: 1,
 			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
@@ -185,37 +185,37 @@ func TestOrders(t *testing.T) {
 			order: wire.IntentDecommission, says: []string{"is running: stop it", "removed broker 4"}},
 		"a balance": {line: "balance -y", after: []reassignment.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
 			order: wire.IntentBalance, says: []string{"3 move(s)", "the balance has ended"}},
-		"even already": {line: "balance", change: func(o *ordered) { o.preview = o.now }, says: []string{"nothing to do"}},
-		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"}, change: func(o *ordered) {
+		"even already": {line: "balance", change: func(o *scriptedCluster) { o.preview = o.now }, says: []string{"nothing to do"}},
+		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"}, change: func(o *scriptedCluster) {
 			o.preview = reassignment.Status{Available: true,
 				Brokers: []reassignment.BrokerStatus{{Rack: "b", DiskPercent: 99, Crowded: true}}}
 		}},
 		"too few brokers": {line: "balance -y --expect 3 --wait 0s --if-possible",
 			says: []string{"warning: no balance has begun", "2 of 3 brokers"}},
 		"no balance to cancel": {line: "balance --cancel", says: []string{"nothing to do"}},
-		"a balance is cancelled": {line: "balance --cancel", change: func(o *ordered) { o.now.Balancing = true },
+		"a balance is cancelled": {line: "balance --cancel", change: func(o *scriptedCluster) { o.now.Balancing = true },
 			order: wire.IntentStopBalance},
-		"a drain is cancelled": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = stuck }, order: wire.IntentCancelDrain,
+		"a drain is cancelled": {line: "drain 4 --cancel", change: func(o *scriptedCluster) { o.now = stuck }, order: wire.IntentCancelDrain,
 			says: []string{"may take replicas again"}},
 		"nothing to cancel": {line: "decommission 4 --cancel", order: wire.IntentCancelDrain, says: []string{"nothing to take back"}},
-		"removed before": {line: "decommission 4", change: func(o *ordered) { o.now = gone }, order: wire.IntentDecommission,
+		"removed before": {line: "decommission 4", change: func(o *scriptedCluster) { o.now = gone }, order: wire.IntentDecommission,
 			says: []string{"has already removed broker 4"}},
 		"the largest first": {line: "balance --dry-run", says: []string{"orders/9", "leader only"},
-			change: func(o *ordered) {
+			change: func(o *scriptedCluster) {
 				o.preview.Planned[9].BytesLeft++
 				o.preview.Planned[0].To = o.preview.Planned[0].From
 			}},
 		"a cancel is tried": {line: "drain 4 --cancel --dry-run"},
-		"the wrong cancel": {line: "drain 4 --cancel", change: func(o *ordered) { o.now = holding("leaving", 1) }, code: 1,
+		"the wrong cancel": {line: "drain 4 --cancel", change: func(o *scriptedCluster) { o.now = holding("leaving", 1) }, code: 1,
 			says: []string{"`holdfast cluster decommission 4 --cancel`"}},
 		"no room": {line: "drain 4 -y", change: noRoom, code: 1,
 			says: []string{"no broker has room", "CANNOT MOVE", "Nothing has moved"}},
 		"no room in a dry run": {line: "decommission 4 --dry-run", change: noRoom, code: 1},
-		"the controller refuses": {line: "drain 4 -y", change: func(o *ordered) { o.answers = []*kerr.Error{kerr.PolicyViolation} },
+		"the controller refuses": {line: "drain 4 -y", change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.PolicyViolation} },
 			code: 1, says: []string{"said the controller", "Nothing has moved"}},
-		"no right": {line: "balance -y", change: func(o *ordered) { o.answers = []*kerr.Error{kerr.ClusterAuthorizationFailed} },
+		"no right": {line: "balance -y", change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.ClusterAuthorizationFailed} },
 			code: 1, says: []string{"said the controller"}},
-		"an older broker":    {line: "drain 4 -y", change: func(o *ordered) { o.older = true }, code: 1, says: []string{"older version"}},
+		"an older broker":    {line: "drain 4 -y", change: func(o *scriptedCluster) { o.older = true }, code: 1, says: []string{"older version"}},
 		"an unknown id":      {line: "drain 4,9 -y", code: 1, says: []string{"has no broker 9"}},
 		"in a script too":    {line: "decommission 4 9", code: 1, says: []string{"has no broker 9"}},
 		"only unknown pods":  {line: "decommission 8 9 --ignore-unknown", says: []string{"warning: the cluster has no broker 8,9"}},
@@ -223,11 +223,11 @@ func TestOrders(t *testing.T) {
 		"below the level":    {line: "balance -y", change: below, code: 1, says: []string{"needs feature level 11", "cluster upgrade"}},
 		"the chart balances": {line: "balance -y --if-possible", change: below, says: []string{"warning"}},
 		"the chart readmits": {line: "decommission 4 --cancel", change: below, says: []string{"nothing to take back"}},
-		"moves": {line: "moves", change: func(o *ordered) { o.now = stuck },
+		"moves": {line: "moves", change: func(o *scriptedCluster) { o.now = stuck },
 			says: []string{"orders/0", "it has no leader", "are not replaced (broker.replace.after.ms=-1)"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := newOrdered(c.after...)
+			o := newScriptedCluster(c.after...)
 			if c.change != nil {
 				c.change(o)
 			}
@@ -245,7 +245,7 @@ func TestOrders(t *testing.T) {
 
 func TestOrders_CtrlCLeavesTheMoves(t *testing.T) {
 	t.Parallel()
-	o, c, done := newOrdered(holding("leaving", 2)), newCall(""), make(chan int)
+	o, c, done := newScriptedCluster(holding("leaving", 2)), newCall(""), make(chan int)
 	addr := o.start(t)
 	go func() { done <- c.run(t, "cluster", "decommission", "4", "--yes", "-b", addr) }()
 	c.err.wait(t, "still holds replicas")

@@ -56,7 +56,7 @@ func (p cliCluster) findings(topic string) (list []doctorsFinding, ok bool) {
 
 // applyFixes waits until the doctor reports exactly these causes, and then runs the commands that the doctor
 // suggests.
-func (p cliCluster) treat(topic string, causes ...string) {
+func (p cliCluster) applyFixes(topic string, causes ...string) {
 	p.t.Helper()
 	var found []doctorsFinding
 	p.Await(topic+" has the findings "+strings.Join(causes, ", "), func() (ok bool) {
@@ -76,8 +76,8 @@ func (p cliCluster) treat(topic string, causes ...string) {
 // fixAndVerify calls applyFixes, and then waits until the doctor has no findings for the topic.
 func (p cliCluster) fixAndVerify(topic string, causes ...string) {
 	p.t.Helper()
-	p.treat(topic, causes...)
-	p.treat(topic)
+	p.applyFixes(topic, causes...)
+	p.applyFixes(topic)
 }
 
 // write produces ten records of the given age to partition 0. Unless `committed` is negative, it commits that
@@ -147,7 +147,7 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.fixAndVerify("large", "near-retention")
 	p.write("trimmed", 0, 2)
 	p.run("topic trim trimmed --offset 5 --yes").want(t, 0)
-	p.treat("trimmed", "behind-retention")
+	p.applyFixes("trimmed", "behind-retention")
 	p.fixAndVerify("trimmed", "missed-records")
 	p.write("careless", 0, -1, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 	p.fixAndVerify("careless", "no-acks")

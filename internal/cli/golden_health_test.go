@@ -17,7 +17,7 @@ import (
 )
 
 // statusCluster is a fake cluster whose brokers report the status that the test sets.
-type sick struct {
+type statusCluster struct {
 	status     admin.BrokerStatus
 	partitions []admin.PartitionStatus
 	access     admin.AccessStatus
@@ -29,7 +29,7 @@ type sick struct {
 	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
 
-func (s *sick) start(t *testing.T) string {
+func (s *statusCluster) start(t *testing.T) string {
 	t.Helper()
 	adminServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = s.status
@@ -148,7 +148,7 @@ func TestGolden_Health(t *testing.T) {
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LogEndOffset: 9, LastFetchTimestamp: at}
 	}
 	quorum := admin.QuorumStatus{Leader: 0, Voters: []kafka.BrokerID{0, 1, 2}}
-	well := sick{
+	well := statusCluster{
 		status: admin.BrokerStatus{Quorum: quorum, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}},
 		voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{voter(0, 90_000)},
 		topics: []kmsg.MetadataResponseTopic{topicOf("orders",
@@ -157,7 +157,7 @@ func TestGolden_Health(t *testing.T) {
 	growing := well
 	growing.topics = []kmsg.MetadataResponseTopic{topicOf("grows", replicated(0, 0), replicated(0, 0))}
 	growing.partitions = []admin.PartitionStatus{{Topic: "grows", Index: 1, Leading: true, MinISR: 1}}
-	ill := sick{
+	ill := statusCluster{
 		status: admin.BrokerStatus{Quorum: quorum, Checks: []admin.CheckStatus{
 			{Name: "serving", OK: true}, {Name: "logs", OK: true, Damage: true, Reason: "1 partitions could not\x1b be opened"},
 			{Name: "unsafe setting", OK: true, Reason: "acks.policy=allow"},
@@ -178,7 +178,7 @@ func TestGolden_Health(t *testing.T) {
 	text := ""
 	for _, x := range []struct {
 		name   string
-		is     sick
+		is     statusCluster
 		format string
 	}{{"well", well, "json"}, {"growing", growing, "text"}, {"ill", ill, "text"}, {"ill", ill, "json"}, {"cut off", cut, "text"}} {
 		r := hf(t, "", "cluster", "health", "-O", x.format, "-b", x.is.start(t))

@@ -23,42 +23,42 @@ import (
 )
 
 // benchCluster is a fake cluster of three brokers with the topic orders.
-type stage struct {
+type benchCluster struct {
 	*kfake.Cluster
 	t          *testing.T
 	interrupts chan os.Signal
 }
 
-func newStage(t *testing.T) *stage {
+func newBenchCluster(t *testing.T) *benchCluster {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"), kfake.AllowAutoTopicCreation())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return &stage{Cluster: c, t: t, interrupts: make(chan os.Signal, 1)}
+	return &benchCluster{Cluster: c, t: t, interrupts: make(chan os.Signal, 1)}
 }
 
 // untilCtrlC has the flags for a light load that runs until it is interrupted.
 const untilCtrlC = " --warm-up 0 --duration 1h --pending 1 --linger 0"
 
 // lockedBuffer captures stderr. It needs a lock because a timer may write concurrently.
-type talk struct {
+type lockedBuffer struct {
 	sync.Mutex
 	text bytes.Buffer
 }
 
-func (t *talk) Write(b []byte) (int, error) {
+func (t *lockedBuffer) Write(b []byte) (int, error) {
 	t.Lock()
 	defer t.Unlock()
 	return t.text.Write(b)
 }
 
 // bench runs the command and returns its stdout. The command must exit with `status` and print each of `parts`.
-func (s *stage) bench(args string, status int, parts ...string) string {
+func (s *benchCluster) bench(args string, status int, parts ...string) string {
 	s.t.Helper()
 	var out bytes.Buffer
-	var said talk
+	var said lockedBuffer
 	streams := command.Streams{Out: &out, Err: &said, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return s.interrupts }}
 	cmd := Commands(connect.New(command.Program{Streams: streams}))[0]
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
@@ -80,7 +80,7 @@ func (s *stage) bench(args string, status int, parts ...string) string {
 
 // onProduce calls f with the number of each Produce request, starting at 1. If f returns a nonzero error code, the
 // request fails with that code.
-func (s *stage) onProduce(f func(n int64) int16) {
+func (s *benchCluster) onProduce(f func(n int64) int16) {
 	var count atomic.Int64
 	s.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		s.KeepControl()
@@ -95,7 +95,7 @@ func (s *stage) onProduce(f func(n int64) int16) {
 }
 
 // interruptAt sends Ctrl-C when the Produce request with the given number arrives.
-func (s *stage) interruptAt(request int64) {
+func (s *benchCluster) interruptAt(request int64) {
 	s.onProduce(func(n int64) int16 {
 		if n == request {
 			s.interrupts <- os.Interrupt
@@ -105,7 +105,7 @@ func (s *stage) interruptAt(request int64) {
 }
 
 func TestCtrlCGivesTheResultAndRemovesTheTopic(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.interruptAt(20)
 	var r result
 	if err := json.Unmarshal([]byte(s.bench("--end-to-end -O json"+untilCtrlC, 0, "deleted topic holdfast-bench-")), &r); err != nil {
@@ -120,7 +120,7 @@ func TestCtrlCGivesTheResultAndRemovesTheTopic(t *testing.T) {
 }
 
 func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.ControlKey(int16(kmsg.CreateTopics), func(kmsg.Request) (kmsg.Response, error, bool) {
 		s.DropControl()
 		s.interrupts <- os.Interrupt
@@ -133,7 +133,7 @@ func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
 }
 
 func TestTheDurationEndsARun(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	out := s.bench("--topic mine --keep -p 1 --warm-up 0 --duration 50ms --rate 100 --producers 2 --record-size 20000 "+
 		"-X linger.ms=0 -O json", 0, `"linger_ms": 0`, "topic delete mine")
 	var r result
@@ -143,7 +143,7 @@ func TestTheDurationEndsARun(t *testing.T) {
 }
 
 func TestATopicOfOthersIsWrittenToOnlyWhenToldSoAndStays(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.bench("--topic orders", 1, "only to a topic of its own", "--existing-topic orders")
 	s.bench("--existing-topic missing", 1, "UNKNOWN_TOPIC")
 	if s.PartitionInfo("orders", 0).HighWatermark != 0 || s.TopicInfo("missing") != nil {
@@ -157,7 +157,7 @@ func TestATopicOfOthersIsWrittenToOnlyWhenToldSoAndStays(t *testing.T) {
 }
 
 func TestATopicThatHasTakenTheNameStays(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(s.ListenAddrs()...))
 	if err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func TestATopicThatHasTakenTheNameStays(t *testing.T) {
 }
 
 func TestFailedWritesAreCounted(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.onProduce(func(n int64) int16 {
 		if n == 3 {
 			return kerr.InvalidRecord.Code
@@ -200,7 +200,7 @@ func TestWritesWithoutAnAnswerFail(t *testing.T) {
 }
 
 func TestASecondCtrlCBlamesNobody(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.onProduce(func(int64) int16 { return kerr.NotEnoughReplicas.Code })
 	s.ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
 		s.DropControl()
@@ -218,13 +218,13 @@ func TestASecondCtrlCBlamesNobody(t *testing.T) {
 }
 
 func TestARefusalEndsTheRun(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.onProduce(func(int64) int16 { return kerr.MessageTooLarge.Code })
 	s.bench(untilCtrlC, 1, "refuses the first records", "max.message.bytes", "deleted topic")
 }
 
 func TestATopicThatCannotBeRemovedIsNamed(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	s.ControlKey(int16(kmsg.DeleteTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		answer := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
 		answer.Topics = []kmsg.DeleteTopicsResponseTopic{{ErrorCode: kerr.TopicDeletionDisabled.Code}}
@@ -235,7 +235,7 @@ func TestATopicThatCannotBeRemovedIsNamed(t *testing.T) {
 }
 
 func TestWrongFlags(t *testing.T) {
-	s := newStage(t)
+	s := newBenchCluster(t)
 	for _, args := range []string{"--duration 0", "--warm-up -1s", "--wait 0", "--rate -1", "--producers 0", "--record-size 0",
 		"--record-size 15 --end-to-end", "--batch-size 511", "--pending -1", "--pending 9223372036854775807", "--linger 2m",
 		"--producers 1000 --record-size 1000000", "--acks 0", "-X acks=0", "--acks 2", "-z rar", "-p 0", "-r -2", "-s x", "--topic __x",

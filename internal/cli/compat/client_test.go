@@ -14,12 +14,12 @@ import (
 )
 
 // hangingClient cancels the request's context and then keeps blocking, ignoring the cancellation.
-type deaf struct {
+type hangingClient struct {
 	cancel context.CancelFunc
 	until  <-chan struct{}
 }
 
-func (d deaf) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+func (d hangingClient) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 	d.cancel()
 	<-d.until
 	return nil, net.ErrClosed
@@ -27,7 +27,7 @@ func (d deaf) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 
 func TestMetadata_EndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	if _, err := metadata(ctx, deaf{cancel, t.Context().Done()}, noTopics); !errors.Is(err, context.Canceled) {
+	if _, err := metadata(ctx, hangingClient{cancel, t.Context().Done()}, noTopics); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -69,12 +69,12 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		deletions[i].FindDeadLetterGroups(ctx, o.Client)
 	}
 	planned, total := deletionPlan(deletions)
-	outlook, note := undoOutcome(keeping, unknown, o.now, deletions)
-	if err := o.guardMovedGroups(ctx, names, outlook != undoImpossible && outlook != undoUncertain); err != nil {
+	undoText, note := undoOutcome(keeping, unknown, o.now, deletions)
+	if err := o.guardMovedGroups(ctx, names, undoText != undoImpossible && undoText != undoUncertain); err != nil {
 		return err
 	}
 	if o.dryRun {
-		o.Talk("%s", cmp.Or(note, "The deletion "+outlook+"."))
+		o.Talk("%s", cmp.Or(note, "The deletion "+undoText+"."))
 		return o.resultsHere(planned, nil)
 	}
 	for _, r := range planned {
@@ -83,7 +83,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if note != "" {
 		o.Talk("%s", note)
 	}
-	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, outlook)
+	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, undoText)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ const undoImpossible, undoUncertain = "cannot be undone", "may be final"
 
 // undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
 // an optional line that gives the reason.
-func undoOutcome(keeping reassignment.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
+func undoOutcome(keeping reassignment.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (undoText, note string) {
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
 		return undoImpossible, ""

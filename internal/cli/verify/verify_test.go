@@ -25,25 +25,25 @@ import (
 )
 
 // verifyCluster is a fake cluster of three brokers with the topic orders, and the path of an acknowledgment file.
-type stage struct {
+type verifyCluster struct {
 	*kfake.Cluster
 	t          *testing.T
 	file       string
 	interrupts chan os.Signal
 }
 
-func newStage(t *testing.T) *stage {
+func newVerifyCluster(t *testing.T) *verifyCluster {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(1, "orders"), kfake.AllowAutoTopicCreation())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return &stage{Cluster: c, t: t, file: filepath.Join(t.TempDir(), "run.acks"), interrupts: make(chan os.Signal, 1)}
+	return &verifyCluster{Cluster: c, t: t, file: filepath.Join(t.TempDir(), "run.acks"), interrupts: make(chan os.Signal, 1)}
 }
 
 // verify runs the command and returns its stdout. The command must exit with `status` and print each of `parts`.
-func (s *stage) verify(args string, status int, parts ...string) string {
+func (s *verifyCluster) verify(args string, status int, parts ...string) string {
 	s.t.Helper()
 	var out, talk bytes.Buffer
 	streams := command.Streams{Out: &out, Err: &talk, Clock: clock.Real{}, Interrupts: func() <-chan os.Signal { return s.interrupts }}
@@ -64,7 +64,7 @@ func (s *stage) verify(args string, status int, parts ...string) string {
 }
 
 // interruptWhenWritten sends Ctrl-C once every partition of the topic has an acknowledged record.
-func (s *stage) interruptWhenWritten(topic string) {
+func (s *verifyCluster) interruptWhenWritten(topic string) {
 	written := func() bool {
 		text, _ := os.ReadFile(s.file) // the file may not exist yet
 		partitions := s.PartitionInfos(topic)
@@ -84,7 +84,7 @@ func (s *stage) interruptWhenWritten(topic string) {
 }
 
 func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
-	s := newStage(t)
+	s := newVerifyCluster(t)
 	s.interruptWhenWritten("mine")
 	out := s.verify("--duration 0 --rate 100 --topic mine --file FILE -O json", 0, "verify --check "+s.file, "topic delete mine")
 	var v verifier.Verdict
@@ -111,11 +111,11 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 }
 
 func TestTheDurationEndsARun(t *testing.T) {
-	newStage(t).verify("--duration 1ns --rate 1 -p 30 --file FILE", 11, "nothing was tested there")
+	newVerifyCluster(t).verify("--duration 1ns --rate 1 -p 30 --file FILE", 11, "nothing was tested there")
 }
 
 func TestATopicOfOthersIsWrittenToOnlyWhenToldSo(t *testing.T) {
-	s := newStage(t)
+	s := newVerifyCluster(t)
 	s.verify("--topic orders --file FILE", 1, "only to a topic of its own", "--existing-topic orders")
 	s.verify("--existing-topic missing --file FILE", 1, "UNKNOWN_TOPIC")
 	if _, err := os.Stat(s.file); err == nil || s.PartitionInfo("orders", 0).HighWatermark != 0 || s.TopicInfo("missing") != nil {
@@ -129,13 +129,13 @@ func TestATopicOfOthersIsWrittenToOnlyWhenToldSo(t *testing.T) {
 }
 
 func TestARunWithoutTheRightToWriteEndsAtOnce(t *testing.T) {
-	s := newStage(t)
+	s := newVerifyCluster(t)
 	s.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 	s.verify("--duration 0 --rate 100 --file FILE", 1, "TOPIC_AUTHORIZATION_FAILED", "needs the rights")
 }
 
 func TestBatchesStayWithinTheLimitOfTheTopic(t *testing.T) {
-	s := newStage(t)
+	s := newVerifyCluster(t)
 	const load = " --duration 0 --rate 2000 --record-size 1000" // only one record fits into a batch
 	for _, topic := range []string{"--topic small -p 1 --set max.message.bytes=2000 --file FILE", "--existing-topic small --file FILE"} {
 		s.file += ".next"
@@ -148,7 +148,7 @@ func TestBatchesStayWithinTheLimitOfTheTopic(t *testing.T) {
 }
 
 func TestWrongCommandLines(t *testing.T) {
-	s := newStage(t)
+	s := newVerifyCluster(t)
 	for args, says := range map[string]string{
 		"--check FILE --duration 1s": "no effect with --check", "--existing-topic orders -p 3": "is for a new topic",
 		"--existing-topic __consumer_offsets": "belong to the brokers", "--existing-topic=": "name of a topic",
