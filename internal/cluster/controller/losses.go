@@ -48,12 +48,12 @@ const ledgerName = "the loss ledger"
 
 // noteShortReplicas records in the loss ledger that sole replicas have lost their tails. It emits one entry for
 // topics in page-cache mode and one for all other topics.
-func (d *decision) noteShortReplicas(b *meta.Broker, copies []ShortReplica) {
+func (d *decision) noteShortReplicas(b *meta.Broker, replicas []ShortReplica) {
 	lost, cached := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.CacheLost}
 	lost.Reason = fmt.Sprintf("at start %d of broker %d, the only copy ended before what was acknowledged", b.Starts, b.ID)
 	cached.Reason = fmt.Sprintf("before start %d of broker %d, the only copy may have lost what was in the page cache", b.Starts, b.ID)
 	seen := map[kafka.TopicIDPartition]bool{}
-	for _, c := range copies {
+	for _, c := range replicas {
 		t := d.image.TopicByID(c.ID.TopicID)
 		if t == nil { // The topic was deleted in the meantime.
 			continue

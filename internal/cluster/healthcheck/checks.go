@@ -42,7 +42,7 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 			break
 		}
 		_, own := t.Configs[meta.MinISRKey]
-		if copies := t.Partitions[0].TargetReplicas; !own && t.Deleted == nil && copies < byDefault.MinISR {
+		if factor := t.Partitions[0].TargetReplicas; !own && t.Deleted == nil && factor < byDefault.MinISR {
 			names = append(names, t.Name)
 		}
 	}

@@ -21,11 +21,11 @@ func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 
 // OffsetsTopicCreatable warns if __consumer_offsets, which does not exist yet, cannot be created because its
 // replication factor `factor` exceeds the number of brokers.
-func OffsetsTopicCreatable(copies, brokers int) Check {
+func OffsetsTopicCreatable(factor, brokers int) Check {
 	c := Check{Name: "groups", OK: true}
-	if copies > brokers {
+	if factor > brokers {
 		c.Reason = fmt.Sprintf("no consumer group can work: offsets.topic.replication.factor, or else default.replication.factor, "+
-			"is %d, and the cluster has %d broker(s); start more, or remove the setting", copies, brokers)
+			"is %d, and the cluster has %d broker(s); start more, or remove the setting", factor, brokers)
 	}
 	return c
 }

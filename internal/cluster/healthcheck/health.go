@@ -70,13 +70,13 @@ func (c *Cluster) Evaluate() Health {
 // checkStoppable adds a problem for each reason why some member may not be stopped. Each reason is reported once,
 // for the first member that it applies to.
 func (h *Health) checkStoppable(c *Cluster) {
-	said, sure := map[string]bool{}, c.withoutUnverifiedLinks()
+	seen, sure := map[string]bool{}, c.withoutUnverifiedLinks()
 	for _, b := range c.Brokers {
 		for _, reason := range sure.CanReplace(b.ID).Reasons {
-			if !said[reason] {
+			if !seen[reason] {
 				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
 			}
-			said[reason] = true
+			seen[reason] = true
 		}
 	}
 }
@@ -161,7 +161,7 @@ func (h *Health) broker(b Broker) {
 // repeats reports whether a check with the same cause and subject was already reported, typically by another
 // broker.
 func (h *Health) repeats(c Check) bool {
-	return slices.ContainsFunc(h.reported, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
+	return slices.ContainsFunc(h.reported, func(earlier Check) bool { return earlier.Cause == c.Cause && earlier.Subject == c.Subject })
 }
 
 // NoController returns a message that names the brokers that know of no active controller, or "" if all know one.

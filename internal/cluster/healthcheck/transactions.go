@@ -414,13 +414,13 @@ func roundedDuration(ms int64) time.Duration {
 // Its replication factor is the larger of its own setting and that of __consumer_offsets.
 func TxnTopicCreatable(s *config.Broker, brokers int) Check {
 	c := Check{Name: "transactions", OK: true}
-	setting, copies := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor
-	if ofGroups := cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor); ofGroups > copies {
-		setting, copies = "offsets.topic.replication.factor, or else default.replication.factor,", ofGroups
+	setting, factor := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor
+	if ofGroups := cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor); ofGroups > factor {
+		setting, factor = "offsets.topic.replication.factor, or else default.replication.factor,", ofGroups
 	}
-	if copies > brokers {
+	if factor > brokers {
 		c.Reason = fmt.Sprintf("no transaction can begin: %s is %d, and the cluster has %d broker(s); start more, or remove the setting",
-			setting, copies, brokers)
+			setting, factor, brokers)
 	}
 	return c
 }

@@ -131,15 +131,15 @@ func (d *BrokenLinkHandler) reset() {
 // in the metadata and replaces the leaders that have agreed to step down. The active controller calls act several
 // times per second.
 func (d *BrokenLinkHandler) act(ctx context.Context) {
-	var heirs []kafka.BrokerID
+	var successors []kafka.BrokerID
 	voters := d.voters()
 	var note, move controller.Command
 	d.with(func(j *unreachable.Evaluator, m unreachable.Input) {
 		j.Yields.Refresh(m)
-		note, move, heirs = j.MetadataUpdate(m), j.Yields.MoveCommand(m.Image), j.Successors(m, d.l.self, voters)
+		note, move, successors = j.MetadataUpdate(m), j.Yields.MoveCommand(m.Image), j.Successors(m, d.l.self, voters)
 	})
-	if len(heirs) > 0 {
-		d.handOver(ctx, heirs)
+	if len(successors) > 0 {
+		d.handOver(ctx, successors)
 		return
 	}
 	if note != nil {
@@ -153,11 +153,11 @@ func (d *BrokenLinkHandler) act(ctx context.Context) {
 // handOverTimeout limits the handover of the controller role. It is longer than a controller election takes.
 const handOverTimeout = 3 * time.Second
 
-func (d *BrokenLinkHandler) handOver(ctx context.Context, heirs []kafka.BrokerID) {
-	d.l.o.Log.Warn("handing the role of controller over: another voter reaches more brokers", "to", heirs)
+func (d *BrokenLinkHandler) handOver(ctx context.Context, successors []kafka.BrokerID) {
+	d.l.o.Log.Warn("handing the role of controller over: another voter reaches more brokers", "to", successors)
 	ctx, cancel := clock.Within(ctx, d.l.o.Env.Clock, handOverTimeout)
 	defer cancel()
-	if err := d.l.o.Quorum.Resign(ctx, heirs...); err != nil {
+	if err := d.l.o.Quorum.Resign(ctx, successors...); err != nil {
 		d.l.o.Log.Warn("the role of controller could not be handed over; trying again later", "error", err)
 	}
 }

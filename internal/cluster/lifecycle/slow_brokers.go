@@ -45,8 +45,8 @@ func (d *SlowBrokerMonitor) Stopping() {
 // DiskHangs reports whether the broker `id` has reported a hung disk in the last few seconds. Unlike a frozen
 // process, such a broker still replies to requests.
 func (d *SlowBrokerMonitor) DiskHangs(id kafka.BrokerID) bool {
-	at, said := d.hanging.Load(id)
-	return said && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*roundTripInterval
+	at, reported := d.hanging.Load(id)
+	return reported && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*roundTripInterval
 }
 
 // Findings returns the brokers that are slow but not demoted. The list is empty except on the active controller.

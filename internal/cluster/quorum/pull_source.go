@@ -89,13 +89,13 @@ func (q *Quorum) checkPullSource(ctx context.Context, node kafka.BrokerID, timeo
 }
 
 func (c *core) noteFork(voter kafka.BrokerID, why error) {
-	said := c.lineage.fork != ""
+	logged := c.lineage.fork != ""
 	c.lineage.fork = fmt.Sprintf("broker %d, the only controller, runs on an older copy of its directory (%v), "+
 		"so this broker takes no metadata from it. %s", voter, why, recoveryAdvice(voter, c.o.Self))
 	if c.observedSoleVoter() == kafka.NoBroker {
 		c.lineage.fork = twoHistoriesMessage(voter, why)
 	}
-	if !said {
+	if !logged {
 		c.o.Log.Error(c.lineage.fork)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDemoted_GetsOnlyWhatNobodyElseCanTake(t *testing.T) {
-	story(t, "aaaaa", func(c *cluster) {
+	scenario(t, "aaaaa", func(c *cluster) {
 		c.place(2, mib, 1, 2, 3)
 		c.place(1, mib, 1, 5, 3)
 		c.do(controller.DemoteBroker{Broker: 4})

@@ -15,7 +15,7 @@ import (
 
 // scenario runs a test on a cluster with one broker per letter of `racks`, numbered from 1, each with a 1000 MiB
 // disk.
-func story(t *testing.T, racks string, tell func(c *cluster)) {
+func scenario(t *testing.T, racks string, tell func(c *cluster)) {
 	t.Helper()
 	c := newCluster(1)
 	if found := catch(func() { c.add(1000*mib, strings.Split(racks, "")...); tell(c) }); found != "" {
@@ -47,7 +47,7 @@ func (c *cluster) expectRefusal(words string, brokers ...kafka.BrokerID) {
 }
 
 func TestDead_OnlyAloneAndAfterItsTime(t *testing.T) {
-	story(t, "aaaaaa", func(c *cluster) {
+	scenario(t, "aaaaaa", func(c *cluster) {
 		c.place(1, mib, 1, 2, 3)
 		c.stop(29*time.Minute, 3)
 		c.mark(meta.Draining, 2)
@@ -68,7 +68,7 @@ func TestDead_OnlyAloneAndAfterItsTime(t *testing.T) {
 }
 
 func TestDead_IsReplacedBeforeADrainThatHasNoPlace(t *testing.T) {
-	story(t, "aaaaa", func(c *cluster) {
+	scenario(t, "aaaaa", func(c *cluster) {
 		c.place(1, 100*mib, 1, 2, 3)
 		c.disks[5].foreign = 750 * mib
 		c.disks[4].foreign = 850 * mib
@@ -80,7 +80,7 @@ func TestDead_IsReplacedBeforeADrainThatHasNoPlace(t *testing.T) {
 }
 
 func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
-	story(t, "abca", func(c *cluster) {
+	scenario(t, "abca", func(c *cluster) {
 		c.place(1, mib, 1, 2, 3)
 		c.place(1, mib, 1, 2, 4) // placed in only two racks by an operator
 		c.mark(meta.Draining, 3)
@@ -104,7 +104,7 @@ func TestRacks_OnlyAReplacementNarrowsAndIsMadeGood(t *testing.T) {
 
 // Space used by a departing replica is not free yet. Otherwise two brokers that swap replicas could both fill up.
 func TestRoom_WhatLeavesIsNoRoomYet(t *testing.T) {
-	story(t, "aaa", func(c *cluster) {
+	scenario(t, "aaa", func(c *cluster) {
 		c.place(1, 500*mib, 1)
 		c.place(1, 500*mib, 2)
 		c.do(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: c.image.Topics()[1].Name, Replicas: ids{3}}}})
@@ -118,7 +118,7 @@ func TestRoom_WhatLeavesIsNoRoomYet(t *testing.T) {
 
 // Replicas already planned to leave a full broker count as gone, so the planner moves only as many as needed.
 func TestRoom_AFullBrokerIsRelievedAndNotEmptied(t *testing.T) {
-	story(t, "aa", func(c *cluster) {
+	scenario(t, "aa", func(c *cluster) {
 		c.place(10, 10*mib, 1)
 		c.place(10, 10*mib, 2)
 		c.disks[1].foreign = 775 * mib
@@ -129,7 +129,7 @@ func TestRoom_AFullBrokerIsRelievedAndNotEmptied(t *testing.T) {
 }
 
 func TestRoom_NothingGoesToABrokerThatDoesNotAnswer(t *testing.T) {
-	story(t, "aa", func(c *cluster) {
+	scenario(t, "aa", func(c *cluster) {
 		c.place(1, mib, 1)
 		c.mark(meta.Draining, 1)
 		for _, silent := range []ids{{1}, {2}, {2, 1}} {
@@ -145,7 +145,7 @@ func TestRoom_NothingGoesToABrokerThatDoesNotAnswer(t *testing.T) {
 }
 
 func TestCancel_TakesTheMovesBack(t *testing.T) {
-	story(t, "aaaa", func(c *cluster) {
+	scenario(t, "aaaa", func(c *cluster) {
 		c.place(2, mib, 1, 2, 3)
 		c.mark(meta.Draining, 3)
 		c.planOnce()
@@ -161,7 +161,7 @@ func TestCancel_TakesTheMovesBack(t *testing.T) {
 }
 
 func TestOrder_TheMostUrgentFirst(t *testing.T) {
-	story(t, "aaaaaa", func(c *cluster) {
+	scenario(t, "aaaaaa", func(c *cluster) {
 		c.place(1, mib, 1, 2, 5)
 		c.place(1, mib, 1, 2, 3)
 		c.do(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: c.image.Topics()[1].ID}}})
@@ -182,7 +182,7 @@ func TestOrder_TheMostUrgentFirst(t *testing.T) {
 // The oldest soft-deleted topics that free space on the needed broker are purged. Otherwise a disk at 82 % would
 // block a replacement, yet not be full enough to trigger a purge.
 func TestPurge_TheOldestThatHelps(t *testing.T) {
-	story(t, "aaa", func(c *cluster) {
+	scenario(t, "aaa", func(c *cluster) {
 		var deleted []*meta.Topic
 		for _, id := range (ids{1, 3, 3, 3}) {
 			c.place(1, 20*mib, id)
@@ -209,7 +209,7 @@ func TestPurge_TheOldestThatHelps(t *testing.T) {
 }
 
 func TestNext_HaltedWritesDoNotWaitForADrain(t *testing.T) {
-	story(t, "aaaaa", func(c *cluster) {
+	scenario(t, "aaaaa", func(c *cluster) {
 		c.place(8, mib, 1, 2)
 		c.place(1, mib, 1, 5)
 		c.stop(time.Minute, 5)

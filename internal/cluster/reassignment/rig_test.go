@@ -24,16 +24,16 @@ var defaults = config.Default()
 type ids = []kafka.BrokerID
 
 // violation is the panic value that ends a simulation. It describes the broken invariant.
-type broken string
+type violation string
 
-func failf(format string, args ...any) { panic(broken(fmt.Sprintf(format, args...))) }
+func failf(format string, args ...any) { panic(violation(fmt.Sprintf(format, args...))) }
 
 // catch runs f and returns the invariant violation that f panicked with, or "".
-func catch(f func()) (found broken) {
+func catch(f func()) (found violation) {
 	defer func() {
 		what := recover()
 		var is bool
-		if found, is = what.(broken); what != nil && !is {
+		if found, is = what.(violation); what != nil && !is {
 			panic(what)
 		}
 	}()

@@ -12,7 +12,7 @@ import (
 )
 
 func TestRacks_OneThatWasRestartingGetsItsCopy(t *testing.T) {
-	story(t, "abca", func(c *cluster) {
+	scenario(t, "abca", func(c *cluster) {
 		c.stop(time.Second, 3)
 		c.create(controller.NewTopic{Partitions: 6, ReplicationFactor: 3}, func() int64 { return mib })
 		c.start(3, "c")
@@ -26,7 +26,7 @@ func TestRacks_OneThatWasRestartingGetsItsCopy(t *testing.T) {
 }
 
 func TestBalance_SpreadsTheLeadersOfEachTopic(t *testing.T) {
-	story(t, "aaa", func(c *cluster) {
+	scenario(t, "aaa", func(c *cluster) {
 		for range 3 {
 			c.place(12, mib, 1, 2, 3)
 		}
@@ -61,7 +61,7 @@ func TestPurge_OnlyWhereThatMakesTheRoom(t *testing.T) {
 		"the replica fits then":      {used: 730, dead: true, want: []int{1}},
 		"the replica would not fit ": {used: 800, dead: true},
 	} {
-		story(t, "aaa", func(c *cluster) {
+		scenario(t, "aaa", func(c *cluster) {
 			for _, size := range []int64{mib, 40 * mib} {
 				c.place(1, size, 3)
 				c.do(controller.DeleteTopics{Topics: []controller.TopicRef{{ID: c.image.Served().Topics()[0].ID}}})

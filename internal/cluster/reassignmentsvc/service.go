@@ -189,9 +189,9 @@ func (m *Service) resumePlan(ctx context.Context, image *meta.Image) bool {
 	if plan == nil {
 		return false
 	}
-	outlook := *m.summary.Load()
-	outlook.Running, outlook.Planned = len(plan.Running), len(plan.Moves)
-	m.summary.Store(&outlook)
+	summary := *m.summary.Load()
+	summary.Running, summary.Planned = len(plan.Running), len(plan.Moves)
+	m.summary.Store(&summary)
 	for _, command := range commands {
 		m.submit(ctx, s, command)
 	}

@@ -115,20 +115,20 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		}
 	}
 	first := slices.MinFunc(x.partitions, func(p, q Partition) int { return len(p.Replicas) - len(q.Replicas) })
-	copies := len(first.Replicas)
+	factor := len(first.Replicas)
 	switch x.cause {
 	case FewReplicas:
-		f.Why = fmt.Sprintf("each record has only %s", counted(copies, "copy", "copies"))
-		if copies > 1 {
+		f.Why = fmt.Sprintf("each record has only %s", counted(factor, "copy", "copies"))
+		if factor > 1 {
 			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
 		}
 		f.Advice, f.Commands = a.addReplicasFix(t, x)
 	case LowMinISR:
 		f.Why = "with min.insync.replicas=1 the last replica in sync acknowledges alone"
-		f.Commands = []string{setMinISR(t.Name, copies)}
+		f.Commands = []string{setMinISR(t.Name, factor)}
 	case HighMinISR:
-		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, copies)
-		f.Commands = []string{setMinISR(t.Name, copies)}
+		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, factor)
+		f.Commands = []string{setMinISR(t.Name, factor)}
 	case BrokenLink:
 		f.Why, f.Advice = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}
@@ -136,7 +136,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Why, f.Advice = a.explainOutOfSync(x.partitions)
 		f.Commands = []string{awaitHealth}
 	default:
-		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", copies, domainNoun(x.cause),
+		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", factor, domainNoun(x.cause),
 			first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
 			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", domainNoun(x.cause))
@@ -149,8 +149,8 @@ func alterCommand(topic, key string, value any) string {
 	return shell.Holdfast("topic alter", topic).With("--set", fmt.Sprint(key, "=", value)).String()
 }
 
-func setMinISR(topic string, copies int) string {
-	return alterCommand(topic, "min.insync.replicas", Majority(copies))
+func setMinISR(topic string, factor int) string {
+	return alterCommand(topic, "min.insync.replicas", Majority(factor))
 }
 
 // addReplicasFix returns the advice and the commands that fix a replication factor that is too low.

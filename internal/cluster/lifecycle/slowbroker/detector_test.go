@@ -15,14 +15,14 @@ const ms = time.Millisecond
 var fast, sick = slowbroker.Report{Disk: ms}, slowbroker.Report{Disk: 200 * ms}
 
 // fixture is a Detector for five brokers, whose commands are applied to the metadata image.
-type court struct {
+type fixture struct {
 	t *testing.T
 	slowbroker.Detector
 	slowbroker.Input
 }
 
-func newCourt(t *testing.T, level meta.FeatureLevel) *court {
-	c := &court{t: t, Input: slowbroker.Input{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, MaxReportAge: time.Second}}
+func newFixture(t *testing.T, level meta.FeatureLevel) *fixture {
+	c := &fixture{t: t, Input: slowbroker.Input{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, MaxReportAge: time.Second}}
 	c.apply(controller.Found(kafka.ClusterID{1}, level)...)
 	for id := range kafka.BrokerID(5) {
 		c.apply(&meta.Broker{ID: id + 1})
@@ -30,7 +30,7 @@ func newCourt(t *testing.T, level meta.FeatureLevel) *court {
 	return c
 }
 
-func (c *court) apply(records ...meta.Record) {
+func (c *fixture) apply(records ...meta.Record) {
 	var err error
 	if c.Image, _, err = c.Image.Apply(c.Image.Offset()+1, records); err != nil {
 		c.t.Fatal(err)
@@ -39,7 +39,7 @@ func (c *court) apply(records ...meta.Record) {
 
 // pass advances time while brokers 1, 2, ... send the given reports each second. It then checks whether broker 1 is
 // demoted.
-func (c *court) pass(seconds int, demoted bool, reports ...slowbroker.Report) {
+func (c *fixture) pass(seconds int, demoted bool, reports ...slowbroker.Report) {
 	c.t.Helper()
 	for range seconds {
 		c.Now = c.Now.Add(time.Second)
@@ -61,7 +61,7 @@ func (c *court) pass(seconds int, demoted bool, reports ...slowbroker.Report) {
 	}
 }
 
-func (c *court) wantReason(want slowbroker.Reason) {
+func (c *fixture) wantReason(want slowbroker.Reason) {
 	c.t.Helper()
 	if found := c.Findings(c.Input); len(found) == 0 != (want == "") || want != "" && found[0].Reason != want {
 		c.t.Errorf("found %v, want %q", found, want)
@@ -84,7 +84,7 @@ func TestJudge_WhoIsSlow(t *testing.T) {
 		{[]slowbroker.Report{{Disk: 200 * ms, Rate: 11e6}, {Rate: 6e6}, fast}, true, ""},
 		{[]slowbroker.Report{sick, {Disk: 100 * ms}, fast, fast, fast}, true, slowbroker.AnotherDemoted},
 	} {
-		c := newCourt(t, meta.LevelDemotion)
+		c := newFixture(t, meta.LevelDemotion)
 		c.pass(7, false, x.reports...)
 		c.pass(1, x.demoted, x.reports...)
 		c.wantReason(x.reason)
@@ -92,7 +92,7 @@ func TestJudge_WhoIsSlow(t *testing.T) {
 }
 
 func TestJudge_Probation(t *testing.T) {
-	c := newCourt(t, meta.LevelDemotion)
+	c := newFixture(t, meta.LevelDemotion)
 	for _, seconds := range []int{60, 120} {
 		c.pass(300, false, fast, fast, fast)
 		c.pass(8, true, sick, fast, fast)
@@ -107,7 +107,7 @@ func TestJudge_Probation(t *testing.T) {
 }
 
 func TestJudge_Obstacles(t *testing.T) {
-	c := newCourt(t, meta.LevelUndelete)
+	c := newFixture(t, meta.LevelUndelete)
 	c.pass(20, false, sick, fast, fast)
 	c.wantReason(slowbroker.NotUpgraded)
 	c.apply(&meta.FeatureLevelRecord{Level: meta.LevelDemotion},
@@ -118,7 +118,7 @@ func TestJudge_Obstacles(t *testing.T) {
 }
 
 func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
-	c := newCourt(t, meta.LevelDemotion)
+	c := newFixture(t, meta.LevelDemotion)
 	c.pass(8, true, sick, fast, slowbroker.Report{Leaving: true})
 	c.Detector = slowbroker.Detector{}
 	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Departing) != 1 {
@@ -130,7 +130,7 @@ func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
 }
 
 func TestJudge_APromotionEnds(t *testing.T) {
-	c := newCourt(t, meta.LevelDemotion)
+	c := newFixture(t, meta.LevelDemotion)
 	c.apply(&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
 	if c.pass(3600, false, fast, fast, fast); c.Image.DemotionOf(1).Rank != meta.Regular {
 		t.Error(c.Image)
@@ -138,7 +138,7 @@ func TestJudge_APromotionEnds(t *testing.T) {
 }
 
 func TestJudge_StallsAgainAndAgain(t *testing.T) {
-	c := newCourt(t, meta.LevelDemotion)
+	c := newFixture(t, meta.LevelDemotion)
 	for range 20 {
 		c.pass(3, false, sick, fast, fast)
 		c.pass(27, false, fast, fast, fast)
@@ -151,7 +151,7 @@ func TestJudge_StallsAgainAndAgain(t *testing.T) {
 }
 
 func TestJudge_OldEvidenceDemotesOnce(t *testing.T) {
-	c := newCourt(t, meta.LevelDemotion)
+	c := newFixture(t, meta.LevelDemotion)
 	c.pass(30, true, sick, fast, fast)
 	c.Limit = 0
 	c.pass(1, false, fast, fast, fast)

@@ -15,7 +15,7 @@ import (
 
 // fixture is an Evaluator on broker 1 of four brokers, three of them voters. Its commands are applied to the
 // metadata image.
-type court struct {
+type fixture struct {
 	t *testing.T
 	unreachable.Evaluator
 	unreachable.Input
@@ -25,12 +25,12 @@ type court struct {
 	frozen kafka.BrokerID
 }
 
-func newCourt(t *testing.T) *court {
+func newFixture(t *testing.T) *fixture {
 	image, _, err := meta.Empty().Apply(1, controller.Found(kafka.ClusterID{1}, meta.FeatureLevelMax))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &court{t: t, Input: unreachable.Input{Image: image, Now: time.Unix(1e9, 0), MaxReportAge: time.Second}}
+	c := &fixture{t: t, Input: unreachable.Input{Image: image, Now: time.Unix(1e9, 0), MaxReportAge: time.Second}}
 	for id := kafka.BrokerID(1); id <= 4; id++ {
 		c.do(controller.RegisterBroker{ID: id, Incarnation: kafka.UUID{byte(id)}, Starts: 1, Directories: []kafka.DirectoryID{{byte(id)}},
 			Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(id)}}, PreviousEpoch: -1,
@@ -40,7 +40,7 @@ func newCourt(t *testing.T) *court {
 	return c
 }
 
-func (c *court) do(command controller.Command) {
+func (c *fixture) do(command controller.Command) {
 	c.t.Helper()
 	in := controller.Inputs{NewID: func() kafka.UUID { return kafka.UUID{9} }, Config: config.Default()}
 	records, _, err := controller.Decide(c.Image, in, command)
@@ -52,11 +52,11 @@ func (c *court) do(command controller.Command) {
 	}
 }
 
-func (c *court) fence(id kafka.BrokerID) {
+func (c *fixture) fence(id kafka.BrokerID) {
 	c.do(controller.FenceBroker{Broker: id, Epoch: c.Image.Broker(id).Epoch})
 }
 
-func (c *court) pass(d time.Duration) {
+func (c *fixture) pass(d time.Duration) {
 	for end := c.Now.Add(d); c.Now.Before(end); c.Now = c.Now.Add(time.Second / 4) {
 		for _, b := range c.Image.Brokers() {
 			if b.ID != c.frozen {
@@ -71,7 +71,7 @@ func (c *court) pass(d time.Duration) {
 	}
 }
 
-func (c *court) wantNoted(n int) {
+func (c *fixture) wantNoted(n int) {
 	c.t.Helper()
 	if got := c.Image.BrokenPeerLinks(); len(got) != n {
 		c.t.Fatalf("noted: %v, want %d", got, n)
@@ -88,7 +88,7 @@ func links(from kafka.BrokerID, s reach.State, to ...kafka.BrokerID) (list []rea
 type reports = map[kafka.BrokerID][]reach.Link
 
 func TestJudge_NotesWhatLasts(t *testing.T) {
-	c := newCourt(t)
+	c := newFixture(t)
 	broken := reports{4: links(4, reach.NoConnection, 2, 3)}
 	for range 3 {
 		c.links = broken
@@ -114,7 +114,7 @@ func TestJudge_NotesWhatLasts(t *testing.T) {
 }
 
 func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsDown(t *testing.T) {
-	c := newCourt(t)
+	c := newFixture(t)
 	c.fence(4)
 	c.frozen = 4
 	c.links = reports{1: links(2, reach.NoConnection, 3), 2: links(2, reach.Unverified, 3), 3: links(3, reach.NoConnection, 4)}
@@ -125,7 +125,7 @@ func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsDown(t *testing.T) {
 // With a long session timeout, a frozen broker stays unfenced for a while. That must not cause a controller
 // handover, because each new controller restarts the session.
 func TestJudge_AFrozenBrokerBreaksNoLink(t *testing.T) {
-	c := newCourt(t)
+	c := newFixture(t)
 	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4), 2: links(2, reach.NoConnection, 4)}
 	c.pass(15 * time.Second)
 	c.wantNoted(0)
@@ -135,7 +135,7 @@ func TestJudge_AFrozenBrokerBreaksNoLink(t *testing.T) {
 }
 
 func TestJudge_ABrokerThatIsFencedAgainAndAgainIsCutOff(t *testing.T) {
-	c := newCourt(t)
+	c := newFixture(t)
 	c.links = reports{2: links(2, reach.NoConnection, 4), 3: links(3, reach.NoConnection, 4)}
 	for range 2 {
 		c.frozen = 0
@@ -161,7 +161,7 @@ func TestJudge_Heirs(t *testing.T) {
 		"it misses another instead": {reports{1: lost, 2: links(2, reach.Healthy, 4),
 			3: slices.Concat(links(3, reach.Healthy, 4), links(3, reach.NoConnection, 2))}, nil},
 	} {
-		c := newCourt(t)
+		c := newFixture(t)
 		c.fence(4)
 		c.frozen, c.links = 4, x.links
 		c.pass(5 * time.Second)
@@ -175,7 +175,7 @@ func TestJudge_Heirs(t *testing.T) {
 // asked about the rest.
 func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 	const partitions, held = 3 * unreachable.MaxYieldRequests, unreachable.MaxYieldRequests + 1
-	c := newCourt(t)
+	c := newFixture(t)
 	topic := controller.NewTopic{Name: "a", Partitions: -1, ReplicationFactor: -1}
 	for i := range kafka.PartitionIndex(partitions) {
 		topic.Assignments = append(topic.Assignments, controller.Assignment{Partition: i, Brokers: []kafka.BrokerID{4, 2, 3}})
@@ -209,7 +209,7 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 // The controller role does not move as soon as a frozen broker returns. A newly started voter knows of no broken
 // peer link, and the controller needs a few seconds to see that its own link works again.
 func TestJudge_ABrokerThatReturnsCostsTheControllerNothing(t *testing.T) {
-	c := newCourt(t)
+	c := newFixture(t)
 	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4)}
 	c.pass(15 * time.Second)
 	c.frozen, c.heirs = 0, nil
