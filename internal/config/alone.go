@@ -14,7 +14,7 @@ func multiBrokerKeys(final rawSettings) (keys []string) {
 	}
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor"} {
-		if copies, err := strconv.Atoi(final[key].Value); err == nil && copies > 1 {
+		if factor, err := strconv.Atoi(final[key].Value); err == nil && factor > 1 {
 			keys = append(keys, key)
 		}
 	}

@@ -118,8 +118,8 @@ var numberedHost = regexp.MustCompile(`^[^.]*[^.0-9]0*([0-9]{1,2})(\.|$)`)
 func multiBrokerHint(w rawSettings) string {
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "min.insync.replicas"} {
-		if copies, _ := strconv.Atoi(w[key].Value); copies > 1 {
-			return fmt.Sprintf("%s is %d", spelledAs(w[key].Origin, key), copies)
+		if factor, _ := strconv.Atoi(w[key].Value); factor > 1 {
+			return fmt.Sprintf("%s is %d", spelledAs(w[key].Origin, key), factor)
 		}
 	}
 	self, _ := w.first("node.id", "broker.id")
