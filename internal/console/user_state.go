@@ -90,18 +90,18 @@ func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed strin
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return s.host.Dial(ctx, address, user, from)
 		}
-		app, err := ops.ConsoleConn(dial, seed, clientID, s.clock,
+		conn, err := ops.ConsoleConn(dial, seed, clientID, s.clock,
 			kgo.BrokerMaxReadBytes(responseBytesMax), kgo.FetchMaxBytes(responseBytesMax/2))
 		if err != nil {
 			return nil, err
 		}
 		slowConn, err := ops.ConsoleConn(dial, seed, clientID, s.clock)
 		if err != nil {
-			app.Client.Close()
+			conn.Client.Close()
 			return nil, err
 		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &userState{conn: app, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget},
+		x = &userState{conn: conn, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget},
 			cancel: cancel}
 		x.idle = s.clock.AfterFunc(userIdleTimeout, func() { s.expire(key) })
 		s.all[key] = x

@@ -68,7 +68,7 @@ type Cluster struct {
 }
 
 // Start starts a cluster whose consoles serve the given page sets. The cluster is stopped when the test ends.
-func Start(t testing.TB, o Options, families ...console.PageSet) *Cluster {
+func Start(t testing.TB, o Options, pageSets ...console.PageSet) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
 	c.disks = make([]disk, len(c.nodes))
@@ -84,7 +84,7 @@ func Start(t testing.TB, o Options, families ...console.PageSet) *Cluster {
 	var all sync.WaitGroup
 	failed := make([]error, len(c.nodes))
 	for i := range c.nodes {
-		all.Go(func() { c.nodes[i], failed[i] = c.start(i, o, families) })
+		all.Go(func() { c.nodes[i], failed[i] = c.start(i, o, pageSets) })
 	}
 	all.Wait()
 	for i, err := range failed {
@@ -152,7 +152,7 @@ func (c *Cluster) reserve(l net.Listener) {
 	c.must(client.Close())
 }
 
-func (c *Cluster) start(i int, o Options, families []console.PageSet) (*node.Node, error) {
+func (c *Cluster) start(i int, o Options, pageSets []console.PageSet) (*node.Node, error) {
 	lines := []string{fmt.Sprint("node.id=", i+1), "admin.listen=127.0.0.1:0", "broker.secret.file=" + filepath.Join(c.dir, "secret"),
 		"log.dirs=" + c.Dir(i), "listeners=PLAINTEXT://" + c.Addresses[i], "group.initial.rebalance.delay.ms=0"}
 	if len(c.nodes) > 1 {
@@ -197,7 +197,7 @@ func (c *Cluster) start(i int, o Options, families []console.PageSet) (*node.Nod
 				host = o.Host(host)
 			}
 			c.consoles[i] = console.New(console.Options{Host: host, Config: settings, Env: env.NewReal(), Version: "test", Log: log,
-				PageSets: families})
+				PageSets: pageSets})
 			return c.consoles[i]
 		}})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // fixture is a test cluster and a browser for its console.
-type desk struct {
+type fixture struct {
 	*consoletest.Cluster
 	t *testing.T
 	b *consoletest.Browser
@@ -29,20 +29,20 @@ type desk struct {
 var forget = console.PageSet{Routes: map[string]func(*console.Request) error{
 	"POST /forget": func(r *console.Request) error { return r.Redirect("/assets/icon.svg", "") }}}
 
-func start(t *testing.T, o consoletest.Options) desk {
+func start(t *testing.T, o consoletest.Options) fixture {
 	o.Set = append(o.Set, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 	c := consoletest.Start(t, o, grouppages.Pages(), forget)
-	return desk{c, t, c.Browser()}
+	return fixture{c, t, c.Browser()}
 }
 
-func (d desk) must(err error) {
+func (d fixture) must(err error) {
 	d.t.Helper()
 	if err != nil {
 		d.t.Fatal(err)
 	}
 }
 
-func (d desk) client(opts ...kgo.Opt) *kgo.Client {
+func (d fixture) client(opts ...kgo.Opt) *kgo.Client {
 	d.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(d.Addresses...), kgo.DisableClientMetrics())...)
 	d.must(err)
@@ -52,7 +52,7 @@ func (d desk) client(opts ...kgo.Opt) *kgo.Client {
 
 // topic creates a single-partition topic with ten records in one batch. The record at offset n is 10-n days and one
 // minute old.
-func (d desk) topic(name string) {
+func (d fixture) topic(name string) {
 	d.t.Helper()
 	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, map[string]*string{"retention.ms": new("-1")}, name)
 	d.must(err)
@@ -64,7 +64,7 @@ func (d desk) topic(name string) {
 	d.must(d.Client.ProduceSync(d.t.Context(), records...).FirstErr())
 }
 
-func (d desk) commit(group, topic string, at int64) {
+func (d fixture) commit(group, topic string, at int64) {
 	d.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, at, -1)
@@ -72,7 +72,7 @@ func (d desk) commit(group, topic string, at int64) {
 }
 
 // shows reloads a page until it contains all the texts.
-func (d desk) shows(path string, texts ...string) (last consoletest.Response) {
+func (d fixture) shows(path string, texts ...string) (last consoletest.Response) {
 	d.t.Helper()
 	missing := ""
 	defer func() {
@@ -97,13 +97,13 @@ func TestPages_SayWhyAGroupLags(t *testing.T) {
 	t.Parallel()
 	all := start(t, consoletest.Options{})
 	all.shows("/groups", "No groups yet")
-	for name, test := range map[string]func(desk){"no members": noMembers, "slow": slowMembers, "transaction": openTransaction,
+	for name, test := range map[string]func(fixture){"no members": noMembers, "slow": slowMembers, "transaction": openTransaction,
 		"expired": expired, "no commit": noCommit, "pages": pages} {
-		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
+		t.Run(name, func(t *testing.T) { test(fixture{all.Cluster, t, all.b}) })
 	}
 }
 
-func noMembers(d desk) {
+func noMembers(d fixture) {
 	const group = `<script>x</script>/../"a&b=c`
 	path := "/group?name=" + url.QueryEscape(group)
 	if got := d.shows(path, "There is no group"); got.Status != http.StatusNotFound {
@@ -122,7 +122,7 @@ func noMembers(d desk) {
 	d.shows(path, "beyond the end of 1 partition")
 }
 
-func slowMembers(d desk) {
+func slowMembers(d fixture) {
 	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
 		d.topic(protocol)
 		d.commit(protocol, protocol, 2)
@@ -132,7 +132,7 @@ func slowMembers(d desk) {
 	}
 }
 
-func openTransaction(d desk) {
+func openTransaction(d fixture) {
 	d.topic("held")
 	d.commit("waits", "held", 10)
 	d.client(kgo.ConsumerGroup("waits"), kgo.ConsumeTopics("held"), kgo.DisableAutoCommit(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -147,7 +147,7 @@ func openTransaction(d desk) {
 	d.shows("/groups?q=marker", "held 0 – up to date")
 }
 
-func expired(d desk) {
+func expired(d fixture) {
 	d.topic("short")
 	d.commit("late", "short", 1)
 	trim := kadm.Offsets{}
@@ -158,7 +158,7 @@ func expired(d desk) {
 	d.shows("/groups?show=expired", "late Empty 0 short 9 5 d no members expired unread")
 }
 
-func noCommit(d desk) {
+func noCommit(d fixture) {
 	d.topic("fresh")
 	member := d.client(kgo.ConsumerGroup("new"), kgo.ConsumeTopics("fresh"), kgo.DisableAutoCommit())
 	d.shows("/group?name=new", "Lag unknown", "has committed nothing in 1 partition with records")
@@ -174,7 +174,7 @@ func noCommit(d desk) {
 	d.shows("/groups?q=half", "begun and 1 more at least 3 3 d")
 }
 
-func pages(d desk) {
+func pages(d fixture) {
 	d.topic("many")
 	for i := range console.PageSize + 1 {
 		d.commit(fmt.Sprintf("g%02d", i), "many", int64(min(console.PageSize-i, 10)))

@@ -79,11 +79,11 @@ func TestPages_NameTheLimitThatJobsWaitBehind(t *testing.T) {
 	d.shows("/group?name=workers", "New jobs wait behind", config.ShareInFlightKey)
 }
 
-func setLetters(d desk, group, topic string) error {
+func setLetters(d fixture, group, topic string) error {
 	return setOnGroup(d, group, config.DeadLetterTopicKey, topic)
 }
 
-func setOnGroup(d desk, group, key, value string) error {
+func setOnGroup(d fixture, group, key, value string) error {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}

@@ -12,7 +12,7 @@ import (
 )
 
 // stable creates a stable classic group with one member that has the given subscription and assignment.
-func (d desk) stable(group string, topics []string, assigned []kmsg.ConsumerMemberAssignmentTopic) {
+func (d fixture) stable(group string, topics []string, assigned []kmsg.ConsumerMemberAssignmentTopic) {
 	d.t.Helper()
 	cl, join := d.client(), kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = group, "consumer", 600_000, 600_000

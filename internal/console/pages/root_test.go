@@ -49,7 +49,7 @@ func TestRoot_CannotBeTheBeginningOfARoute(t *testing.T) {
 }
 
 // populatedCluster starts a cluster that has content for every console page.
-func inhabited(t *testing.T) *consoletest.Cluster {
+func populatedCluster(t *testing.T) *consoletest.Cluster {
 	c := consoletest.Start(t, consoletest.Options{Secure: true,
 		Set: []string{consoletest.WithRoot, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}, pages.All()...)
 	_, err := c.Admin.CreateTopics(t.Context(), 1, 1, nil, "orders", "gone")
@@ -153,7 +153,7 @@ func (c *crawler) rowsOf(address string) (page string) {
 
 func TestRoot_NoAddressEscapes(t *testing.T) {
 	t.Parallel()
-	c := inhabited(t)
+	c := populatedCluster(t)
 	for name, strips := range map[string]bool{"stripped": true, "passed on": false} {
 		t.Run(name, func(t *testing.T) {
 			b := c.Browser()

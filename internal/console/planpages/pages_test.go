@@ -21,19 +21,19 @@ import (
 )
 
 // fixture is a test cluster and a browser for its console.
-type desk struct {
+type fixture struct {
 	*consoletest.Cluster
 	t *testing.T
 	b *consoletest.Browser
 }
 
-func start(t *testing.T, o consoletest.Options) desk {
+func start(t *testing.T, o consoletest.Options) fixture {
 	o.Set = append([]string{"offsets.topic.num.partitions=1"}, o.Set...)
 	c := consoletest.Start(t, o, planpages.Pages())
-	return desk{c, t, c.Browser()}
+	return fixture{c, t, c.Browser()}
 }
 
-func (d desk) must(err error) {
+func (d fixture) must(err error) {
 	d.t.Helper()
 	if err != nil {
 		d.t.Fatal(err)
@@ -41,7 +41,7 @@ func (d desk) must(err error) {
 }
 
 // topic creates a single-partition topic with one record of each age.
-func (d desk) topic(name string, ages ...time.Duration) {
+func (d fixture) topic(name string, ages ...time.Duration) {
 	d.t.Helper()
 	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, nil, name)
 	d.must(err)
@@ -49,7 +49,7 @@ func (d desk) topic(name string, ages ...time.Duration) {
 }
 
 // write produces one record of each age, all with the same key.
-func (d desk) write(topic string, ages ...time.Duration) {
+func (d fixture) write(topic string, ages ...time.Duration) {
 	d.t.Helper()
 	for _, age := range ages {
 		r := &kgo.Record{Topic: topic, Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-age)}
@@ -57,14 +57,14 @@ func (d desk) write(topic string, ages ...time.Duration) {
 	}
 }
 
-func (d desk) commit(group, topic string, at int64) {
+func (d fixture) commit(group, topic string, at int64) {
 	d.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, at, -1)
 	d.Await("the offset is committed", func() bool { return d.Admin.CommitAllOffsets(d.t.Context(), group, offsets) == nil })
 }
 
-func (d desk) committed(group, topic string) int64 {
+func (d fixture) committed(group, topic string) int64 {
 	d.t.Helper()
 	all, err := d.Admin.FetchOffsets(d.t.Context(), group)
 	d.must(err)
@@ -75,14 +75,14 @@ func (d desk) committed(group, topic string) int64 {
 }
 
 // setting returns the value of a topic setting, or "" if the topic does not exist.
-func (d desk) setting(topic, key string) string {
+func (d fixture) setting(topic, key string) string {
 	d.t.Helper()
 	all, err := plan.SettingsOf(d.t.Context(), d.Admin, topic)
 	d.must(err)
 	return all[topic].Values[key]
 }
 
-func (d desk) want(a consoletest.Response, status int, texts ...string) consoletest.Response {
+func (d fixture) want(a consoletest.Response, status int, texts ...string) consoletest.Response {
 	d.t.Helper()
 	for _, text := range texts {
 		if !strings.Contains(a.Text(), text) {
@@ -95,7 +95,7 @@ func (d desk) want(a consoletest.Response, status int, texts ...string) consolet
 	return a
 }
 
-func (d desk) get(path string, texts ...string) consoletest.Response {
+func (d fixture) get(path string, texts ...string) consoletest.Response {
 	d.t.Helper()
 	return d.want(d.b.Get(path), http.StatusOK, texts...)
 }
@@ -103,7 +103,7 @@ func (d desk) get(path string, texts ...string) consoletest.Response {
 var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input type="hidden" name="shown" value="([^"]*)"`)
 
 // confirm submits the confirmation form of a displayed plan.
-func (d desk) confirm(shown consoletest.Response, typed string) consoletest.Response {
+func (d fixture) confirm(shown consoletest.Response, typed string) consoletest.Response {
 	d.t.Helper()
 	form := confirmation.FindStringSubmatch(shown.Body)
 	if form == nil {
@@ -114,7 +114,7 @@ func (d desk) confirm(shown consoletest.Response, typed string) consoletest.Resp
 
 // done confirms a plan and checks the redirect to `next`. The page there belongs to another page set, so its
 // content is not checked.
-func (d desk) done(shown consoletest.Response, typed, next string) {
+func (d fixture) done(shown consoletest.Response, typed, next string) {
 	d.t.Helper()
 	if got := d.confirm(shown, typed); got.URL.Path != next {
 		d.t.Fatalf("status %d at %s, want %s: %s", got.Status, got.URL, next, got.Text())
@@ -126,14 +126,14 @@ const grown = "this is not the plan that you were shown"
 func TestForms(t *testing.T) {
 	t.Parallel()
 	all := start(t, consoletest.Options{})
-	for name, test := range map[string]func(desk){"create": creation, "retention": retention, "compaction": compaction,
+	for name, test := range map[string]func(fixture){"create": creation, "retention": retention, "compaction": compaction,
 		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes,
 		"share group": shareGroup, "resend": resending} {
-		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
+		t.Run(name, func(t *testing.T) { test(fixture{all.Cluster, t, all.b}) })
 	}
 }
 
-func creation(d desk) {
+func creation(d fixture) {
 	const form = "/change/create-topic"
 	d.get(form, "Show the plan")
 	for query, says := range map[string]string{"topic=a+b": "INVALID_TOPIC", "topic=": "no plan", "topic=new&partitions=0": "from 1",
@@ -155,7 +155,7 @@ func creation(d desk) {
 	d.want(d.confirm(shown, ""), http.StatusUnprocessableEntity, "TOPIC_ALREADY_EXISTS")
 }
 
-func retention(d desk) {
+func retention(d fixture) {
 	const form = "/change/topic-settings?topic=kept"
 	const hour = form + "&key=retention.ms&plan=set&value=3600000"
 	d.topic("kept")
@@ -194,7 +194,7 @@ func retention(d desk) {
 
 // unevenSizes tests retention.bytes estimates when record sizes differ: all the small records are in the older half
 // of the bytes.
-func unevenSizes(d desk) {
+func unevenSizes(d fixture) {
 	const form = "/change/topic-settings?topic=uneven&key=retention.bytes&plan=set&value="
 	d.topic("uneven", 0, 0, 0, 0, 0, 0, 0, 0)
 	for range 2 {
@@ -209,7 +209,7 @@ func unevenSizes(d desk) {
 	d.get(form+"20000", "about 1 record", "far up to 9") // in proportion to bytes, less than one record would be deleted
 }
 
-func compaction(d desk) {
+func compaction(d fixture) {
 	const compact = "/change/topic-settings?topic=keyed&key=cleanup.policy&plan=set&value=compact"
 	d.topic("keyed", 0)
 	shown := d.get(compact, "Only the newest record of each key is kept")
@@ -221,7 +221,7 @@ func compaction(d desk) {
 	d.get("/change/delete-topic?topic=keyed", "at most 3 records")
 }
 
-func topicDeletion(d desk) {
+func topicDeletion(d fixture) {
 	const form = "/change/delete-topic?topic=doomed"
 	d.want(d.b.Get(form), http.StatusNotFound, "no topic doomed")
 	d.want(d.b.Get("/change/delete-topic"), http.StatusBadRequest)
@@ -246,7 +246,7 @@ func topicDeletion(d desk) {
 	d.Await("its offsets are gone, as the plan says", func() bool { return d.committed("reader", "doomed") == -1 })
 }
 
-func move(d desk) {
+func move(d fixture) {
 	const group = "<b>a\r\nb/..%41" // a browser would normalize the line break in a form field
 	form := "/change/move-group?name=" + url.QueryEscape(group)
 	d.want(d.b.Get(form), http.StatusNotFound)
@@ -279,7 +279,7 @@ func move(d desk) {
 	}
 }
 
-func groupDeletion(d desk) {
+func groupDeletion(d fixture) {
 	d.topic("one")
 	d.topic("two")
 	d.commit("done", "one", 0)
@@ -290,7 +290,7 @@ func groupDeletion(d desk) {
 	d.want(d.confirm(shown, ""), http.StatusNotFound, "no group done")
 }
 
-func shareGroup(d desk) {
+func shareGroup(d fixture) {
 	d.topic("jobs", 0, 0, 0)
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("jobs", 0, 2, -1)
@@ -304,7 +304,7 @@ func shareGroup(d desk) {
 	d.want(d.b.Get("/change/delete-group?name=workers"), http.StatusNotFound)
 }
 
-func resending(d desk) {
+func resending(d fixture) {
 	d.topic("tasks")
 	d.topic("more-tasks")
 	d.topic("dlq.tasks")
@@ -337,7 +337,7 @@ func resending(d desk) {
 	}
 }
 
-func members(d desk) {
+func members(d fixture) {
 	d.topic("read", 0)
 	d.commit("busy", "read", 1)
 	plans := []consoletest.Response{d.get("/change/move-group?name=busy&plan&to=start"), d.get("/change/delete-group?name=busy")}

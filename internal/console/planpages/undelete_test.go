@@ -12,7 +12,7 @@ import (
 )
 
 // softDelete deletes a topic, and returns the URL of the plan page for undeleting it.
-func (d desk) softDelete(topic string) string {
+func (d fixture) softDelete(topic string) string {
 	d.t.Helper()
 	all, err := d.Admin.ListTopics(kadm.WithAuthorizedOps(d.t.Context()), topic) // bypasses the client's metadata cache
 	d.must(err)

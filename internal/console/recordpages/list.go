@@ -149,9 +149,9 @@ func (p *pages) list(r *console.Request) error {
 		return r.Render(page)
 	}
 	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor"), decoders: p.decoders(r, data.Search.keys)}
-	var unasked []scan.PartitionError
+	var beginErrs []scan.PartitionError
 	if !g.IsLater {
-		g.Left, unasked = scan.Begin(r.Context(), topic, g.Search.start)
+		g.Left, beginErrs = scan.Begin(r.Context(), topic, g.Search.start)
 		g.Total = g.Left.Offsets()
 	} else if err := g.resume(r); err != nil {
 		return err
@@ -160,8 +160,8 @@ func (p *pages) list(r *console.Request) error {
 	if data.Rows, err = p.advance(r.Context(), topic, g, p.timing.First); err != nil {
 		return err
 	}
-	if len(unasked) == len(g.Troubles) { // scan.Begin failed on the same partitions, and its errors include the causes.
-		g.Troubles = unasked
+	if len(beginErrs) == len(g.Troubles) { // scan.Begin failed on the same partitions, and its errors include the causes.
+		g.Troubles = beginErrs
 	}
 	data.Progress = g
 	return r.Render(page)

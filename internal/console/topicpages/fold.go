@@ -19,27 +19,27 @@ import (
 // cached instead. `add` must therefore not use the request, and `key` must identify any other input that `add`
 // depends on.
 func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func(sum *T, t topic)) (sum T, err error) {
-	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Reassignments) topic {
-		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, reassignments: arrivals, liveness: now}
+	of := func(t *kmsg.MetadataResponseTopic, reassignments func() ops.Reassignments) topic {
+		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, reassignments: reassignments, liveness: now}
 	}
 	if !r.IsLarge() {
 		all, err := allTopics(r)
 		if err != nil {
 			return sum, err
 		}
-		arrivals := reassignmentsFor(r)
+		reassignments := reassignmentsFor(r)
 		for i := range all.Topics {
-			add(&sum, of(&all.Topics[i], arrivals))
+			add(&sum, of(&all.Topics[i], reassignments))
 		}
 		return sum, nil
 	}
 	sees := r.SeesCluster()
 	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), clusterTTL, func(ctx context.Context) (sum T, err error) {
-		var arrivals func() ops.Reassignments
+		var reassignments func() ops.Reassignments
 		if sees {
-			arrivals = sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, localBroker(r)) })
+			reassignments = sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, localBroker(r)) })
 		}
-		if err := ops.EachTopic(ctx, localBroker(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
+		if err := ops.EachTopic(ctx, localBroker(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, reassignments)) }); err != nil {
 			return sum, fmt.Errorf("list the topics: %w", err)
 		}
 		return sum, nil

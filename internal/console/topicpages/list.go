@@ -97,10 +97,10 @@ func showList(r *console.Request) error {
 // listRows builds the rows of the topic list. It queries record counts and sizes only for the topics on the current
 // page.
 func listRows(r *console.Request, shown []*kmsg.MetadataResponseTopic, live []kmsg.MetadataResponseBroker,
-	arrivals func() ops.Reassignments, now brokerLiveness) []listRow {
+	reassignments func() ops.Reassignments, now brokerLiveness) []listRow {
 	topics := make([]topic, len(shown))
 	for i, t := range shown {
-		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, reassignments: arrivals, liveness: now}
+		topics[i] = topic{name: *t.Topic, partitions: t.Partitions, reassignments: reassignments, liveness: now}
 	}
 	var sizes brokerResults[map[topicPartition]logDirEntry]
 	var queries fanout.Group
@@ -171,20 +171,20 @@ func (t topic) replicationFactor() (least int) {
 
 // state summarises the health of all of the topic's partitions as a status label.
 func (t topic) state() statusLabel {
-	leaderless, behind := 0, 0
+	leaderless, underReplicated := 0, 0
 	for _, p := range t.partitions {
 		switch {
 		case p.Leader < 0:
 			leaderless++
 		case t.isUnhealthy(p):
-			behind++
+			underReplicated++
 		}
 	}
 	switch all := len(t.partitions); {
 	case leaderless > 0:
 		return statusLabel{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
-	case behind > 0:
-		return statusLabel{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", behind, all)}
+	case underReplicated > 0:
+		return statusLabel{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", underReplicated, all)}
 	case slices.ContainsFunc(t.partitions, t.liveness.isUnconfirmed):
 		return statusLabel{busy, "unknown", "a broker has not answered in time"}
 	}

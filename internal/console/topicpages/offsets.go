@@ -112,10 +112,10 @@ func logDirsRequest(topics ...topic) *wire.DescribeLogDirsRequest {
 func describeLogDirs(ctx context.Context, r *console.Request, brokers []int32,
 	q *wire.DescribeLogDirsRequest) brokerResults[map[topicPartition]logDirEntry] {
 	const firstWithTags = 2
-	question := q.Append(nil, firstWithTags)
+	encoded := q.Append(nil, firstWithTags)
 	return queryBrokers(ctx, brokers, func(ctx context.Context, id int32) (map[topicPartition]logDirEntry, error) {
 		carrier := &kmsg.DescribeLogDirsRequest{Version: firstWithTags}
-		if err := carrier.ReadFrom(question); err != nil {
+		if err := carrier.ReadFrom(encoded); err != nil {
 			return nil, err
 		}
 		reply, err := carrier.RequestWith(ctx, broker(r, id))
