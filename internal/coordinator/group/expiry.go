@@ -43,13 +43,13 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 
 // EndExpiry takes the leaders' replies about one group's expired offsets. It deletes each offset that is unchanged
 // and still expired, and records the unread records after the offset as missed.
-func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []UnreadRange) Effects {
+func (m *Machine) EndExpiry(now kafka.Timestamp, name string, unread []UnreadRange) Effects {
 	o := m.begin(now)
 	g := m.groups[name]
 	if g == nil || o.noRoom() {
 		return o.finish()
 	}
-	for _, r := range rests {
+	for _, r := range unread {
 		key, _ := g.find(r.ID.TopicID, r.ID.Partition)
 		c, there := g.stored(r.ID)
 		if o.half() || !there || c.offset != r.ExpiredOffset || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 ||

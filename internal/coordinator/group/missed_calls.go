@@ -39,9 +39,9 @@ type laggingGroup struct {
 // NoteRemovals records a gap for each group whose committed offset is below the end of a deleted range in r. The
 // first `skip` ranges were processed earlier and are ignored. A range that is reported twice is counted once. The
 // reply is a kafka.ErrorCode.
-func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, heard int) Effects {
+func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, skip int) Effects {
 	o := m.begin(now)
-	for _, found := range m.laggingGroups(r, heard) {
+	for _, found := range m.laggingGroups(r, skip) {
 		x := r.list[found.removal]
 		k, p := missedKey{found.group, x.TopicID}, kafka.PartitionIndex(x.Partition)
 		if wire.MissedCause(x.Cause) == wire.MissedByLoss && x.From == x.To {
@@ -51,9 +51,9 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 		// Do not count offsets below x.From. They were deleted earlier, and an operator may have accepted that gap
 		// since.
 		from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p))
-		news := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
-		if news.from < news.to && !m.missed.get(k).hasLoss(news) {
-			o.addGap(k, news, found.committed)
+		newGap := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
+		if newGap.from < newGap.to && !m.missed.get(k).hasLoss(newGap) {
+			o.addGap(k, newGap, found.committed)
 		}
 	}
 	o.saveAmended()
@@ -77,7 +77,7 @@ func (o *operation) advanceToLogStart(g *group, id kafka.TopicIDPartition, start
 // laggingGroups returns the groups whose committed offsets are below the end of a deleted range in r, ignoring the
 // first `skip` ranges. It examines only the topics that r names, and returns at once if no group has offsets in
 // those topics.
-func (m *Machine) laggingGroups(r *Removals, heard int) (list []laggingGroup) {
+func (m *Machine) laggingGroups(r *Removals, skip int) (list []laggingGroup) {
 	names := map[string]bool{}
 	for id := range r.at {
 		for _, at := range m.places[id] {
@@ -90,7 +90,7 @@ func (m *Machine) laggingGroups(r *Removals, heard int) (list []laggingGroup) {
 	for _, g := range m.groups {
 		for name, t := range g.offsets {
 			if names[name] {
-				list = r.appendLagging(list, g.name, t, heard)
+				list = r.appendLagging(list, g.name, t, skip)
 			}
 		}
 	}
@@ -100,10 +100,10 @@ func (m *Machine) laggingGroups(r *Removals, heard int) (list []laggingGroup) {
 	return list
 }
 
-func (r *Removals) appendLagging(list []laggingGroup, group string, t *topicOffsets, heard int) []laggingGroup {
+func (r *Removals) appendLagging(list []laggingGroup, group string, t *topicOffsets, skip int) []laggingGroup {
 	for p, c := range t.partitions {
 		for _, i := range r.at[c.topicID][p] {
-			if i >= heard && c.offset >= 0 && int64(c.offset) < r.list[i].To {
+			if i >= skip && c.offset >= 0 && int64(c.offset) < r.list[i].To {
 				list = append(list, laggingGroup{group, c.offset, i})
 			}
 		}

@@ -15,17 +15,17 @@ import (
 // missedRig is a rig whose catalog has the topic t, the topic that commitRequest uses.
 type missedRig struct {
 	*rig
-	topics shelf
+	topics fakeCatalog
 	// mutate lets a mutant alter a removal notice before the state machine receives it.
-	bend func(*Machine, *wire.TellRemovalsRequestRemoval)
+	mutate func(*Machine, *wire.TellRemovalsRequestRemoval)
 }
 
 var missedTopic = kafka.TopicID{1}
 
 func newMissedRig(t testing.TB) *missedRig {
-	topics, s := shelf{missedTopic: {Name: "t"}}, testSettings()
+	topics, s := fakeCatalog{missedTopic: {Name: "t"}}, testSettings()
 	s.Catalog = func() Catalog { return topics }
-	return &missedRig{rig: newRig(t, s), topics: topics, bend: func(*Machine, *wire.TellRemovalsRequestRemoval) {}}
+	return &missedRig{rig: newRig(t, s), topics: topics, mutate: func(*Machine, *wire.TellRemovalsRequestRemoval) {}}
 }
 
 // coded applies effects whose reply is an error code, and returns that code.
@@ -55,7 +55,7 @@ func removal(partition int32, from, to int64, cause wire.MissedCause) wire.TellR
 
 func (r *missedRig) tell(heard int, list ...wire.TellRemovalsRequestRemoval) kafka.ErrorCode {
 	for i := range list {
-		r.bend(r.m, &list[i])
+		r.mutate(r.m, &list[i])
 	}
 	return r.coded(r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), heard))
 }
@@ -181,7 +181,7 @@ func missedIsWrong(t *testing.T, bend func(*Machine, *wire.TellRemovalsRequestRe
 	const actions, depth = 5, 5
 	for history := range 3125 {
 		r := newMissedRig(t)
-		r.bend = bend
+		r.mutate = bend
 		r.mustCommit("g", 0, 1)
 		var at, from, start, want int64 = 1, 0, 0, 0
 		for range depth {

@@ -42,6 +42,6 @@ func TestFetch_TellsTheOffsetWhileTheTopicIsDeleted(t *testing.T) {
 	want("deleted", 1)
 	w.topics[kafka.TopicID{2}] = TopicState{Name: "a"}
 	want("another topic has the name", -1)
-	w.topics = shelf{id: {Name: "a"}}
+	w.topics = fakeCatalog{id: {Name: "a"}}
 	want("back", 1)
 }

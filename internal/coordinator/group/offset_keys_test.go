@@ -16,11 +16,11 @@ import (
 )
 
 // fakeCatalog implements Catalog with a map.
-type shelf map[kafka.TopicID]TopicState
+type fakeCatalog map[kafka.TopicID]TopicState
 
-func (s shelf) Topic(id kafka.TopicID) TopicState { return s[id] }
+func (s fakeCatalog) Topic(id kafka.TopicID) TopicState { return s[id] }
 
-func (s shelf) ID(name string) kafka.TopicID {
+func (s fakeCatalog) ID(name string) kafka.TopicID {
 	for id, t := range s {
 		if t.Name == name && !t.Deleted {
 			return id
@@ -29,7 +29,7 @@ func (s shelf) ID(name string) kafka.TopicID {
 	return kafka.TopicID{}
 }
 
-func (s shelf) Deleted() iter.Seq2[kafka.TopicID, string] {
+func (s fakeCatalog) Deleted() iter.Seq2[kafka.TopicID, string] {
 	return func(yield func(kafka.TopicID, string) bool) {
 		for id, t := range s {
 			if t.Deleted && !yield(id, t.Name) {
@@ -39,23 +39,23 @@ func (s shelf) Deleted() iter.Seq2[kafka.TopicID, string] {
 	}
 }
 
-func (s shelf) ids() []kafka.TopicID {
+func (s fakeCatalog) ids() []kafka.TopicID {
 	return slices.SortedFunc(maps.Keys(s), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
 }
 
 // nameWorld models the group g and topics that reuse a few names. It tracks the acknowledged commits by topic ID.
 type nameWorld struct {
 	txnWorld
-	topics   shelf
+	topics   fakeCatalog
 	told     func(TopicState) TopicState // the topic state that the machine sees; mutants falsify it
 	made     byte
-	promised map[kafka.TopicIDPartition][]promise
+	promised map[kafka.TopicIDPartition][]ackedCommit
 }
 
 var sharedNames = []string{"a", "b", "c"}
 
 func newNameWorld(seed uint64, told func(TopicState) TopicState) *nameWorld {
-	w := &nameWorld{topics: shelf{}, told: told, promised: map[kafka.TopicIDPartition][]promise{}}
+	w := &nameWorld{topics: fakeCatalog{}, told: told, promised: map[kafka.TopicIDPartition][]ackedCommit{}}
 	w.txnDriver, w.now, w.random = honestTxn(), 1_000_000, rand.New(rand.NewPCG(seed, 17))
 	_ = w.load() // cannot fail, since the log is empty
 	return w
@@ -64,7 +64,7 @@ func newNameWorld(seed uint64, told func(TopicState) TopicState) *nameWorld {
 func (w *nameWorld) load() error {
 	s := testSettings()
 	s.Catalog = func() Catalog {
-		heard := shelf{}
+		heard := fakeCatalog{}
 		for id, t := range w.topics {
 			heard[id] = w.told(t)
 		}
@@ -86,7 +86,7 @@ func (w *nameWorld) commitTo(by kafka.ProducerID, partition int32, names ...stri
 			r.Topics = append(r.Topics, wire.OffsetCommitRequestTopic{Topic: name, TopicID: id,
 				Partitions: []wire.OffsetCommitRequestTopicPartition{{Partition: partition, Offset: w.commits}}})
 			at := kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(partition)}
-			w.promised[at] = append(w.promised[at], promise{w.commits, by})
+			w.promised[at] = append(w.promised[at], ackedCommit{w.commits, by})
 		}
 	}
 	if by == 0 {
@@ -104,7 +104,7 @@ func (w *nameWorld) endOf(by kafka.ProducerID, kind effect.Kind) {
 				list[i].waits = 0
 			}
 		}
-		w.promised[at] = slices.DeleteFunc(list, func(p promise) bool { return p.waits == by })
+		w.promised[at] = slices.DeleteFunc(list, func(p ackedCommit) bool { return p.waits == by })
 	}
 }
 
@@ -213,7 +213,7 @@ func (w *nameWorld) check() error {
 
 // finish purges every topic and checks that no group state is left.
 func (w *nameWorld) finish() error {
-	w.topics = shelf{}
+	w.topics = fakeCatalog{}
 	w.take(w.m.DeleteTopics(w.now, w.m.Topics()))
 	if len(w.m.groups)+len(w.m.places) > 0 || w.m.Weight() != (Weight{}) {
 		return fmt.Errorf("left after the purge of all topics: %s%v %+v", dump(w.m), w.m.places, w.m.Weight())
@@ -273,7 +273,7 @@ func remade() *nameWorld {
 	w := newNameWorld(0, asItIs)
 	w.topics[kafka.TopicID{1}] = TopicState{Name: "a"}
 	w.commitTo(0, 0, "a")
-	w.topics = shelf{{1}: {Name: "a", Deleted: true, Held: true}, {2}: {Name: "a"}}
+	w.topics = fakeCatalog{{1}: {Name: "a", Deleted: true, Held: true}, {2}: {Name: "a"}}
 	return w
 }
 
@@ -304,11 +304,11 @@ func TestPlace_AFreeNameHasTheOffsetOfTheTopicThatCanComeBack(t *testing.T) {
 
 func TestPlace_MovesKeepTheLimit(t *testing.T) {
 	w := remade()
-	w.topics = shelf{{1}: {Name: "b"}}
+	w.topics = fakeCatalog{{1}: {Name: "b"}}
 	w.commitTo(0, 1, "b")
-	w.topics = shelf{{1}: {Name: "c"}}
+	w.topics = fakeCatalog{{1}: {Name: "c"}}
 	w.take(w.m.Expire(w.now, time.Hour))
-	w.topics = shelf{{1}: {Name: "a"}}
+	w.topics = fakeCatalog{{1}: {Name: "a"}}
 	w.m.Limit(w.m.Weight())
 	before := w.m.Weight()
 	w.commitTo(0, 0, "a")
@@ -318,16 +318,16 @@ func TestPlace_MovesKeepTheLimit(t *testing.T) {
 }
 
 // staleSurroundings is the environment of a coordinator whose metadata may be older than its log.
-type behind struct{}
+type staleSurroundings struct{}
 
-func (behind) Moment() effect.Moment              { return effect.Moment{} }
-func (behind) Metadata() groupconsumer.Metadata   { return nil }
-func (behind) Timing(string) (_, _ time.Duration) { return 0, 0 }
+func (staleSurroundings) Moment() effect.Moment              { return effect.Moment{} }
+func (staleSurroundings) Metadata() groupconsumer.Metadata   { return nil }
+func (staleSurroundings) Timing(string) (_, _ time.Duration) { return 0, 0 }
 
 func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {
 	w := remade()
 	delete(w.topics, kafka.TopicID{1}) // the coordinator's metadata does not have topic 1 yet
-	w.m.settings.Surroundings = behind{}
+	w.m.settings.Surroundings = staleSurroundings{}
 	w.commitTo(0, 0, "a")
 	w.topics[kafka.TopicID{1}] = TopicState{Name: "b"}
 	if err := w.check(); err != nil {

@@ -40,7 +40,7 @@ func honestTxn() txnDriver {
 
 // ackedCommit is an acknowledged offset commit. It is either in effect or waiting for a producer's transaction
 // marker.
-type promise struct {
+type ackedCommit struct {
 	offset int64
 	waits  kafka.ProducerID // the producer whose marker is awaited, or 0
 }
@@ -54,7 +54,7 @@ type txnWorld struct {
 	log      []effect.Stored
 	topic    kafka.TopicID
 	commits  int64
-	promises [2][]promise // by partition, in order of acknowledgment
+	promises [2][]ackedCommit // by partition, in order of acknowledgment
 	random   *rand.Rand
 }
 
@@ -83,7 +83,7 @@ func (w *txnWorld) commit(id kafka.ProducerID, partition int32) {
 	} else {
 		w.take(w.m.CommitInTransaction(w.now, 1, r))
 	}
-	w.promises[partition] = append(w.promises[partition], promise{w.commits, id})
+	w.promises[partition] = append(w.promises[partition], ackedCommit{w.commits, id})
 }
 
 func (w *txnWorld) end(id kafka.ProducerID, kind effect.Kind) {
@@ -95,7 +95,7 @@ func (w *txnWorld) end(id kafka.ProducerID, kind effect.Kind) {
 				list[i].waits = 0
 			}
 		}
-		w.promises[p] = slices.DeleteFunc(list, func(p promise) bool { return p.waits == id })
+		w.promises[p] = slices.DeleteFunc(list, func(p ackedCommit) bool { return p.waits == id })
 	}
 }
 
@@ -127,7 +127,7 @@ func (w *txnWorld) waitAWeek() {
 func (w *txnWorld) remake() {
 	gone := TopicRef{Name: "t", ID: w.topic}
 	w.topic[1]++
-	w.promises = [2][]promise{}
+	w.promises = [2][]ackedCommit{}
 	w.commit(1, 0)
 	w.take(w.topics(w.m, w.now, []TopicRef{gone}))
 }
@@ -147,7 +147,7 @@ var txnActions = []struct {
 	{"a late marker of 1", func(w *txnWorld) { w.take(w.mark(w.m, w.now, 1, Marker{Producer: 1, Commit: true})) }},
 	{"delete the group", func(w *txnWorld) {
 		w.take(w.delete(w.m, w.now, 1, "g"))
-		w.promises = [2][]promise{}
+		w.promises = [2][]ackedCommit{}
 	}},
 	{"a week passes", (*txnWorld).waitAWeek},
 	{"the topic is made again", (*txnWorld).remake},

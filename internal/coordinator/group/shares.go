@@ -187,8 +187,8 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 // States returns the stored share-partitions of a group, including those of deleted topics, followed by the
 // share-partitions that have no stored state yet.
 func (c *Shares) States(name string) Read[[]sharegroup.State] {
-	unbegun := c.table.UninitializedOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
-	return Read[[]sharegroup.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
+	uninitialized := c.table.UninitializedOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
+	return Read[[]sharegroup.State]{After: c.m.seq, Value: append(c.table.States(name), uninitialized...)}
 }
 
 // Subscriptions returns the names of the topics that a share group subscribes to, whether or not the topics exist.

@@ -13,9 +13,9 @@ import (
 )
 
 // stableGroup returns a stable group with the given number of members, all subscribed to topic t.
-func crowd(t testing.TB, members, partitions int, static bool) (*shard, []*prompt) {
+func stableGroup(t testing.TB, members, partitions int, static bool) (*shard, []*promptMember) {
 	c := newShard(topics{"t": partitions})
-	var all []*prompt
+	var all []*promptMember
 	for i := range members {
 		q := joining(fmt.Sprint("m", i), "t")
 		if static {
@@ -28,7 +28,7 @@ func crowd(t testing.TB, members, partitions int, static bool) (*shard, []*promp
 	return c, all
 }
 
-func taken(members []*prompt) (n int) {
+func taken(members []*promptMember) (n int) {
 	for _, m := range members {
 		n += m.taken
 	}
@@ -37,11 +37,11 @@ func taken(members []*prompt) (n int) {
 
 func TestGroup_AThousandMembersSettleWithinOneHeartbeatInterval(t *testing.T) {
 	began := newShard(nil).now
-	c, members := crowd(t, 1000, 2000, false)
+	c, members := stableGroup(t, 1000, 2000, false)
 	if took := c.now - began; took >= interval {
 		t.Errorf("they are stable after %d ms", took)
 	}
-	if slices.ContainsFunc(members, func(m *prompt) bool { return len(m.holds) != 2 }) {
+	if slices.ContainsFunc(members, func(m *promptMember) bool { return len(m.holds) != 2 }) {
 		t.Error("a member does not hold 2 partitions")
 	}
 	largest := slices.MaxFunc(c.batches, func(a, b []effect.Record) int { return len(a) - len(b) })
@@ -57,7 +57,7 @@ func TestGroup_AThousandMembersSettleWithinOneHeartbeatInterval(t *testing.T) {
 
 func TestGroup_ARollingRestartMovesOnlyWhatHasToMove(t *testing.T) {
 	for _, static := range []bool{false, true} {
-		c, members := crowd(t, 50, 200, static)
+		c, members := stableGroup(t, 50, 200, static)
 		for i, old := range members {
 			others := slices.Delete(slices.Clone(members), i, i+1)
 			before, epoch := taken(others), c.g.epoch
@@ -83,7 +83,7 @@ func TestGroup_ARollingRestartMovesOnlyWhatHasToMove(t *testing.T) {
 
 func TestGroup_AHeartbeatAllocatesTheSameInAnyGroup(t *testing.T) {
 	cost := func(members int) float64 {
-		c, all := crowd(t, members, 2*members, false)
+		c, all := stableGroup(t, members, 2*members, false)
 		return testing.AllocsPerRun(20, func() { c.send(t, all[0], beating(all[0].id, all[0].epoch)) })
 	}
 	if few, many := cost(2), cost(200); many > few {
@@ -92,7 +92,7 @@ func TestGroup_AHeartbeatAllocatesTheSameInAnyGroup(t *testing.T) {
 }
 
 func TestGroup_ALoadMovesNothing(t *testing.T) {
-	c, members := crowd(t, 5, 12, false)
+	c, members := stableGroup(t, 5, 12, false)
 	before := len(c.batches)
 	c.reload(t)
 	if c.pass(1); c.g.State() != Stable || len(c.batches) != before {
@@ -102,7 +102,7 @@ func TestGroup_ALoadMovesNothing(t *testing.T) {
 }
 
 func TestGroup_AMemberThatKeepsAPartitionIsNamedAndThenRemoved(t *testing.T) {
-	c, members := crowd(t, 1, 2, false)
+	c, members := stableGroup(t, 1, 2, false)
 	slow, waiting := members[0], c.enter(t, joining("waiting", "t"))
 	c.pass(100)
 	for range 10 { // the member's rebalance timeout is 300 s
@@ -126,7 +126,7 @@ func TestGroup_AMemberThatKeepsAPartitionIsNamedAndThenRemoved(t *testing.T) {
 }
 
 func TestGroup_WhichCommitsCount(t *testing.T) {
-	c, members := crowd(t, 1, 2, false)
+	c, members := stableGroup(t, 1, 2, false)
 	a := members[0]
 	first := a.epoch
 	b := c.enter(t, joining("b", "t"))
@@ -154,7 +154,7 @@ func TestGroup_WhichCommitsCount(t *testing.T) {
 
 func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 	type request = wire.ConsumerGroupHeartbeatRequest
-	c, members := crowd(t, 2, 4, true)
+	c, members := stableGroup(t, 2, 4, true)
 	a, b := members[0], members[1]
 	pattern := func(p string) func(*request) { return func(q *request) { q.SubscribedTopicRegex = &p } }
 	before, written := dump(c.g), len(c.batches)
@@ -193,7 +193,7 @@ func TestGroup_BadHeartbeatsAreRefusedAndChangeNothing(t *testing.T) {
 
 func TestGroup_PatternsAreBoundedAndMatchWholeNames(t *testing.T) {
 	c := newShard(topics{"t1": 1, "t10": 1, "xt1": 1})
-	var members []*prompt
+	var members []*promptMember
 	for i := range maxPatterns + 1 {
 		q := joining(fmt.Sprint("m", i))
 		q.SubscribedTopicRegex = new(fmt.Sprint("none", i, "|t1"))
@@ -223,7 +223,7 @@ func TestGroup_WeightCoversTheHeap(t *testing.T) {
 		var groups []*Group
 		before, weight := heap(), int64(0)
 		for range x.groups {
-			c, _ := crowd(t, x.members, x.partitions, true)
+			c, _ := stableGroup(t, x.members, x.partitions, true)
 			groups, weight = append(groups, c.g), weight+c.g.Weight()
 		}
 		if used := heap() - before; used > weight {
@@ -236,7 +236,7 @@ func TestGroup_WeightCoversTheHeap(t *testing.T) {
 // A commit may be in flight while its static member rejoins under a new member ID. It must get UNKNOWN_MEMBER_ID,
 // because clients treat FENCED_INSTANCE_ID as fatal.
 func TestCommit_OfAStaticMembersFormerID(t *testing.T) {
-	c, members := crowd(t, 1, 1, true)
+	c, members := stableGroup(t, 1, 1, true)
 	late := Commit{MemberID: "former", Instance: new("i0"), Epoch: members[0].epoch, Partitions: slices.Values(members[0].holds)}
 	if got := c.g.CheckCommit(late); got != kafka.ErrUnknownMemberID {
 		t.Errorf("%v, want UNKNOWN_MEMBER_ID", got)

@@ -185,7 +185,7 @@ func assignmentOf(p *wire.ConsumerGroupHeartbeatResponse) (list []partition) {
 }
 
 // promptMember is a group member that applies and acknowledges each assignment immediately.
-type prompt struct {
+type promptMember struct {
 	id    string
 	epoch int32
 	holds []partition
@@ -193,14 +193,14 @@ type prompt struct {
 	taken int             // total number of partitions newly assigned to the member
 }
 
-func (c *shard) enter(t testing.TB, q *wire.ConsumerGroupHeartbeatRequest) *prompt {
+func (c *shard) enter(t testing.TB, q *wire.ConsumerGroupHeartbeatRequest) *promptMember {
 	t.Helper()
-	m := &prompt{id: q.MemberID}
+	m := &promptMember{id: q.MemberID}
 	c.send(t, m, q)
 	return m
 }
 
-func (c *shard) send(t testing.TB, m *prompt, q *wire.ConsumerGroupHeartbeatRequest) {
+func (c *shard) send(t testing.TB, m *promptMember, q *wire.ConsumerGroupHeartbeatRequest) {
 	t.Helper()
 	p, _, no := c.heartbeat(q)
 	if no != nil {
@@ -219,7 +219,7 @@ func (c *shard) send(t testing.TB, m *prompt, q *wire.ConsumerGroupHeartbeatRequ
 }
 
 // settle sends each member's heartbeats when they are due, until the group is stable.
-func (c *shard) settle(t testing.TB, members ...*prompt) {
+func (c *shard) settle(t testing.TB, members ...*promptMember) {
 	t.Helper()
 	for end := c.now + 60_000; c.now < end; {
 		c.pass(50)

@@ -98,10 +98,10 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	if epoch := r.q.MemberEpoch; m.leftForRestart || epoch != m.epoch && epoch != m.previous {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
-	heard := r.report
+	report := r.report
 	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition.
-	saidBefore := heard.fingerprint() == m.reported || m.reported == 0
-	heard.repeated = heard.present && r.q.RebalanceTimeoutMillis >= 0 && saidBefore
+	reportedBefore := report.fingerprint() == m.reported || m.reported == 0
+	report.repeated = report.present && r.q.RebalanceTimeoutMillis >= 0 && reportedBefore
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}
@@ -109,19 +109,19 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	if no := g.checkPatterns(&p); no != nil {
 		return no
 	}
-	said, assignedBefore := !p.equal(&m.profile), m.assigned
+	changed, assignedBefore := !p.equal(&m.profile), m.assigned
 	switch {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
 		// The member has revoked in time and only the write fails, so restart the member's rebalance timeout.
 		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout))
 		return Unwritable()
-	case !s.Writable && said:
+	case !s.Writable && changed:
 		// The change cannot be stored, so fail the request: a client sends a changed field only once unless it gets
 		// an error.
 		return Unwritable()
-	case s.Writable && (said || m.offTarget || m.epoch != g.assignmentEpoch && !g.isTargetPending()):
-		if no := g.reconcile(s, m, p, heard, r.q.MemberEpoch); no != nil {
+	case s.Writable && (changed || m.offTarget || m.epoch != g.assignmentEpoch && !g.isTargetPending()):
+		if no := g.reconcile(s, m, p, report, r.q.MemberEpoch); no != nil {
 			return no
 		}
 	}
@@ -129,7 +129,7 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 		// The reported partitions cannot confirm an assignment that this heartbeat has just changed, because the
 		// member may be about to apply the previous assignment.
 		m.confirmed = same(m.assigned, r.report.owned) && slices.Equal(assignedBefore, m.assigned)
-		m.reported = heard.fingerprint()
+		m.reported = report.fingerprint()
 	}
 	return nil
 }

@@ -16,13 +16,13 @@ func (j *Job) Run(metadata Metadata) *Result {
 	slices.SortFunc(j.members, func(a, b memberSnapshot) int { return strings.Compare(a.id, b.id) })
 	v := newAssignorInput(metadata)
 	v.racks = slices.ContainsFunc(j.members, func(c memberSnapshot) bool { return c.rack != "" })
-	wishes := make([]*topicSet, len(j.members))
+	subscriptions := make([]*topicSet, len(j.members))
 	for i := range j.members {
-		wishes[i] = v.topicSetOf(&j.members[i].profile)
+		subscriptions[i] = v.topicSetOf(&j.members[i].profile)
 	}
 	v.addTopics()
 	for i := range j.members {
-		v.addMember(&j.members[i], wishes[i])
+		v.addMember(&j.members[i], subscriptions[i])
 	}
 	result := &Result{job: j, matched: v.matched}
 	for _, partitions := range groupassignor.Assign(j.assignor, v.group) {

@@ -28,7 +28,7 @@ func TestRecords_AreWhatTheFormatSays(t *testing.T) {
 // Unlike compaction, the loss of a batch can leave records that contradict each other. The group must still load
 // and converge.
 func TestReplay_AGroupRecoversFromTheLossOfAnyBatch(t *testing.T) {
-	c, members := crowd(t, 1, 4, true)
+	c, members := stableGroup(t, 1, 4, true)
 	b := c.enter(t, joining("b", "t"))
 	c.settle(t, members[0], b)
 	c.send(t, members[0], beating(members[0].id, epochLeave))

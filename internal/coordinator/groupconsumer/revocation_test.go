@@ -13,7 +13,7 @@ type slowMember struct {
 	c           *shard
 	epoch       int32
 	first, told []partition
-	b           *prompt
+	b           *promptMember
 }
 
 func newSlowMember(t *testing.T) *slowMember {

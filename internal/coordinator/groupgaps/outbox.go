@@ -56,7 +56,7 @@ func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
 // begin returns a request for each broker that coordinates a partition with unconfirmed removals and has no request
 // in flight. `shards` lists the partitions of __consumer_offsets. isEmpty is true if all partitions have confirmed
 // all removals.
-func (o *outbox) begin(homes []meta.Partition) (all []*removalsRequest, isEmpty bool) {
+func (o *outbox) begin(shards []meta.Partition) (all []*removalsRequest, isEmpty bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.confirmed == nil {
@@ -64,11 +64,11 @@ func (o *outbox) begin(homes []meta.Partition) (all []*removalsRequest, isEmpty 
 	}
 	end := o.first + len(o.list)
 	least, behind := end, map[kafka.BrokerID][]kafka.PartitionIndex{}
-	for _, home := range homes {
-		o.confirmed[home.Index] = max(o.confirmed[home.Index], o.first)
-		least = min(least, o.confirmed[home.Index])
-		if o.confirmed[home.Index] < end && home.Leader != kafka.NoBroker && !o.busy[home.Leader] {
-			behind[home.Leader] = append(behind[home.Leader], home.Index)
+	for _, shard := range shards {
+		o.confirmed[shard.Index] = max(o.confirmed[shard.Index], o.first)
+		least = min(least, o.confirmed[shard.Index])
+		if o.confirmed[shard.Index] < end && shard.Leader != kafka.NoBroker && !o.busy[shard.Leader] {
+			behind[shard.Leader] = append(behind[shard.Leader], shard.Index)
 		}
 	}
 	o.first, o.list = least, o.list[least-o.first:]

@@ -121,12 +121,12 @@ func (c *Notifier) sendRemovals(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for {
-		var homes []meta.Partition
+		var shards []meta.Partition
 		if t := c.Image().TopicByName(kafka.OffsetsTopic); t != nil {
-			homes = t.Partitions
+			shards = t.Partitions
 		}
-		tellings, isEmpty := c.outbox.begin(homes)
-		for _, t := range tellings {
+		requests, isEmpty := c.outbox.begin(shards)
+		for _, t := range requests {
 			all.Go(func() { c.sendRemovalsTo(ctx, t) })
 		}
 		if isEmpty || !clock.Wait(ctx, c.Clock, sendInterval, nil) {

@@ -42,16 +42,16 @@ func NewInquiry(image *meta.Image, questions []groupretention.OffsetQuery) *Inqu
 			x.addGroup(group, wire.FindPositionsResponseGroup{})
 			continue
 		}
-		home := offsets.Partitions[groupsvc.PartitionOf(group, len(offsets.Partitions))]
-		if home.Leader == kafka.NoBroker {
+		shard := offsets.Partitions[groupsvc.PartitionOf(group, len(offsets.Partitions))]
+		if shard.Leader == kafka.NoBroker {
 			continue
 		}
-		if x.Requests[home.Leader] == nil {
-			x.Requests[home.Leader] = &wire.FindPositionsRequest{}
+		if x.Requests[shard.Leader] == nil {
+			x.Requests[shard.Leader] = &wire.FindPositionsRequest{}
 		}
-		q := x.Requests[home.Leader]
+		q := x.Requests[shard.Leader]
 		q.Groups = append(q.Groups,
-			wire.FindPositionsRequestGroup{Group: group, CoordinatorEpoch: int32(home.LeaderEpoch), Partitions: partitions[group]})
+			wire.FindPositionsRequestGroup{Group: group, CoordinatorEpoch: int32(shard.LeaderEpoch), Partitions: partitions[group]})
 	}
 	return x
 }

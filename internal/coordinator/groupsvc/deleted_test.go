@@ -14,7 +14,7 @@ import (
 
 var idOfT = kafka.TopicID{1}
 
-func (d *desk) change(r meta.Record) {
+func (d *fixture) change(r meta.Record) {
 	d.Changed(d.b.Apply(r), d.b.Image())
 	d.steps()
 }
@@ -26,7 +26,7 @@ func hidingT() *meta.TopicLifecycle {
 
 func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFixture(t)
 		want := func(what, name string, id kafka.TopicID, current bool, code kafka.ErrorCode, offset int64) {
 			t.Helper()
 			q := wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
@@ -59,7 +59,7 @@ func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 
 func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFixture(t)
 		told := func(name string) bool {
 			_, is := d.assigner.mu.topics[name]
 			return is
@@ -84,7 +84,7 @@ func TestDeleted_SubscriptionsDoNotSeeIt(t *testing.T) {
 // next topic of that name.
 func TestDeleted_OffsetsWithoutAnIDGoAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, older, q := newDesk(t), group.New(group.Settings{}), offsetAt(7)
+		d, older, q := newFixture(t), group.New(group.Settings{}), offsetAt(7)
 		q.Topics[0].TopicID = kafka.TopicID{}
 		older.Loaded(1)
 		stored := older.Commit(1, 1, group.CommitRequest{OffsetCommitRequest: q}).Records[0]

@@ -44,9 +44,9 @@ func (c *Coordinator) NoteUnread(r group.UnreadRange) {
 
 // EndExpiry deletes the committed offsets whose retention has ended, and records the unread records after each
 // offset as missed.
-func (c *Coordinator) EndExpiry(rests []group.UnreadRange) {
+func (c *Coordinator) EndExpiry(unread []group.UnreadRange) {
 	byGroup := map[string][]group.UnreadRange{}
-	for _, r := range rests {
+	for _, r := range unread {
 		byGroup[r.Group] = append(byGroup[r.Group], r)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byGroup)) {

@@ -70,9 +70,9 @@ func (c *Coordinator) end(w *purgatory.Waiter, index kafka.PartitionIndex, marke
 	write func(partition.Transactions, *purgatory.Waiter) partition.MarkerResult) *Ticket {
 	s := c.host.Shard(index)
 	return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
-		ending := write(s.Partition().Transactions(), w)
-		marker.Written = ending.Written
-		return ending.Receipt, ending.Code
+		result := write(s.Partition().Transactions(), w)
+		marker.Written = result.Written
+		return result.Receipt, result.Code
 	}, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.EndTransaction(now, id, marker)
 	})

@@ -22,8 +22,8 @@ const (
 
 // txnModel is a seeded simulation around a fixture, with the real coordinator runtime, partition and log. Commits
 // and markers are delayed and duplicated, the disk fills up, and the coordinator fails over.
-type day struct {
-	*desk
+type txnModel struct {
+	*fixture
 	dice *rand.Rand
 	used int64
 
@@ -42,11 +42,11 @@ type verifiedCommit struct {
 	send        func(at int64) *Ticket
 }
 
-func (d *day) verify() verifiedCommit {
+func (d *txnModel) verify() verifiedCommit {
 	return verifiedCommit{d.epoch, d.shardOf("g").Epoch(), d.verified(d.epoch)}
 }
 
-func (d *day) arrive(c verifiedCommit) error {
+func (d *txnModel) arrive(c verifiedCommit) error {
 	d.last++
 	due := c.epoch == d.epoch && c.leaderEpoch == d.shardOf("g").Epoch() && d.used == roomy
 	switch code := d.outcome(c.send(d.last)).Code; {
@@ -60,14 +60,14 @@ func (d *day) arrive(c verifiedCommit) error {
 	return nil
 }
 
-func (d *day) commitPlain() {
+func (d *txnModel) commitPlain() {
 	d.last++
 	if d.outcome(d.Commit(nobody(), 9, offsetAt(d.last))).Code == kafka.ErrNone {
 		d.committed, d.pending = d.last, 0
 	}
 }
 
-func (d *day) end(commit bool) error {
+func (d *txnModel) end(commit bool) error {
 	ticket := d.finish(d.epoch, commit)
 	synctest.Wait()
 	d.steps()
@@ -86,7 +86,7 @@ func (d *day) end(commit bool) error {
 	return nil
 }
 
-func (d *day) act() error {
+func (d *txnModel) act() error {
 	switch n := d.dice.IntN(20); {
 	case n < 6:
 		return d.arrive(d.verify())
@@ -108,7 +108,7 @@ func (d *day) act() error {
 	return nil
 }
 
-func (d *day) step() error {
+func (d *txnModel) step() error {
 	if d.dice.IntN(15) == 0 {
 		d.failOver()
 	}
@@ -127,12 +127,12 @@ func (d *day) step() error {
 }
 
 // exploreTxnModel runs one simulation per seed, and returns the first error that contains `shows`.
-func liveDays(t *testing.T, seeds uint64, mutate func(*desk), shows string) error {
+func exploreTxnModel(t *testing.T, seeds uint64, mutate func(*fixture), shows string) error {
 	for seed := range seeds {
 		var err error
 		synctest.Test(t, func(t *testing.T) {
-			d := &day{desk: newDesk(t), dice: rand.New(rand.NewPCG(seed, 5)), committed: -1}
-			mutate(d.desk)
+			d := &txnModel{fixture: newFixture(t), dice: rand.New(rand.NewPCG(seed, 5)), committed: -1}
+			mutate(d.fixture)
 			for step := 0; step < 150 && err == nil; step++ {
 				if err = d.step(); err != nil {
 					err = fmt.Errorf("seed %d, step %d: %w", seed, step, err)
@@ -149,11 +149,11 @@ func liveDays(t *testing.T, seeds uint64, mutate func(*desk), shows string) erro
 // The group's offset reflects exactly the committed transactions, no producer request unloads the shard, and a full
 // disk keeps no transaction open.
 func TestTransactions_Model(t *testing.T) {
-	if err := liveDays(t, sizetest.Pick[uint64](3, 200), func(*desk) {}, ""); err != nil {
+	if err := exploreTxnModel(t, sizetest.Pick[uint64](3, 200), func(*fixture) {}, ""); err != nil {
 		t.Fatal(err)
 	}
-	mutants := maps.Clone(deskMutants)
-	mutants["a marker needs as much room as a commit"] = func(d *desk) {
+	mutants := maps.Clone(fixtureMutants)
+	mutants["a marker needs as much room as a commit"] = func(d *fixture) {
 		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
 			if d.b.Partitions[0].Admits() != kafka.ErrNone {
 				return Refused(w, kafka.ErrCoordinatorNotAvailable)
@@ -167,7 +167,7 @@ func TestTransactions_Model(t *testing.T) {
 		"a commit that was verified once is admitted": "a commit is taken that is late",
 		"a marker needs as much room as a commit":     "a marker gets",
 	} {
-		if err := liveDays(t, 20, mutants[name], shows); err == nil {
+		if err := exploreTxnModel(t, 20, mutants[name], shows); err == nil {
 			t.Errorf("mutant %q was not refuted", name)
 		} else {
 			t.Logf("mutant %q: %v", name, err)

@@ -19,7 +19,7 @@ import (
 
 // fixture is the coordinator of group g, which consumes topic t. Producer 7 has one transaction (version 2) in each
 // producer epoch.
-type desk struct {
+type fixture struct {
 	*Coordinator
 	b    *runtimetest.Broker
 	mark func(w *purgatory.Waiter, m producer.Marker) *Ticket
@@ -27,12 +27,12 @@ type desk struct {
 	admitted func(claim producer.Verification) producer.Verification
 }
 
-func newDesk(t *testing.T) *desk {
+func newFixture(t *testing.T) *fixture {
 	c, b := stepped(t)
 	one := []kafka.BrokerID{1}
 	b.Apply(&meta.TopicRecord{ID: kafka.TopicID{1}, Name: "t"}, &meta.PartitionRecord{TopicID: kafka.TopicID{1}, Replicas: one, ISR: one,
 		Directories: make([]kafka.DirectoryID, 1), Leader: 1, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1})
-	return &desk{Coordinator: c, b: b, admitted: func(claim producer.Verification) producer.Verification { return claim },
+	return &fixture{Coordinator: c, b: b, admitted: func(claim producer.Verification) producer.Verification { return claim },
 		mark: func(w *purgatory.Waiter, m producer.Marker) *Ticket { return c.WriteMarker(w, 0, m) }}
 }
 
@@ -52,7 +52,7 @@ func offsetAt(at int64) *wire.OffsetCommitRequest {
 
 // verified runs a transactional offset commit up to its verification by the transaction coordinator. The returned
 // function completes the commit.
-func (d *desk) verified(epoch kafka.ProducerEpoch) func(at int64) *Ticket {
+func (d *fixture) verified(epoch kafka.ProducerEpoch) func(at int64) *Ticket {
 	by := effect.Producer{ID: 7, Epoch: epoch}
 	j, _ := d.BeginTransactional("g", "id", by) // an error appears later, in the ticket
 	j.Claim.Txn = txnOf(epoch)
@@ -63,12 +63,12 @@ func (d *desk) verified(epoch kafka.ProducerEpoch) func(at int64) *Ticket {
 	}
 }
 
-func (d *desk) finish(epoch kafka.ProducerEpoch, commit bool) *Ticket {
+func (d *fixture) finish(epoch kafka.ProducerEpoch, commit bool) *Ticket {
 	return d.mark(nobody(), producer.Marker{Txn: txnOf(epoch), MarkerEpoch: epoch + 1, Commit: commit, LeaderEpoch: d.shardOf("g").Epoch()})
 }
 
 // outcome commits the log and then returns the ticket's outcome.
-func (d *desk) outcome(t *Ticket) Outcome {
+func (d *fixture) outcome(t *Ticket) Outcome {
 	d.b.Commit(0)
 	d.steps()
 	if o, ok := t.Outcome(); ok {
@@ -77,7 +77,7 @@ func (d *desk) outcome(t *Ticket) Outcome {
 	return Outcome{Code: kafka.ErrRequestTimedOut}
 }
 
-func (d *desk) stable() string {
+func (d *fixture) stable() string {
 	o := d.outcome(d.Fetch(nobody(), "", wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
 		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}}, true, true))
 	if o.Code != kafka.ErrNone {
@@ -90,7 +90,7 @@ func (d *desk) stable() string {
 	return fmt.Sprint(p.Offset)
 }
 
-func (d *desk) failOver() {
+func (d *fixture) failOver() {
 	d.b.Lead(0, d.shardOf("g").Epoch()+1, 2)
 	d.Reconciled()
 	d.b.Commit(0)
@@ -99,7 +99,7 @@ func (d *desk) failOver() {
 
 // checkTransactions runs a committed transaction, an aborted one and a late offset commit, with coordinator
 // failovers in between.
-func (d *desk) checkTransactions() (err error) {
+func (d *fixture) checkTransactions() (err error) {
 	want := func(what string, got, want any) {
 		if err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
 			err = fmt.Errorf("%s: %v, want %v", what, got, want)
@@ -133,7 +133,7 @@ func (d *desk) checkTransactions() (err error) {
 
 func TestTransactions_EndWithTheirMarkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if err := newDesk(t).checkTransactions(); err != nil {
+		if err := newFixture(t).checkTransactions(); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -142,7 +142,7 @@ func TestTransactions_EndWithTheirMarkers(t *testing.T) {
 // Resolve ends the pending offsets of a transaction only if the transaction is in doubt.
 func TestResolve_EndsPendingOffsets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.outcome(d.verified(1)(10))
 		if o := d.outcome(d.Resolve(nobody(), 0, 7, 0, true)); o.Code != kafka.ErrInvalidTxnState || len(d.Pending()) != 1 {
 			t.Fatalf("without a doubt: %v, and pending are %+v", o.Code, d.Pending())
@@ -154,8 +154,8 @@ func TestResolve_EndsPendingOffsets(t *testing.T) {
 	})
 }
 
-var deskMutants = map[string]func(d *desk){
-	"markers go past the shard": func(d *desk) {
+var fixtureMutants = map[string]func(d *fixture){
+	"markers go past the shard": func(d *fixture) {
 		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
 			s := d.shardOf("g")
 			return s.CallAfter(w, func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode) {
@@ -166,13 +166,13 @@ var deskMutants = map[string]func(d *desk){
 			})
 		}
 	},
-	"a marker is answered when it is appended": func(d *desk) {
+	"a marker is answered when it is appended": func(d *fixture) {
 		d.mark = func(w *purgatory.Waiter, m producer.Marker) *Ticket {
 			d.WriteMarker(nobody(), 0, m)
 			return Refused(w, kafka.ErrNone)
 		}
 	},
-	"a commit that was verified once is admitted": func(d *desk) {
+	"a commit that was verified once is admitted": func(d *fixture) {
 		d.admitted = func(claim producer.Verification) producer.Verification {
 			if d.b.Partitions[0].Transactions().Admit(claim, 7, claim.Txn.Epoch) != kafka.ErrNone {
 				claim.Txn = txnOf(100)
@@ -183,9 +183,9 @@ var deskMutants = map[string]func(d *desk){
 }
 
 func TestTransactions_MutantsAreRefuted(t *testing.T) {
-	for name, mutate := range deskMutants {
+	for name, mutate := range fixtureMutants {
 		synctest.Test(t, func(t *testing.T) {
-			d := newDesk(t)
+			d := newFixture(t)
 			mutate(d)
 			if err := d.checkTransactions(); err == nil {
 				t.Errorf("mutant %q was not refuted", name)
@@ -200,7 +200,7 @@ func TestTransactions_MutantsAreRefuted(t *testing.T) {
 // when it meets a transactional offset.
 func TestClean_MeetsNoTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.outcome(d.Commit(nobody(), 9, offsetAt(5)))
 		s := d.shardOf("g")
 		pass := cleaning{s: s, part: s.Partition(), log: d.o.Log, compacts: d.compacts}

@@ -54,7 +54,7 @@ func (oneTopic) MayDescribe(groupconsumer.Caller, string) bool { return true }
 type modelRecord struct {
 	epoch kafka.LeaderEpoch
 	// The record's outcomes since the last offset reset.
-	accepted, lettered, skipped, confirmed bool
+	accepted, deadLettered, skipped, confirmed bool
 	// isGuilty is true if a share consumer rejected the record, or on the last delivery released it or died while
 	// holding only this record.
 	isGuilty, wasLast bool
@@ -70,11 +70,11 @@ type leader struct {
 	session sharepartition.Holder // 0 if there is no session
 	ready   sharepartition.Revision
 	held    []kafka.Offset
-	pledges []pledge
+	pledges []pendingAck
 	mail    []sharepartition.Range // dead letters in flight; used by the stateFirst mutant
 }
 
-type pledge struct {
+type pendingAck struct {
 	sharepartition.PendingAck
 	job      *modelRecord
 	pausedTo kafka.Timestamp // end of the backoff, for a release
@@ -365,7 +365,7 @@ func (m *model) acknowledge(l *leader, verdict sharepartition.AckType) {
 	}
 	l.log[o].accepted = l.log[o].accepted || verdict == sharepartition.Accept
 	l.log[o].isGuilty = l.log[o].isGuilty || verdict == sharepartition.Reject || verdict == sharepartition.Release && l.log[o].wasLast
-	x := pledge{PendingAck: p, job: l.log[o]}
+	x := pendingAck{PendingAck: p, job: l.log[o]}
 	if verdict == sharepartition.Release {
 		x.pausedTo = m.time + limits.Backoff.First
 	}
@@ -387,7 +387,7 @@ func (m *model) post(l *leader) {
 	}
 	for _, r := range arrived {
 		for _, j := range l.log[r.First:r.End] {
-			if j.lettered = true; !j.isGuilty && l == m.now {
+			if j.deadLettered = true; !j.isGuilty && l == m.now {
 				m.failf("a job of %v is a dead letter for no fault of its own", r)
 			}
 		}
@@ -395,7 +395,7 @@ func (m *model) post(l *leader) {
 }
 
 func (m *model) confirm(l *leader) {
-	l.pledges = slices.DeleteFunc(l.pledges, func(p pledge) bool {
+	l.pledges = slices.DeleteFunc(l.pledges, func(p pendingAck) bool {
 		kept := l.lease.Progress(&p.PendingAck) == sharepartition.AckCommitted || m.mutant == earlyConfirm && p.job.accepted
 		if kept && p.pausedTo > 0 {
 			p.job.pausedTo = max(p.job.pausedTo, p.pausedTo)
@@ -413,7 +413,7 @@ func (m *model) check() {
 		at := sharepartition.Range{First: kafka.Offset(i), End: kafka.Offset(i + 1)}
 		finished := found && at.First < min(s.Next, m.now.endOf(s.Epoch)) &&
 			!slices.ContainsFunc(s.Unfinished, func(d sharepartition.Unfinished) bool { return d.Overlaps(at) })
-		if finished && !j.accepted && !j.lettered && !j.skipped {
+		if finished && !j.accepted && !j.deadLettered && !j.skipped {
 			m.failf("offset %d is finished, and has neither been accepted nor got a dead letter", i)
 		}
 		if j.confirmed && !finished {
@@ -491,7 +491,7 @@ func (m *model) drain() {
 		m.confirm(l)
 	}
 	m.check()
-	if i := slices.IndexFunc(l.log, func(j *modelRecord) bool { return !j.accepted && !j.lettered && !j.skipped }); i >= 0 {
+	if i := slices.IndexFunc(l.log, func(j *modelRecord) bool { return !j.accepted && !j.deadLettered && !j.skipped }); i >= 0 {
 		m.failf("offset %d is never delivered", i)
 	}
 }

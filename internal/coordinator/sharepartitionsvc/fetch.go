@@ -41,11 +41,11 @@ func (x *Exchange) tryFetch() {
 		s.reservation.end(x.d)
 	}
 	s.waiting = x
-	news := false
+	hasNewError := false
 	for i, first := 0, s.nextPartition; i < len(s.partitions) && x.phase != fetchDone; i++ {
 		index, before := (first+i)%len(s.partitions), x.records
 		if entry := s.partitions[index]; entry.fetches {
-			news = l.fetchFrom(entry) || news
+			hasNewError = l.fetchFrom(entry) || hasNewError
 		}
 		if before == 0 && x.records > 0 {
 			s.nextPartition = index + 1
@@ -53,7 +53,7 @@ func (x *Exchange) tryFetch() {
 	}
 	switch {
 	case x.phase == fetchDone:
-	case x.records > 0 || news || len(s.partitions) == 0:
+	case x.records > 0 || hasNewError || len(s.partitions) == 0:
 		x.stopFetching()
 	default:
 		x.phase = fetchWaiting

@@ -167,13 +167,13 @@ func (d *Dispatcher) hadOnlyRecords(part *partition.Partition) bool {
 // readLog subtracts the offsets that hold no deliverable record from f.Waiting, and sets f.Oldest to the timestamp
 // of the oldest unfinished record.
 func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, budget *log.Budget) {
-	hollows, first := part.Log().SkippedOffsets(), kafka.Offset(f.Start)
+	skipped, first := part.Log().SkippedOffsets(), kafka.Offset(f.Start)
 	if first == m.next {
-		first = hollows.NextRecord(first, m.reader, budget)
+		first = skipped.NextRecord(first, m.reader, budget)
 		f.Waiting -= int64(first - m.next)
 	}
-	hollow, isExact := hollows.CountFrom(max(first, m.next), m.reader, budget)
-	f.Waiting -= hollow
+	nonRecords, isExact := skipped.CountFrom(max(first, m.next), m.reader, budget)
+	f.Waiting -= nonRecords
 	// Compaction may have removed an unfinished record that was delivered before.
 	mayBeCompacted := first < min(m.next, part.Log().CompactionState().SupersedeEnd)
 	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted

@@ -208,19 +208,19 @@ func (x *localReservation) onResponse(d *Dispatcher, response wire.Message) {
 	if x.session.reservation != x {
 		return
 	}
-	said := unknownElsewhere
+	status := unknownElsewhere
 	if answer, ok := response.(*wire.ReserveWorkerResponse); ok && answer.ErrorCode == 0 {
 		switch wire.Reservation(answer.State) {
 		case wire.ConsumerIdle:
-			said = freeElsewhere
+			status = freeElsewhere
 		case wire.ConsumerBusy:
-			said = busyElsewhere
+			status = busyElsewhere
 		case wire.ConsumerTaken:
 			x.end(d)
 			return
 		}
 	}
-	x.round.worst = max(x.round.worst, said)
+	x.round.worst = max(x.round.worst, status)
 	if x.round.pending--; x.round.pending == 0 {
 		x.endRound(d.now())
 		d.wakeRunLoop()

@@ -58,9 +58,9 @@ const (
 // backups copy only stored states, and a log forgets a truncation once its start offset has passed it.
 func (d *Dispatcher) runInitialization(ctx context.Context) {
 	for pause := initDelayMin; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.SharesToLoad()); {
-		unbegun := append(d.o.Groups.UninitializedShares(), d.o.Groups.UnverifiedShares()...)
-		switch d.Measure(ctx, unbegun); {
-		case len(unbegun) == 0:
+		toLoad := append(d.o.Groups.UninitializedShares(), d.o.Groups.UnverifiedShares()...)
+		switch d.Measure(ctx, toLoad); {
+		case len(toLoad) == 0:
 			pause = idleWake
 		case pause == idleWake:
 			pause = initDelayMin

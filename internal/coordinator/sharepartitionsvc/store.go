@@ -36,14 +36,14 @@ type storeRequest struct {
 
 func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
 	open, waiting := map[route]*storeRequest{}, d.outbox.stores
-	var homeless []*leaderState
+	var uncoordinated []*leaderState
 	d.outbox.stores = slices.DeleteFunc(waiting, func(t *leaderState) bool {
 		if !t.isCurrent() {
 			return true
 		}
 		r := t.route()
 		if r.to == kafka.NoBroker {
-			homeless = append(homeless, t)
+			uncoordinated = append(uncoordinated, t)
 			return true
 		}
 		s := open[r]
@@ -60,7 +60,7 @@ func (d *Dispatcher) takeStores(now kafka.Timestamp) (tasks []*Task) {
 		s.add(t)
 		return true
 	})
-	for _, t := range homeless {
+	for _, t := range uncoordinated {
 		t.onStoreResult(now, wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrCoordinatorNotAvailable)})
 		t.owner.advance()
 	}

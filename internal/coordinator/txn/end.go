@@ -164,10 +164,10 @@ func (q endRequest) respond(e *entry, code kafka.ErrorCode) any {
 
 // abortAndFence aborts the open transaction on the coordinator's initiative, and bumps the epoch to fence the
 // producer. `owner` is the producer that may still reclaim the transactional id with InitProducerId.
-func (o *operation) abortAndFence(e *entry, cause Cause, heir Producer) {
+func (o *operation) abortAndFence(e *entry, cause Cause, owner Producer) {
 	e.markerEpoch = e.txn.Epoch + 1
 	e.producer.Epoch = e.markerEpoch
-	e.last = lastAction{heir, interrupted}
+	e.last = lastAction{owner, interrupted}
 	o.decide(e, false, cause)
 }
 

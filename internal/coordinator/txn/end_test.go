@@ -9,7 +9,7 @@ import (
 // A client may discover transaction version 2 between its first batch and its commit. It then continues with the
 // epoch in the EndTxn response, and relies on that epoch being bumped.
 func TestEndTxn_Version5RaisesTheEpochOfATransactionOfVersion1(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.add("a", p, part(0)))
 	next, code := d.end(5, "a", p, true)
@@ -21,7 +21,7 @@ func TestEndTxn_Version5RaisesTheEpochOfATransactionOfVersion1(t *testing.T) {
 }
 
 func TestRecovery_AReplacedProducerStaysFenced(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	old := d.start("a")
 	d.must(d.verify("a", old, true, part(0)))
 	d.must(second(d.end(5, "a", old, true)))

@@ -21,7 +21,7 @@ func part(index int) Partition {
 }
 
 // fixture drives a Machine whose records are committed immediately.
-type desk struct {
+type fixture struct {
 	untrustedTime kafka.Timestamp
 	t             testing.TB
 	settings      Settings
@@ -36,14 +36,14 @@ type desk struct {
 	fresh         kafka.ProducerID
 }
 
-func newDesk(t testing.TB) *desk {
-	d := &desk{t: t, settings: testSettings, replies: map[effect.CallID]effect.Reply{}, fresh: 1000}
+func newFixture(t testing.TB) *fixture {
+	d := &fixture{t: t, settings: testSettings, replies: map[effect.CallID]effect.Reply{}, fresh: 1000}
 	d.load()
 	return d
 }
 
 // load simulates a coordinator failover by replaying the log into a new Machine.
-func (d *desk) load() {
+func (d *fixture) load() {
 	d.settings.Epoch++
 	d.m, d.markers = New(d.settings), nil
 	for _, r := range d.log {
@@ -54,12 +54,12 @@ func (d *desk) load() {
 	d.take(d.at().Loaded(d.now))
 }
 
-func (d *desk) at() *Machine {
+func (d *fixture) at() *Machine {
 	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, UntrustedTime: d.untrustedTime, Room: d.room})
 	return d.m
 }
 
-func (d *desk) take(e Effects) {
+func (d *fixture) take(e Effects) {
 	d.t.Helper()
 	bytes := batchOverhead
 	for _, r := range e.Records {
@@ -78,7 +78,7 @@ func (d *desk) take(e Effects) {
 }
 
 // call runs f and returns the response, or nil if the response is deferred.
-func (d *desk) call(f func(m *Machine, id effect.CallID) Effects) any {
+func (d *fixture) call(f func(m *Machine, id effect.CallID) Effects) any {
 	d.calls++
 	d.take(f(d.at(), d.calls))
 	return d.replies[d.calls].Response
@@ -100,7 +100,7 @@ func outcomeOf(response any) (Producer, kafka.ErrorCode) {
 }
 
 // ask makes a client call, and repeats it with a new producer ID if the Machine asks for one.
-func (d *desk) ask(version int16, f func(m *Machine, id effect.CallID, from Client) Effects) (Producer, kafka.ErrorCode) {
+func (d *fixture) ask(version int16, f func(m *Machine, id effect.CallID, from Client) Effects) (Producer, kafka.ErrorCode) {
 	from := Client{Version: version}
 	try := func(m *Machine, id effect.CallID) Effects { return f(m, id, from) }
 	p, code := outcomeOf(d.call(try))
@@ -123,50 +123,50 @@ func endOf(id string, p Producer, commit bool) *wire.EndTxnRequest {
 	return &wire.EndTxnRequest{TransactionalID: id, ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch), Commit: commit}
 }
 
-func (d *desk) initWith(version int16, q *wire.InitProducerIDRequest) (Producer, kafka.ErrorCode) {
+func (d *fixture) initWith(version int16, q *wire.InitProducerIDRequest) (Producer, kafka.ErrorCode) {
 	return d.ask(version, func(m *Machine, id effect.CallID, from Client) Effects { return m.InitProducerID(d.now, id, from, q) })
 }
 
 // start initializes a new producer for the transactional ID, with a transaction timeout of one minute.
-func (d *desk) start(id string) Producer {
+func (d *fixture) start(id string) Producer {
 	d.t.Helper()
 	p, code := d.initWith(5, initOf(id, noProducer, minute))
 	d.want("InitProducerId", code, kafka.ErrNone)
 	return p
 }
 
-func (d *desk) add(id string, p Producer, partitions ...Partition) kafka.ErrorCode {
+func (d *fixture) add(id string, p Producer, partitions ...Partition) kafka.ErrorCode {
 	_, code := d.ask(3, func(m *Machine, call effect.CallID, from Client) Effects {
 		return m.AddPartitions(d.now, call, from, AddRequest{id, p, partitions})
 	})
 	return code
 }
 
-func (d *desk) verify(id string, p Producer, add bool, partitions ...Partition) kafka.ErrorCode {
+func (d *fixture) verify(id string, p Producer, add bool, partitions ...Partition) kafka.ErrorCode {
 	_, code := outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects {
 		return m.Verify(d.now, call, VerifyRequest{AddRequest{id, p, partitions}, add, 100 * time.Millisecond})
 	}))
 	return code
 }
 
-func (d *desk) end(version int16, id string, p Producer, commit bool) (Producer, kafka.ErrorCode) {
+func (d *fixture) end(version int16, id string, p Producer, commit bool) (Producer, kafka.ErrorCode) {
 	return d.ask(version, func(m *Machine, call effect.CallID, from Client) Effects {
 		return m.EndTxn(d.now, call, from, endOf(id, p, commit))
 	})
 }
 
-func (d *desk) abort(id string, only *Producer) kafka.ErrorCode {
+func (d *fixture) abort(id string, only *Producer) kafka.ErrorCode {
 	return second(outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects { return m.Abort(d.now, call, id, only) })))
 }
 
-func (d *desk) resolve(id string, commit bool) kafka.ErrorCode {
+func (d *fixture) resolve(id string, commit bool) kafka.ErrorCode {
 	return second(outcomeOf(d.call(func(m *Machine, call effect.CallID) Effects { return m.Resolve(d.now, call, id, commit) })))
 }
 
 func second(_ Producer, code kafka.ErrorCode) kafka.ErrorCode { return code }
 
 // deliver reports all pending transaction markers as written, and returns them.
-func (d *desk) deliver() []Marker {
+func (d *fixture) deliver() []Marker {
 	markers := d.markers
 	d.markers = nil
 	for _, k := range markers {
@@ -176,7 +176,7 @@ func (d *desk) deliver() []Marker {
 }
 
 // pass advances time by `ms` milliseconds, running each tick that becomes due.
-func (d *desk) pass(ms kafka.Timestamp) {
+func (d *fixture) pass(ms kafka.Timestamp) {
 	end := d.now + ms
 	for at, ok := d.m.Next(); ok && at <= end; at, ok = d.m.Next() {
 		d.now = max(d.now, at)
@@ -185,7 +185,7 @@ func (d *desk) pass(ms kafka.Timestamp) {
 	d.now = end
 }
 
-func (d *desk) want(what string, got, want kafka.ErrorCode) {
+func (d *fixture) want(what string, got, want kafka.ErrorCode) {
 	d.t.Helper()
 	if got != want {
 		d.t.Fatalf("%s: %v, want %v", what, got, want)
@@ -193,12 +193,12 @@ func (d *desk) want(what string, got, want kafka.ErrorCode) {
 }
 
 // must fails the test if a setup step returns an error code.
-func (d *desk) must(code kafka.ErrorCode) {
+func (d *fixture) must(code kafka.ErrorCode) {
 	d.t.Helper()
 	d.want("a step that prepares the test", code, kafka.ErrNone)
 }
 
-func (d *desk) wantState(id string, want State) {
+func (d *fixture) wantState(id string, want State) {
 	d.t.Helper()
 	if got := d.m.Describe(id).Value; !got.Found || got.State != want {
 		d.t.Fatalf("%s is %+v, want %v", id, got, want)

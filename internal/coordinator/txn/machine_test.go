@@ -17,7 +17,7 @@ import (
 const ok = kafka.ErrNone
 
 func TestVersion1_VerifiesOnlyWhatWasAdded(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	if p.Epoch != 0 {
 		t.Fatalf("the first epoch is %d: Flink looks for 0", p.Epoch)
@@ -43,7 +43,7 @@ func TestVersion1_VerifiesOnlyWhatWasAdded(t *testing.T) {
 }
 
 func TestBusyProducer_WritesTwoRecordsATransactionAndNeverRetries(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.want("first batch", d.verify("a", p, true, part(0)), ok)
 	for range 10 {
@@ -69,7 +69,7 @@ func TestBusyProducer_WritesTwoRecordsATransactionAndNeverRetries(t *testing.T) 
 }
 
 func TestParkedCalls_AreToldToRetryInTime(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.add("a", p, part(0)))
 	d.must(second(d.end(3, "a", p, true)))
@@ -88,7 +88,7 @@ func TestParkedCalls_AreToldToRetryInTime(t *testing.T) {
 }
 
 func TestReplies_WaitForTheirOwnIDOnly(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.add("a", p, part(0)))
 	own := d.replies[d.calls].After
@@ -100,7 +100,7 @@ func TestReplies_WaitForTheirOwnIDOnly(t *testing.T) {
 }
 
 func TestInitProducerID_FencesAndLetsAProducerRaiseItsOwnEpoch(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	old := d.start("a")
 	d.must(d.add("a", old, part(0)))
 	d.want("a new instance", second(d.initWith(5, initOf("a", noProducer, minute))), parked)
@@ -125,7 +125,7 @@ func TestInitProducerID_FencesAndLetsAProducerRaiseItsOwnEpoch(t *testing.T) {
 }
 
 func TestInitProducerID_RefusesBadInput(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	for name, c := range map[string]struct {
 		q    *wire.InitProducerIDRequest
 		want kafka.ErrorCode
@@ -145,7 +145,7 @@ func TestInitProducerID_RefusesBadInput(t *testing.T) {
 }
 
 func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.verify("a", p, true, part(0)))
 	d.skew = 1000 * minute // a wall clock jump does not time the transaction out
@@ -176,7 +176,7 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 }
 
 func TestExpiry_WaitsWhileTheClockIsDoubted(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.start("a")
 	d.skew += millis(testSettings.IDExpiration)
 	d.untrustedTime = d.skew
@@ -193,7 +193,7 @@ func TestExpiry_WaitsWhileTheClockIsDoubted(t *testing.T) {
 }
 
 func TestFullDisk_TransactionsEndAndNoneBegins(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	a, b, c := d.start("a"), d.start("b"), d.start("c")
 	d.must(d.add("a", a, part(0)))
 	d.must(d.add("b", b, part(0)))
@@ -211,7 +211,7 @@ func TestFullDisk_TransactionsEndAndNoneBegins(t *testing.T) {
 }
 
 func TestPartitions_AreBoundedByTheRecord(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	id := strings.Repeat("a", 32767)
 	p := d.start(id)
 	added := 0
@@ -241,7 +241,7 @@ func heapInUse() int {
 
 func TestIdleIDs_TakeUnder1KBEach(t *testing.T) {
 	ids := sizetest.Pick(5000, 100_000)
-	d := newDesk(t)
+	d := newFixture(t)
 	before := heapInUse()
 	for i := range ids {
 		id := fmt.Sprintf("payments-sink-%d-checkpoint-%d", i%64, i)
@@ -264,7 +264,7 @@ func TestIdleIDs_TakeUnder1KBEach(t *testing.T) {
 }
 
 func TestFloodOfIDs_LeavesTheOthersWorking(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.settings.MaxBytes = 100 << 10
 	d.load()
 	p := d.start("a")
@@ -286,7 +286,7 @@ func TestFloodOfIDs_LeavesTheOthersWorking(t *testing.T) {
 }
 
 func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.want("unknown", d.abort("b", nil), kafka.ErrTransactionalIDNotFound)
 	d.want("idle", d.abort("a", nil), kafka.ErrInvalidTxnState)
@@ -318,7 +318,7 @@ func TestOperator_AbortsOnlyWhatIsUndecided(t *testing.T) {
 }
 
 func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.verify("a", p, true, part(0)))
 	d.settings.TruncatedAt = d.settings.Epoch + 1
@@ -348,7 +348,7 @@ func TestForcedRecovery_LeavesOpenTransactionsInDoubt(t *testing.T) {
 }
 
 func TestList_Filters(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.start("idle")
 	d.must(d.add("sink-1", d.start("sink-1"), part(0)))
 	d.pass(5000)
@@ -408,11 +408,11 @@ func TestErrors_DependOnTheVersion(t *testing.T) {
 // ProblemSummary, which the health check uses, allocates nothing for healthy transactions, and limits each kind of
 // problem separately.
 func TestTroubled_IsBounded(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	for _, id := range []string{"doubt 1", "doubt 2", "doubt 3", "lost"} {
 		d.must(d.verify(id, d.start(id), true, part(0)))
 	}
-	d.giveUpLast()
+	d.loseLastRecord()
 	d.load()
 	for _, id := range []string{"open", "late 1", "late 2", "late 3"} {
 		p := d.start(id)
@@ -442,7 +442,7 @@ func TestTroubled_IsBounded(t *testing.T) {
 }
 
 func TestLessMemoryThanIsStored_RefusesOnlyNewIDs(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.settings.NewIDBytes = 1
 	d.load()

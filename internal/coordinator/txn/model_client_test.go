@@ -61,7 +61,7 @@ func (c *client) act(quiet bool) {
 	case adding:
 		c.add()
 	case writing:
-		c.w.produce(c.w.shelves[c.next], c.producer, c.work, c.version, c.hear(c.written))
+		c.w.produce(c.w.partitions[c.next], c.producer, c.work, c.version, c.hear(c.written))
 	case ending:
 		c.end()
 	case dead:
@@ -133,8 +133,8 @@ func (c *client) begin() {
 // enter proceeds to the next partition, or to ending the transaction.
 func (c *client) enter() {
 	switch {
-	case c.next == len(c.w.shelves), c.next > 0 && c.w.r.IntN(8) == 0:
-		c.phase, c.commit = ending, c.next == len(c.w.shelves) && c.w.r.IntN(4) > 0
+	case c.next == len(c.w.partitions), c.next > 0 && c.w.r.IntN(8) == 0:
+		c.phase, c.commit = ending, c.next == len(c.w.partitions) && c.w.r.IntN(4) > 0
 	case c.version == 1:
 		c.phase = adding
 	default:
@@ -143,7 +143,7 @@ func (c *client) enter() {
 }
 
 func (c *client) add() {
-	w, from, producer, s := c.w, Client{Version: 3, Connection: c.connection}, c.producer, c.w.shelves[c.next]
+	w, from, producer, s := c.w, Client{Version: 3, Connection: c.connection}, c.producer, c.w.partitions[c.next]
 	answer := c.hear(func(code kafka.ErrorCode) {
 		if c.phase = starting; code == ok {
 			c.phase = writing

@@ -33,7 +33,7 @@ type work struct {
 }
 
 // modelPartition is a partition that always behaves correctly, so that any failure is the coordinator's.
-type shelf struct {
+type modelPartition struct {
 	index     int
 	topic     kafka.TopicID
 	producers map[kafka.ProducerID]*producerState
@@ -41,7 +41,7 @@ type shelf struct {
 	epoch     kafka.LeaderEpoch // incremented by each forced recovery
 }
 
-func (s *shelf) partition() Partition {
+func (s *modelPartition) partition() Partition {
 	p := part(s.index)
 	p.ID, p.LeaderEpoch = s.topic, s.epoch
 	return p
@@ -72,7 +72,7 @@ type model struct {
 	sending  []*Marker // markers that are resent until they are done
 
 	network     []func()
-	shelves     [2]*shelf
+	partitions  [2]*modelPartition
 	clients     []*client
 	works       []*work
 	carried     map[Transaction][]*work
@@ -88,7 +88,7 @@ type model struct {
 	stats       *stats
 }
 
-type stats struct{ commits, aborts, newIDs, timeouts, doubts, endsOnFullDisk, remakes int }
+type stats struct{ commits, aborts, newIDs, timeouts, inDoubt, endsOnFullDisk, remakes int }
 
 type held struct {
 	after effect.Seq
@@ -197,7 +197,7 @@ func (w *model) call(ask func(m *Machine, id effect.CallID) Effects, answer func
 
 // serve handles a client request as the service around the Machine would, allocating a producer ID if needed.
 func (w *model) serve(from Client, ask func(*Machine, effect.CallID, Client) Effects, answer func(Producer, kafka.ErrorCode)) {
-	from.Truncated = func(p Partition) bool { return p.LeaderEpoch < w.shelves[p.Index].epoch }
+	from.Truncated = func(p Partition) bool { return p.LeaderEpoch < w.partitions[p.Index].epoch }
 	if w.request != nil {
 		w.request(&from, w.m.entries[theID])
 	}
@@ -244,7 +244,7 @@ func (w *model) repeat(k *Marker) {
 			if cut != w.settings.TruncatedAt {
 				return // no message survives a forced recovery
 			}
-			if s := w.shelves[p.Index]; s.topic == p.ID {
+			if s := w.partitions[p.Index]; s.topic == p.ID {
 				s.mark(*k, w.numberless)
 			}
 			w.send(func() {
@@ -265,14 +265,14 @@ func (w *model) markerDone(k *Marker, p Partition) {
 	w.take(w.at().MarkerDone(w.now, theID, t, partitions))
 }
 
-func (s *shelf) of(id kafka.ProducerID) *producerState {
+func (s *modelPartition) of(id kafka.ProducerID) *producerState {
 	if s.producers[id] == nil {
 		s.producers[id] = &producerState{}
 	}
 	return s.producers[id]
 }
 
-func (s *shelf) mark(k Marker, numberless bool) {
+func (s *modelPartition) mark(k Marker, numberless bool) {
 	p := s.of(k.ID)
 	later := p.open.Epoch > k.Epoch || p.open.Number > k.Number && !numberless
 	if len(p.works) > 0 && later || p.epoch > k.MarkerEpoch {
@@ -284,7 +284,7 @@ func (s *shelf) mark(k Marker, numberless bool) {
 	}
 }
 
-func (s *shelf) settle(p *producerState, commits func(*work) bool) {
+func (s *modelPartition) settle(p *producerState, commits func(*work) bool) {
 	for _, each := range p.works {
 		each.results[s.index] = aborted
 		if commits(each) {
@@ -296,7 +296,7 @@ func (s *shelf) settle(p *producerState, commits func(*work) bool) {
 
 // produce simulates a partition leader that handles a Produce request: it verifies the transaction and then
 // appends.
-func (w *model) produce(s *shelf, from Producer, each *work, version int8, answer func(kafka.ErrorCode)) {
+func (w *model) produce(s *modelPartition, from Producer, each *work, version int8, answer func(kafka.ErrorCode)) {
 	partition := s.partition()
 	q := VerifyRequest{AddRequest{theID, from, []Partition{partition}}, version == 2, 100 * time.Millisecond}
 	w.send(func() {
@@ -325,7 +325,7 @@ func (w *model) noteBegin(effects Effects) Effects {
 	return effects
 }
 
-func (w *model) append(s *shelf, t Transaction, each *work) kafka.ErrorCode {
+func (w *model) append(s *modelPartition, t Transaction, each *work) kafka.ErrorCode {
 	p := s.of(t.ID)
 	switch {
 	case t.Epoch > 32765:
@@ -358,7 +358,7 @@ func (w *model) truncateCoordinator() {
 	w.pending, w.network = nil, nil
 	w.settings.TruncatedAt = w.settings.Epoch + 1
 	w.changes++
-	for _, s := range w.shelves {
+	for _, s := range w.partitions {
 		for _, p := range s.producers {
 			p.open.Number = 0
 		}
@@ -367,7 +367,7 @@ func (w *model) truncateCoordinator() {
 }
 
 // truncatePartition simulates a forced recovery of a partition that loses the batches of an ongoing transaction.
-func (w *model) truncatePartition(s *shelf) {
+func (w *model) truncatePartition(s *modelPartition) {
 	if e := w.m.entries[theID]; e.state == Ongoing && e.trust == intact && s.of(e.txn.ID).open == e.txn {
 		s.epoch++
 		s.settle(s.of(e.txn.ID), func(*work) bool { return false })
@@ -375,7 +375,7 @@ func (w *model) truncatePartition(s *shelf) {
 }
 
 // remake deletes a partition's topic and recreates it under the same name.
-func (w *model) remake(s *shelf) {
+func (w *model) remake(s *modelPartition) {
 	for _, p := range s.producers {
 		for _, each := range p.works {
 			each.deleted = true
@@ -392,7 +392,7 @@ func (w *model) resolve() {
 	if w.settings.TruncatedAt == 0 {
 		return
 	}
-	for _, s := range w.shelves {
+	for _, s := range w.partitions {
 		for _, p := range s.producers {
 			switch outcome := w.m.Inquire(p.open.Producer).Value.Outcome; {
 			case len(p.works) == 0 || p.open.Number != 0:
@@ -404,7 +404,7 @@ func (w *model) resolve() {
 		}
 	}
 	if d := w.m.Describe(theID).Value; d.InDoubt {
-		w.stats.doubts++
+		w.stats.inDoubt++
 		commit := d.State == PrepareCommit || slices.ContainsFunc(w.carried[d.Transaction], func(each *work) bool { return each.promised })
 		w.call(func(m *Machine, id effect.CallID) Effects { return m.Resolve(w.now, id, theID, commit) }, func(any) {})
 	}
@@ -448,7 +448,7 @@ func (w *model) step(late *[]func()) {
 	case n%100 == 0 && w.fills:
 		w.room = []effect.Room{effect.HasRoom, effect.HasRoom, effect.ReserveOnly, effect.NoRoom}[w.r.IntN(4)]
 	case n%200 == 1 && w.remakes:
-		w.remake(w.shelves[w.r.IntN(len(w.shelves))])
+		w.remake(w.partitions[w.r.IntN(len(w.partitions))])
 	case n < 500 && len(w.network) > 0:
 		w.deliver()
 	case n < 650 && len(w.pending) > 0:
@@ -482,7 +482,7 @@ func (w *model) step(late *[]func()) {
 		w.changes++
 		w.load()
 	case n < 996 && w.losses:
-		w.truncatePartition(w.shelves[n%2])
+		w.truncatePartition(w.partitions[n%2])
 	default:
 		w.resolve()
 	}
@@ -497,7 +497,7 @@ func (w *model) repeatAll() {
 
 // settleAndCheck delivers all messages, lets transactions time out, and checks the outcome in the partitions. A
 // full disk stays full, because retention cannot free space until the transaction ends.
-func (w *model) peace() {
+func (w *model) settleAndCheck() {
 	if w.fills {
 		w.room = effect.ReserveOnly
 	}
@@ -514,7 +514,7 @@ func (w *model) peace() {
 		w.resolve()
 		w.pass(modelTimeout)
 	}
-	for _, s := range w.shelves {
+	for _, s := range w.partitions {
 		for _, p := range s.producers {
 			if len(p.works) > 0 {
 				fail("%v stays open", p.open)
@@ -558,8 +558,8 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 		first.producer.Epoch = 32760
 	}
 	w.log = []effect.Stored{{Record: effect.Record{Key: encodeKey(theID), Value: encodeValue(&first)}}}
-	for i := range w.shelves {
-		w.shelves[i] = &shelf{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*producerState{}, stored: map[*work]bool{}}
+	for i := range w.partitions {
+		w.partitions[i] = &modelPartition{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*producerState{}, stored: map[*work]bool{}}
 	}
 	w.load()
 	w.addClient()
@@ -567,7 +567,7 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 	for range 1000 {
 		w.step(&late)
 	}
-	w.peace()
+	w.settleAndCheck()
 	return ""
 }
 
@@ -579,7 +579,7 @@ func TestModel_KeepsTransactionsWhole(t *testing.T) {
 		}
 	}
 	t.Logf("%+v", s)
-	if min(s.commits, s.aborts, s.newIDs, s.timeouts, s.doubts, s.endsOnFullDisk, s.remakes) < 20 {
+	if min(s.commits, s.aborts, s.newIDs, s.timeouts, s.inDoubt, s.endsOnFullDisk, s.remakes) < 20 {
 		t.Fatalf("too little has happened: %+v", s)
 	}
 }

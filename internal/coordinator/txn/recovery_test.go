@@ -6,20 +6,20 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-func (d *desk) recoverWhole() {
+func (d *fixture) recoverWhole() {
 	d.settings.RecoveredAt = d.settings.Epoch + 1
 	d.load()
 	d.pass(0)
 }
 
-func (d *desk) recoverCut() {
+func (d *fixture) recoverCut() {
 	d.settings.TruncatedAt = d.settings.Epoch + 1
 	d.recoverWhole()
 }
 
 func TestRecovery_AStoredDecisionIsNeverContradicted(t *testing.T) {
 	for _, commit := range []bool{true, false} {
-		d := newDesk(t)
+		d := newFixture(t)
 		p := d.start("a")
 		d.must(d.add("a", p, part(0)))
 		d.must(second(d.end(3, "a", p, commit)))
@@ -35,7 +35,7 @@ func TestRecovery_AStoredDecisionIsNeverContradicted(t *testing.T) {
 }
 
 func TestRecovery_TheCommitBeforeTheNewestTransactionIsKnown(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	p := d.start("a")
 	d.must(d.verify("a", p, true, part(0)))
 	next, _ := d.end(5, "a", p, true)
@@ -50,7 +50,7 @@ func TestRecovery_TheCommitBeforeTheNewestTransactionIsKnown(t *testing.T) {
 func TestRecovery_EndTxnLearnsWhatWasResolved(t *testing.T) {
 	for _, version := range []int16{4, 5} {
 		for _, commit := range []bool{true, false} {
-			d := newDesk(t)
+			d := newFixture(t)
 			p := d.start("a")
 			d.must(d.verify("a", p, true, part(0)))
 			d.recoverCut()
@@ -68,7 +68,7 @@ func TestRecovery_EndTxnLearnsWhatWasResolved(t *testing.T) {
 }
 
 func TestRecovery_AWholeLogPutsNothingInDoubt(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	by := map[string]Producer{}
 	for _, id := range []string{"second", "decided", "open", "left", "replaced"} {
 		by[id] = d.start(id)

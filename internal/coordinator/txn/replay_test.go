@@ -15,9 +15,9 @@ import (
 )
 
 // history runs random operations on a few transactional IDs, including expiry and forced recoveries.
-func history(t testing.TB, seed uint64) *desk {
+func history(t testing.TB, seed uint64) *fixture {
 	r := rand.New(rand.NewPCG(seed, 1))
-	d := newDesk(t)
+	d := newFixture(t)
 	for range 100 {
 		id := fmt.Sprint("id-", r.IntN(4))
 		p := d.m.Describe(id).Value.Producer
@@ -177,7 +177,7 @@ func FuzzReplay(f *testing.F) {
 		if err := New(testSettings).Replay(r); err != nil || len(key)+len(value) > LeastBatchBytes/4 {
 			return
 		}
-		d := newDesk(t)
+		d := newFixture(t)
 		d.log = []effect.Stored{r}
 		if truncated {
 			d.settings.TruncatedAt = 1

@@ -68,8 +68,8 @@ func (in *Inquiry) AddResponse(r *wire.FindTransactionsResponse) {
 // transaction but one has not replied, the answer is COORDINATOR_NOT_AVAILABLE, because that coordinator may know
 // the transaction.
 func (in *Inquiry) Answer(i int) Answer {
-	for shard, heard := range in.replied {
-		if !heard && in.answers[i].Finding == Unknown {
+	for shard, replied := range in.replied {
+		if !replied && in.answers[i].Finding == Unknown {
 			return Answer{Code: kafka.ErrCoordinatorNotAvailable, Message: fmt.Sprintf(
 				"the coordinator of %s-%d has not answered, and may know the transaction; try again", kafka.TransactionsTopic, shard)}
 		}

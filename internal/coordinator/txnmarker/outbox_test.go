@@ -111,7 +111,7 @@ func TestOutbox_ForgetsTheMarkersOfAFormerCoordinator(t *testing.T) {
 
 // outboxModel is a seeded simulation around an Outbox. Topics are created and deleted, leaders move, the local
 // metadata lags, and messages are delayed or lost.
-type post struct {
+type outboxModel struct {
 	dice   *rand.Rand
 	now    kafka.Timestamp
 	outbox Outbox
@@ -135,9 +135,9 @@ type target struct {
 	number int64
 }
 
-func (p *post) truth() metadata { return p.history[len(p.history)-1] }
+func (p *outboxModel) truth() metadata { return p.history[len(p.history)-1] }
 
-func (p *post) change(topic kafka.TopicID, exists bool) {
+func (p *outboxModel) change(topic kafka.TopicID, exists bool) {
 	next := metadata{}
 	for id, leader := range p.truth() {
 		next[id] = leader
@@ -149,7 +149,7 @@ func (p *post) change(topic kafka.TopicID, exists bool) {
 	p.history = append(p.history, next)
 }
 
-func (p *post) disturb() {
+func (p *outboxModel) disturb() {
 	some := kafka.TopicID{byte(p.dice.IntN(int(p.topics) + 1))}
 	_, exists := p.truth()[some]
 	switch n := p.dice.IntN(8); {
@@ -168,7 +168,7 @@ func (p *post) disturb() {
 }
 
 // step sends the requests that are due, and completes one request or the pending metadata confirmation.
-func (p *post) step(calm bool) error {
+func (p *outboxModel) step(calm bool) error {
 	p.now += 100
 	requests, confirm := p.outbox.Take(p.now, p.history[p.seen])
 	if confirm != nil {
@@ -198,7 +198,7 @@ func (p *post) step(calm bool) error {
 	return nil
 }
 
-func (p *post) checkRequests(fresh []*Request) error {
+func (p *outboxModel) checkRequests(fresh []*Request) error {
 	for _, r := range fresh {
 		for _, m := range r.Body.Markers {
 			if p.waited[target{m.TopicID, m.Number}] != r.Overdue {
@@ -218,7 +218,7 @@ func (p *post) checkRequests(fresh []*Request) error {
 	return nil
 }
 
-func (p *post) current(calm bool) View {
+func (p *outboxModel) current(calm bool) View {
 	failed := !calm && p.dice.IntN(3) == 0
 	switch {
 	case p.fault == "any metadata is current", failed && p.fault == "a failed confirmation counts":
@@ -230,7 +230,7 @@ func (p *post) current(calm bool) View {
 	return p.history[p.seen]
 }
 
-func (p *post) answer(r *Request, calm bool) *wire.WriteMarkersResponse {
+func (p *outboxModel) answer(r *Request, calm bool) *wire.WriteMarkersResponse {
 	if !calm && p.dice.IntN(5) == 0 {
 		return nil
 	}
@@ -253,7 +253,7 @@ func (p *post) answer(r *Request, calm bool) *wire.WriteMarkersResponse {
 	return out
 }
 
-func (p *post) misread(code kafka.ErrorCode) kafka.ErrorCode {
+func (p *outboxModel) misread(code kafka.ErrorCode) kafka.ErrorCode {
 	switch {
 	case code == kafka.ErrRequestTimedOut && p.fault == "not yet counts as done",
 		code == kafka.ErrUnknownTopicID && p.fault == "a leader's word that the topic is gone counts":
@@ -265,9 +265,9 @@ func (p *post) misread(code kafka.ErrorCode) kafka.ErrorCode {
 }
 
 // exploreOutbox runs one simulation per seed, and returns the first invariant violation.
-func runPost(fault string) error {
+func exploreOutbox(fault string) error {
 	for seed := range uint64(sizetest.Pick(40, 4000)) {
-		p := &post{dice: rand.New(rand.NewPCG(seed, 1)), history: []metadata{{}}, fault: fault,
+		p := &outboxModel{dice: rand.New(rand.NewPCG(seed, 1)), history: []metadata{{}}, fault: fault,
 			owed: map[target]bool{}, committed: map[target]bool{}, waited: map[target]bool{}}
 		for i := range 250 {
 			calm := i >= 100
@@ -291,7 +291,7 @@ func runPost(fault string) error {
 
 // Every marker is eventually reported as done, and only after it is committed or its topic is deleted.
 func TestOutbox_Model(t *testing.T) {
-	if err := runPost(""); err != nil {
+	if err := exploreOutbox(""); err != nil {
 		t.Error(err)
 	}
 }
@@ -304,7 +304,7 @@ func TestOutbox_RefutesMutants(t *testing.T) {
 		"a leader's word that the topic is gone counts": "left open",
 		"overdue markers go with new ones":              "held up",
 	} {
-		if err := runPost(fault); err == nil || !strings.Contains(err.Error(), want) {
+		if err := exploreOutbox(fault); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", fault, err, want)
 		}
 	}

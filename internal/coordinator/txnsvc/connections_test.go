@@ -43,14 +43,14 @@ type wiring struct {
 }
 
 type connection struct {
-	to      *office
+	to      *fixture
 	purpose peer.Purpose
 }
 
 type pair struct {
 	wiring
 	ctx     context.Context
-	offices [2]*office
+	offices [2]*fixture
 	data    *runtimetest.Broker
 	group   sync.WaitGroup
 
@@ -64,7 +64,7 @@ type pair struct {
 
 // newPair creates two brokers. Each sees the other as broker 1, the leader of all partitions.
 func newPair(ctx context.Context, t *testing.T, seed uint64, w wiring) *pair {
-	p := &pair{wiring: w, ctx: ctx, offices: [2]*office{newOffice(t), newOffice(t)}, data: runtimetest.New(t, "t", pairProducers)}
+	p := &pair{wiring: w, ctx: ctx, offices: [2]*fixture{newFixture(t), newFixture(t)}, data: runtimetest.New(t, "t", pairProducers)}
 	p.mu.dice, p.mu.turns = rand.New(rand.NewPCG(seed, 3)), map[connection]chan struct{}{}
 	records, one := []meta.Record{&meta.TopicRecord{ID: pairTopic, Name: "t"}}, []kafka.BrokerID{1}
 	for i := range kafka.PartitionIndex(pairProducers) {
@@ -116,7 +116,7 @@ func (p *pair) send(ctx context.Context, c connection, q wire.Request, out wire.
 	}
 }
 
-func (p *pair) answer(o *office, q wire.Request) wire.Message {
+func (p *pair) answer(o *fixture, q wire.Request) wire.Message {
 	for {
 		answer := o.Handle(p.ctx, q)
 		markers, _ := answer.(*wire.WriteMarkersResponse)

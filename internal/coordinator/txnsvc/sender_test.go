@@ -17,13 +17,13 @@ import (
 )
 
 // fixture is a coordinator with one shard and no background goroutines. The test delivers the markers itself.
-type office struct {
+type fixture struct {
 	*Coordinator
 	t      *testing.T
 	broker *runtimetest.Broker
 }
 
-func newOffice(t *testing.T) *office {
+func newFixture(t *testing.T) *fixture {
 	b := runtimetest.New(t, kafka.TransactionsTopic, 1)
 	c := &Coordinator{o: Options{Image: b.Image, Clock: b.Clock, Log: slog.New(slog.DiscardHandler)}}
 	c.host = coordruntime.New(coordruntime.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Broker: b,
@@ -31,12 +31,12 @@ func newOffice(t *testing.T) *office {
 			return txn.New(txn.Settings{MaxTimeout: time.Hour, IDExpiration: time.Hour, Epoch: s.Epoch()})
 		}})
 	c.sender = newSender(c)
-	o := &office{Coordinator: c, t: t, broker: b}
+	o := &fixture{Coordinator: c, t: t, broker: b}
 	o.settle()
 	return o
 }
 
-func (o *office) settle() {
+func (o *fixture) settle() {
 	o.broker.Commit(0)
 	for o.host.Step() == 0 {
 		synctest.Wait()
@@ -44,13 +44,13 @@ func (o *office) settle() {
 }
 
 // reload reloads the shard in the same leader epoch.
-func (o *office) reload() {
+func (o *fixture) reload() {
 	o.host.Close()
 	o.host.Reconciled()
 	o.settle()
 }
 
-func (o *office) must(ask coordruntime.CallFunc[*txn.Machine, txn.Marker]) {
+func (o *fixture) must(ask coordruntime.CallFunc[*txn.Machine, txn.Marker]) {
 	o.t.Helper()
 	ticket := o.host.Shard(0).Call(purgatory.New(1, func() {}), ask)
 	o.settle()
@@ -60,7 +60,7 @@ func (o *office) must(ask coordruntime.CallFunc[*txn.Machine, txn.Marker]) {
 }
 
 // commit runs a version 1 transaction on one partition, up to the commit decision.
-func (o *office) commit() {
+func (o *fixture) commit() {
 	producer := txn.Producer{ID: 7}
 	p, _ := PartitionIn(o.o.Image().TopicByName(kafka.TransactionsTopic), 0) // any partition that has a leader will do
 	o.must(func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
@@ -77,7 +77,7 @@ func (o *office) commit() {
 }
 
 // deliver answers all due marker requests with success, and returns the markers to report as done.
-func (o *office) deliver() (done []txnmarker.Marker) {
+func (o *fixture) deliver() (done []txnmarker.Marker) {
 	requests, _, _ := o.sender.take()
 	for _, r := range requests {
 		answer := &wire.WriteMarkersResponse{Codes: make([]int16, len(r.Body.Markers))}
@@ -86,7 +86,7 @@ func (o *office) deliver() (done []txnmarker.Marker) {
 	return done
 }
 
-func (o *office) state() (state txn.State) {
+func (o *fixture) state() (state txn.State) {
 	o.host.Shard(0).Inspect(func(m *txn.Machine) { state = m.Describe("a").Value.State })
 	return state
 }
@@ -95,7 +95,7 @@ func (o *office) state() (state txn.State) {
 // while the outbox still has the marker, which in version 1 would end that transaction.
 func TestSender_AReportCountsOnlyForItsLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t)
+		o := newFixture(t)
 		o.commit()
 		delayed := o.deliver()
 		o.reload()
@@ -114,7 +114,7 @@ func TestSender_AReportCountsOnlyForItsLoad(t *testing.T) {
 // sent.
 func TestSender_SendsNoMarkerOfAnEarlierLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t)
+		o := newFixture(t)
 		o.commit()
 		before := o.host.Shard(0)
 		o.reload()
