@@ -19,14 +19,14 @@ import (
 )
 
 // memStore is an in-memory object store that never fails.
-type shelf map[string][]byte
+type memStore map[string][]byte
 
-func (s shelf) Put(_ context.Context, name string, content []byte) error {
+func (s memStore) Put(_ context.Context, name string, content []byte) error {
 	s[name] = bytes.Clone(content)
 	return nil
 }
 
-func (s shelf) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
+func (s memStore) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
 	content, has := s[name]
 	if !has {
 		return nil, objects.Errorf(objects.Missing, "no %s", name)
@@ -35,7 +35,7 @@ func (s shelf) Get(_ context.Context, name string, from int64, most int) ([]byte
 	return bytes.Clone(content[:min(most, len(content))]), nil
 }
 
-func (s shelf) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
+func (s memStore) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if rest, is := strings.CutPrefix(name, dir+"/"); is {
 			first, _, isDir := strings.Cut(rest, "/")
@@ -45,7 +45,7 @@ func (s shelf) List(_ context.Context, dir string) (list []objects.Entry, _ erro
 	return slices.Compact(list), nil
 }
 
-func (s shelf) Delete(_ context.Context, allowed permit.Objects, name string) error {
+func (s memStore) Delete(_ context.Context, allowed permit.Objects, name string) error {
 	if err := allowed.Allow(name); err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (s shelf) Delete(_ context.Context, allowed permit.Objects, name string) er
 	return nil
 }
 
-func (s shelf) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+func (s memStore) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
 	return objects.DeleteEach(ctx, s, allowed, names)
 }
 
@@ -61,7 +61,7 @@ func (s shelf) DeleteAll(ctx context.Context, allowed permit.Objects, names []st
 // two chunks.
 type sample struct {
 	archivestore.Archive
-	shelf     shelf
+	mem       memStore
 	id        meta.PointID
 	partition kafka.TopicIDPartition
 	part      archive.Partition
@@ -82,8 +82,8 @@ func (s *sample) path(name string) string {
 }
 
 func newSample(t *testing.T) *sample {
-	s := &sample{shelf: shelf{}, id: meta.PointID{Generation: 1, Number: 1, Random: 7}}
-	s.Archive, s.partition.TopicID = archivestore.Archive{Store: s.shelf, ID: archiveID}, kafka.TopicID{1}
+	s := &sample{mem: memStore{}, id: meta.PointID{Generation: 1, Number: 1, Random: 7}}
+	s.Archive, s.partition.TopicID = archivestore.Archive{Store: s.mem, ID: archiveID}, kafka.TopicID{1}
 	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
 	chunks := []archive.Entry{s.chunk(t, 0), s.chunk(t, 4), s.chunk(t, 8)}
 	page := s.listing(archive.ChunkList{Chunks: chunks[:2]}, archive.KindPage)
@@ -110,14 +110,14 @@ func (s *sample) chunk(t *testing.T, from kafka.Offset) archive.Entry {
 	}
 	content, e := archive.Seal(chunk, blocks, from+4)
 	e.Name = archive.Name(sampleVersion, uint64(from), archive.KindChunk)
-	s.shelf[s.path(e.Name)] = content
+	s.mem[s.path(e.Name)] = content
 	return e
 }
 
 func (s *sample) listing(l archive.ChunkList, kind string) archive.Object {
 	content, o := l.Encode()
 	o.Name = archive.Name(sampleVersion, 1, kind)
-	s.shelf[s.path(o.Name)] = content
+	s.mem[s.path(o.Name)] = content
 	return o
 }
 
@@ -141,21 +141,21 @@ func (s *sample) read(maxBytes int) (batches []byte, _ error) {
 // eachDamage calls `look` after each way of damaging an object: changing any byte, truncating at any byte,
 // extending it, and deleting it.
 func (s *sample) eachDamage(name string, look func(how string)) {
-	good := s.shelf[name]
+	good := s.mem[name]
 	for i := range good {
 		for _, bits := range []byte{0x01, 0x20, 0xff} {
-			s.shelf[name] = bytes.Clone(good)
-			s.shelf[name][i] ^= bits
+			s.mem[name] = bytes.Clone(good)
+			s.mem[name][i] ^= bits
 			look(fmt.Sprintf("byte %d has changed by %#x", i, bits))
 		}
-		s.shelf[name] = good[:i]
+		s.mem[name] = good[:i]
 		look(fmt.Sprintf("it is cut at %d", i))
 	}
-	s.shelf[name] = append(bytes.Clone(good), ' ')
+	s.mem[name] = append(bytes.Clone(good), ' ')
 	look("it is longer")
-	delete(s.shelf, name)
+	delete(s.mem, name)
 	look("it is missing")
-	s.shelf[name] = good
+	s.mem[name] = good
 }
 
 func TestCursor_NamesEveryDamagedObject(t *testing.T) {
@@ -164,7 +164,7 @@ func TestCursor_NamesEveryDamagedObject(t *testing.T) {
 		if got, err := s.read(maxBytes); err != nil || !bytes.Equal(got, s.batches) {
 			t.Fatalf("without damage: %d of %d bytes, %v", len(got), len(s.batches), err)
 		}
-		for _, name := range slices.Sorted(maps.Keys(s.shelf)) {
+		for _, name := range slices.Sorted(maps.Keys(s.mem)) {
 			if strings.HasSuffix(name, objects.Marker) {
 				continue
 			}
@@ -201,7 +201,7 @@ func TestCursor_BeginsAtAnyOffset(t *testing.T) {
 // and reporting damage would upload everything again.
 func TestArchive_NothingIsDamagedWithoutTheMarker(t *testing.T) {
 	s := newSample(t)
-	clear(s.shelf)
+	clear(s.mem)
 	if _, err := s.read(1); objects.CauseOf(err) != objects.NoStore {
 		t.Errorf("got %v", err)
 	}
@@ -210,7 +210,7 @@ func TestArchive_NothingIsDamagedWithoutTheMarker(t *testing.T) {
 func TestSweep_DeletesNothingUnlessItReadsItsWholeManifest(t *testing.T) {
 	s := newSample(t)
 	old, newer := s.path(archive.Name(sampleVersion, 99, archive.KindChunk)), s.path(archive.Name(sampleVersion+1, 99, archive.KindChunk))
-	s.shelf[old], s.shelf[newer] = nil, nil
+	s.mem[old], s.mem[newer] = nil, nil
 	confirmed, err := permit.Confirm(1000, 0, 0)
 	must(t, err)
 	sweep := archivestore.Sweep{Archive: s.Archive, Of: &meta.Archive{Generation: 1, Horizon: 1}, Confirmed: confirmed}
@@ -226,7 +226,7 @@ func TestSweep_DeletesNothingUnlessItReadsItsWholeManifest(t *testing.T) {
 		t.Errorf("without a confirmation: deleted %d, %v", unconfirmed.Deleted, err)
 	}
 	must(t, sweep.Partition(ctx, s.partition, s.part))
-	if _, has := s.shelf[old]; has || sweep.Deleted != 1 {
+	if _, has := s.mem[old]; has || sweep.Deleted != 1 {
 		t.Errorf("deleted %d objects, want only %s", sweep.Deleted, old)
 	}
 }

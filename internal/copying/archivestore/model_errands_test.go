@@ -202,7 +202,7 @@ func (e *task) uploadOf(t *meta.Topic, renews bool) {
 	o = archive.ObjectOf(&next)
 	needs[dir+added.name], needs[dir+o.Name] = added.content, string(content)
 	e.manifests[manifestKey{dir, o}] = needs
-	if e.mishap == putFails || e.Put(ctx, dir+o.Name, content) != nil {
+	if e.fault == putFails || e.Put(ctx, dir+o.Name, content) != nil {
 		self.draft = added
 	} else {
 		e.offer(self, controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}})

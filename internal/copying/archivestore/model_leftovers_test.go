@@ -11,11 +11,11 @@ import (
 )
 
 // uploadFault is a failure that a test script injects into an upload.
-type mishap int
+type uploadFault int
 
 const (
-	noMishap mishap = iota
-	putFails        // storing the manifest fails
+	noUploadFault uploadFault = iota
+	putFails                  // storing the manifest fails
 	offerIsLate
 )
 
@@ -60,7 +60,7 @@ func (l *leader) takeDraft(version int64) (draft chunk) {
 func (e *task) offer(self *leader, command controller.OfferManifests) {
 	m := command.Manifests[0]
 	self.offered = max(self.offered, m.Version)
-	if e.mishap == offerIsLate || e.fails(10) {
+	if e.fault == offerIsLate || e.fails(10) {
 		e.counts["late offer"]++
 		e.late = append(e.late, func() { e.decide(e.cluster, command) })
 		return

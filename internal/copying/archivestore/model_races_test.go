@@ -37,12 +37,12 @@ var racesForLeftovers = []race{
 
 var tasksByName = map[string]func(*task){"point": (*task).point, "expire": (*task).expire, "sweep": (*task).sweep,
 	"retire": (*task).retire, "claim": (*task).claim, "restore": (*task).restore, "purge": (*task).purge,
-	"tidy": (*task).tidy, "elect": (*task).elect, "upload": uploadAll(noMishap),
+	"tidy": (*task).tidy, "elect": (*task).elect, "upload": uploadAll(noUploadFault),
 	"fail": uploadAll(putFails), "lose-answer": uploadAll(offerIsLate)}
 
-func uploadAll(x mishap) func(*task) {
+func uploadAll(x uploadFault) func(*task) {
 	return func(e *task) {
-		e.mishap = x
+		e.fault = x
 		for _, t := range e.image.Topics() {
 			e.uploadOf(t, true)
 		}

@@ -147,7 +147,7 @@ type task struct {
 	*model
 	*cluster
 	name   string
-	mishap mishap
+	fault  uploadFault
 	speed  int // the task runs on one in this many of its turns
 	resume func() (struct{}, bool)
 	stop   func()

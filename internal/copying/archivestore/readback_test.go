@@ -27,7 +27,7 @@ import (
 
 // watched is a memStore that counts the reads of each chunk, and fails some puts.
 type watched struct {
-	shelf
+	memStore
 	mu      sync.Mutex
 	reads   map[string]int
 	putFail func() bool
@@ -39,14 +39,14 @@ func (w *watched) Get(ctx context.Context, name string, from int64, most int) ([
 	if strings.HasSuffix(name, archive.KindChunk) {
 		w.reads[path.Base(name)]++
 	}
-	return w.shelf.Get(ctx, name, from, most)
+	return w.memStore.Get(ctx, name, from, most)
 }
 
 func (w *watched) Put(ctx context.Context, name string, content []byte) error {
 	if w.putFail() {
 		return objects.Errorf(objects.Failed, "not now")
 	}
-	return w.shelf.Put(ctx, name, content)
+	return w.memStore.Put(ctx, name, content)
 }
 
 type plainReplica struct{ *log.Log }
@@ -61,7 +61,7 @@ func (r plainReplica) Read(q partition.ReadRequest) (result partition.ReadResult
 
 // partitionHistory is a random history of one partition, uploaded by the real code, with restore points for some of
 // its manifests.
-type life struct {
+type partitionHistory struct {
 	t *testing.T
 	archivestore.Archive
 	store  *watched
@@ -75,9 +75,9 @@ type life struct {
 	lists  []map[string]archive.Entry // the objects that each restore point lists, parsed independently by the test
 }
 
-func newLife(t *testing.T, seed uint64) *life {
-	l := &life{t: t, dice: rand.New(rand.NewPCG(seed, 1)), id: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}}
-	l.store = &watched{shelf: shelf{}, reads: map[string]int{}, putFail: func() bool { return false }}
+func newPartitionHistory(t *testing.T, seed uint64) *partitionHistory {
+	l := &partitionHistory{t: t, dice: rand.New(rand.NewPCG(seed, 1)), id: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}}
+	l.store = &watched{memStore: memStore{}, reads: map[string]int{}, putFail: func() bool { return false }}
 	l.Archive = archivestore.Archive{Store: l.store, ID: archiveID}
 	must(t, l.Begin(ctx, kafka.ClusterID{1}, 1000))
 	ground := env.NewTest(seed)
@@ -98,7 +98,7 @@ func newLife(t *testing.T, seed uint64) *life {
 	return l
 }
 
-func (l *life) write() {
+func (l *partitionHistory) write() {
 	for range 1 + l.dice.IntN(6) {
 		b := record.NewBuilder(record.Options{BaseOffset: l.log.End()})
 		for range 1 + l.dice.IntN(3) {
@@ -115,7 +115,7 @@ func (l *life) write() {
 
 // upload uploads the log, retrying after each failed put. Sometimes it treats some or all objects as damaged, and
 // checks that they are replaced.
-func (l *life) upload() {
+func (l *partitionHistory) upload() {
 	state := archive.LogState{Start: l.start, Stable: l.log.End(), End: l.log.End(), Matches: true}
 	var damages []*meta.DamagedObject
 	var flawed []string
@@ -156,14 +156,14 @@ func (l *life) upload() {
 
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
-func (l *life) damageOf(e archive.Entry, in meta.PointID) *meta.DamagedObject {
+func (l *partitionHistory) damageOf(e archive.Entry, in meta.PointID) *meta.DamagedObject {
 	return &meta.DamagedObject{DamageKey: meta.DamageKey{ID: l.id, Name: e.Name}, Size: e.Size, Sum: e.Sum, From: e.From,
 		To: e.To, Blocks: e.Blocks, Version: l.m.Version, In: in}
 }
 
-func (l *life) listed(manifest archive.Object) map[string]archive.Entry {
+func (l *partitionHistory) listed(manifest archive.Object) map[string]archive.Entry {
 	parse := func(o archive.Object) archive.ChunkList {
-		listing, err := archive.ParseChunkList(l.store.shelf[archiveID+"/"+archive.Dir(l.id)+"/"+o.Name], o)
+		listing, err := archive.ParseChunkList(l.store.memStore[archiveID+"/"+archive.Dir(l.id)+"/"+o.Name], o)
 		must(l.t, err)
 		return listing
 	}
@@ -179,7 +179,7 @@ func (l *life) listed(manifest archive.Object) map[string]archive.Entry {
 	return all
 }
 
-func (l *life) makePoint() {
+func (l *partitionHistory) makePoint() {
 	id := meta.PointID{Generation: 1, Number: int64(len(l.points) + 1)}
 	part := archive.Partition{From: l.m.Start, To: l.m.End, Version: l.m.Version, Manifest: archive.ObjectOf(l.m)}
 	topic := archive.Topic{ID: archive.TopicID(l.id.TopicID), Partitions: []archive.Partition{part}}
@@ -194,7 +194,7 @@ func (l *life) makePoint() {
 }
 
 // wantOfLog checks that the last record of a piece matches the log.
-func (l *life) wantOfLog(piece archivestore.Piece) {
+func (l *partitionHistory) wantOfLog(piece archivestore.Piece) {
 	rng, err := l.log.Read(piece.End-1, piece.End, 1, true)
 	must(l.t, err)
 	defer rng.Source.Release()
@@ -207,7 +207,7 @@ func (l *life) wantOfLog(piece archivestore.Piece) {
 
 func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 	for seed := range uint64(60) {
-		l := newLife(t, seed)
+		l := newPartitionHistory(t, seed)
 		want := map[string]int{}
 		for _, listed := range l.lists {
 			for name, e := range listed {
@@ -238,7 +238,7 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 
 func TestTrace_FindsJustThePointsThatListAnObject(t *testing.T) {
 	for seed := range uint64(30) {
-		l := newLife(t, seed)
+		l := newPartitionHistory(t, seed)
 		damages, want := map[string]*meta.DamagedObject{}, map[string]archivestore.Span{}
 		for i, listed := range l.lists {
 			for name, e := range listed {

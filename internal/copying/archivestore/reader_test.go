@@ -21,26 +21,26 @@ import (
 )
 
 // slowStore is a store that delays every read. Objects in `lost` cannot be read but are still listed.
-type distant struct {
-	shelf
+type slowStore struct {
+	memStore
 	delay time.Duration
 	lost  map[string]bool
 	reads atomic.Int64
 }
 
-func (d *distant) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+func (d *slowStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	d.reads.Add(1)
 	<-time.After(d.delay)
 	if d.lost[name] {
 		return nil, objects.Errorf(objects.Missing, "no %s", name)
 	}
-	return d.shelf.Get(ctx, name, from, most)
+	return d.memStore.Get(ctx, name, from, most)
 }
 
 // pointsFixture is an archive in which restore point n finished at time n.
-type shelved struct {
+type pointsFixture struct {
 	*sample
-	store  *distant
+	store  *slowStore
 	reader *archivestore.Reader
 }
 
@@ -52,7 +52,7 @@ func numberedPath(n int) string {
 
 // withPoints creates an archive with the given number of restore points. Each of their topics has the sample's
 // records.
-func shelve(t *testing.T, points int, topicsIn func(n int) map[byte]string) shelved {
+func withPoints(t *testing.T, points int, topicsIn func(n int) map[byte]string) pointsFixture {
 	s := newSample(t)
 	must(t, s.PutOwnership(ctx, archive.KindClaim, 1, 7, kafka.ClusterID{1}))
 	for n := 1; n <= points; n++ {
@@ -60,19 +60,19 @@ func shelve(t *testing.T, points int, topicsIn func(n int) map[byte]string) shel
 		for id, name := range topicsIn(n) {
 			topic := archive.Topic{ID: archive.TopicID{id}, Name: name, Partitions: []archive.Partition{s.part}}
 			p.Body.Topics = append(p.Body.Topics, topic)
-			s.shelf[archiveID+"/"+archive.TopicID{id}.String()+"/0/object"] = nil
+			s.mem[archiveID+"/"+archive.TopicID{id}.String()+"/0/object"] = nil
 		}
 		must(t, s.PutPoint(ctx, pointID(n), p))
 	}
-	store := &distant{shelf: s.shelf, lost: map[string]bool{}}
-	return shelved{s, store, &archivestore.Reader{Store: store, Clock: clock.Real{}}}
+	store := &slowStore{memStore: s.mem, lost: map[string]bool{}}
+	return pointsFixture{s, store, &archivestore.Reader{Store: store, Clock: clock.Real{}}}
 }
 
 func onlyOrders(int) map[byte]string { return map[byte]string{1: "orders"} }
 
 func TestChoose_PassesOverUnreadablePointsAndNamesThem(t *testing.T) {
 	const points = 6
-	s := shelve(t, points, onlyOrders)
+	s := withPoints(t, points, onlyOrders)
 	for lost := range 1 << points {
 		for at := 1; at <= points; at++ {
 			want, passed := 0, 0
@@ -99,7 +99,7 @@ func TestChoose_PassesOverUnreadablePointsAndNamesThem(t *testing.T) {
 }
 
 func TestList_HasPagesAndThePointsThatTheStoreHasLost(t *testing.T) {
-	s := shelve(t, 5, onlyOrders)
+	s := withPoints(t, 5, onlyOrders)
 	s.store.lost[numberedPath(5)] = true
 	var got []string
 	for page := (archivecall.Page{Most: 2}); len(got) < 10; {
@@ -118,7 +118,7 @@ func TestList_HasPagesAndThePointsThatTheStoreHasLost(t *testing.T) {
 
 func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 	const points = 500
-	s := shelve(t, points, func(n int) map[byte]string {
+	s := withPoints(t, points, func(n int) map[byte]string {
 		topics := map[byte]string{9: "steady"}
 		switch {
 		case n <= 123:
@@ -155,7 +155,7 @@ func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
 	}
 }
 
-func (s shelved) verify(t *testing.T) (all archivecall.VerifyResult) {
+func (s pointsFixture) verify(t *testing.T) (all archivecall.VerifyResult) {
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: pointID(1).String()}}); !all.Done; {
 		a := s.reader.Handle(ctx, call, archiveID)
 		if a.Error != nil {
@@ -182,7 +182,7 @@ func TestVerify_NamesEveryDamagedObject(t *testing.T) {
 		{[]string{page, chunk(8)}, []string{"0 to 7", "8 to 11"}, 0},
 		{[]string{manifest}, []string{"0 to 11"}, 0},
 	} {
-		s := shelve(t, 1, onlyOrders)
+		s := withPoints(t, 1, onlyOrders)
 		for _, name := range c.lost {
 			s.store.lost[s.path(name)] = true
 		}
@@ -202,7 +202,7 @@ func TestVerify_NamesEveryDamagedObject(t *testing.T) {
 func TestVerify_ReadsSideBySide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const partitions, readsEach = 200, 5
-		s := shelve(t, 1, onlyOrders)
+		s := withPoints(t, 1, onlyOrders)
 		topic := archive.Topic{ID: archive.TopicID(s.partition.TopicID), Name: "orders", Partitions: []archive.Partition{s.part}}
 		must(t, s.PutPoint(ctx, pointID(1), &archive.Point{Body: archive.Body{Topics: slices.Repeat([]archive.Topic{topic}, partitions)}}))
 		s.store.delay = 30 * time.Millisecond
@@ -218,7 +218,7 @@ func TestVerify_ReadsSideBySide(t *testing.T) {
 func TestVerify_ReadsALargeChunkOnceInSeveralCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = 14
-		s := shelve(t, 1, onlyOrders)
+		s := withPoints(t, 1, onlyOrders)
 		var chunk []byte
 		var blocks []archive.Block
 		for base := range kafka.Offset(count) {
@@ -233,7 +233,7 @@ func TestVerify_ReadsALargeChunkOnceInSeveralCalls(t *testing.T) {
 		}
 		content, e := archive.Seal(chunk, blocks, count)
 		e.Name = archive.Name(sampleVersion, 99, archive.KindChunk)
-		s.shelf[s.path(e.Name)] = content
+		s.mem[s.path(e.Name)] = content
 		part := archive.Partition{To: count, Manifest: s.listing(archive.ChunkList{Chunks: []archive.Entry{e}}, archive.KindManifest)}
 		topic := archive.Topic{ID: archive.TopicID(s.partition.TopicID), Name: "orders", Partitions: []archive.Partition{part}}
 		must(t, s.PutPoint(ctx, pointID(1), &archive.Point{Body: archive.Body{Topics: []archive.Topic{topic}}}))

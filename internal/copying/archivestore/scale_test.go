@@ -24,7 +24,7 @@ import (
 // syntheticStore is a store in which all partitions share the same objects, so that 40 million objects need not
 // exist. Each partition has one chunk per restore point. Deletions are only counted, and requests are counted as S3
 // would count them.
-type madeUp struct {
+type syntheticStore struct {
 	*sample
 	partitions  int
 	directory   []objects.Entry
@@ -33,8 +33,8 @@ type madeUp struct {
 	calls, size atomic.Int64
 }
 
-func newMadeUp(t *testing.T, partitions, points int) *madeUp {
-	s := &madeUp{sample: &sample{shelf: shelf{}}, partitions: partitions}
+func newSyntheticStore(t *testing.T, partitions, points int) *syntheticStore {
+	s := &syntheticStore{sample: &sample{mem: memStore{}}, partitions: partitions}
 	s.Archive, s.partition.TopicID = archivestore.Archive{Store: s, ID: archiveID}, kafka.TopicID{1}
 	must(t, s.Begin(ctx, kafka.ClusterID{1}, 1000))
 	var l archive.ChunkList
@@ -42,12 +42,12 @@ func newMadeUp(t *testing.T, partitions, points int) *madeUp {
 		version := meta.VersionsPerGeneration + n + 1
 		keep := func(kind string, content []byte) string {
 			name := archive.Name(version, 1, kind)
-			s.shelf[s.path(name)] = content
+			s.mem[s.path(name)] = content
 			s.directory = append(s.directory, objects.Entry{Name: name, Size: int64(len(content))})
 			return name
 		}
 		chunk := s.chunk(t, l.End())
-		chunk.Name = keep(archive.KindChunk, s.shelf[s.path(chunk.Name)])
+		chunk.Name = keep(archive.KindChunk, s.mem[s.path(chunk.Name)])
 		if l.Chunks = append(l.Chunks, chunk); len(l.Chunks) == archive.PageChunks {
 			page := archive.ChunkList{Start: l.Chunks[0].From, Chunks: l.Chunks}
 			content, o := page.Encode()
@@ -62,23 +62,23 @@ func newMadeUp(t *testing.T, partitions, points int) *madeUp {
 	return s
 }
 
-func (s *madeUp) Put(ctx context.Context, name string, content []byte) error {
+func (s *syntheticStore) Put(ctx context.Context, name string, content []byte) error {
 	s.calls.Add(1)
 	s.size.Add(int64(len(content)))
-	return s.shelf.Put(ctx, name, content)
+	return s.mem.Put(ctx, name, content)
 }
 
-func (s *madeUp) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+func (s *syntheticStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	if strings.Count(name, "/") == 3 {
 		name = s.path(path.Base(name))
 	}
-	content, err := s.shelf.Get(ctx, name, from, most)
+	content, err := s.mem.Get(ctx, name, from, most)
 	s.calls.Add(1)
 	s.size.Add(int64(len(content)))
 	return content, err
 }
 
-func (s *madeUp) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
+func (s *syntheticStore) List(_ context.Context, dir string) (list []objects.Entry, _ error) {
 	if path.Base(dir) != archive.PointsDir {
 		list = slices.Clone(s.directory)
 	}
@@ -90,22 +90,22 @@ func (s *madeUp) List(_ context.Context, dir string) (list []objects.Entry, _ er
 	return list, nil
 }
 
-func (s *madeUp) Delete(context.Context, permit.Objects, string) error { return nil }
+func (s *syntheticStore) Delete(context.Context, permit.Objects, string) error { return nil }
 
-func (s *madeUp) DeleteAll(_ context.Context, allowed permit.Objects, names []string) (int, error) {
+func (s *syntheticStore) DeleteAll(_ context.Context, allowed permit.Objects, names []string) (int, error) {
 	return objects.InBatches(allowed, names, func(batch []string) (int, error) {
 		s.calls.Add(1)
 		return len(batch), nil
 	})
 }
 
-func (s *madeUp) each(do func(id kafka.TopicIDPartition)) {
+func (s *syntheticStore) each(do func(id kafka.TopicIDPartition)) {
 	for i := range s.partitions {
 		do(kafka.TopicIDPartition{TopicID: s.partition.TopicID, Partition: kafka.PartitionIndex(i)})
 	}
 }
 
-func (s *madeUp) putPoint(t *testing.T, n int) {
+func (s *syntheticStore) putPoint(t *testing.T, n int) {
 	topic := archive.Topic{ID: archive.TopicID(s.partition.TopicID), Name: "orders"}
 	topic.Partitions = slices.Repeat(s.manifests[n:n+1], s.partitions)
 	must(t, s.PutPoint(ctx, s.points[n], &archive.Point{Body: archive.Body{Topics: []archive.Topic{topic}}}))
@@ -113,7 +113,7 @@ func (s *madeUp) putPoint(t *testing.T, n int) {
 
 // point does the work of the controller and the readers for the newest restore point. It omits the uploads, each of
 // which reads and writes one manifest.
-func (s *madeUp) point(t *testing.T) {
+func (s *syntheticStore) point(t *testing.T) {
 	newest, manifests, jobs := len(s.points)-1, map[kafka.TopicIDPartition]archive.Object{}, []archivecall.ReadTask{}
 	s.each(func(id kafka.TopicIDPartition) {
 		manifests[id] = s.manifests[newest].Manifest
@@ -133,7 +133,7 @@ func (s *madeUp) point(t *testing.T) {
 
 // sweep audits every partition and deletes the objects of the oldest third of the restore points, as would happen
 // after a day.
-func (s *madeUp) sweep(t *testing.T) {
+func (s *syntheticStore) sweep(t *testing.T) {
 	oldest, newest := len(s.points)/3, s.manifests[len(s.points)-1]
 	s.putPoint(t, oldest)
 	roll, err := s.Inventory(ctx)
@@ -157,7 +157,7 @@ func (s *madeUp) sweep(t *testing.T) {
 	}
 }
 
-func (s *madeUp) verify(t *testing.T) {
+func (s *syntheticStore) verify(t *testing.T) {
 	r, records := &archivestore.Reader{Store: s, Clock: clock.Real{}}, int64(0)
 	call := archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: s.points[len(s.points)-1].String()}}
 	for done := false; !done; {
@@ -171,7 +171,7 @@ func (s *madeUp) verify(t *testing.T) {
 }
 
 // restore reads everything that a restore of the newest point would read.
-func (s *madeUp) restore(t *testing.T) {
+func (s *syntheticStore) restore(t *testing.T) {
 	point, err := s.Point(ctx, s.points[len(s.points)-1])
 	must(t, err)
 	topic, records := &point.Body.Topics[0], int64(0)
@@ -187,7 +187,7 @@ func (s *madeUp) restore(t *testing.T) {
 	s.wantAll(t, records)
 }
 
-func (s *madeUp) wantAll(t *testing.T, records int64) {
+func (s *syntheticStore) wantAll(t *testing.T, records int64) {
 	if want := int64(s.partitions) * int64(s.manifests[len(s.points)-1].To); records != want {
 		t.Fatalf("%d of %d records were read", records, want)
 	}
@@ -195,7 +195,7 @@ func (s *madeUp) wantAll(t *testing.T, records int64) {
 
 // costOf runs `work` and returns the number of store requests, the store bytes transferred, and the bytes of memory
 // allocated.
-func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
+func (s *syntheticStore) costOf(t *testing.T, work func(*syntheticStore, *testing.T)) [3]int64 {
 	now := func() [3]int64 {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
@@ -217,11 +217,11 @@ func (s *madeUp) costOf(t *testing.T, work func(*madeUp, *testing.T)) [3]int64 {
 func TestCosts_GrowLinearly(t *testing.T) {
 	sizetest.SkipSweep(t)
 	partitions, points := sizetest.Pick(20, 10_000), 2000
-	whole, tenths := newMadeUp(t, partitions, points), []*madeUp{newMadeUp(t, partitions/10, points), newMadeUp(t, partitions, points/10)}
+	whole, tenths := newSyntheticStore(t, partitions, points), []*syntheticStore{newSyntheticStore(t, partitions/10, points), newSyntheticStore(t, partitions, points/10)}
 	for _, x := range []struct {
 		name string
-		work func(*madeUp, *testing.T)
-	}{{"point", (*madeUp).point}, {"sweep", (*madeUp).sweep}, {"verify", (*madeUp).verify}, {"restore", (*madeUp).restore}} {
+		work func(*syntheticStore, *testing.T)
+	}{{"point", (*syntheticStore).point}, {"sweep", (*syntheticStore).sweep}, {"verify", (*syntheticStore).verify}, {"restore", (*syntheticStore).restore}} {
 		t.Run(x.name, func(t *testing.T) {
 			large := whole.costOf(t, x.work)
 			for _, tenth := range tenths {

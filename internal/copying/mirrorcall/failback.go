@@ -32,8 +32,8 @@ type FailbackState struct {
 	Epochs []kafka.LeaderEpoch `json:"epochs"`
 	// Ends says where the failed-back records end in each partition. GroupDigests holds offset digests of the
 	// groups that were not ahead at the source when other topics were failed back (see meta.Mirror).
-	Ends []FailbackEnd `json:"ends,omitzero"`
-	Even []uint64      `json:"even,omitzero"`
+	Ends         []FailbackEnd `json:"ends,omitzero"`
+	GroupDigests []uint64      `json:"even,omitzero"`
 }
 
 // FailbackEnd says where the failed-back records of a partition end, at the source (There) and locally (Here). Its

@@ -79,14 +79,14 @@ type lateRecord struct {
 // equals `from` if the response has no batch.
 func NewChunk(t Target, f mirrorsource.Fetched, from, to kafka.Offset) (*Chunk, *mirrorsource.Error) {
 	p, size := &Chunk{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
-	returned := t.failbackBatches(f)
+	failedBack := t.failbackBatches(f)
 	var err *mirrorsource.Error
 	p.To, err = mirror.EachRecord(f, from, to, func(r record.Record) (more bool) {
-		for len(returned) > 0 && returned[0].End() <= r.Offset {
-			returned = returned[1:]
+		for len(failedBack) > 0 && failedBack[0].End() <= r.Offset {
+			failedBack = failedBack[1:]
 		}
-		isOfReturner := len(returned) > 0 && returned[0].BaseOffset <= r.Offset
-		if isOfReturner {
+		isFromFailback := len(failedBack) > 0 && failedBack[0].BaseOffset <= r.Offset
+		if isFromFailback {
 			sum := mirror.SumOf(r)
 			p.bySum[sum] = append(p.bySum[sum], len(p.records))
 		}
@@ -94,7 +94,7 @@ func NewChunk(t Target, f mirrorsource.Fetched, from, to kafka.Offset) (*Chunk, 
 		if t.IsCompacted {
 			p.byKey[string(r.Key)] = append(p.byKey[string(r.Key)], len(p.records))
 		}
-		p.records, size = append(p.records, lateRecord{r, true, isOfReturner}), size+recordBytes+len(r.Key)+len(r.Value)
+		p.records, size = append(p.records, lateRecord{r, true, isFromFailback}), size+recordBytes+len(r.Key)+len(r.Value)
 		for _, h := range r.Headers {
 			size += len(h.Key) + len(h.Value)
 		}

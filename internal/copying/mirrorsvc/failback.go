@@ -41,7 +41,7 @@ func failbackStateOf(t *meta.Topic) (b mirrorcall.FailbackState) {
 	if t.Mirror.IsCopying() {
 		return b
 	}
-	b.Skip, b.Diverged, b.Even = t.Mirror.Skip, len(t.Mirror.Diverged) > 0, t.Mirror.GroupMarks
+	b.Skip, b.Diverged, b.GroupDigests = t.Mirror.Skip, len(t.Mirror.Diverged) > 0, t.Mirror.GroupMarks
 	for _, p := range t.Partitions {
 		b.Epochs = append(b.Epochs, p.LeaderEpoch)
 	}

@@ -263,13 +263,13 @@ func (l *sourceFetcher) handleResponse(ctx context.Context, i int, f mirrorsourc
 		return nil
 	}
 	l.copy.Reset()
-	wasChecking, course := r.copyState.IsChecking(), r.copyState
-	course.Expected = l.c.expected(r)
-	outcome := course.HandleFetch(l.now(), f, r.lastBatch, &l.copy)
-	if losses := l.c.toStore(r, outcome, &course); len(losses) > 0 {
+	wasChecking, next := r.copyState.IsChecking(), r.copyState
+	next.Expected = l.c.expected(r)
+	outcome := next.HandleFetch(l.now(), f, r.lastBatch, &l.copy)
+	if losses := l.c.toStore(r, outcome, &next); len(losses) > 0 {
 		return losses
 	}
-	r.copyState = course
+	r.copyState = next
 	if len(l.copy.Headers) > 0 {
 		if why := l.append(ctx, r, until); why != nil {
 			outcome.Pause = why

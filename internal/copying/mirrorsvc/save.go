@@ -104,9 +104,9 @@ func (s *Service) beginSave(ctx context.Context, from Source, t *meta.Topic, r c
 	target := mirrorsalvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
 		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsCompacted: p.Config().Compact, Rewinds: ranges.Rewinds,
 		KeepsTimes: !p.Config().LogAppendTime}
-	returned, hasReturned := t.Mirror.FailbackEndOf(r.ID.Partition)
+	failedBack, hasFailedBack := t.Mirror.FailbackEndOf(r.ID.Partition)
 	if back := t.Mirror.Failback; back != nil {
-		target.FailbackProducer, target.FailedBackBelow = &back.Producer, returned.Here
+		target.FailbackProducer, target.FailedBackBelow = &back.Producer, failedBack.Here
 	}
 	x := &saveTask{Chunk: &mirrorsalvage.Chunk{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
 		resume: minKnownOffset(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, maybeSavedBelow: ranges.UnverifiedBelow}
@@ -118,8 +118,8 @@ func (s *Service) beginSave(ctx context.Context, from Source, t *meta.Topic, r c
 	if target.IsCompacted {
 		x.first = firstPossiblyNewer(ranges, target.Promoted)
 		// All local records that were failed back are older than these late records.
-		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There {
-			x.first = max(x.first, returned.Here)
+		if hasFailedBack && !failedBack.IsLost && x.first == target.Promoted && r.From >= failedBack.There {
+			x.first = max(x.first, failedBack.Here)
 		}
 	}
 	if x.mayRepeat() && !dryRun {

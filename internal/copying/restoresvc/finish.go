@@ -197,7 +197,7 @@ func groupsOf(point *archivestore.ChosenPoint, x restoreProgress, isElsewhere bo
 	for _, r := range x.lacking {
 		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From
 	}
-	queuesOf := shareTopicsFunc(point, x, isElsewhere)
+	shareTopicsOf := shareTopicsFunc(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := mirrorsource.Group{Name: g.Name}
 		for _, c := range g.Commits {
@@ -212,7 +212,7 @@ func groupsOf(point *archivestore.ChosenPoint, x restoreProgress, isElsewhere bo
 			group.Commits = append(group.Commits, mirrorsource.Commit{Topic: name, Partition: c.Partition,
 				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
 		}
-		if group.ShareTopics = queuesOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.ShareTopics) > 0 {
+		if group.ShareTopics = shareTopicsOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.ShareTopics) > 0 {
 			groups = append(groups, group)
 		}
 	}

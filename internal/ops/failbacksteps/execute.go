@@ -80,7 +80,7 @@ func (w Failback) failBackOnlyGroups(ctx context.Context, p *Plan) (err error) {
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.snapshot.status.Topics {
 		even, stays := p.groupDigests[t.Name]
-		if even = even[:min(len(even), mirrorcall.GroupDigestsMax)]; stays && !slices.Equal(even, t.Failback.Even) {
+		if even = even[:min(len(even), mirrorcall.GroupDigestsMax)]; stays && !slices.Equal(even, t.Failback.GroupDigests) {
 			list = append(list, mirrorcall.StayingTopic{ID: t.ID, GroupMarks: even})
 		}
 	}

@@ -230,7 +230,7 @@ func (s *failbackSnapshot) topicStates() (failback.Groups, *mirrorsource.Error) 
 		case t.IsCopying():
 			all[t.Name] = failback.Mirrored
 		default:
-			shared[t.Name], even[t.Name] = t.Ends, t.Failback.Even
+			shared[t.Name], even[t.Name] = t.Ends, t.Failback.GroupDigests
 		}
 	}
 	for _, t := range s.topics {
