@@ -187,7 +187,7 @@ func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment)
 
 // dataLossRefusal returns why the partition's missing records may not be recorded as lost, or "" if they may. It
 // implements api.Options.GiveUpRefusal.
-func (n *Node) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
+func (n *Node) dataLossRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	return n.mover.DataLossRefusal(ctx, id)
 }
 
