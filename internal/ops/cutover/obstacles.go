@@ -250,11 +250,11 @@ const justNow = 5 * time.Second
 // isSourceResponding reports whether all partitions are copying and have just received a fetch response from the
 // source.
 func (s promotionScope) isSourceResponding() bool {
-	isDeaf := func(p mirrorcall.Progress) bool {
+	isSilent := func(p mirrorcall.Progress) bool {
 		return p.State != mirrorcall.Copying || p.LastFetchAge == mirrorcall.Never || p.LastFetchAge > justNow
 	}
-	hasDeaf := func(t mirrorcall.Topic) bool { return slices.ContainsFunc(t.Partitions, isDeaf) }
-	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasDeaf)
+	hasSilent := func(t mirrorcall.Topic) bool { return slices.ContainsFunc(t.Partitions, isSilent) }
+	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasSilent)
 }
 
 // missing returns the data that the mirrors are known to lack. It does not contact the source.

@@ -119,11 +119,11 @@ func (c topicSet) whyNotIdle(was, is mirrorsource.Group) *mirrorsource.Error {
 
 // namedGroupObstacles returns what prevents the groups that the operator named from continuing in this cluster, in
 // any topic that they read.
-func (s promotionScope) namedGroupObstacles(now sourceSnapshot, crossings []AffectedGroup) (list []Obstacle) {
+func (s promotionScope) namedGroupObstacles(now sourceSnapshot, affected []AffectedGroup) (list []Obstacle) {
 	left := unmirrored(now.cluster, s.status)
 	for _, name := range s.named {
 		g, place := now.group(name), "group "+name
-		i := slices.IndexFunc(crossings, func(x AffectedGroup) bool { return x.Group == name })
+		i := slices.IndexFunc(affected, func(x AffectedGroup) bool { return x.Group == name })
 		lacking := slices.DeleteFunc(topicsOf(g), func(topic string) bool { return !slices.Contains(left, topic) })
 		switch {
 		case len(lacking) > 0:
@@ -132,8 +132,8 @@ func (s promotionScope) namedGroupObstacles(now sourceSnapshot, crossings []Affe
 			list = append(list, obstacle(g.Error.Cause, place, "its offsets are not known: %s", g.Error.Text))
 		case i < 0:
 			list = append(list, obstacle(NoGroup, place, "the source has no offsets of it in the topics that can move"))
-		case crossings[i].Stays != nil:
-			list = append(list, obstacle(crossings[i].Stays.Cause, place, "%s", crossings[i].Stays.Text))
+		case affected[i].Stays != nil:
+			list = append(list, obstacle(affected[i].Stays.Cause, place, "%s", affected[i].Stays.Text))
 		}
 	}
 	return list
@@ -141,8 +141,8 @@ func (s promotionScope) namedGroupObstacles(now sourceSnapshot, crossings []Affe
 
 // briefWaitReason returns what a group is waiting for that could probably be migrated soon. It returns "" if there
 // is no such group, or once unnamedWait has passed.
-func briefWaitReason(crossings []AffectedGroup, ago time.Duration) string {
-	for _, x := range crossings {
+func briefWaitReason(affected []AffectedGroup, ago time.Duration) string {
+	for _, x := range affected {
 		if x.Stays != nil && x.Stays.Cause != Unnamed && !isPermanent(x.Stays.Cause) && ago < unnamedWait {
 			return "group " + x.Group + ": " + x.Stays.Text
 		}

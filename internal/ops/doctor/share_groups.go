@@ -96,11 +96,11 @@ func shareProblemsOf(g *lag.Group, settings sharesettings.Settings) risk.ShareGr
 		q.ExpiredLocks = g.LeastQueue.ExpiredLocks
 	}
 	for _, j := range g.Jams() {
-		jam := risk.ShareStall{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
+		stall := risk.ShareStall{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
 		for _, p := range j.Places {
-			jam.Partitions = append(jam.Partitions, kafka.PartitionIndex(p.Partition))
+			stall.Partitions = append(stall.Partitions, kafka.PartitionIndex(p.Partition))
 		}
-		q.Stalls = append(q.Stalls, jam)
+		q.Stalls = append(q.Stalls, stall)
 	}
 	return q
 }

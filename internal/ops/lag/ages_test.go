@@ -32,7 +32,7 @@ func FuzzProbe_Take(f *testing.F) {
 }
 
 // gzipBatch returns a gzip-compressed batch with one record whose value has `size` bytes.
-func packed(t *testing.T, size int) []byte {
+func gzipBatch(t *testing.T, size int) []byte {
 	r := kmsg.Record{Value: make([]byte, size)}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
 	var records bytes.Buffer
@@ -48,12 +48,12 @@ func packed(t *testing.T, size int) []byte {
 }
 
 // lockCheckingDecompressor fails the test if a batch is decompressed without holding decompressMu.
-type alone struct {
+type lockCheckingDecompressor struct {
 	kgo.Decompressor
 	t *testing.T
 }
 
-func (a alone) Decompress(batch []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+func (a lockCheckingDecompressor) Decompress(batch []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	if decompressMu.TryLock() {
 		decompressMu.Unlock()
 		a.t.Error("a batch is unpacked without the lock")
@@ -67,10 +67,10 @@ func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer app.Client.Close()
-	d := alone{app.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor), t}
+	d := lockCheckingDecompressor{app.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor), t}
 	for size, want := range map[int]outcome{1 << 20: hasRecord, 4<<20 + 1: refused} {
 		p := probe{end: 1}
-		if (&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: packed(t, size)}, d); p.outcome != want {
+		if (&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: gzipBatch(t, size)}, d); p.outcome != want {
 			t.Errorf("a record of %d bytes has the outcome %d, want %d", size, p.outcome, want)
 		}
 	}

@@ -19,17 +19,17 @@ func (s Source) PastRetention(ctx context.Context, offsets map[string]map[int32]
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
-	for _, said := range ops.TopicSettings(ctx, s.Conn.Client, slices.Sorted(maps.Keys(offsets)), keys...) {
+	for _, topic := range ops.TopicSettings(ctx, s.Conn.Client, slices.Sorted(maps.Keys(offsets)), keys...) {
 		deletes := func(c kadm.Config) bool {
 			return c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "delete")
 		}
-		if !slices.ContainsFunc(said.Configs, deletes) {
+		if !slices.ContainsFunc(topic.Configs, deletes) {
 			continue
 		}
-		kept := s.keptFrom(ctx, said)
-		for _, p := range slices.Sorted(maps.Keys(offsets[said.Name])) {
-			if offsets[said.Name][p] < kept[p] {
-				due = append(due, TopicPartition{said.Name, p})
+		kept := s.keptFrom(ctx, topic)
+		for _, p := range slices.Sorted(maps.Keys(offsets[topic.Name])) {
+			if offsets[topic.Name][p] < kept[p] {
+				due = append(due, TopicPartition{topic.Name, p})
 			}
 		}
 	}

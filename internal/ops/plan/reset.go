@@ -130,12 +130,12 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 	if err != nil {
 		return m, err
 	}
-	var queues kadm.ShareOffsets
+	var shareOffsets kadm.ShareOffsets
 	// Fetch the share lag after the end offsets, so that records that arrive in between are not counted as
 	// finished.
 	if s.IsShare {
 		now := sharesettings.Offsets(ctx, adm, s.Group)[s.Group]
-		queues, m.Unknown = now.Offsets, now.Err
+		shareOffsets, m.Unknown = now.Offsets, now.Err
 	}
 	for _, topic := range topics {
 		for _, number := range slices.Sorted(maps.Keys(wanted[topic])) {
@@ -157,7 +157,7 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 			m.Unknown = cmp.Or(m.Unknown, noStable)
 			step := stepOf(from, wanted[topic][number], span{start.Offset, end.Offset}, end.Offset-all.Held(topic, number))
 			step.Topic, step.Partition = topic, number
-			if q, ok := queues.Lookup(topic, number); ok && q.StartOffset >= 0 {
+			if q, ok := shareOffsets.Lookup(topic, number); ok && q.StartOffset >= 0 {
 				m.Unknown = cmp.Or(m.Unknown, step.adjustForShare(q, span{start.Offset, end.Offset}))
 			}
 			m.Steps = append(m.Steps, step)

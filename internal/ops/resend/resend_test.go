@@ -29,7 +29,7 @@ import (
 )
 
 // dlqFixture has a source topic with two partitions, and a dead letter topic to which the test writes directly.
-type office struct {
+type dlqFixture struct {
 	*consoletest.Cluster
 	t          *testing.T
 	topic, dlq string
@@ -38,10 +38,10 @@ type office struct {
 
 const group = "workers"
 
-func newOffice(t *testing.T, c *consoletest.Cluster, name string) office {
+func newDLQFixture(t *testing.T, c *consoletest.Cluster, name string) dlqFixture {
 	writer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchMaxBytes(16<<20), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
-	o := office{c, t, name, "dlq." + name, writer}
+	o := dlqFixture{c, t, name, "dlq." + name, writer}
 	o.must(err)
 	t.Cleanup(writer.Close)
 	o.beginAt("earliest", group, "others")
@@ -50,7 +50,7 @@ func newOffice(t *testing.T, c *consoletest.Cluster, name string) office {
 	return o
 }
 
-func (o office) beginAt(reset string, groups ...string) {
+func (o dlqFixture) beginAt(reset string, groups ...string) {
 	o.t.Helper()
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, name := range groups {
@@ -63,14 +63,14 @@ func (o office) beginAt(reset string, groups ...string) {
 	o.must(kerr.ErrorForCode(answer.Resources[0].ErrorCode))
 }
 
-func (o office) must(err error) {
+func (o dlqFixture) must(err error) {
 	o.t.Helper()
 	if err != nil {
 		o.t.Fatal(err)
 	}
 }
 
-func (o office) create(topic string, partitions int32, settings ...string) {
+func (o dlqFixture) create(topic string, partitions int32, settings ...string) {
 	o.t.Helper()
 	set := map[string]*string{}
 	for pair := range slices.Chunk(settings, 2) {
@@ -80,7 +80,7 @@ func (o office) create(topic string, partitions int32, settings ...string) {
 	o.must(err)
 }
 
-func (o office) remove(topic string) {
+func (o dlqFixture) remove(topic string) {
 	o.t.Helper()
 	_, err := o.Admin.DeleteTopic(o.t.Context(), topic)
 	o.must(err)
@@ -89,7 +89,7 @@ func (o office) remove(topic string) {
 
 // deadLetter returns a dead letter for a record of partition 0 that was rejected two days ago. `told` overrides
 // headers, as name and value pairs.
-func (o office) deadLetter(offset int, value string, told ...string) *kgo.Record {
+func (o dlqFixture) deadLetter(offset int, value string, told ...string) *kgo.Record {
 	r := &kgo.Record{Topic: o.dlq, Timestamp: time.Now().Add(-48 * time.Hour)}
 	if value != "" {
 		r.Value = []byte(value)
@@ -107,13 +107,13 @@ func (o office) deadLetter(offset int, value string, told ...string) *kgo.Record
 
 const exhausted = "Offset delivery count exceeded the threshold."
 
-func (o office) post(letters ...*kgo.Record) {
+func (o dlqFixture) post(letters ...*kgo.Record) {
 	o.t.Helper()
 	o.must(o.writer.ProduceSync(o.t.Context(), letters...).FirstErr())
 }
 
 // postMany writes n dead letters, alternating between the two source partitions, and returns their values.
-func (o office) postMany(n int) (values []string) {
+func (o dlqFixture) postMany(n int) (values []string) {
 	var letters []*kgo.Record
 	for i := range n {
 		values = append(values, fmt.Sprintf("%05d", i))
@@ -126,7 +126,7 @@ func (o office) postMany(n int) (values []string) {
 	return values
 }
 
-func (o office) connect(dial ops.Dialer) *ops.Conn {
+func (o dlqFixture) connect(dial ops.Dialer) *ops.Conn {
 	conn, err := ops.ConsoleConn(dial, o.Addresses[0], "test", clock.Real{})
 	o.must(err)
 	o.t.Cleanup(conn.Client.Close)
@@ -137,7 +137,7 @@ func dialPlainly(ctx context.Context, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
-func (o office) prepare(dial ops.Dialer, f resend.Filter) *resend.Plan {
+func (o dlqFixture) prepare(dial ops.Dialer, f resend.Filter) *resend.Plan {
 	o.t.Helper()
 	p, err := resend.Prepare(o.t.Context(), o.connect(dial), resend.Request{Group: group, From: o.dlq, Filter: f})
 	o.must(err)
@@ -153,7 +153,7 @@ func summary(r resend.Report) string {
 }
 
 // send plans and runs a resend, and requires that both the plan and the result have the summary `want`.
-func (o office) send(f resend.Filter, want string) {
+func (o dlqFixture) send(f resend.Filter, want string) {
 	o.t.Helper()
 	p := o.prepare(dialPlainly, f)
 	done, err := p.Send(o.t.Context())
@@ -164,7 +164,7 @@ func (o office) send(f resend.Filter, want string) {
 
 // read returns all records of a topic, including those of uncommitted transactions, as a share group would see
 // them.
-func (o office) read(topic string) (all []*kgo.Record) {
+func (o dlqFixture) read(topic string) (all []*kgo.Record) {
 	o.t.Helper()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Addresses...), kgo.ConsumeTopics(topic))
 	o.must(err)
@@ -183,7 +183,7 @@ func (o office) read(topic string) (all []*kgo.Record) {
 	return all
 }
 
-func (o office) wantRecords(topic string, want ...string) {
+func (o dlqFixture) wantRecords(topic string, want ...string) {
 	o.t.Helper()
 	var got []string
 	for _, r := range o.read(topic) {
@@ -196,18 +196,18 @@ func (o office) wantRecords(topic string, want ...string) {
 
 func TestSend(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}})
-	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce, "anew": madeAnew,
+	for name, test := range map[string]func(dlqFixture){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce, "anew": madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
 		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,
 		"skipped": skippedJobsAreLeft} {
-		t.Run(name, func(t *testing.T) { test(newOffice(t, c, name)) })
+		t.Run(name, func(t *testing.T) { test(newDLQFixture(t, c, name)) })
 	}
 }
 
 var all = resend.Filter{}
 
-func isANewJob(o office) {
+func isANewJob(o dlqFixture) {
 	l := o.deadLetter(7, "v", "partition", "1")
 	l.Key, l.Headers = []byte("k"), append(l.Headers, kgo.RecordHeader{Key: "trace", Value: []byte("t")})
 	o.post(l)
@@ -221,7 +221,7 @@ func isANewJob(o office) {
 	}
 }
 
-func sharedTopic(o office) {
+func sharedTopic(o dlqFixture) {
 	o.create("shared-too", 1)
 	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "a", "topic", "shared-too", "partition", "5"), o.deadLetter(1, "b", "group", "others"),
 		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.deadLetter(0, "a", "group", "others"))
@@ -234,7 +234,7 @@ func sharedTopic(o office) {
 	o.wantRecords(o.topic, "a", "a", "b")
 }
 
-func duplicatesAreSentOnce(o office) {
+func duplicatesAreSentOnce(o dlqFixture) {
 	elsewhere := o.deadLetter(0, "a")
 	elsewhere.Partition = 1
 	o.post(o.deadLetter(0, "a"), o.deadLetter(0, "a", "delivery.count", "5", "message", exhausted), o.deadLetter(0, "a"), elsewhere)
@@ -245,7 +245,7 @@ func duplicatesAreSentOnce(o office) {
 	o.wantRecords(o.topic, "a", "a")
 }
 
-func madeAnew(o office) {
+func madeAnew(o dlqFixture) {
 	o.post(o.deadLetter(0, "of the first topic"), o.deadLetter(0, "of the second topic"))
 	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
 	o.remove(o.dlq)
@@ -254,7 +254,7 @@ func madeAnew(o office) {
 	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
 }
 
-func laterRunsSendTheRest(o office) {
+func laterRunsSendTheRest(o dlqFixture) {
 	o.create("filters-too", 1)
 	recent := o.deadLetter(2, "c")
 	recent.Timestamp = time.Now()
@@ -275,7 +275,7 @@ func noise(n int) string {
 	return text.String()
 }
 
-func obstaclesStopNoOther(o office) {
+func obstaclesStopNoOther(o dlqFixture) {
 	o.create("roomy", 1, "max.message.bytes", "4000000")
 	packs, large := strings.Repeat("z", 8<<20), noise(3<<20)
 	o.post(o.deadLetter(0, ""), o.deadLetter(1, large), o.deadLetter(2, "a", "topic", "late"), o.deadLetter(3, packs), o.deadLetter(4, "b"),
@@ -289,7 +289,7 @@ func obstaclesStopNoOther(o office) {
 
 // A compacted topic rejects a record without a key, which only the leader can detect. The other records must still
 // be resent.
-func refusalsStopNoOther(o office) {
+func refusalsStopNoOther(o dlqFixture) {
 	o.create("keyed", 1, "cleanup.policy", "compact")
 	for i, value := range []string{"a", "b", "c", "d", "e"} {
 		l := o.deadLetter(i, value, "topic", "keyed")
@@ -310,9 +310,9 @@ func refusalsStopNoOther(o office) {
 // tap is the fake network of a resend run. It calls onProduce before each Produce request, and drops the response
 // if onProduce returns false.
 type tap struct {
-	onProduce func() (isAnswered bool)
-	isDead    atomic.Bool
-	isDeaf    atomic.Bool // the next response is lost and kills the run
+	onProduce     func() (isAnswered bool)
+	isDead        atomic.Bool
+	losesResponse atomic.Bool // the next response is lost and kills the run
 }
 
 // errDead wraps a non-retriable error, so that the client gives up at once.
@@ -333,7 +333,7 @@ type tapped struct {
 
 func (c tapped) Write(p []byte) (int, error) {
 	if kmsg.Key(binary.BigEndian.Uint16(p[4:])) == kmsg.Produce && !c.onProduce() {
-		c.isDeaf.Store(true)
+		c.losesResponse.Store(true)
 	}
 	if c.isDead.Load() {
 		return 0, errDead
@@ -343,7 +343,7 @@ func (c tapped) Write(p []byte) (int, error) {
 
 func (c tapped) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if c.isDeaf.Load() {
+	if c.losesResponse.Load() {
 		c.isDead.Store(true)
 		return 0, errDead
 	}
@@ -367,9 +367,9 @@ func dyingAt(n int32, isStored bool) *tap {
 
 // Kills a run before and after each write; later runs must resend every record exactly once. Each batch of dead
 // letters takes four writes here: the claim, one write per source partition, and the outcome.
-func killedAtEveryWrite(first office) {
+func killedAtEveryWrite(first dlqFixture) {
 	for step := range int32(12) {
-		o := newOffice(first.t, first.Cluster, fmt.Sprint("killed", step))
+		o := newDLQFixture(first.t, first.Cluster, fmt.Sprint("killed", step))
 		values := o.postMany(600)
 		if _, err := o.prepare(dyingAt(step/2+1, step%2 == 1).dial, all).Send(o.t.Context()); err == nil {
 			o.t.Fatalf("step %d: it has not died", step)
@@ -385,7 +385,7 @@ func killedAtEveryWrite(first office) {
 	}
 }
 
-func operatorsAtOnce(o office) {
+func operatorsAtOnce(o dlqFixture) {
 	values := o.postMany(3000)
 	var plans []*resend.Plan
 	for _, f := range []resend.Filter{all, all, {Cause: resend.Rejected}, {Cause: resend.Exhausted}} {
@@ -405,9 +405,9 @@ func operatorsAtOnce(o office) {
 
 // One run is paused before each of its writes in turn while a second run does all the work. No record may be resent
 // twice.
-func frozenRunWakesUp(first office) {
+func frozenRunWakesUp(first dlqFixture) {
 	for step := range int32(3) {
-		o := newOffice(first.t, first.Cluster, fmt.Sprint("frozen", step))
+		o := newDLQFixture(first.t, first.Cluster, fmt.Sprint("frozen", step))
 		o.post(o.deadLetter(0, "a"), o.deadLetter(1, "b"))
 		other := o.prepare(dialPlainly, all)
 		var writes atomic.Int32
@@ -425,7 +425,7 @@ func frozenRunWakesUp(first office) {
 	}
 }
 
-func (o office) trim(offset int64) {
+func (o dlqFixture) trim(offset int64) {
 	o.t.Helper()
 	to := kadm.Offsets{}
 	to.AddOffset(o.dlq, 0, offset, -1)
@@ -433,7 +433,7 @@ func (o office) trim(offset int64) {
 	o.must(errors.Join(err, trimmed.Error()))
 }
 
-func parcelOfExpiredLetters(o office) {
+func parcelOfExpiredLetters(o dlqFixture) {
 	o.post(o.deadLetter(0, "a"))
 	o.post(o.deadLetter(1, "b"))
 	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
@@ -444,7 +444,7 @@ func parcelOfExpiredLetters(o office) {
 	o.wantRecords(o.topic, "b")
 }
 
-func memoryHasABound(o office) {
+func memoryHasABound(o dlqFixture) {
 	order := resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{DeadLetters: 5, Unpacked: 1 << 20}}
 	o.postMany(6)
 	for range 2 { // first with unsent dead letters, then with resent ones
@@ -463,7 +463,7 @@ func memoryHasABound(o office) {
 	}
 }
 
-func foreignLedger(o office) {
+func foreignLedger(o dlqFixture) {
 	o.create(resend.LedgerOf(o.dlq), 1)
 	o.post(o.deadLetter(0, "a"), &kgo.Record{Topic: resend.LedgerOf(o.dlq), Key: []byte(group), Value: []byte(`{"version":2}`)})
 	_, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Request{Group: group, From: o.dlq})
@@ -473,7 +473,7 @@ func foreignLedger(o office) {
 }
 
 // A claim in the ledger that names a different topic than its dead letters must not be carried out.
-func forgedClaim(o office) {
+func forgedClaim(o dlqFixture) {
 	o.create("elsewhere", 1)
 	o.post(o.deadLetter(0, "a"))
 	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
@@ -488,25 +488,25 @@ func forgedClaim(o office) {
 }
 
 // writeDroppingConn fails every write that contains `text`.
-type dropping struct {
+type writeDroppingConn struct {
 	net.Conn
 	text string
 }
 
-func (d dropping) Write(p []byte) (int, error) {
+func (d writeDroppingConn) Write(p []byte) (int, error) {
 	if bytes.Contains(p, []byte(d.text)) {
 		return 0, net.ErrClosed
 	}
 	return d.Conn.Write(p)
 }
 
-func silentLeader(o office) {
+func silentLeader(o dlqFixture) {
 	other := o.deadLetter(0, "b", "partition", "1")
 	other.Partition = 1
 	o.post(o.deadLetter(0, "unanswered"), other)
 	conn := o.connect(func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dialPlainly(ctx, address)
-		return dropping{conn, "unanswered"}, err
+		return writeDroppingConn{conn, "unanswered"}, err
 	})
 	p, err := resend.Prepare(o.t.Context(), conn,
 		resend.Request{Group: group, From: o.dlq, Limits: resend.Limits{Timeout: 3 * time.Second}})
@@ -519,7 +519,7 @@ func silentLeader(o office) {
 	o.wantRecords(o.topic, "b", "unanswered")
 }
 
-func skippedJobsAreLeft(o office) {
+func skippedJobsAreLeft(o dlqFixture) {
 	o.beginAt("by_duration:PT1H", group)
 	o.create("skipped-too", 1)
 	begin := func(topic string) {
@@ -538,7 +538,7 @@ func skippedJobsAreLeft(o office) {
 	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
 }
 
-func laterLettersWait(o office) {
+func laterLettersWait(o dlqFixture) {
 	o.post(o.deadLetter(0, "a"))
 	p := o.prepare(dialPlainly, all)
 	o.post(o.deadLetter(1, "b"))
@@ -549,7 +549,7 @@ func laterLettersWait(o office) {
 }
 
 func TestSend_OutlastsABrokerThatStops(t *testing.T) {
-	o := newOffice(t, consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
+	o := newDLQFixture(t, consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
 	values := o.postMany(2000)
 	topics, err := o.Admin.ListTopics(t.Context(), o.topic)
 	o.must(err)
@@ -572,7 +572,7 @@ func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{"offsets.topic.num.partitions=1"}})
 	c.AddUser("olga")
-	o := office{c, t, "jobs", "dlq.jobs", c.Client}
+	o := dlqFixture{c, t, "jobs", "dlq.jobs", c.Client}
 	for _, topic := range []string{o.topic, o.dlq, "secret"} {
 		o.create(topic, 1)
 	}

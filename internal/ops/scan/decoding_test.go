@@ -48,12 +48,12 @@ func pairs(t *testing.T, fields ...[]byte) *model {
 }
 
 // instantClock fires timers of the duration `due` immediately, and never fires other timers.
-type hasty struct {
+type instantClock struct {
 	clock.Real
 	due time.Duration
 }
 
-func (h hasty) AfterFunc(d time.Duration, f func()) clock.Timer {
+func (h instantClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	if d == h.due {
 		f()
 	}
@@ -63,7 +63,7 @@ func (h hasty) AfterFunc(d time.Duration, f func()) clock.Timer {
 // runWithoutTimeout runs one scan round in which no timeout fires, however busy the machine is.
 func runWithoutTimeout(t *testing.T, m *model, q Query) Page {
 	t.Helper()
-	page, err := NewScanner(hasty{}).Run(t.Context(), m, q)
+	page, err := NewScanner(instantClock{}).Run(t.Context(), m, q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,16 +162,16 @@ func TestRun_ARegistryThatFailsIsAskedOnce(t *testing.T) {
 }
 
 // manualClock is an instantClock whose time advances only when the test sets it.
-type stepped struct {
-	hasty
+type manualClock struct {
+	instantClock
 	now time.Time
 }
 
-func (s *stepped) Now() time.Time                  { return s.now }
-func (s *stepped) Since(t time.Time) time.Duration { return s.now.Sub(t) }
+func (s *manualClock) Now() time.Time                  { return s.now }
+func (s *manualClock) Since(t time.Time) time.Duration { return s.now.Sub(t) }
 
 func TestRun_ASilentRegistryIsNotWaitedForAgainAtOnce(t *testing.T) {
-	fake, m, c := withStrings(t), pairs(t, nil, avroString("v")), &stepped{hasty: hasty{due: registryWait}}
+	fake, m, c := withStrings(t), pairs(t, nil, avroString("v")), &manualClock{instantClock: instantClock{due: registryWait}}
 	scanner := NewScanner(c)
 	look := func() *Decoded {
 		q := query(t, m)
@@ -204,7 +204,7 @@ func TestRun_WhatItHasNoTimeToDecodeIsUnsearched(t *testing.T) {
 	if page := runWithoutTimeout(t, m, q); len(page.Entries) != 1 || page.Unsearched != nil {
 		t.Errorf("with time: %+v", page)
 	}
-	page, err := NewScanner(hasty{due: decodeTimeout}).Run(t.Context(), m, q)
+	page, err := NewScanner(instantClock{due: decodeTimeout}).Run(t.Context(), m, q)
 	if err != nil || len(page.Entries) != 0 || page.Unsearched == nil || page.Unsearched.Offset != 1 {
 		t.Errorf("without: %+v, %v", page, err)
 	}
