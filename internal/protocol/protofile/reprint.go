@@ -42,12 +42,12 @@ func HasShiftedMessage(s schema.Parsed) bool {
 }
 
 func hasShiftedMessage(m protoreflect.MessageDescriptor) bool {
-	isBehindMap := false
+	isAfterMap := false
 	for nested := range all(m.Messages()) {
-		if isBehindMap && !nested.IsMapEntry() || hasShiftedMessage(nested) {
+		if isAfterMap && !nested.IsMapEntry() || hasShiftedMessage(nested) {
 			return true
 		}
-		isBehindMap = nested.IsMapEntry()
+		isAfterMap = nested.IsMapEntry()
 	}
 	return false
 }

@@ -24,7 +24,7 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 	if err != nil {
 		return nil, schema.Errorf(schema.InternalError, "version %d cannot be compared: %v", older.Number, err)
 	}
-	for _, way := range []struct {
+	for _, direction := range []struct {
 		counts         bool
 		reader, writer *Draft
 		says           string
@@ -33,14 +33,14 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 		{c.Level.IsForward(), stored, d, "version %d (reader) cannot read the new schema (writer)"},
 	} {
 		found := schema.Comparison{IsLenient: c.Policy == schema.Lenient}
-		if way.counts {
-			way.reader.parsed.Reads(way.writer.parsed, &found)
+		if direction.counts {
+			direction.reader.parsed.Reads(direction.writer.parsed, &found)
 		}
 		if err := found.Err(); err != nil {
 			return nil, schema.Errorf(schema.TooLarge, "version %d: %v; split the schema, or set the level NONE", older.Number, err)
 		}
 		for _, f := range found.Findings {
-			reasons = append(reasons, fmt.Sprintf(way.says, older.Number)+formatFinding(f))
+			reasons = append(reasons, fmt.Sprintf(direction.says, older.Number)+formatFinding(f))
 		}
 	}
 	return reasons, nil
