@@ -42,12 +42,12 @@ func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Conf
 
 // confirm is like Confirm, and also returns the committed offset of the metadata log.
 func (c Confirmer) confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, kafka.Offset, error) {
-	word, err := c.await(ctx, c.neededToDelete)
+	offsets, err := c.await(ctx, c.neededToDelete)
 	if err != nil {
 		return permit.Confirmed{}, 0, fmt.Errorf("%w: %w", permit.ErrUnconfirmed, err)
 	}
-	confirmed, err := permit.Confirm(at, word.Settings, c.b.Applied())
-	return confirmed, word.Committed, err
+	confirmed, err := permit.Confirm(at, offsets.Settings, c.b.Applied())
+	return confirmed, offsets.Committed, err
 }
 
 // AwaitSettings waits like Confirm until this broker has applied the newest settings. It is for deletions that do
@@ -60,7 +60,7 @@ func (c Confirmer) AwaitSettings(ctx context.Context) error {
 // AwaitCommitted waits until this broker has applied all metadata that was committed before the call. A broker with
 // a full disk may never get that far.
 func (c Confirmer) AwaitCommitted(ctx context.Context) error {
-	_, err := c.await(ctx, func(word controller.Confirmation) kafka.Offset { return word.Committed })
+	_, err := c.await(ctx, func(offsets controller.Confirmation) kafka.Offset { return offsets.Committed })
 	return err
 }
 
@@ -76,13 +76,13 @@ func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmatio
 	if err != nil {
 		return controller.Confirmation{}, fmt.Errorf("no controller answers, and `holdfast cluster controllers` says why: %w", err)
 	}
-	word := reply.Confirmation()
-	offset := max(word.Settings, needed(word))
+	offsets := reply.Confirmation()
+	offset := max(offsets.Settings, needed(offsets))
 	if err := c.b.AwaitApplied(ctx, offset); err != nil {
-		return word, fmt.Errorf("broker %d lacks the newest metadata, so look at its disk and its links (it is at offset %d of %d): %w",
+		return offsets, fmt.Errorf("broker %d lacks the newest metadata, so look at its disk and its links (it is at offset %d of %d): %w",
 			c.b.o.Self, c.b.Applied(), offset, err)
 	}
-	return word, nil
+	return offsets, nil
 }
 
 // neededToDelete returns the metadata offset that this broker must have applied before it deletes data. That is
@@ -90,12 +90,12 @@ func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmatio
 //
 // The offset of the newest settings change is enough below meta.LevelUndelete, and when the disk is full. A full
 // disk may be unable to store more metadata, and deleted topics are not protected on a full disk anyway.
-func (c Confirmer) neededToDelete(word controller.Confirmation) kafka.Offset {
+func (c Confirmer) neededToDelete(offsets controller.Confirmation) kafka.Offset {
 	c.b.mu.Lock()
 	image := c.b.mu.last
 	c.b.mu.Unlock()
 	if image != nil && image.FeatureLevel() < meta.LevelUndelete || c.b.o.Dir.Full() {
-		return word.Settings
+		return offsets.Settings
 	}
-	return word.Committed
+	return offsets.Committed
 }

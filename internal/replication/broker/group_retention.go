@@ -67,19 +67,19 @@ func (b *Broker) Releases(ctx context.Context, list []*partition.Partition) (map
 func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, committed kafka.Offset,
 	list []*partition.Partition) map[*partition.Partition]Release {
 	var (
-		queried   []*partition.Partition
-		questions []groupretention.OffsetQuery
+		queried []*partition.Partition
+		queries []groupretention.OffsetQuery
 	)
 	for _, p := range list {
 		if q, ok := p.OffsetQuery(); ok {
-			queried, questions = append(queried, p), append(questions, q)
+			queried, queries = append(queried, p), append(queries, q)
 		}
 	}
 	if len(queried) == 0 {
 		return nil
 	}
 	releases := make(map[*partition.Partition]Release, len(queried))
-	for i, positions := range b.committedOffsets(ctx, committed, questions) {
+	for i, positions := range b.committedOffsets(ctx, committed, queries) {
 		released, least := queried[i].Release(confirmed, positions)
 		releases[queried[i]] = Release{Released: released, Least: least, positions: positions}
 	}
@@ -90,16 +90,16 @@ func (b *Broker) queryReleases(ctx context.Context, confirmed permit.Confirmed, 
 // a deposed coordinator is never queried. A deposed coordinator could return offset 1,000 after its successor has
 // stored a reset to 0.
 func (b *Broker) committedOffsets(ctx context.Context, committed kafka.Offset,
-	questions []groupretention.OffsetQuery) [][]groupretention.GroupOffset {
+	queries []groupretention.OffsetQuery) [][]groupretention.GroupOffset {
 	bounded, cancel := clock.Within(ctx, b.o.Env.Clock, metadataWaitTimeout)
 	defer cancel()
 	if b.o.Readers == nil || b.AwaitApplied(bounded, committed) != nil {
-		return groupretention.Unanswered(questions)
+		return groupretention.Unanswered(queries)
 	}
 	b.mu.Lock()
 	image := b.mu.last
 	b.mu.Unlock()
-	return b.o.Readers.Positions(ctx, image, questions)
+	return b.o.Readers.Positions(ctx, image, queries)
 }
 
 // recordGroupHolds ends a retention pass. It passes each partition the offset that its consumer groups have

@@ -58,9 +58,9 @@ func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *
 // lowerHighWatermarks lowers the stored high watermark to the log end offset for replicas whose losses are in the
 // loss ledger. Otherwise every restart would detect the same loss again, until the log has grown past the old high
 // watermark.
-func (b *Broker) lowerHighWatermarks(copies []controller.ShortReplica) error {
+func (b *Broker) lowerHighWatermarks(replicas []controller.ShortReplica) error {
 	var logs []*log.Log
-	for _, c := range copies {
+	for _, c := range replicas {
 		if p, _ := b.ByID(c.ID.TopicID, c.ID.Partition); p != nil && !c.Cached {
 			logs = append(logs, p.Log())
 		}

@@ -68,7 +68,7 @@ type sampler struct {
 // read adds the records in [from, to) to the sample and returns the offset that it reached. It may stop early when
 // time runs out, because a range can be large if most of the log's bytes are in a few offsets.
 func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) {
-	unasked := 0
+	sinceCheck := 0
 	err = s.in.open(&logReader{s.l, from, s.high}, from, s.high).each(func(batch []byte, h *record.Header) error {
 		var x record.Record
 		for s.cursor.Open(batch, h); s.cursor.Next(&x) && x.Offset < to; {
@@ -79,11 +79,11 @@ func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) 
 		if err := s.cursor.Err(); err != nil {
 			return err
 		}
-		reached, unasked = min(h.End(), to), unasked+len(batch)
-		if reached == to || unasked >= rangeBytes && !s.keepGoing() {
+		reached, sinceCheck = min(h.End(), to), sinceCheck+len(batch)
+		if reached == to || sinceCheck >= rangeBytes && !s.keepGoing() {
 			return errEnough
 		}
-		unasked %= rangeBytes
+		sinceCheck %= rangeBytes
 		return nil
 	})
 	if errors.Is(err, errEnough) {

@@ -33,7 +33,7 @@ func play(t *testing.T, seed uint64, faults compactionsvc.Faults, sum *played) e
 	r.job.Faults = faults
 	for range 8 {
 		before := r.log.End()
-		r.scribble(dice, 25)
+		r.writeRandom(dice, 25)
 		r.uncommitted, r.lacking = kafka.Offset(dice.Int64N(int64(r.log.End()-before))), kafka.Offset(dice.IntN(2)*dice.IntN(100))
 		// Usually only a few of the 12 keys fit in memory.
 		r.job.Settings.KeyMemory = compaction.KeyBytes * int64(2+dice.IntN(1+dice.IntN(20)))
@@ -192,9 +192,9 @@ func TestCrashAtEveryWrite(t *testing.T) {
 func TestTransactions_LeaveNothingBehind(t *testing.T) {
 	r := newReplica(t, 1)
 	for i := range 30 {
-		p := &record.Producer{ID: rising, Epoch: r.epochs[rising]}
+		p := &record.Producer{ID: epochBumpingProducer, Epoch: r.epochs[epochBumpingProducer]}
 		r.append(record.Options{Transactional: true, Producer: p}, record.Record{Key: []byte("k"), Value: fmt.Append(nil, i)})
-		r.end(rising, i%2 == 1)
+		r.end(epochBumpingProducer, i%2 == 1)
 	}
 	r.settle()
 	r.now += 2000

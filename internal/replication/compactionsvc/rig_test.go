@@ -47,11 +47,11 @@ type replica struct {
 	// below the high watermark.
 	uncommitted, lacking kafka.Offset
 	unreadable           error
-	story
+	writeHistory
 }
 
 // writeHistory records everything that was ever written to a log.
-type story struct {
+type writeHistory struct {
 	written  map[kafka.Offset]stored
 	headers  []record.Header
 	aborted  map[kafka.Offset]bool
@@ -62,7 +62,7 @@ type story struct {
 }
 
 // epochBumpingProducer is the producer whose epoch is bumped by every marker, as in transaction version 2.
-const rising kafka.ProducerID = 3
+const epochBumpingProducer kafka.ProducerID = 3
 
 // stored is a record together with the header of its batch.
 type stored struct {
@@ -71,7 +71,7 @@ type stored struct {
 }
 
 func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
-	r := &replica{t: t, disk: vfs.NewMem(seed), now: 1_000_000_000, story: story{written: map[kafka.Offset]stored{},
+	r := &replica{t: t, disk: vfs.NewMem(seed), now: 1_000_000_000, writeHistory: writeHistory{written: map[kafka.Offset]stored{},
 		epochs:  map[kafka.ProducerID]kafka.ProducerEpoch{},
 		aborted: map[kafka.Offset]bool{}, open: map[kafka.ProducerID][]kafka.Offset{}, sequence: map[kafka.ProducerID]kafka.Sequence{}}}
 	must(t, errors.Join(r.disk.MkdirAll("/data"), r.disk.SyncDir("/")))
@@ -162,7 +162,7 @@ func (r *replica) end(id kafka.ProducerID, commit bool) {
 	}
 	delete(r.open, id)
 	m := record.EndTxn{Commit: commit}
-	if id == rising {
+	if id == epochBumpingProducer {
 		r.epochs[id], r.sequence[id] = r.epochs[id]+1, 0
 	}
 	p := &record.Producer{ID: id, Epoch: r.epochs[id], BaseSequence: kafka.NoSequence}
@@ -170,7 +170,7 @@ func (r *replica) end(id kafka.ProducerID, commit bool) {
 }
 
 // writeRandom writes a random mix of plain, idempotent and transactional batches.
-func (r *replica) scribble(dice *rand.Rand, batches int) {
+func (r *replica) writeRandom(dice *rand.Rand, batches int) {
 	for range batches {
 		r.now += kafka.Timestamp(dice.IntN(20))
 		id, n := kafka.ProducerID(dice.IntN(4)), dice.IntN(10)

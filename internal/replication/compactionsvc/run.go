@@ -77,7 +77,7 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	for done := r == nil; !done && err == nil; {
 		done, err = r.Step()
 	}
-	say := c.o.Log.With("topic", e.p.Topic(), "partition", e.p.ID().Partition)
+	logger := c.o.Log.With("topic", e.p.Topic(), "partition", e.p.ID().Partition)
 	_, mismatch := errors.AsType[*compaction.MismatchError](err)
 	_, held := e.p.Cleanable(job.Settings.ReplicaWait)
 	// A concurrent change to the log can cause any error, so such errors count as an interruption and not as a
@@ -86,17 +86,17 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 		errors.Is(err, log.ErrChanged) || errors.Is(err, log.ErrClosed) || errors.Is(err, ErrPaused) || errors.Is(err, ErrNotCompacted))
 	switch {
 	case interrupted:
-		say.Debug("compaction was interrupted", "cause", err)
+		logger.Debug("compaction was interrupted", "cause", err)
 	case mismatch:
 		c.counts.failedReceipts.Add(1)
-		say.Error("a round of compaction was abandoned, and the log stays as it was; please report this", "error", err)
+		logger.Error("a round of compaction was abandoned, and the log stays as it was; please report this", "error", err)
 	case err != nil:
 		c.counts.failedRounds.Add(1)
-		say.Warn("cannot compact a log; trying again", "error", err)
+		logger.Warn("cannot compact a log; trying again", "error", err)
 	case r != nil:
 		s := r.Summary
 		c.counts.add(s)
-		say.Info("log compacted", "reason", r.Why, "to", s.To, "bytes_before", s.Before, "bytes_after", s.After, "keys", s.Keys,
+		logger.Info("log compacted", "reason", r.Why, "to", s.To, "bytes_before", s.Before, "bytes_after", s.After, "keys", s.Keys,
 			"removed", s.Removed, "removed_tombstones", s.Reaped, "passes", r.Passes, "took", time.Duration(s.Millis)*time.Millisecond)
 	}
 	c.finishRound(e, err, interrupted)

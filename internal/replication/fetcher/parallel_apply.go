@@ -28,15 +28,15 @@ func (l *leader) applyAll(q *wire.FetchRequest, answers []answer) {
 	for i := range answers {
 		bytes += len(answers[i].part.RecordBatches)
 	}
-	hands := min(l.f.hands, len(answers), bytes/bytesPerWorker)
-	if hands < 2 {
+	workers := min(l.f.hands, len(answers), bytes/bytesPerWorker)
+	if workers < 2 {
 		for i := range answers {
 			l.apply(q, &answers[i], true)
 		}
 		return
 	}
 	var taken atomic.Int64
-	sideBySide(hands, func() {
+	sideBySide(workers, func() {
 		for i := taken.Add(1) - 1; i < int64(len(answers)); i = taken.Add(1) - 1 {
 			l.apply(q, &answers[i], true)
 		}

@@ -93,9 +93,9 @@ func (p GroupOffset) Why() string {
 
 // Unanswered returns the replies to the queries as if no coordinator had responded: every group has the status
 // NoResponse.
-func Unanswered(questions []OffsetQuery) [][]GroupOffset {
-	replies := make([][]GroupOffset, len(questions))
-	for i, q := range questions {
+func Unanswered(queries []OffsetQuery) [][]GroupOffset {
+	replies := make([][]GroupOffset, len(queries))
+	for i, q := range queries {
 		replies[i] = make([]GroupOffset, len(q.Groups))
 		for k, group := range q.Groups {
 			replies[i][k].Group = group

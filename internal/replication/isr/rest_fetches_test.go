@@ -28,7 +28,7 @@ type restWorld struct {
 	change  Change
 	leaders [2]Leader // leaders[0] sees every fetch
 	listed  [lagMembers]bool
-	way     []string
+	trace   []string
 }
 
 func newRestWorld(seed uint64) *restWorld {
@@ -44,7 +44,7 @@ func newRestWorld(seed uint64) *restWorld {
 }
 
 func (w *restWorld) do(tells bool, event func(*Leader) Effects, format string, args ...any) {
-	w.way = append(w.way, w.now.Sub(now).String()+" "+fmt.Sprintf(format, args...))
+	w.trace = append(w.trace, w.now.Sub(now).String()+" "+fmt.Sprintf(format, args...))
 	event(&w.leaders[0])
 	if e := event(&w.leaders[1]); tells || e.Moved {
 		w.listed = [lagMembers]bool{true, true, true}
@@ -64,7 +64,7 @@ func (w *restWorld) step() {
 		w.do(true, func(l *Leader) Effects { return l.Flushed(w.end, w.now) }, "written")
 	case 2, 3:
 		w.from[id], w.fetched[id], w.listed[id] = max(at, w.from[id]), true, true
-		w.way = append(w.way, fmt.Sprintf("%s %d has %d", w.now.Sub(now), id, w.from[id]))
+		w.trace = append(w.trace, fmt.Sprintf("%s %d has %d", w.now.Sub(now), id, w.from[id]))
 	case 4, 5:
 		report := Report{Replica: kafka.BrokerID(id), Epoch: 7, Durable: min(at, w.from[id])}
 		w.do(false, func(l *Leader) Effects { return l.Reported(report, w.now) }, "%+v", report)
@@ -132,7 +132,7 @@ func TestLeader_DecidesWithoutIdleFollowers(t *testing.T) {
 		for range 60 {
 			w.step()
 			if v := w.views(); v[0] != v[1] {
-				t.Fatalf("seed %d: with every fetch: %s; without: %s\n%s", seed, v[0], v[1], strings.Join(w.way, "\n"))
+				t.Fatalf("seed %d: with every fetch: %s; without: %s\n%s", seed, v[0], v[1], strings.Join(w.trace, "\n"))
 			}
 		}
 	}

@@ -149,9 +149,9 @@ func (p *Partition) updateHorizonLocked(high kafka.Offset, replicaWait time.Dura
 				r.everywhere, slowest = max(end, 0), x.ID
 			}
 		}
-		if ripe, counts := p.followerExpiryLocked(x); counts && ripe < r.everywhere && (waits || p.mayLeadLocked(x)) {
-			r.everywhere = ripe
-			if ripe < r.wanted { // The replica counts as slowest only if a tombstone is waiting for it.
+		if expired, counts := p.followerExpiryLocked(x); counts && expired < r.everywhere && (waits || p.mayLeadLocked(x)) {
+			r.everywhere = expired
+			if expired < r.wanted { // The replica counts as slowest only if a tombstone is waiting for it.
 				slowest = x.ID
 			}
 		}
@@ -335,13 +335,13 @@ var ErrStillElectable = errors.New("this replica has missed deleted keys, and co
 // partition's turn lock.
 func (p *Partition) resetLog(r Replicated, a *after) error {
 	p.mu.Lock()
-	electable, copies := p.mu.following.electable, p.mu.following.copies
+	electable, inSync := p.mu.following.electable, p.mu.following.copies
 	p.mu.Unlock()
 	if electable {
 		a.missed = r.Told.Reaped
 		return ErrStillElectable
 	}
-	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch, copies) })
+	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch, inSync) })
 }
 
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch

@@ -16,9 +16,9 @@ func TestReserve_FollowersKeepItForMarkers(t *testing.T) {
 func fillFollowers(t tester, faults partition.Faults) {
 	c := newCluster(t, "ABC", 2)
 	a, first, second := c.nodes[0], c.nodes[1], c.nodes[2]
-	disks := map[*node]*short{}
+	disks := map[*node]*lowDisk{}
 	for _, n := range c.nodes {
-		disks[n] = &short{n.gate, 16}
+		disks[n] = &lowDisk{n.gate, 16}
 		n.remake(disks[n], faults)
 	}
 	fill := func(n *node, sixteenths int64) {

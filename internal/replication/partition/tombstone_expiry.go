@@ -13,9 +13,9 @@ func (p *Partition) UpdateTombstoneExpiry(now kafka.Timestamp) {
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
-	r, ripe := p.tombstonesLocked(), p.log.Ledger().ReapableEnd(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
-	a.progressed = ripe != r.expiredBelow && p.mu.role == follows
-	r.expiredBelow = ripe
+	r, expired := p.tombstonesLocked(), p.log.Ledger().ReapableEnd(p.log.Start(), now, p.config.Load().DeleteRetentionMs)
+	a.progressed = expired != r.expiredBelow && p.mu.role == follows
+	r.expiredBelow = expired
 }
 
 // expiredBelowLocked returns the offset below which this replica is compacted and its tombstones have expired, or
@@ -32,16 +32,16 @@ func (p *Partition) expiredBelowLocked() kafka.Offset {
 }
 
 // noteFollowerExpiryLocked records the offset below which a follower reports that its tombstones have expired.
-func (p *Partition) noteFollowerExpiryLocked(replica kafka.BrokerID, ripe kafka.Offset, a *after) {
-	if ripe < 0 && p.mu.reaping == nil {
+func (p *Partition) noteFollowerExpiryLocked(replica kafka.BrokerID, expired kafka.Offset, a *after) {
+	if expired < 0 && p.mu.reaping == nil {
 		return
 	}
 	r := p.tombstonesLocked()
 	if r.followerExpiry == nil {
 		r.followerExpiry = make(map[kafka.BrokerID]expiryReport)
 	}
-	if heard := (expiryReport{p.mu.epoch, ripe}); r.followerExpiry[replica] != heard {
-		r.followerExpiry[replica] = heard
+	if report := (expiryReport{p.mu.epoch, expired}); r.followerExpiry[replica] != report {
+		r.followerExpiry[replica] = report
 		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
 }
@@ -54,12 +54,12 @@ type expiryReport struct {
 
 // followerExpiryLocked returns the offset below which a follower allows tombstones to be removed. `counts` is false
 // for a follower that reports its progress but no such offset, as brokers of release 0.1.0 do.
-func (p *Partition) followerExpiryLocked(x isr.ReplicaState) (ripe kafka.Offset, counts bool) {
+func (p *Partition) followerExpiryLocked(x isr.ReplicaState) (expired kafka.Offset, counts bool) {
 	if x.DurableEnd == kafka.NoOffset {
 		return 0, p.config.Load().Compact
 	}
-	heard, ok := p.mu.reaping.followerExpiry[x.ID]
-	return heard.expiredBelow, ok && heard.epoch == p.mu.epoch && heard.expiredBelow >= 0
+	report, ok := p.mu.reaping.followerExpiry[x.ID]
+	return report.expiredBelow, ok && report.epoch == p.mu.epoch && report.expiredBelow >= 0
 }
 
 // mayLeadLocked reports whether the replica could be elected leader now or soon: it is in the ISR or the ELR, or in

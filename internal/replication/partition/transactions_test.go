@@ -237,14 +237,14 @@ func trimIntoTransaction(t tester, faults partition.Faults) {
 }
 
 // lowDisk is a data directory whose free space is given in sixteenths of its reserve.
-type short struct {
+type lowDisk struct {
 	*gate
 	sixteenths int64
 }
 
-func (s *short) Full() bool { return s.sixteenths < 16 }
+func (s *lowDisk) Full() bool { return s.sixteenths < 16 }
 
-func (s *short) Space() (free, total int64) { return s.Wanted() / 5 * 4 * s.sixteenths / 16, 1 << 40 }
+func (s *lowDisk) Space() (free, total int64) { return s.Wanted() / 5 * 4 * s.sixteenths / 16, 1 << 40 }
 
 func TestTransaction_EndsOnAFullDisk(t *testing.T) {
 	refuting(t, endOnAFullDisk, partition.Faults{MarkersNeedSpace: true}, partition.Faults{CopiesNeedSpace: true})
@@ -253,9 +253,9 @@ func TestTransaction_EndsOnAFullDisk(t *testing.T) {
 func endOnAFullDisk(t tester, faults partition.Faults) {
 	c := newCluster(t, "AB", 2)
 	a, b := c.nodes[0], c.nodes[1]
-	var disks []*short
+	var disks []*lowDisk
 	for _, n := range c.nodes {
-		disks = append(disks, &short{n.gate, 16})
+		disks = append(disks, &lowDisk{n.gate, 16})
 		n.remake(disks[len(disks)-1], faults)
 	}
 	c.elect(a, a, b)

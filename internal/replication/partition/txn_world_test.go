@@ -42,13 +42,13 @@ type txnMutant struct {
 }
 
 // modelRecord is the record at one offset. `producer` is 0 for a non-transactional record.
-type line struct {
+type modelRecord struct {
 	producer kafka.ProducerID
 	marker   bool
 }
 
 // txnProducer models a transactional producer together with its coordinator.
-type party struct {
+type txnProducer struct {
 	txn    producer.Txn
 	marker *write // the last marker sent; nil until the transaction is decided
 }
@@ -63,21 +63,21 @@ type txnChaos struct {
 	*cluster
 	txnMutant
 	dice    *rand.Rand
-	disks   map[*node]*short
+	disks   map[*node]*lowDisk
 	readers map[*node]*committedReader
-	parties []*party
+	parties []*txnProducer
 
-	story     []line       // the leader's log, from offset 0
-	committed kafka.Offset // the highest high watermark so far
-	electable bool         // the follower's log is a prefix of `history`
+	history   []modelRecord // the leader's log, from offset 0
+	committed kafka.Offset  // the highest high watermark so far
+	electable bool          // the follower's log is a prefix of `history`
 	seen      map[string]int
 }
 
 func newTxnChaos(t tester, seed uint64, m txnMutant, seen map[string]int) *txnChaos {
 	w := &txnChaos{cluster: newCluster(t, "AB", 2), txnMutant: m, dice: rand.New(rand.NewPCG(seed, 8)), seen: seen,
-		disks: map[*node]*short{}, readers: map[*node]*committedReader{}}
+		disks: map[*node]*lowDisk{}, readers: map[*node]*committedReader{}}
 	for _, id := range []kafka.ProducerID{clientProducer, ownProducer} {
-		w.parties = append(w.parties, &party{txn: producer.Txn{Producer: id, Number: 1, Version: 1}})
+		w.parties = append(w.parties, &txnProducer{txn: producer.Txn{Producer: id, Number: 1, Version: 1}})
 	}
 	for _, n := range w.nodes {
 		w.equip(n)
@@ -88,7 +88,7 @@ func newTxnChaos(t tester, seed uint64, m txnMutant, seen map[string]int) *txnCh
 
 // equip gives a node that has no role yet a new Partition with the test's disk and planted faults.
 func (w *txnChaos) equip(n *node) {
-	w.disks[n], w.readers[n] = &short{n.gate, roomy}, &committedReader{}
+	w.disks[n], w.readers[n] = &lowDisk{n.gate, roomy}, &committedReader{}
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: w.disks[n], Clock: w.clock,
 		Config: &w.settings, HighWatermark: n.dir.HighWatermark(n.Log().Key()), Faults: w.Faults})
 }
@@ -97,8 +97,8 @@ func (w *txnChaos) follower() *node { return w.nodes[1-slices.Index(w.nodes, w.l
 
 // stable returns the expected LSO for the high watermark `high`.
 func (w *txnChaos) stable(high kafka.Offset) kafka.Offset {
-	for i, l := range w.story[:high] {
-		if l.producer != 0 && !l.marker && !slices.Contains(w.story[i:high], line{l.producer, true}) {
+	for i, l := range w.history[:high] {
+		if l.producer != 0 && !l.marker && !slices.Contains(w.history[i:high], modelRecord{l.producer, true}) {
 			return kafka.Offset(i)
 		}
 	}
@@ -107,22 +107,22 @@ func (w *txnChaos) stable(high kafka.Offset) kafka.Offset {
 
 // stored checks that the result of an append matches the leader's free disk space, and adds a successful append to
 // the history.
-func (w *txnChaos) stored(x *write, l line) {
+func (w *txnChaos) stored(x *write, l modelRecord) {
 	free := w.disks[w.leader].sixteenths
-	if x.Code != kafka.ErrNone && free == roomy || x.Code == kafka.ErrNone && x.Receipt.Base != kafka.Offset(len(w.story)) {
+	if x.Code != kafka.ErrNone && free == roomy || x.Code == kafka.ErrNone && x.Receipt.Base != kafka.Offset(len(w.history)) {
 		w.t.Fatalf("a batch of producer %d is not stored: %v at %d", l.producer, x.Code, x.Receipt.Base)
 	}
 	if x.Code == kafka.ErrNone && free != roomy {
 		w.t.Fatalf("a batch has used the reserve")
 	}
 	if x.Code == kafka.ErrNone {
-		w.story = append(w.story, l)
+		w.history = append(w.history, l)
 	}
 }
 
-func (w *txnChaos) write(p *party) {
-	l, sequence := line{producer: p.txn.Producer}, kafka.Sequence(0)
-	for _, earlier := range w.story {
+func (w *txnChaos) write(p *txnProducer) {
+	l, sequence := modelRecord{producer: p.txn.Producer}, kafka.Sequence(0)
+	for _, earlier := range w.history {
 		if earlier == l && l.producer == clientProducer {
 			sequence++
 		}
@@ -134,16 +134,16 @@ func (w *txnChaos) write(p *party) {
 
 // end sends the producer's marker. If the previous marker is already committed, it starts the next transaction
 // instead.
-func (w *txnChaos) end(p *party) {
+func (w *txnChaos) end(p *txnProducer) {
 	if m := p.marker; m != nil && m.Code == kafka.ErrNone && m.n.Outcome(m.Receipt, partition.WaitISR) == kafka.ErrNone {
 		p.txn.Number, p.marker = p.txn.Number+1, nil
 		return
 	}
 	p.marker = w.leader.end(p.txn, p.txn.Number%2 == 0)
-	if w.leader.Log().End() == kafka.Offset(len(w.story)) {
+	if w.leader.Log().End() == kafka.Offset(len(w.history)) {
 		return
 	}
-	w.story = append(w.story, line{p.txn.Producer, true})
+	w.history = append(w.history, modelRecord{p.txn.Producer, true})
 	switch w.disks[w.leader].sixteenths {
 	case overfull:
 		w.t.Fatalf("a marker has used more than half of the reserve")
@@ -216,7 +216,7 @@ func (w *txnChaos) read(n *node) {
 
 func (w *txnChaos) failOver() {
 	next := w.follower()
-	w.story, w.electable = w.story[:next.Log().End()], false
+	w.history, w.electable = w.history[:next.Log().End()], false
 	w.elect(next)
 }
 
@@ -232,7 +232,7 @@ func (w *txnChaos) step() {
 	n, p := w.nodes[w.dice.IntN(len(w.nodes))], w.parties[w.dice.IntN(len(w.parties))]
 	switch d := w.dice.IntN(100); {
 	case d < 6:
-		w.stored(w.leader.produce("plain"), line{})
+		w.stored(w.leader.produce("plain"), modelRecord{})
 	case d < 24 && p.marker == nil:
 		w.write(p)
 	case d < 32:
@@ -283,8 +283,8 @@ func (w *txnChaos) drain() {
 		w.acknowledge()
 		w.look()
 	}
-	lastBatch := len(w.story)
-	for lastBatch > 0 && w.story[lastBatch-1].marker {
+	lastBatch := len(w.history)
+	for lastBatch > 0 && w.history[lastBatch-1].marker {
 		lastBatch--
 	}
 	if start, code := w.leader.DeleteRecords(kafka.NoOffset); start < kafka.Offset(lastBatch) {

@@ -130,27 +130,27 @@ func (l *outgoing) serve(nc net.Conn) error {
 	defer context.AfterFunc(l.s.ctx, func() { _ = nc.Close() })()
 	l.sender.Opened()
 	ended := make(chan struct{})
-	var unheard, unsent error
+	var readErr, writeErr error
 	go func() {
 		defer close(ended)
-		unheard = l.readReports(nc)
+		readErr = l.readReports(nc)
 		_ = nc.Close() // Closing unblocks a pending write.
 	}()
 	var out []byte
-	for unsent == nil {
+	for writeErr == nil {
 		select {
 		case <-l.ready:
 		case <-ended:
-			return unheard
+			return readErr
 		}
 		l.alarm.Stop() // This write includes the pending high watermarks.
 		if out = l.sender.Next(out); len(out) > 0 {
-			_, unsent = nc.Write(out)
+			_, writeErr = nc.Write(out)
 		}
 	}
 	_ = nc.Close()
 	<-ended
-	return errors.Join(unsent, unheard)
+	return errors.Join(writeErr, readErr)
 }
 
 // readReports reads the follower's progress reports until the stream fails. The read deadline also serves as the
