@@ -15,7 +15,7 @@ import (
 func init() { sizetest.FixRapidSeed() }
 
 // modelAuthorizer is a reference implementation of ACL evaluation, written for clarity rather than speed.
-type law struct {
+type modelAuthorizer struct {
 	about     func(r Rule, q Request) bool // whether the ACL covers the requested resource
 	who       func(r Rule, q Request) bool
 	operation func(r Rule, q Request) bool
@@ -23,8 +23,8 @@ type law struct {
 }
 
 // kafkaAuthorizer returns the model with Apache Kafka's semantics.
-func kafkas() law {
-	return law{
+func kafkaAuthorizer() modelAuthorizer {
+	return modelAuthorizer{
 		about: func(r Rule, q Request) bool {
 			if r.Resource != q.Resource {
 				return false
@@ -51,7 +51,7 @@ func kafkas() law {
 	}
 }
 
-func (l law) decide(rules map[Rule]bool, q Request) Decision {
+func (l modelAuthorizer) decide(rules map[Rule]bool, q Request) Decision {
 	answer := NoACL
 	var allowed, denied bool
 	for r := range rules {
@@ -74,42 +74,42 @@ func (l law) decide(rules map[Rule]bool, q Request) Decision {
 }
 
 // Each mutant introduces one mistake into the model, which the comparison must detect.
-var mutants = map[string]func(*law){
-	"allowing wins": func(l *law) { l.denyWins = false },
-	"a prefix is a name": func(l *law) {
+var mutants = map[string]func(*modelAuthorizer){
+	"allowing wins": func(l *modelAuthorizer) { l.denyWins = false },
+	"a prefix is a name": func(l *modelAuthorizer) {
 		l.about = func(r Rule, q Request) bool {
 			return r.Resource == q.Resource && (r.Name == q.Name || r.Name == "*" && r.Pattern == Literal)
 		}
 	},
-	"a name is a prefix": func(l *law) {
+	"a name is a prefix": func(l *modelAuthorizer) {
 		l.about = func(r Rule, q Request) bool {
 			return r.Resource == q.Resource && (strings.HasPrefix(q.Name, r.Name) || r.Name == "*" && r.Pattern == Literal)
 		}
 	},
-	"the prefix * is every name": func(l *law) {
+	"the prefix * is every name": func(l *modelAuthorizer) {
 		right := l.about
 		l.about = func(r Rule, q Request) bool { return right(r, q) || r.Resource == q.Resource && r.Name == "*" }
 	},
-	"kinds do not count": func(l *law) {
+	"kinds do not count": func(l *modelAuthorizer) {
 		right := l.about
 		l.about = func(r Rule, q Request) bool { r.Resource = q.Resource; return right(r, q) }
 	},
-	"nobody is everybody": func(l *law) {
+	"nobody is everybody": func(l *modelAuthorizer) {
 		l.who = func(r Rule, q Request) bool {
 			return r.Principal == q.Principal && (r.Host == q.Host || r.Host == "*")
 		}
 	},
-	"hosts do not count": func(l *law) {
+	"hosts do not count": func(l *modelAuthorizer) {
 		l.who = func(r Rule, q Request) bool { return r.Principal == q.Principal || r.Principal == "User:*" }
 	},
-	"denying implies, too": func(l *law) {
+	"denying implies, too": func(l *modelAuthorizer) {
 		right := l.operation
 		l.operation = func(r Rule, q Request) bool { r.Permission = Allow; return right(r, q) }
 	},
-	"nothing is implied": func(l *law) {
+	"nothing is implied": func(l *modelAuthorizer) {
 		l.operation = func(r Rule, q Request) bool { return r.Operation == q.Operation || r.Operation == All }
 	},
-	"creating implies describing": func(l *law) {
+	"creating implies describing": func(l *modelAuthorizer) {
 		right := l.operation
 		l.operation = func(r Rule, q Request) bool {
 			return right(r, q) || q.Operation == Describe && r.Operation == Create && r.Permission == Allow
@@ -142,7 +142,7 @@ func drawQuestion(t *rapid.T) Request {
 // must be unchanged.
 func TestRules_DecideAsAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		if err := compare(t, kafkas()); err != nil {
+		if err := compare(t, kafkaAuthorizer()); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -151,7 +151,7 @@ func TestRules_DecideAsAList(t *testing.T) {
 // The comparison with the model must fail for every mutant, which shows that it can detect mistakes.
 func TestRules_MutantsAreRefuted(t *testing.T) {
 	for name, mutate := range mutants {
-		l := kafkas()
+		l := kafkaAuthorizer()
 		mutate(&l)
 		var found error
 		for seed := 0; seed < 2000 && found == nil; seed++ {
@@ -163,7 +163,7 @@ func TestRules_MutantsAreRefuted(t *testing.T) {
 	}
 }
 
-func compare(t *rapid.T, l law) error {
+func compare(t *rapid.T, l modelAuthorizer) error {
 	rules, list := None(), map[Rule]bool{}
 	for range rapid.IntRange(1, 12).Draw(t, "steps") {
 		before, had := rules, sorted(list)

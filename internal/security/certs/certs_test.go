@@ -247,7 +247,7 @@ func listener(t *testing.T, fs vfs.FS, settings ...string) *certs.Source {
 
 // handshake connects a client and returns the negotiated TLS version. The client also reads a byte, because in TLS
 // 1.3 a client certificate is rejected only after the client's handshake has finished.
-func meet(t *testing.T, s *certs.Source, c *tls.Config) (version uint16, err error) {
+func handshake(t *testing.T, s *certs.Source, c *tls.Config) (version uint16, err error) {
 	t.Helper()
 	inside := vnet.NewMem(&clock.Wall{}, 1)
 	l := must(inside.Listen("broker:9093"))
@@ -304,7 +304,7 @@ func TestSource_SpeaksAsConfigured(t *testing.T) {
 				shown := c.client.Certificates[0]
 				c.client.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &shown, nil }
 			}
-			got, err := meet(t, listener(t, fs, settings...), c.client)
+			got, err := handshake(t, listener(t, fs, settings...), c.client)
 			if (err == nil) != (c.want != 0) || err == nil && got != c.want {
 				t.Errorf("%s: version %x, %v; want %x", c.name, got, err, c.want)
 			}
@@ -323,7 +323,7 @@ func TestSource_AuthoritiesAreReplaced(t *testing.T) {
 		s := listener(t, fs, "ssl.client.auth", "required")
 		letsIn := func(by *certstest.Authority) bool {
 			shown := by.Issue(t, pkix.Name{CommonName: "ann"}, time.Hour).TLS()
-			_, err := meet(t, s, &tls.Config{RootCAs: first.Pool(), ServerName: "broker",
+			_, err := handshake(t, s, &tls.Config{RootCAs: first.Pool(), ServerName: "broker",
 				GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &shown, nil }})
 			return err == nil
 		}

@@ -86,7 +86,7 @@ func TestSource_KeepsAGoodChainAgainstAnExpiredIssuer(t *testing.T) {
 		write(t, fs, "/ca.pem", []byte(root.PEM()))
 		s := listener(t, fs, "ssl.keystore.password", "changeit")
 		for _, step := range []string{"at the start", "after a renewal"} {
-			if _, err := meet(t, s, &tls.Config{RootCAs: root.Pool(), ServerName: "broker"}); err != nil {
+			if _, err := handshake(t, s, &tls.Config{RootCAs: root.Pool(), ServerName: "broker"}); err != nil {
 				t.Errorf("%s: %v", step, err)
 			}
 			write(t, fs, "/broker.pem", []byte(bad.KeyPEM(t)+bad.PEM()+old.PEM()))

@@ -84,23 +84,23 @@ func serve(text string) http.HandlerFunc {
 }
 
 // refetch requests fresh keys and returns how many keys there are.
-func (r *rig) newer() int { return r.keys.Refetch(nil).Len() }
+func (r *rig) refetch() int { return r.keys.Refetch(nil).Len() }
 
 // Any number of tokens with unknown keys must cause only a few JWKS fetches.
 func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
 	r := start(t, serve(keys(t, 1)))
-	if n := r.newer(); n != 1 { // the first login waits for the first fetch
+	if n := r.refetch(); n != 1 { // the first login waits for the first fetch
 		t.Fatalf("%d keys", n)
 	}
 	next := serve(keys(t, 2))
 	r.reply.Store(&next)
 	for range 1000 {
-		if n := r.newer(); n != 1 {
+		if n := r.refetch(); n != 1 {
 			t.Fatalf("looked again at once: %d keys", n)
 		}
 	}
 	r.clock.Advance(30 * time.Second)
-	if n := r.newer(); n != 2 || r.keys.Current().Len() != 2 {
+	if n := r.refetch(); n != 2 || r.keys.Current().Len() != 2 {
 		t.Errorf("after half a minute: %d keys", n)
 	}
 	if n := r.asked.Load(); n != 2 {
@@ -111,7 +111,7 @@ func TestKeys_UnknownOnesCauseFewLooks(t *testing.T) {
 // A response that is not a valid key set must leave the cached keys unchanged.
 func TestKeys_GoodOnesStay(t *testing.T) {
 	r := start(t, serve(keys(t, 3)))
-	r.newer()
+	r.refetch()
 	elsewhere := httptest.NewServer(serve(keys(t, 9)))
 	defer elsewhere.Close()
 	for what, reply := range map[string]http.HandlerFunc{
@@ -129,14 +129,14 @@ func TestKeys_GoodOnesStay(t *testing.T) {
 	} {
 		r.reply.Store(&reply)
 		r.clock.Advance(time.Hour) // also passes the backoff after failures
-		if n := r.newer(); n != 3 || r.keys.Current().Len() != 3 {
+		if n := r.refetch(); n != 3 || r.keys.Current().Len() != 3 {
 			t.Errorf("%s: %d keys, %d in force", what, n, r.keys.Current().Len())
 		}
 	}
 }
 
 // serverBehaviour describes how a fake server treats new connections.
-type manners struct {
+type serverBehaviour struct {
 	answer string // raw response; empty for none
 	closed bool   // the dial times out
 }
@@ -144,7 +144,7 @@ type manners struct {
 // slowNet dials a fake server whose behaviour the test can change.
 type slowNet struct {
 	vnet.Net
-	now atomic.Pointer[manners]
+	now atomic.Pointer[serverBehaviour]
 }
 
 func (n *slowNet) Dial(_ string, timeout time.Duration) (net.Conn, error) {
@@ -169,16 +169,16 @@ func TestKeys_AServerThatHangs(t *testing.T) {
 	for _, c := range []struct {
 		where, scheme string
 		known         int
-		hangs         manners
+		hangs         serverBehaviour
 	}{
-		{"before it takes the connection", "http", 2, manners{closed: true}},
-		{"in the TLS handshake", "https", 0, manners{}},
-		{"before its answer", "http", 2, manners{}},
-		{"within its answer", "http", 2, manners{answer: "HTTP/1.1 200 OK\r\nContent-Length: 9999\r\n\r\n{\"keys\":["}},
+		{"before it takes the connection", "http", 2, serverBehaviour{closed: true}},
+		{"in the TLS handshake", "https", 0, serverBehaviour{}},
+		{"before its answer", "http", 2, serverBehaviour{}},
+		{"within its answer", "http", 2, serverBehaviour{answer: "HTTP/1.1 200 OK\r\nContent-Length: 9999\r\n\r\n{\"keys\":["}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			server := new(slowNet)
-			server.now.Store(&manners{answer: fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(good), good)})
+			server.now.Store(&serverBehaviour{answer: fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(good), good)})
 			k, err := jwks.New(jwks.Options{URL: c.scheme + "://127.0.0.1/keys", Refresh: time.Hour, Net: server, Clock: &clock.Wall{},
 				Log: slog.New(slog.DiscardHandler)})
 			if err != nil {
@@ -220,7 +220,7 @@ func TestKeys_File(t *testing.T) {
 	}
 	write(keys(t, 1))
 	r.run("file:///keys.json", ground.FS)
-	if n := r.newer(); n != 1 {
+	if n := r.refetch(); n != 1 {
 		t.Errorf("%d keys", n)
 	}
 }

@@ -44,7 +44,7 @@ func TestKeys_OfKubernetes(t *testing.T) {
 		}
 		serve(set)(w, q)
 	})
-	if n := r.newer(); n != 1 {
+	if n := r.refetch(); n != 1 {
 		t.Errorf("%d keys", n)
 	}
 }
