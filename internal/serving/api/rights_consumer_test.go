@@ -11,9 +11,9 @@ import (
 const liveGroupCase = "69_consumer_group_describe_"
 
 // liveGroupACLCases returns the cases about the group "live". They must run after all cases that list groups.
-func liveGroupACLCases() []entitled {
-	describe := func(*groundwork) kmsg.Request { return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"live"}} }
-	return []entitled{
+func liveGroupACLCases() []aclCase {
+	describe := func(*aclFixture) kmsg.Request { return &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"live"}} }
+	return []aclCase{
 		{liveGroupCase + "topics", []aclGrant{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "t")}, describe},
 		{liveGroupCase + "other_topics", []aclGrant{onGroup(mayDescribe, "live"), onTopic(mayDescribe, "u")}, describe},
 	}
@@ -21,7 +21,7 @@ func liveGroupACLCases() []entitled {
 
 // prepareCase joins the group "live" just before a case that needs it, because the membership would expire if it
 // were set up at the start.
-func (c *conn) prepareCase(x entitled) {
+func (c *conn) prepareCase(x aclCase) {
 	if !strings.HasPrefix(x.name, liveGroupCase) {
 		return
 	}

@@ -105,12 +105,12 @@ func (c *conn) login(user string) {
 }
 
 // prepareACLFixture creates the topics and groups that the ACL cases refer to.
-func prepareACLFixture(c *conn) *groundwork {
+func prepareACLFixture(c *conn) *aclFixture {
 	prepareGolden(c)
 	q := kmsg.NewPtrMetadataRequest()
 	q.Version, q.Topics = 12, []kmsg.MetadataRequestTopic{{Topic: text("t")}, {Topic: text("u")}}
 	p := ask[*kmsg.MetadataResponse](c, q)
-	w := &groundwork{}
+	w := &aclFixture{}
 	for _, x := range p.Topics {
 		*map[string]*[16]byte{"t": &w.t, "u": &w.u}[*x.Topic] = x.TopicID
 	}
@@ -126,7 +126,7 @@ func prepareACLFixture(c *conn) *groundwork {
 	return w
 }
 
-func (c *conn) commit(group string, w *groundwork) int16 {
+func (c *conn) commit(group string, w *aclFixture) int16 {
 	for _, x := range ask[*kmsg.OffsetCommitResponse](c, at(commitTo(group)(w).(*kmsg.OffsetCommitRequest), 8)).Topics {
 		if x.Topic == "t" {
 			return x.Partitions[0].ErrorCode
@@ -154,7 +154,7 @@ func grant(c *conn, principal, host string, list []aclGrant) {
 
 // aclFacts sends one case's request in every version, with and without the permissions, and formats the responses.
 // Consecutive versions with the same response share one entry.
-func aclFacts(t *testing.T, w *groundwork, x entitled, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
+func aclFacts(t *testing.T, w *aclFixture, x aclCase, versions map[int16][2]int16, dial func(entitled bool) *conn) string {
 	var out bytes.Buffer
 	for _, with := range []bool{false, true} {
 		c := dial(with)
@@ -187,7 +187,7 @@ const closed = "(closed)\n"
 var aclRelevantFact = regexp.MustCompile(`(ErrorCode|Operations|\.Topic|\.TopicID|\.Group|Topics|Groups|Name|\.Key) = `)
 
 // factsAbout sends a request and returns the response's authorization-related fields, one per line.
-func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
+func (c *conn) factsAbout(w *aclFixture, q kmsg.Request) string {
 	c.send(q)
 	p, err := c.answer(q)
 	if errors.Is(err, errClosed) {
@@ -207,7 +207,7 @@ func (c *conn) factsAbout(w *groundwork, q kmsg.Request) string {
 }
 
 // permissionDifferences lists the responses that deliberately differ from Apache Kafka's, with the reasons.
-var unlike = []difference{
+var permissionDifferences = []difference{
 	{"00_produce_unnamed_transaction", "without", "Topics[t].Partitions", "the right on the topic comes first"},
 	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = UNKNOWN_TOPIC_OR_PARTITION", inTheAnswer},
 	{"03_metadata_create_cluster", entitledOnes, "Topics[made].ErrorCode = NONE", inTheAnswer},
@@ -247,7 +247,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
 	}
 	for _, x := range aclCases() {
-		asked[x.q(&groundwork{}).Key()] = true
+		asked[x.q(&aclFixture{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
 		// Skip permissions for features that Kafka lacks: security settings, undelete, retention.groups, accepting
@@ -258,7 +258,7 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 			continue
 		}
 		for need := &n; need != nil; need = need.AsGood {
-			if !slices.ContainsFunc(aclCases(), func(x entitled) bool { return x.tries(need) }) {
+			if !slices.ContainsFunc(aclCases(), func(x aclCase) bool { return x.tries(need) }) {
 				t.Errorf("%s, field %q: nobody has asked Apache Kafka what the right %s on %s changes: add it to rights_cases_test.go",
 					kmsg.NameForKey(int16(n.API)), n.Field, need.Operation, need.Resource)
 			}
@@ -279,8 +279,8 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 }
 
 // tries reports whether the case is for the API of n, and grants the permission that n requires.
-func (x entitled) tries(n *api.Need) bool {
-	return kafka.APIKey(x.q(&groundwork{}).Key()) == n.API && slices.ContainsFunc(x.grants, func(r aclGrant) bool {
+func (x aclCase) tries(n *api.Need) bool {
+	return kafka.APIKey(x.q(&aclFixture{}).Key()) == n.API && slices.ContainsFunc(x.grants, func(r aclGrant) bool {
 		rules := access.None().With(access.Rule{Resource: access.Resource(r.kind), Pattern: access.Literal, Name: r.name,
 			Principal: access.Everybody, Host: access.Wildcard, Operation: access.Operation(r.op), Permission: access.Allow})
 		return rules.Decide(access.Request{Operation: n.Operation, Resource: n.Resource, Name: r.name}) == access.Allowed
@@ -299,7 +299,7 @@ func TestRightsAreKafkas(t *testing.T) {
 			grant(admin, "User:ANONYMOUS", fmt.Sprintf("10.0.0.%d", i), x.grants)
 		}
 		admin.setSecurity("enforce")
-		versions, used := kafkasVersions(t), make([]bool, len(unlike))
+		versions, used := kafkasVersions(t), make([]bool, len(permissionDifferences))
 		for i, x := range aclCases() {
 			want, err := os.ReadFile(aclGoldenPath(x.name))
 			if err != nil {
@@ -316,7 +316,7 @@ func TestRightsAreKafkas(t *testing.T) {
 		}
 		for i, u := range used {
 			if !u {
-				t.Errorf("no fact differs as this says: %+v", unlike[i])
+				t.Errorf("no fact differs as this says: %+v", permissionDifferences[i])
 			}
 		}
 	})
@@ -351,11 +351,11 @@ func compareACLFacts(t *testing.T, file string, used []bool, want, got string) {
 		for _, line := range w[question] {
 			if i := slices.Index(extra, line); i >= 0 {
 				extra = slices.Delete(extra, i, i+1)
-			} else if !isUnlike(file, question, line, used) {
+			} else if !isKnownACLDifference(file, question, line, used) {
 				missing = append(missing, line)
 			}
 		}
-		extra = slices.DeleteFunc(extra, func(line string) bool { return isUnlike(file, question, line, used) })
+		extra = slices.DeleteFunc(extra, func(line string) bool { return isKnownACLDifference(file, question, line, used) })
 		if len(missing)+len(extra) > 0 {
 			t.Errorf("%s, %s:\n  Kafka: %s\n  ours:  %s", file, question, strings.Join(missing, "\n         "), strings.Join(extra,
 				"\n         "))
@@ -363,8 +363,8 @@ func compareACLFacts(t *testing.T, file string, used []bool, want, got string) {
 	}
 }
 
-func isUnlike(file, question, line string, used []bool) bool {
-	for i, d := range unlike {
+func isKnownACLDifference(file, question, line string, used []bool) bool {
+	for i, d := range permissionDifferences {
 		if d.file == file && strings.Contains(question, d.question) && strings.HasPrefix(line, d.fact) {
 			used[i] = true
 			return true

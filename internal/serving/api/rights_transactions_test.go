@@ -11,26 +11,26 @@ const strangeProducer = 1 << 40
 
 // transactionACLCases returns cases for the transactional ids "x", which is idle, and "open", whose transaction
 // includes topics t and u.
-func transactionACLCases() []entitled {
+func transactionACLCases() []aclCase {
 	writesX := onTransaction(mayWrite, "x")
-	add := func(topics ...string) func(*groundwork) kmsg.Request {
-		return func(*groundwork) kmsg.Request { return addPartitions(0, "x", producer{id: strangeProducer}, topics...) }
+	add := func(topics ...string) func(*aclFixture) kmsg.Request {
+		return func(*aclFixture) kmsg.Request { return addPartitions(0, "x", producer{id: strangeProducer}, topics...) }
 	}
-	addOffsets := func(*groundwork) kmsg.Request {
+	addOffsets := func(*aclFixture) kmsg.Request {
 		return &kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", ProducerID: strangeProducer, Group: "g"}
 	}
-	return []entitled{
+	return []aclCase{
 		{"24_add_partitions_to_txn", []aclGrant{writesX, onTopic(mayWrite, "t")}, add("t")},
 		{"24_add_partitions_to_txn_topics", []aclGrant{writesX, onTopic(mayWrite, "t")}, add(theTopics...)},
 		{"25_add_offsets_to_txn", []aclGrant{writesX, onGroup(mayRead, "g")}, addOffsets},
 		{"25_add_offsets_to_txn_group", []aclGrant{writesX}, addOffsets},
-		{"26_end_txn", []aclGrant{writesX}, func(*groundwork) kmsg.Request { return endTxn(0, "x", producer{id: strangeProducer}, true) }},
-		{"27_write_txn_markers", []aclGrant{onCluster(mayAlter)}, func(*groundwork) kmsg.Request {
+		{"26_end_txn", []aclGrant{writesX}, func(*aclFixture) kmsg.Request { return endTxn(0, "x", producer{id: strangeProducer}, true) }},
+		{"27_write_txn_markers", []aclGrant{onCluster(mayAlter)}, func(*aclFixture) kmsg.Request {
 			return &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: strangeProducer,
 				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "nothing", Partitions: []int32{0}}}}}}
 		}},
 		{"65_describe_transactions_topics", []aclGrant{onTransaction(mayDescribe, "open"), onTopic(mayDescribe, "t")},
-			func(*groundwork) kmsg.Request {
+			func(*aclFixture) kmsg.Request {
 				return &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"open"}}
 			}},
 	}

@@ -36,11 +36,11 @@ type file struct {
 }
 
 func (k *Store) load() *drop.Tracker {
-	book := k.read()
+	tracker := k.read()
 	if _, err := k.o.Env.FS.Stat(path.Join(k.o.DataDir, staleName)); !errors.Is(err, fs.ErrNotExist) {
-		book.NoteGap(k.o.Env.Clock.Now())
+		tracker.NoteGap(k.o.Env.Clock.Now())
 	}
-	return book
+	return tracker
 }
 
 func (k *Store) read() *drop.Tracker {
@@ -48,17 +48,17 @@ func (k *Store) read() *drop.Tracker {
 	if errors.Is(err, fs.ErrNotExist) {
 		return drop.NewTracker()
 	}
-	var book *drop.Tracker
+	var tracker *drop.Tracker
 	if err == nil {
-		book, err = drop.Decode(bytes)
+		tracker, err = drop.Decode(bytes)
 	}
 	if err != nil {
 		k.o.Log.Error("cannot read what producers have dropped before this start; the file is set aside", "file", FileName,
 			"to", asideName, "error", err)
-		book, k.file.isUnreadable = drop.NewTracker(), true
-		book.NoteGap(k.o.Env.Clock.Now())
+		tracker, k.file.isUnreadable = drop.NewTracker(), true
+		tracker.NoteGap(k.o.Env.Clock.Now())
 	}
-	return book
+	return tracker
 }
 
 // save writes the tracker's current state durably if it has changed, and returns the size of the encoding. A write

@@ -35,27 +35,27 @@ const (
 )
 
 // modelPartition is a partition's state on its leader.
-type shelf struct {
+type modelPartition struct {
 	start, high, end kafka.Offset
 	fails            bool
 }
 
 // dueWorld models one fetch session, its partitions and its client.
 type dueWorld struct {
-	r        *rand.Rand
-	broken   rule
-	follower bool
-	shelves  []shelf
-	s        *Session
-	mail     Mailbox
-	untold   []int // changed partitions whose notification is pending
-	epoch    int32
-	names    map[int]kafka.Offset // fetch offsets for the client's next request
-	at       map[int]kafka.Offset // the client's position in each partition
+	r          *rand.Rand
+	broken     rule
+	follower   bool
+	partitions []modelPartition
+	s          *Session
+	mail       Mailbox
+	unnotified []int // changed partitions whose notification is pending
+	epoch      int32
+	names      map[int]kafka.Offset // fetch offsets for the client's next request
+	at         map[int]kafka.Offset // the client's position in each partition
 }
 
 func newDueWorld(seed uint64, partitions int) *dueWorld {
-	return &dueWorld{r: rand.New(rand.NewPCG(seed, 22)), shelves: make([]shelf, partitions),
+	return &dueWorld{r: rand.New(rand.NewPCG(seed, 22)), partitions: make([]modelPartition, partitions),
 		names: map[int]kafka.Offset{}, at: map[int]kafka.Offset{}}
 }
 
@@ -63,7 +63,7 @@ func (w *dueWorld) request() *wire.FetchRequest {
 	q := wire.NewFetchRequest()
 	q.SessionEpoch = w.epoch
 	t := wire.FetchRequestTopic{}
-	for i := range w.shelves {
+	for i := range w.partitions {
 		if from, named := w.names[i]; named {
 			p := wire.NewFetchRequestTopicPartition()
 			p.Partition, p.FetchOffset = int32(i), int64(from)
@@ -76,11 +76,11 @@ func (w *dueWorld) request() *wire.FetchRequest {
 
 // begin opens a new session with all partitions.
 func (w *dueWorld) begin() {
-	for i := range w.shelves {
+	for i := range w.partitions {
 		w.names[i] = w.at[i]
 	}
 	w.epoch = 0
-	w.s, w.mail, w.untold = New(dueVersion, Wanted(w.request(), dueVersion)), Mailbox{}, nil
+	w.s, w.mail, w.unnotified = New(dueVersion, Wanted(w.request(), dueVersion)), Mailbox{}, nil
 	clear(w.names)
 	if w.broken == forgetNew {
 		w.leave(func(p *Partition) bool { return p.Want.Key.ID.Partition%2 == 0 })
@@ -100,7 +100,7 @@ func (w *dueWorld) leave(which func(*Partition) bool) {
 
 // answer returns the result of reading a partition into a response with `room` bytes left.
 func (w *dueWorld) answer(p *Partition, room int) Answer {
-	x := &w.shelves[p.Want.Key.ID.Partition]
+	x := &w.partitions[p.Want.Key.ID.Partition]
 	if x.fails {
 		return Answer{Code: kafka.ErrKafkaStorageError}
 	}
@@ -117,8 +117,8 @@ func (w *dueWorld) answer(p *Partition, room int) Answer {
 
 // change applies a random change to a random partition.
 func (w *dueWorld) change() {
-	i := w.r.IntN(len(w.shelves))
-	x := &w.shelves[i]
+	i := w.r.IntN(len(w.partitions))
+	x := &w.partitions[i]
 	switch w.r.IntN(6) {
 	case 0, 1:
 		x.end += kafka.Offset(1 + w.r.IntN(3))
@@ -129,16 +129,16 @@ func (w *dueWorld) change() {
 	case 5:
 		x.fails = !x.fails
 	}
-	w.untold = append(w.untold, i)
+	w.unnotified = append(w.unnotified, i)
 }
 
 // notify puts the oldest pending notification into the session's mailbox.
 func (w *dueWorld) notify() {
-	if len(w.untold) == 0 {
+	if len(w.unnotified) == 0 {
 		return
 	}
-	i := w.untold[0]
-	w.untold = w.untold[1:]
+	i := w.unnotified[0]
+	w.unnotified = w.unnotified[1:]
 	if w.broken == forgetChange && w.r.IntN(10) == 0 {
 		return
 	}
@@ -182,7 +182,7 @@ func (w *dueWorld) scan() {
 		switch {
 		case !x.Included || w.r.IntN(5) == 0: // the client ignores the result and will get it again
 		case x.Answer.Code == kafka.ErrOffsetOutOfRange:
-			w.at[i] = w.shelves[i].start
+			w.at[i] = w.partitions[i].start
 			w.names[i] = w.at[i]
 		case x.Answer.Bytes > 0:
 			w.at[i] = x.Partition.Want.From + kafka.Offset(x.Answer.Bytes)
@@ -193,7 +193,7 @@ func (w *dueWorld) scan() {
 
 // ask sends the client's next incremental fetch. Sometimes the client seeks back first.
 func (w *dueWorld) ask() error {
-	if i := w.r.IntN(len(w.shelves)); w.r.IntN(3) == 0 {
+	if i := w.r.IntN(len(w.partitions)); w.r.IntN(3) == 0 {
 		w.at[i] = kafka.Offset(w.r.IntN(int(w.at[i]) + 1))
 		w.names[i] = w.at[i]
 	}
@@ -210,18 +210,18 @@ func (w *dueWorld) ask() error {
 
 // check reads every partition, and returns an error if a change would be missed or the lists are inconsistent.
 func (w *dueWorld) check() error {
-	for i := range w.shelves {
+	for i := range w.partitions {
 		p := w.partition(i)
 		known, _ := p.Knows(w.answer(p, 1))
-		if !known && !p.due && !p.mailed && !slices.Contains(w.untold, i) {
-			return fmt.Errorf("partition %d is forgotten: %+v, the client asks from %d", i, w.shelves[i], p.Want.From)
+		if !known && !p.due && !p.mailed && !slices.Contains(w.unnotified, i) {
+			return fmt.Errorf("partition %d is forgotten: %+v, the client asks from %d", i, w.partitions[i], p.Want.From)
 		}
 		if p.due != (slices.Index(w.s.due, p) >= 0) || p.mailed != (slices.Index(w.mail.list, p) >= 0) {
 			return fmt.Errorf("partition %d does not know whether it is listed", i)
 		}
 	}
-	if len(w.s.due) > len(w.shelves) || len(w.mail.list) > len(w.shelves) {
-		return fmt.Errorf("%d partitions are due and %d in the mailbox, of %d", len(w.s.due), len(w.mail.list), len(w.shelves))
+	if len(w.s.due) > len(w.partitions) || len(w.mail.list) > len(w.partitions) {
+		return fmt.Errorf("%d partitions are due and %d in the mailbox, of %d", len(w.s.due), len(w.mail.list), len(w.partitions))
 	}
 	return nil
 }
@@ -284,11 +284,11 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 	w.begin()
 	served := map[kafka.PartitionIndex]int{}
 	for range 40 {
-		for i := range w.shelves[:3] { // The first three partitions keep growing. The last has one record.
-			w.shelves[i].high += 5
+		for i := range w.partitions[:3] { // The first three partitions keep growing. The last has one record.
+			w.partitions[i].high += 5
 			w.mail.Put(w.partition(i), Urgent)
 		}
-		w.shelves[3].high = 1
+		w.partitions[3].high = 1
 		var seen []ReadResult
 		room := 1
 		for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
@@ -300,7 +300,7 @@ func TestDue_EverybodyHasATurn(t *testing.T) {
 		}
 		w.s.EndScan(seen, true)
 	}
-	for i := range w.shelves {
+	for i := range w.partitions {
 		if served[kafka.PartitionIndex(i)] != 10 {
 			t.Errorf("of 40 replies, each with room for one record: %v", served)
 			break
@@ -336,13 +336,13 @@ func TestDue_CostsWhatHasChanged(t *testing.T) {
 		w.begin()
 		for step := range 20 {
 			if step%2 == 1 {
-				w.shelves[step%7].high++
-				w.shelves[step%7].end++
+				w.partitions[step%7].high++
+				w.partitions[step%7].end++
 				w.mail.Put(w.partition(step%7), Urgent)
 			}
 			var seen []ReadResult
 			for _, p := range w.s.BeginScan(w.mail.Drain(nil)) {
-				p.Want.From = w.shelves[p.Want.Key.ID.Partition].end // the follower is caught up
+				p.Want.From = w.partitions[p.Want.Key.ID.Partition].end // the follower is caught up
 				seen = append(seen, ReadResult{Partition: p, Answer: w.answer(p, 0), Included: true})
 			}
 			if w.s.EndScan(seen, true); step > 0 {
