@@ -50,7 +50,7 @@ type term struct {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, retention: newRetention(w), unread: newUnreadCheck(w), ledger: newLedger(w), written: map[span][]byte{},
+	return &checker{w: w, retention: newRetention(w), unread: newUnreadCheck(w), ledger: newTxnCheck(w), written: map[span][]byte{},
 		shadows: map[place]*shadow{}, committed: map[kafka.TopicIDPartition]*history{}, leaders: map[term]kafka.BrokerID{},
 		producers: map[kafka.ProducerID]*account{}, newest: meta.Empty(), images: map[kafka.Offset]picture{},
 		deeds: map[kafka.LeaderEpoch]kafka.BrokerID{}}

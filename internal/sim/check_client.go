@@ -51,7 +51,7 @@ func (c *checker) account(r *replica, x span) {
 		c.w.find("%s commits %s, which is not what the producer sent", r, x)
 	}
 	a.next = x.sequence.Add(x.count)
-	c.retention.of(r.id).book.Add("", epochOfWorld.Add(d.at).UnixMilli(), int64(len(d.bytes)))
+	c.retention.of(r.id).writes.Add("", epochOfWorld.Add(d.at).UnixMilli(), int64(len(d.bytes)))
 }
 
 // acked: what is acknowledged is committed, where the acknowledgement says.

@@ -372,7 +372,7 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *sharepartition
 	if b.w.plan.compacted {
 		kept = b.newestValues(id)
 	}
-	var givenUp, gone int64
+	var dropped, gone int64
 	account := func(r record.Record) {
 		switch j := q.at(r.Offset); {
 		case r.Offset < from, j.deadLetterStep > since, kept != nil && !kept[r.Offset]:
@@ -380,7 +380,7 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *sharepartition
 		case r.Offset < q.logStart:
 			gone++
 		case b.settings.DeadLetterTopic == "" && b.hasFailed(j):
-			givenUp++
+			dropped++
 		default:
 			b.w.find("UNACCOUNTED: job %d of partition %d is finished, and nothing has become of it: %s", r.Offset, id.Partition, j)
 		}
@@ -392,12 +392,12 @@ func (b *shareCheck) checkAccounted(id kafka.TopicIDPartition, s *sharepartition
 	}
 	total := s.Accepted + s.DeadLetters + s.Dropped + s.Expired
 	switch {
-	case s.Dropped < givenUp, s.Dropped+s.Expired < givenUp+gone, s.Dropped > 0 && b.settings.DeadLetterTopic != "":
+	case s.Dropped < dropped, s.Dropped+s.Expired < dropped+gone, s.Dropped > 0 && b.settings.DeadLetterTopic != "":
 		b.w.find("UNCOUNTED: of partition %d, %d jobs were given up and %d are gone, and the group shows %+v",
-			id.Partition, givenUp, gone, s)
+			id.Partition, dropped, gone, s)
 	case total > int64(s.Next-q.first) && !b.mayBeResetSince(0):
 		b.w.find("MISCOUNTED: the group has begun at %d of partition %d, and shows %+v", q.first, id.Partition, s)
 	}
-	b.w.result.Faults["jobs given up"] += int(givenUp)
+	b.w.result.Faults["jobs given up"] += int(dropped)
 	b.w.result.Faults["jobs expired"] += int(gone)
 }

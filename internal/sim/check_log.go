@@ -253,7 +253,7 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		h.spans = append(h.spans, next)
 		s.verified = len(h.spans)
 		if !next.isCopy() {
-			c.ownsOffset(r, next)
+			c.checkOwnOffset(r, next)
 		}
 		switch {
 		case r.p.Topic() == restoredName: // it is compared with its point when it is whole

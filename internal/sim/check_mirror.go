@@ -32,7 +32,7 @@ func (c *checker) checkMirrored(r *replica, h *history, x span) {
 		c.w.count(copiedBatches)
 		at = b.at
 	}
-	c.retention.of(r.id).book.Add("", at, int64(len(c.written[x])))
+	c.retention.of(r.id).writes.Add("", at, int64(len(c.written[x])))
 }
 
 // followsInSource checks that the batch preceding b in the mirror is the batch that preceded b in the source,
@@ -52,7 +52,7 @@ func (c *checker) followsInSource(r *replica, earlier []span, b *sourceBatch, st
 
 // checkOwnOffset checks that a client's batch is written to a mirror topic only after promotion, and at an offset
 // after all mirrored records.
-func (c *checker) ownsOffset(r *replica, x span) {
+func (c *checker) checkOwnOffset(r *replica, x span) {
 	t := c.newest.TopicByID(r.id.TopicID)
 	if t != nil && (t.Mirror.IsCopying() || x.base < t.Mirror.FirstOwn(r.id.Partition)) {
 		c.w.find("%s commits %s, and that offset belongs to the source: %+v", r, x, *t.Mirror)

@@ -31,8 +31,8 @@ type retentionCheck struct {
 // partitionRetention is what the retention checker knows about one partition. The field `writes` has one entry per
 // committed batch.
 type partitionRetention struct {
-	book  operator.WriteLog
-	trims []isr.Trim // trims lists the acknowledged DeleteRecords requests.
+	writes operator.WriteLog
+	trims  []isr.Trim // trims lists the acknowledged DeleteRecords requests.
 	// compactable is the committed end offset at the last moment when the topic's cleanup policy included
 	// compaction.
 	compactable kafka.Offset
@@ -115,7 +115,7 @@ func (x *retentionCheck) allow() {
 	for id, k := range x.partitions {
 		allowed := inForce
 		allowed.Bytes -= x.w.load.underWay(id.Partition) // Batches in flight count towards the size of the leader's log.
-		k.book.Advance(epochOfWorld.Add(x.w.now+x.clockTolerance()).UnixMilli(), allowed)
+		k.writes.Advance(epochOfWorld.Add(x.w.now+x.clockTolerance()).UnixMilli(), allowed)
 		if allowed.Compacts {
 			k.compactable = x.w.check.historyOf(id).end()
 		}
@@ -162,7 +162,7 @@ func (x *retentionCheck) checkLogStart(r *replica, s *shadow, h *history) {
 	if o.LogStart > s.start {
 		x.advance()
 		last := slices.IndexFunc(h.spans, func(b span) bool { return b.end >= o.LogStart })
-		if last < 0 || !k.book.MayBeGone(last) && !x.agesEarlier(r, last) {
+		if last < 0 || !k.writes.MayBeGone(last) && !x.agesEarlier(r, last) {
 			x.w.find("GONE: %s starts at %d, and nobody has allowed that; the settings allow %+v: %+v", r, o.LogStart,
 				x.settings.Allows(topicName), x.settings)
 		}
@@ -185,10 +185,10 @@ func (x *retentionCheck) agesEarlier(r *replica, last int) bool {
 	h := c.historyOf(r.id)
 	isMixed := false
 	for i, b := range h.spans[:last+1] {
-		isMixed = isMixed || x.w.plan.has(backFill) && b.transactional && k.book.IsExpired(i)
+		isMixed = isMixed || x.w.plan.has(backFill) && b.transactional && k.writes.IsExpired(i)
 	}
 	counts := func(i int) bool {
-		return i <= last && !k.book.MayBeGone(i) && !k.book.IsExpired(i) && (!isMixed || h.spans[i].transactional)
+		return i <= last && !k.writes.MayBeGone(i) && !k.writes.IsExpired(i) && (!isMixed || h.spans[i].transactional)
 	}
 	for i, b := range h.spans {
 		if counts(i) && (!x.w.plan.compacted || b.end > k.compactable) {
@@ -222,7 +222,7 @@ func (x *retentionCheck) olderThan(id kafka.TopicIDPartition, age int64) kafka.O
 		if b.marker != undecided { // The checker does not know when a transaction marker was written.
 			continue
 		}
-		if x.of(id).book.WrittenAt(i) <= until {
+		if x.of(id).writes.WrittenAt(i) <= until {
 			break
 		}
 		end = b.base

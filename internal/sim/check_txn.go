@@ -70,7 +70,7 @@ type openBatch struct {
 	at kafka.Offset
 }
 
-func newLedger(w *World) *txnCheck {
+func newTxnCheck(w *World) *txnCheck {
 	return &txnCheck{w: w, batches: map[batchName]*txnBatch{}, open: map[kafka.TopicIDPartition][]openBatch{},
 		holders: map[txn.Producer]*txnProducer{}}
 }
@@ -110,7 +110,7 @@ func (x *txnCheck) batchOf(id kafka.TopicIDPartition, s span) *txnBatch {
 // stored only once, and exactly as it was sent.
 func (x *txnCheck) commit(r *replica, s span) {
 	if s.marker != undecided {
-		x.w.check.retention.of(r.id).book.Add("", epochOfWorld.UnixMilli(), markerBytes)
+		x.w.check.retention.of(r.id).writes.Add("", epochOfWorld.UnixMilli(), markerBytes)
 		x.mark(r.id, s)
 		return
 	}
@@ -126,7 +126,7 @@ func (x *txnCheck) commit(r *replica, s span) {
 		x.w.find("DOUBLED: %s commits %s of %s, which it has already, or which was not sent so", r, s, b.work)
 	}
 	b.stored = true
-	x.w.check.retention.of(r.id).book.Add("", b.written.UnixMilli(), int64(len(b.bytes)))
+	x.w.check.retention.of(r.id).writes.Add("", b.written.UnixMilli(), int64(len(b.bytes)))
 	x.open[r.id] = append(x.open[r.id], openBatch{b, s.base})
 }
 

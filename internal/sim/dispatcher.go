@@ -108,8 +108,8 @@ type shareReply struct {
 
 // serve handles a ShareFetch or ShareAcknowledge request. It replies with nil if the whole request is refused.
 func (d *dispatcher) serve(r sharepartitionsvc.Request, reply func([]shareReply)) {
-	n, book := d.n, &d.n.w.load.jobs.check
-	acks := book.noteAcks(n, r.Partitions)
+	n, check := d.n, &d.n.w.load.jobs.check
+	acks := check.noteAcks(n, r.Partitions)
 	var x *sharepartitionsvc.Exchange
 	polls := n.loop(func(rest func(time.Duration)) {
 		if x == nil {
@@ -121,7 +121,7 @@ func (d *dispatcher) serve(r sharepartitionsvc.Request, reply func([]shareReply)
 		}
 		answers := []shareReply{}
 		for _, o := range x.End(0) {
-			book.replied(acks, o)
+			check.replied(acks, o)
 			answers = append(answers, shareReply{o.TopicIDPartition, o.Code, o.AckCode, o.Deliveries})
 		}
 		x.Release()

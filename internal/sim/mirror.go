@@ -262,7 +262,7 @@ func (c *copier) followStart(r *replica) {
 		if t := image.TopicByID(r.id.TopicID); !r.isOpen() || t == nil || t.IsHeld() || isPaused(image) {
 			return
 		}
-		w.check.retention.of(r.id).book.Trim(len(below))
+		w.check.retention.of(r.id).writes.Trim(len(below))
 		w.check.unread.checkRaise(r, cleared.began, func() (failed bool) {
 			code := r.p.Mirror(c.epoch).Trim(cleared.confirmed, below[len(below)-1].end, cleared.releases[r].released)
 			if code == kafka.ErrNone {

@@ -180,7 +180,7 @@ func (w *World) trim() {
 	count := max(1, old-w.r.IntN(10))
 	before := w.check.historyOf(id).spans[count-1].end
 	w.happened(trimming, "partition %d to %d, at %s", id.Partition, before, n)
-	w.check.retention.of(id).book.Trim(count)
+	w.check.retention.of(id).writes.Trim(count)
 	n.after(0, func() {
 		if r := n.replicas[id]; r != nil {
 			r.deleteRecords(before)

@@ -151,16 +151,16 @@ func (l txnLeader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgato
 			return kafka.ErrRequestTimedOut
 		}
 	}
-	ending := r.p.Transactions().End(m, waiter)
-	l.n.w.note("%s takes the marker %+v: %+v", r, m, ending)
-	if !ending.Waiting {
+	result := r.p.Transactions().End(m, waiter)
+	l.n.w.note("%s takes the marker %+v: %+v", r, m, result)
+	if !result.Waiting {
 		waiter.Arrive()
 	}
 	return func() kafka.ErrorCode {
-		if ending.Code != kafka.ErrNone || l.n.w.plant.ackMarkerEarly {
-			return ending.Code
+		if result.Code != kafka.ErrNone || l.n.w.plant.ackMarkerEarly {
+			return result.Code
 		}
-		return r.p.Outcome(ending.Receipt, partition.WaitISR)
+		return r.p.Outcome(result.Receipt, partition.WaitISR)
 	}
 }
 
