@@ -16,14 +16,14 @@ import (
 )
 
 // deleteFixture is a data directory on a real disk, with one log.
-type swept struct {
+type deleteFixture struct {
 	*fixture
 	removal Removal
 }
 
-func newSwept(t *testing.T) swept {
+func newDeleteFixture(t *testing.T) deleteFixture {
 	o := Options{Env: env.NewReal(), Dir: t.TempDir() + "/data", NodeID: kafka.NoBroker, Log: slog.New(slog.DiscardHandler)}
-	s := swept{fixture: &fixture{t: t, o: o, d: must(Open(o))}}
+	s := deleteFixture{fixture: &fixture{t: t, o: o, d: must(Open(o))}}
 	t.Cleanup(func() { _ = s.d.Close() })
 	s.removal.Topic, s.removal.ID = topicOf(0)
 	l, _, err := s.d.OpenLog(s.removal.Topic, s.removal.ID, smallConfig())
@@ -33,18 +33,18 @@ func newSwept(t *testing.T) swept {
 }
 
 // addSparseFile creates a sparse file in the log's directory and returns it open.
-func (s swept) plant(name string, size int64) *os.File {
+func (s deleteFixture) addSparseFile(name string, size int64) *os.File {
 	f := must(os.Create(filepath.Join(s.removal.Log.Dir(), name)))
 	s.t.Cleanup(func() { _ = f.Close() })
 	s.must(f.Truncate(size))
 	return f
 }
 
-func (s swept) trash() int { return len(must(filepath.Glob(s.o.Dir + "/*" + trashSuffix))) }
+func (s deleteFixture) trash() int { return len(must(filepath.Glob(s.o.Dir + "/*" + trashSuffix))) }
 
 func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
-	s, backup := newSwept(t), t.TempDir()
-	alone, linked, outside := s.plant("alone", slowDeleteMin+1), s.plant("linked", slowDeleteMin), s.plant("outside", slowDeleteMin)
+	s, backup := newDeleteFixture(t), t.TempDir()
+	alone, linked, outside := s.addSparseFile("alone", slowDeleteMin+1), s.addSparseFile("linked", slowDeleteMin), s.addSparseFile("outside", slowDeleteMin)
 	s.must(errors.Join(os.Link(linked.Name(), backup+"/linked"),
 		os.Rename(outside.Name(), backup+"/outside"), os.Symlink(backup+"/outside", outside.Name())))
 	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))
@@ -61,8 +61,8 @@ func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
 }
 
 func TestSweep_NobodyWaitsForIt(t *testing.T) {
-	s := newSwept(t)
-	s.plant("hours", 1<<40)
+	s := newDeleteFixture(t)
+	s.addSparseFile("hours", 1<<40)
 	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))
 	if s.must(s.d.Close()); s.trash() != 1 {
 		t.Fatal("the directory has gone before the stop")
@@ -74,8 +74,8 @@ func TestSweep_NobodyWaitsForIt(t *testing.T) {
 
 // A purged topic must be deleted immediately, because its space is needed and its erasure has been promised.
 func TestSweep_ADeletedTopicGoesAtOnce(t *testing.T) {
-	s := newSwept(t)
-	s.plant("hours", 1<<40)
+	s := newDeleteFixture(t)
+	s.addSparseFile("hours", 1<<40)
 	s.removal.Deleted = true
 	if s.must(s.d.Remove(t.Context(), []Removal{s.removal})); s.trash() != 0 {
 		t.Error("the directory is left")

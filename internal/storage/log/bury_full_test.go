@@ -14,7 +14,7 @@ import (
 
 // partlyDeletedLog returns a log that starts at offset 3, and whose retention hit a full disk after renaming
 // `renamed` of the expired segment files.
-func unburied(t *testing.T, renamed int) (*log.Log, log.Options, *vfs.Mem) {
+func partlyDeletedLog(t *testing.T, renamed int) (*log.Log, log.Options, *vfs.Mem) {
 	m := newMem(1)
 	o := testOptions(m)
 	o.Config.RetentionMs = 1
@@ -47,7 +47,7 @@ const afterEveryDelay kafka.Timestamp = 1 << 50
 
 func TestSweep_RemovesWhatCouldNotBeRenamed(t *testing.T) {
 	for renamed := range 3 {
-		l, o, m := unburied(t, renamed)
+		l, o, m := partlyDeletedLog(t, renamed)
 		_, err := l.Sweep(afterEveryDelay)
 		must(t, err)
 		if got := segmentFiles(t, m, o.Dir); !slices.Equal(got, []string{logfile.FileName(3, logfile.SuffixLog)}) {
@@ -57,7 +57,7 @@ func TestSweep_RemovesWhatCouldNotBeRenamed(t *testing.T) {
 }
 
 func TestSweep_SparesANameThatIsInUseAgain(t *testing.T) {
-	l, o, m := unburied(t, 0)
+	l, o, m := partlyDeletedLog(t, 0)
 	must(t, l.RestartBelow(1))
 	appendBatch(t, l, 1, 10, 1)
 	_, err := l.Sweep(afterEveryDelay)

@@ -30,7 +30,7 @@ func decided(t *testing.T, seed uint64, mutant uint8) *txnWorld {
 
 // damage flips a bit in a random batch, and returns the segment's file name.
 func (w *txnWorld) damage() string {
-	h := w.story[w.dice.IntN(len(w.story))]
+	h := w.history[w.dice.IntN(len(w.history))]
 	rng, err := w.l.Read(h.BaseOffset, h.End(), 0, true)
 	check(err)
 	defer rng.Source.Release()
@@ -39,7 +39,7 @@ func (w *txnWorld) damage() string {
 }
 
 // dropCorrupt replaces every corrupt range with a gap.
-func (w *txnWorld) giveUp(t *testing.T, chosen log.Outcome) error {
+func (w *txnWorld) dropCorrupt(t *testing.T, chosen log.Outcome) error {
 	for _, corruption := range scrubAll(t, w.l) {
 		_, err := w.l.Wound(corruption)
 		must(t, err)
@@ -74,7 +74,7 @@ func TestGap_KeepsMarkers(t *testing.T) {
 		"damaged batches": func(w *txnWorld) {
 			w.damage()
 			w.damage()
-			must(t, errors.Join(w.l.Close(), w.reopen(w.disk), w.giveUp(t, 0)))
+			must(t, errors.Join(w.l.Close(), w.reopen(w.disk), w.dropCorrupt(t, 0)))
 		},
 		"damaged batches without a sidecar": func(w *txnWorld) {
 			name := w.damage()
@@ -116,13 +116,13 @@ func TestGap_MarkersShareTheRoom(t *testing.T) {
 	must(t, errors.Join(w.mark(1, true), w.write(1), w.write(2), w.mark(2, false), w.write(0), w.mark(1, true), w.write(0), w.seal()))
 	must(t, w.l.Close())
 	at := int64(0)
-	for i, h := range w.story {
+	for i, h := range w.history {
 		if i > 0 && h.Attributes.Control() {
 			must(t, w.disk.FlipBit(segmentFile(0, ".log"), at+70))
 		}
 		at += int64(h.Size())
 	}
-	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
+	must(t, errors.Join(w.reopen(w.disk), w.dropCorrupt(t, 0), w.verifyRebuilt()))
 }
 
 // A transaction loses its last batch in one segment, and then its marker in the next.
@@ -131,7 +131,7 @@ func TestGap_AfterAnotherGap(t *testing.T) {
 	w.damaged = true
 	must(t, errors.Join(w.write(1), w.seal(), w.write(1), w.seal(), w.mark(1, false), w.write(1), w.mark(1, true), w.seal(), w.l.Close()))
 	must(t, errors.Join(w.disk.FlipBit(segmentFile(2, ".log"), 70), w.disk.FlipBit(segmentFile(4, ".log"), 70)))
-	must(t, errors.Join(w.reopen(w.disk), w.giveUp(t, 0), w.verifyRebuilt()))
+	must(t, errors.Join(w.reopen(w.disk), w.dropCorrupt(t, 0), w.verifyRebuilt()))
 }
 
 // The marker at offset 2 is lost together with the transaction index. Nothing may change until an operator chooses
@@ -141,11 +141,11 @@ func TestGap_OperatorDecides(t *testing.T) {
 		for _, opens := range []bool{false, true} {
 			w := newTxnWorld(1, 0)
 			must(t, errors.Join(w.write(1), w.mark(1, commit), w.write(1), w.mark(1, !commit), w.seal(), w.l.Close()))
-			must(t, w.disk.FlipBit(segmentFile(0, ".log"), int64(w.story[0].Size()+70)))
+			must(t, w.disk.FlipBit(segmentFile(0, ".log"), int64(w.history[0].Size()+70)))
 			must(t, w.disk.Remove(segmentFile(0, ".transactions")))
 			goOn := func(chosen log.Outcome) error {
 				if opens {
-					return errors.Join(w.reopen(w.disk), w.giveUp(t, chosen))
+					return errors.Join(w.reopen(w.disk), w.dropCorrupt(t, chosen))
 				}
 				w.o.Undecided = chosen
 				if _, err := log.Salvage(w.o, log.Replay{}, "burnt", true); err != nil {

@@ -11,10 +11,10 @@ import (
 
 // skippedCount returns, from the write history, how many offsets in [from, to) the reader r skips: markers, and for
 // read_committed also aborted records below the LSO.
-func (w *txnWorld) hollow(from, to kafka.Offset, r log.Reader) (n int64) {
+func (w *txnWorld) skippedCount(from, to kafka.Offset, r log.Reader) (n int64) {
 	commits := map[kafka.ProducerID]bool{}
-	for i := len(w.story) - 1; i >= 0; i-- {
-		h := w.story[i]
+	for i := len(w.history) - 1; i >= 0; i-- {
+		h := w.history[i]
 		if h.Attributes.Control() {
 			commits[h.ProducerID] = w.ends[h.BaseOffset].Commit
 		}
@@ -58,7 +58,7 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 		}
 		for range 40 {
 			r, from := w.reader(w.dice.IntN(2) == 0), kafka.Offset(w.dice.IntN(int(w.l.End())))
-			want, little, plenty := w.hollow(from, r.High, r), log.Budget{Headers: w.dice.IntN(200)}, log.Budget{Headers: math.MaxInt}
+			want, little, plenty := w.skippedCount(from, r.High, r), log.Budget{Headers: w.dice.IntN(200)}, log.Budget{Headers: math.MaxInt}
 			if got, isExact := w.l.SkippedOffsets().CountFrom(from, r, &little); got > want || isExact && got != want {
 				t.Fatalf("%+v from %d: %d with a small budget, of %d", r, from, got, want)
 			}
@@ -67,7 +67,7 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 				t.Fatalf("%+v from %d: %d, want %d", r, from, got, want)
 			}
 			first := w.l.SkippedOffsets().NextRecord(from, r, &plenty)
-			if w.hollow(from, first, r) != int64(first-from) || first < r.Stable && w.hollow(first, first+1, r) > 0 {
+			if w.skippedCount(from, first, r) != int64(first-from) || first < r.Stable && w.skippedCount(first, first+1, r) > 0 {
 				t.Fatalf("%+v from %d: the first record is said to be at %d", r, from, first)
 			}
 		}
@@ -92,7 +92,7 @@ func TestHollows_ALongBacklogIsReadOnceAndAPlainOneNever(t *testing.T) {
 		budget.Headers = 600
 		got, _ = w.l.SkippedOffsets().CountFrom(0, r, &budget)
 	}
-	if want := w.hollow(0, r.High, r); got != want || budget.Headers != 600 {
+	if want := w.skippedCount(0, r.High, r); got != want || budget.Headers != 600 {
 		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget.Headers)
 	}
 }
@@ -107,7 +107,7 @@ func TestHollows_OfWhatIsGone(t *testing.T) {
 		must(t, w.l.SetStart(start))
 		for from := range start {
 			r := w.reader(from%2 == 0)
-			got, want := w.l.SkippedOffsets().CountDeleted(from, start, r.Committed), w.hollow(from, start, r)
+			got, want := w.l.SkippedOffsets().CountDeleted(from, start, r.Committed), w.skippedCount(from, start, r)
 			if mustBeExact := from < 2 && start < 10 || from == 0 || from > start-30; got > want || mustBeExact && got != want {
 				t.Fatalf("%+v in [%d, %d): %d, want %d", r, from, start, got, want)
 			}
@@ -121,7 +121,7 @@ func TestHollows_OfWhatIsGoneOutliveACutBehindThem(t *testing.T) {
 	end := w.l.End()
 	must(t, w.write(0))
 	w.l.SkippedOffsets().BeforeRemoval(100)
-	want := w.hollow(0, 100, w.reader(true))
+	want := w.skippedCount(0, 100, w.reader(true))
 	must(t, w.l.TruncateSuffix(end))
 	if got := w.l.SkippedOffsets().CountDeleted(0, 100, true); got != want {
 		t.Errorf("%d, want %d", got, want)

@@ -292,7 +292,7 @@ func TestTransactions_SequencesOutliveATrim(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	must(t, errors.Join(w.write(1), w.mark(1, true), w.write(0), w.commit(w.l.End()), w.l.SetStart(3)))
 	must(t, errors.Join(w.reopen(w.disk.Kill(), ".window"), w.verify()))
-	next := w.story[0]
+	next := w.history[0]
 	next.BaseSequence = 2
 	if _, err := w.l.Producers().Check(next, 0); err != nil {
 		t.Errorf("the next batch gets %v: %+v", err, w.l.Producers().Producers())

@@ -34,8 +34,8 @@ func newFlipped(t *testing.T, seed uint64, mutant uint8) *flipped {
 		}
 	}
 	must(t, w.seal())
-	victim, file, at := w.dice.IntN(len(w.story)), "", int64(0)
-	for i, h := range w.story {
+	victim, file, at := w.dice.IntN(len(w.history)), "", int64(0)
+	for i, h := range w.history {
 		rng, err := w.l.Read(h.BaseOffset, h.End(), 0, true)
 		must(t, err)
 		batches, err := batchesOf(rng)
@@ -55,7 +55,7 @@ func newFlipped(t *testing.T, seed uint64, mutant uint8) *flipped {
 
 func (w *flipped) oldestOpen() kafka.ProducerID {
 	first := w.stable(w.l.End())
-	for _, h := range w.story {
+	for _, h := range w.history {
 		if h.BaseOffset == first {
 			return h.ProducerID
 		}

@@ -23,8 +23,8 @@ type txnWorld struct {
 	o    log.Options
 	l    *log.Log
 
-	story []record.Header
-	ends  map[kafka.Offset]record.EndTxn // the markers in `history`, by offset
+	history []record.Header
+	ends    map[kafka.Offset]record.EndTxn // the markers in `history`, by offset
 	// `high` is the replica's high watermark, which a restart may move back. `committed` is the highest value that
 	// it has ever had.
 	high, committed kafka.Offset
@@ -51,7 +51,7 @@ func newTxnWorld(seed uint64, mutant uint8) *txnWorld {
 
 func (w *txnWorld) append(b []byte) error {
 	record.SetBase(b, w.l.End(), 0)
-	w.story = append(w.story, headerOf(b))
+	w.history = append(w.history, headerOf(b))
 	_, err := w.l.Append(b, headersOf(b), 1000)
 	return err
 }
@@ -80,7 +80,7 @@ func (w *txnWorld) mark(id kafka.ProducerID, commit bool) error {
 // markerOf returns the offset of the marker that ends a batch's transaction, or NoOffset if the transaction is
 // open.
 func (w *txnWorld) markerOf(h record.Header) kafka.Offset {
-	for _, m := range w.story {
+	for _, m := range w.history {
 		if m.BaseOffset > h.BaseOffset && m.ProducerID == h.ProducerID && m.Attributes.Control() {
 			return m.BaseOffset
 		}
@@ -98,7 +98,7 @@ func (w *txnWorld) isVisible(h record.Header) bool {
 
 // stable returns the expected LSO for the high watermark `high`.
 func (w *txnWorld) stable(high kafka.Offset) kafka.Offset {
-	for _, h := range w.story {
+	for _, h := range w.history {
 		if m := w.markerOf(h); h.BaseOffset < high && inTransaction(h) && (m == kafka.NoOffset || m >= high) {
 			return h.BaseOffset
 		}
@@ -109,7 +109,7 @@ func (w *txnWorld) stable(high kafka.Offset) kafka.Offset {
 // boundary returns a random batch boundary: the base offset of a batch in [from, to), or `to`.
 func (w *txnWorld) boundary(from, to kafka.Offset) kafka.Offset {
 	list := []kafka.Offset{to}
-	for _, h := range w.story {
+	for _, h := range w.history {
 		if h.BaseOffset >= from && h.BaseOffset < to {
 			list = append(list, h.BaseOffset)
 		}
@@ -126,7 +126,7 @@ func (w *txnWorld) commit(high kafka.Offset) error {
 }
 
 func (w *txnWorld) forgetTruncated() {
-	w.story = slices.DeleteFunc(w.story, func(h record.Header) bool { return h.BaseOffset >= w.l.End() })
+	w.history = slices.DeleteFunc(w.history, func(h record.Header) bool { return h.BaseOffset >= w.l.End() })
 }
 
 // reopen opens the log on `disk`, after deleting the files whose suffix is in `without`.
@@ -326,7 +326,7 @@ func (w *txnWorld) verify() error {
 		from = rng.End
 	}
 	for _, p := range w.l.Producers().Producers() {
-		for _, h := range w.story {
+		for _, h := range w.history {
 			if h.ProducerID == p.ID && h.Attributes.Control() && h.BaseOffset >= max(start, w.l.Ledger().Reaped) && !w.damaged &&
 				w.ends[h.BaseOffset].CoordinatorEpoch > p.CoordinatorEpoch {
 				return fmt.Errorf("the table does not know the coordinator of the marker at %d", h.BaseOffset)

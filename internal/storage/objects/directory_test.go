@@ -118,25 +118,25 @@ func TestDirectory_FailingDiskIsNoMissingObject(t *testing.T) {
 }
 
 // lockedFileFS counts directory syncs, and denies Remove and Stat for one file.
-type stubborn struct {
+type lockedFileFS struct {
 	vfs.FS
 	locked string
 	syncs  int
 }
 
-func (s *stubborn) SyncDir(name string) error {
+func (s *lockedFileFS) SyncDir(name string) error {
 	s.syncs++
 	return s.FS.SyncDir(name)
 }
 
-func (s *stubborn) Remove(name string) error {
+func (s *lockedFileFS) Remove(name string) error {
 	if name == s.locked {
 		return fs.ErrPermission
 	}
 	return s.FS.Remove(name)
 }
 
-func (s *stubborn) Stat(name string) (vfs.Info, error) {
+func (s *lockedFileFS) Stat(name string) (vfs.Info, error) {
 	if name == s.locked {
 		return vfs.Info{}, fs.ErrPermission
 	}
@@ -150,7 +150,7 @@ func TestDirectory_DeleteAllSyncsOnceAndPassesALockedFile(t *testing.T) {
 	for _, name := range names {
 		objectstest.Put(t, d, name, []byte("records"))
 	}
-	counted := &stubborn{FS: disk, locked: root + "/" + chunk}
+	counted := &lockedFileFS{FS: disk, locked: root + "/" + chunk}
 	d.FS = counted
 	gone, err := d.DeleteAll(t.Context(), objectstest.Permit(t), names)
 	if objectstest.Fails(t, err, objects.Denied); gone != 3 || counted.syncs != 1 {

@@ -194,11 +194,11 @@ type errorResponse struct {
 }
 
 func (r *errorResponse) Error() string {
-	said := fmt.Sprint(r.status, " ", cmp.Or(r.Code, http.StatusText(r.status)))
+	text := fmt.Sprint(r.status, " ", cmp.Or(r.Code, http.StatusText(r.status)))
 	if r.Message != "" {
-		said += ": " + r.Message
+		text += ": " + r.Message
 	}
-	return said
+	return text
 }
 
 // printable truncates a server's text and replaces unprintable characters, so that the text cannot flood a log or
