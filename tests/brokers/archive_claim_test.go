@@ -17,7 +17,7 @@ var forcedClaim = archivecall.Call{Kind: archivecall.Claim, Force: true}
 
 // wantLacking checks that a plain claim of the archive is refused and a forced claim succeeds, and that both
 // replies name the missing records with `text`.
-func (v vault) wantLacking(text string) {
+func (v archiveRig) wantLacking(text string) {
 	v.t.Helper()
 	v.wantFailure(claimCall, archivecall.Refused, text)
 	if lacking := v.call(forcedClaim).Lacking; len(lacking) != 1 || !strings.Contains(lacking[0].Text, text) {
@@ -38,8 +38,8 @@ func TestClaim_OnOlderDisks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
-				v.threeLots()
+				v := startArchiveRig(t, 1)
+				v.backUpThreeChunks()
 				v.produce(v.admin, "orders", 0, 9, 9+c.before)
 				older := v.boxes[0].copyDisk()
 				v.produce(v.admin, "orders", 0, 9+c.before, 12)
@@ -62,8 +62,8 @@ func TestClaim_OnOlderDisks(t *testing.T) {
 
 func TestClaim_AfterARestoreOfAnEarlierPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		earlier := v.listed()[1].Point
 		v.stopAll()
 		w := v.another(1)
@@ -77,8 +77,8 @@ func TestClaim_AfterARestoreOfAnEarlierPoint(t *testing.T) {
 
 func TestClaim_WhatItHasJudgedExpiresAlthoughATopicIsDeleted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		v.stopAll()
 		w := v.another(1)
 		w.awaitRestore(w.beginRestore(restoreOrders))
@@ -88,14 +88,16 @@ func TestClaim_WhatItHasJudgedExpiresAlthoughATopicIsDeleted(t *testing.T) {
 }
 
 func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
-	for name, fix := range map[string]func(w vault, hidden string){
-		"restored": func(w vault, hidden string) { w.awaitRestore(w.beginRestore(restoreAs("orders", "later", hidden))) },
-		"given up": func(w vault, _ string) { w.call(forcedClaim) },
+	for name, fix := range map[string]func(w archiveRig, hidden string){
+		"restored": func(w archiveRig, hidden string) {
+			w.awaitRestore(w.beginRestore(restoreAs("orders", "later", hidden)))
+		},
+		"given up": func(w archiveRig, _ string) { w.call(forcedClaim) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
-				v.threeLots()
+				v := startArchiveRig(t, 1)
+				v.backUpThreeChunks()
 				hidden := v.reading().Verified
 				v.stopAll()
 				show := v.takeAway(hidden + ".point")
@@ -128,7 +130,7 @@ func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
 // equal the archived records.
 func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.point()
 		p := v.producer("shop", kgo.ProducerBatchCompression(kgo.ZstdCompression()))
@@ -157,8 +159,8 @@ func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
 func TestClaim_ComparesRecordsFarFromTheEnd(t *testing.T) {
 	for _, hasOthers := range []bool{true, false} {
 		bubble(t, func(t *testing.T) {
-			v := startVault(t, 1)
-			v.threeLots()
+			v := startArchiveRig(t, 1)
+			v.backUpThreeChunks()
 			v.topic("void", 1)
 			older := v.boxes[0].copyDisk()
 			v.produce(v.admin, "orders", 0, 9, 12)

@@ -18,7 +18,7 @@ import (
 
 // backUpAndPurge creates, backs up and deletes a topic. It returns the topic's directory in the store, which has
 // one chunk and one manifest per partition.
-func (v vault) backUpAndPurge(topic string, partitions int32) (dir string) {
+func (v archiveRig) backUpAndPurge(topic string, partitions int32) (dir string) {
 	v.topic(topic, partitions)
 	for i := range partitions {
 		v.produce(v.admin, topic, i, 0, 1)
@@ -29,12 +29,12 @@ func (v vault) backUpAndPurge(topic string, partitions int32) (dir string) {
 	return path.Join(storeDir, a.Archive, a.Topics[0].ID.String())
 }
 
-func (v vault) storedIn(dir string) []string {
+func (v archiveRig) storedIn(dir string) []string {
 	return slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.HasPrefix(name, dir+"/") })
 }
 
 // deletion returns the pending deletion of the given kind, or the zero value if the broker reports no such backlog.
-func (v vault) deletion(of archivecall.DeletionKind) archivecall.Deletion {
+func (v archiveRig) deletion(of archivecall.DeletionKind) archivecall.Deletion {
 	for _, w := range v.state().Brokers {
 		if i := slices.IndexFunc(w.Deletions, func(d archivecall.Deletion) bool { return d.Kind == of }); i >= 0 {
 			return w.Deletions[i]
@@ -43,13 +43,13 @@ func (v vault) deletion(of archivecall.DeletionKind) archivecall.Deletion {
 	return archivecall.Deletion{}
 }
 
-func purgingVault(t *testing.T) vault {
-	return startVault(t, 1, config.ArchiveIntervalKey, "5000", config.DeletedKeptForKey, "0")
+func startPurgingRig(t *testing.T) archiveRig {
+	return startArchiveRig(t, 1, config.ArchiveIntervalKey, "5000", config.DeletedKeptForKey, "0")
 }
 
 func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := purgingVault(t)
+		v := startPurgingRig(t)
 		dir := v.backUpAndPurge("scratch", 20)
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpRemove && strings.HasPrefix(name, dir) {
@@ -82,7 +82,7 @@ func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 
 func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := purgingVault(t)
+		v := startPurgingRig(t)
 		v.point()
 		locked := v.stored(".point")[:1]
 		v.topic("orders", 1)
@@ -116,7 +116,7 @@ func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 
 func TestArchive_AnExpiredPointThatStaysKeepsItsObjects(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := purgingVault(t)
+		v := startPurgingRig(t)
 		v.topic("purged", 1)
 		v.produce(v.admin, "purged", 0, 0, 3)
 		point := v.pointBeforeATrim()
@@ -136,7 +136,7 @@ func TestArchive_AnExpiredPointThatStaysKeepsItsObjects(t *testing.T) {
 
 func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := purgingVault(t)
+		v := startPurgingRig(t)
 		first := v.pointBeforeATrim()
 		v.backUpAndPurge("scratch", 2)
 		v.store.Inject(vfs.Fault{Op: vfs.OpRemove})
@@ -163,16 +163,16 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 }
 
 func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
-	hide := func(v vault, name string) (heal func()) {
+	hide := func(v archiveRig, name string) (heal func()) {
 		v.must(v.store.Rename(name, "/hidden"))
 		return func() { v.must(v.store.Rename("/hidden", name)) }
 	}
-	refuse := func(v vault, name string) func() { return v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) }
-	for how, spoil := range map[string]func(vault, string) func(){"hidden": hide, "unreadable": refuse} {
+	refuse := func(v archiveRig, name string) func() { return v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) }
+	for how, spoil := range map[string]func(archiveRig, string) func(){"hidden": hide, "unreadable": refuse} {
 		for _, kind := range []string{".claim", ".point"} {
 			t.Run(fmt.Sprint(how, kind), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
-					v := startVault(t, 1)
+					v := startArchiveRig(t, 1)
 					v.pointBeforeATrim()
 					before, names := v.stored(""), v.stored(kind)
 					v.eventually("the points are read back", func() bool { return v.state().Reading.Unread == 0 })
@@ -198,7 +198,7 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 
 func TestArchive_InitReplacesAClaimThatCannotBeRead(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := purgingVault(t)
+		v := startPurgingRig(t)
 		v.pointBeforeATrim()
 		v.must(v.store.Spoil(v.stored(".claim")[0], 0))
 		v.setForAll(config.ArchiveHistoryKey, "0")

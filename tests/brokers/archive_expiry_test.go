@@ -16,7 +16,7 @@ import (
 
 // takeAway removes the first object with the given suffix from the store, and returns a function that puts the
 // object back.
-func (v vault) takeAway(suffix string) (putBack func()) {
+func (v archiveRig) takeAway(suffix string) (putBack func()) {
 	name := v.stored(suffix)[0]
 	content, err := vfs.ReadFile(v.store, name, 1<<20)
 	v.must(err)
@@ -25,7 +25,7 @@ func (v vault) takeAway(suffix string) (putBack func()) {
 }
 
 // expireOrders purges the topic "orders", and waits until its records are deleted from the object store.
-func (v vault) expireOrders() {
+func (v archiveRig) expireOrders() {
 	v.setForAll(config.DeletedKeptForKey, "0")
 	v.deleteTopic("orders")
 	v.setForAll(config.ArchiveIntervalKey, "5000")
@@ -37,14 +37,14 @@ func (v vault) expireOrders() {
 
 func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		late := v.reading().Verified
 		land := v.takeAway(late + ".point")
 		land()
 		v.expireOrders()
 		land()
-		for who, x := range map[string]vault{"the owner": v, "another cluster": v.another(1)} {
+		for who, x := range map[string]archiveRig{"the owner": v, "another cluster": v.another(1)} {
 			points := x.listed()
 			if p := points[0]; p.Point != late || archivestatus.StateText(p.Head, p.Health) != "expired" {
 				t.Errorf("%s lists %s as %s", who, p.Point, archivestatus.StateText(p.Head, p.Health))
@@ -65,7 +65,7 @@ func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			v := startVault(t, 1)
+			v := startArchiveRig(t, 1)
 			v.backUpOrders()
 			drill := v.another(1)
 			drill.restoreHalf(restoreOrders)
@@ -87,7 +87,7 @@ func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
 
 // awaitCause waits until the only restore reports damage with the given cause. Such damage ends the restore
 // command.
-func (v vault) awaitCause(cause objects.Cause) {
+func (v archiveRig) awaitCause(cause objects.Cause) {
 	v.t.Helper()
 	v.eventually(fmt.Sprint("the restore stops as ", cause), func() bool {
 		return slices.ContainsFunc(restore.Damage(v.state().Restores[0]), func(e objects.Error) bool { return e.Cause == cause })
@@ -96,7 +96,7 @@ func (v vault) awaitCause(cause objects.Cause) {
 
 func TestArchive_AnEmptiedStoreIsNotSentToAClaim(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.point()
 		v.removeAll("")
 		_, err := v.try(initCall)

@@ -18,7 +18,7 @@ import (
 
 // pointBeforeATrim returns a restore point that has records of "orders" which are trimmed before the next restore
 // point.
-func (v vault) pointBeforeATrim() string {
+func (v archiveRig) pointBeforeATrim() string {
 	v.topic("orders", 1)
 	v.produce(v.admin, "orders", 0, 0, 3)
 	first := v.point()
@@ -29,7 +29,7 @@ func (v vault) pointBeforeATrim() string {
 }
 
 // verifyPoint returns an error if any part of the restore point cannot be read.
-func (v vault) spoiled(point string) error {
+func (v archiveRig) verifyPoint(point string) error {
 	if notes := v.damage(point); len(notes) > 0 {
 		return fmt.Errorf("point %s is spoiled: %v", point, notes)
 	}
@@ -39,7 +39,7 @@ func (v vault) spoiled(point string) error {
 // keptPointStaysWhole checks that a retained restore point stays readable while older points expire. The retained
 // point has a topic that is later purged and records that are later trimmed.
 func keptPointStaysWhole(t *testing.T, faults string) error {
-	v := plantedVault(t, faults, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
+	v := startFaultyRig(t, faults, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
 	v.setForAll(config.ArchiveHistoryKey, "60000")
 	<-time.After(80 * time.Second)
 	v.topic("purged", 1)
@@ -51,18 +51,18 @@ func keptPointStaysWhole(t *testing.T, faults string) error {
 	if v.state().Brokers[0].Deleted == before {
 		t.Fatal("nothing has expired: this test shows nothing")
 	}
-	return v.spoiled(point)
+	return v.verifyPoint(point)
 }
 
 // listedPointStaysWhole checks that an expired restore point stays readable while the store refuses to delete it,
 // because a restore can still choose that point.
 func listedPointStaysWhole(t *testing.T, faults string) error {
-	v := plantedVault(t, faults, config.ArchiveIntervalKey, "5000")
+	v := startFaultyRig(t, faults, config.ArchiveIntervalKey, "5000")
 	point, chunk := v.pointBeforeATrim(), v.stored(".chunk")[0]
 	heal := v.store.Inject(vfs.Fault{Op: vfs.OpRemove, Path: "*.point"})
 	v.setForAll(config.ArchiveHistoryKey, "1000")
 	<-time.After(30 * time.Second)
-	harm := v.spoiled(point)
+	harm := v.verifyPoint(point)
 	heal()
 	v.eventually("the chunk goes after its point", func() bool { return !slices.Contains(v.stored(".chunk"), chunk) })
 	return harm
@@ -71,7 +71,7 @@ func listedPointStaysWhole(t *testing.T, faults string) error {
 // nothingGoesByAnEmptyListing checks that nothing is stored or deleted while the store lists neither restore points
 // nor claims. Such a store would also hide the claim of another owner.
 func nothingGoesByAnEmptyListing(t *testing.T, faults string) error {
-	v := plantedVault(t, faults, config.ArchiveIntervalKey, "5000")
+	v := startFaultyRig(t, faults, config.ArchiveIntervalKey, "5000")
 	point := v.pointBeforeATrim()
 	points := path.Dir(v.stored(".point")[0])
 	v.must(v.store.Rename(points, "/hidden"))
@@ -85,13 +85,13 @@ func nothingGoesByAnEmptyListing(t *testing.T, faults string) error {
 	}
 	v.setForAll(config.ArchiveHistoryKey, "3600000")
 	v.must(v.store.Rename("/hidden", points))
-	return v.spoiled(point)
+	return v.verifyPoint(point)
 }
 
 // formerOwnerDeletesNothing checks that a cluster deletes no restore points after another cluster has claimed the
 // archive, even if its next action is an expiry and not a new point.
 func formerOwnerDeletesNothing(t *testing.T, faults string) error {
-	v := plantedVault(t, faults)
+	v := startFaultyRig(t, faults)
 	v.pointBeforeATrim()
 	v.another(1).call(archivecall.Call{Kind: archivecall.Claim, Force: true})
 	adopted := v.stored(".point")
@@ -110,7 +110,7 @@ func formerOwnerDeletesNothing(t *testing.T, faults string) error {
 // displacedPointIsNotAnnounced checks that a restore point which is stored after another cluster's claim is not
 // reported as a success. The new owner has not seen that point, and restores would not use it.
 func displacedPointIsNotAnnounced(t *testing.T, faults string) error {
-	v := plantedVault(t, faults)
+	v := startFaultyRig(t, faults)
 	v.point()
 	w := v.another(1)
 	var isStoring atomic.Bool

@@ -15,15 +15,15 @@ import (
 
 // startFaultyRig is like startArchiveRig, but starts a single broker with the given deliberate bugs (planted
 // faults).
-func plantedVault(t *testing.T, faults string, settings ...string) vault {
-	v := newVault(t, 1, settings...)
+func startFaultyRig(t *testing.T, faults string, settings ...string) archiveRig {
+	v := newArchiveRig(t, 1, settings...)
 	v.faults = faults
 	v.begin()
 	v.call(archivecall.Call{Kind: archivecall.Init})
 	return v
 }
 
-func (v vault) deleteTopic(name string) {
+func (v archiveRig) deleteTopic(name string) {
 	v.t.Helper()
 	_, err := kadm.NewClient(v.admin).DeleteTopic(v.t.Context(), name)
 	v.must(err)
@@ -41,7 +41,7 @@ type halfRestore struct {
 }
 
 // backUpOrders backs up six records in two chunks, and makes the second chunk unreadable.
-func (v vault) backUpOrders() (h halfRestore) {
+func (v archiveRig) backUpOrders() (h halfRestore) {
 	v.topic("orders", 1)
 	v.produce(v.admin, "orders", 0, 0, 3)
 	v.point()
@@ -55,7 +55,7 @@ func (v vault) backUpOrders() (h halfRestore) {
 	return h
 }
 
-func (v vault) restoreHalf(call archivecall.Call) int64 {
+func (v archiveRig) restoreHalf(call archivecall.Call) int64 {
 	number := v.beginRestore(call)
 	v.eventually("half of the records are back", func() bool { return len(v.records("orders")) == 3 })
 	return number
@@ -63,7 +63,7 @@ func (v vault) restoreHalf(call archivecall.Call) int64 {
 
 // purgeAndRestoreHalf backs up and purges "orders", then starts a restore that gets stuck halfway. Afterwards the
 // cluster retains deleted topics again.
-func (v vault) purgeAndRestoreHalf() halfRestore {
+func (v archiveRig) purgeAndRestoreHalf() halfRestore {
 	h := v.backUpOrders()
 	v.setForAll(config.DeletedKeptForKey, "0")
 	v.deleteTopic("orders")
@@ -75,7 +75,7 @@ func (v vault) purgeAndRestoreHalf() halfRestore {
 // restoreAfterACancel cancels a stuck restore and repeats it, and returns an error if records are missing. Restore
 // points are created during the first restore and after it.
 func restoreAfterACancel(t *testing.T, faults string) error {
-	v := plantedVault(t, faults)
+	v := startFaultyRig(t, faults)
 	h := v.purgeAndRestoreHalf()
 	v.anyPoint()
 	v.deleteTopic("orders")
@@ -96,7 +96,7 @@ func restoreAfterACancel(t *testing.T, faults string) error {
 // restoreAfterAFinish ends a stuck restore early, writes to the partial topic, and deletes it. It returns an error
 // if a later restore mistakes the partial copy for the original topic.
 func restoreAfterAFinish(t *testing.T, faults string) error {
-	v := plantedVault(t, faults)
+	v := startFaultyRig(t, faults)
 	h := v.purgeAndRestoreHalf()
 	v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
 	h.heal()
@@ -123,7 +123,7 @@ func restoreAfterAFinish(t *testing.T, faults string) error {
 // claimWithHalfCopies returns an error if a new cluster can claim the archive with a half-restored topic: while the
 // restore runs, after it is cancelled, or after it is ended early.
 func claimWithHalfCopies(t *testing.T, faults string) error {
-	v := plantedVault(t, "")
+	v := startFaultyRig(t, "")
 	h := v.backUpOrders()
 	v.stopAll()
 	w := v.another(1)

@@ -16,20 +16,20 @@ import (
 
 // newOwner is a cluster that has claimed an archive while the store hid the only restore point with offsets 6 to 8
 // of "orders".
-type heir struct {
-	vault
+type newOwner struct {
+	archiveRig
 	hidden string
 	want   []string // the records of the hidden restore point
 	show   func()
 }
 
-func newHeir(t *testing.T) (h heir) {
-	v := startVault(t, 1)
-	v.threeLots()
+func startNewOwner(t *testing.T) (h newOwner) {
+	v := startArchiveRig(t, 1)
+	v.backUpThreeChunks()
 	h.hidden, h.want = v.reading().Verified, v.records("orders")
 	v.stopAll()
 	h.show = v.takeAway(h.hidden + ".point")
-	h.vault = v.another(1)
+	h.archiveRig = v.another(1)
 	h.awaitRestore(h.beginRestore(restoreOrders))
 	h.call(claimCall)
 	h.verifiedPoint()
@@ -38,12 +38,12 @@ func newHeir(t *testing.T) (h heir) {
 
 // expireAdopted expires the restore points that were visible at the time of the claim, and waits until they are
 // deleted.
-func (h heir) expireAdopted() {
+func (h newOwner) expireAdopted() {
 	h.setForAll(config.ArchiveHistoryKey, "0")
 	h.eventually("the adopted points go", func() bool { return strings.HasPrefix(h.listed()[0].Point, "2-") })
 }
 
-func (v vault) awaitSaid(texts ...string) {
+func (v archiveRig) awaitSaid(texts ...string) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("health says %q", texts), func() bool {
 		return slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
@@ -52,7 +52,7 @@ func (v vault) awaitSaid(texts ...string) {
 	})
 }
 
-func (v vault) wantExpired(who, point string) {
+func (v archiveRig) wantExpired(who, point string) {
 	v.t.Helper()
 	if p := v.listed()[0]; p.Point != point || archivestatus.StateText(p.Head, p.Health) != "expired" {
 		v.t.Errorf("%s lists %s as %s", who, p.Point, archivestatus.StateText(p.Head, p.Health))
@@ -64,13 +64,13 @@ func (v vault) wantExpired(who, point string) {
 }
 
 func TestHidden_APointThatAppearsAfterTheFirstExpiryStaysUntilItIsJudged(t *testing.T) {
-	for name, fix := range map[string]func(h heir){
-		"restored": func(h heir) { h.wantRestored("orders", h.hidden, h.want) },
-		"given up": func(h heir) { h.call(forcedClaim) },
+	for name, fix := range map[string]func(h newOwner){
+		"restored": func(h newOwner) { h.wantRestored("orders", h.hidden, h.want) },
+		"given up": func(h newOwner) { h.call(forcedClaim) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				h := newHeir(t)
+				h := startNewOwner(t)
 				h.expireAdopted()
 				h.show()
 				h.setForAll(config.ArchiveIntervalKey, "5000")
@@ -96,7 +96,7 @@ func TestHidden_APointThatAppearsAfterTheFirstExpiryStaysUntilItIsJudged(t *test
 
 func TestHidden_APointThatIsListedAndCannotBeReadKeepsItsObjects(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		h.expireAdopted()
 		h.show()
 		heal := h.store.Inject(vfs.Fault{Op: vfs.OpOpen, Path: h.hidden + ".point", Err: fs.ErrNotExist})
@@ -109,7 +109,7 @@ func TestHidden_APointThatIsListedAndCannotBeReadKeepsItsObjects(t *testing.T) {
 
 func TestHidden_APointWhoseObjectsWentMeanwhileIsNamedAndNeverComplete(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		old := h.stored(".chunk")
 		h.expireAdopted()
 		h.setForAll(config.ArchiveIntervalKey, "5000")
@@ -135,7 +135,7 @@ func TestHidden_APointWhoseObjectsWentMeanwhileIsNamedAndNeverComplete(t *testin
 // The owner may delete expired objects before its next restore point tells other clusters about the expiry.
 func TestHidden_OtherClustersKnowAtOnceThatItHasExpired(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		h.expireAdopted()
 		h.show()
 		h.anotherOn("third", 1).wantExpired("another cluster", h.hidden)
@@ -144,7 +144,7 @@ func TestHidden_OtherClustersKnowAtOnceThatItHasExpired(t *testing.T) {
 
 func TestHidden_APointIsNamedAlsoWhileNoOtherExpires(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		h.expireAdopted()
 		h.setForAll(config.ArchiveHistoryKey, "600000")
 		h.setForAll(config.ArchiveIntervalKey, "60000")
@@ -155,7 +155,7 @@ func TestHidden_APointIsNamedAlsoWhileNoOtherExpires(t *testing.T) {
 
 func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		verdictOf := func(point string) archivecall.Verdict {
 			return h.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}}).Health.Verdict
 		}
@@ -176,10 +176,10 @@ func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 }
 
 func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testing.T) {
-	for name, prepare := range map[string]func(h heir){"before the first expiry": func(heir) {}, "after it": heir.expireAdopted} {
+	for name, prepare := range map[string]func(h newOwner){"before the first expiry": func(newOwner) {}, "after it": newOwner.expireAdopted} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				h := newHeir(t)
+				h := startNewOwner(t)
 				prepare(h)
 				h.show()
 				h.setForAll(config.ArchiveHistoryKey, "0")
@@ -201,7 +201,7 @@ func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testin
 
 func TestHidden_TheLastAdoptedPointIsListedWhenItIsLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		h := newHeir(t)
+		h := startNewOwner(t)
 		adopted := slices.DeleteFunc(h.listed(), func(l archivecall.PointInfo) bool { return strings.HasPrefix(l.Point, "2-") })
 		last := adopted[len(adopted)-1].Point
 		h.takeAway(last + ".point")
@@ -212,16 +212,16 @@ func TestHidden_TheLastAdoptedPointIsListedWhenItIsLost(t *testing.T) {
 }
 
 func TestHidden_APointThatTheOwnerHasSeenOnceKeepsItsObjects(t *testing.T) {
-	for name, see := range map[string]func(h heir){
-		"in a list":      func(h heir) { h.listed() },
-		"in a new point": func(h heir) { h.point() },
-		"in a dry claim": func(h heir) {
+	for name, see := range map[string]func(h newOwner){
+		"in a list":      func(h newOwner) { h.listed() },
+		"in a new point": func(h newOwner) { h.point() },
+		"in a dry claim": func(h newOwner) {
 			h.wantFailure(archivecall.Call{Kind: claimCall.Kind, DryRun: true}, archivecall.Refused, "6 to 8")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				h := newHeir(t)
+				h := startNewOwner(t)
 				h.show()
 				see(h)
 				show := h.takeAway(h.hidden + ".point")

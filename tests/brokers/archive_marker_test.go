@@ -23,7 +23,7 @@ var (
 
 // withLostMarker runs `test` once for each way to lose the archive's marker object. The archive has a restore point
 // with three records.
-func withLostMarker(t *testing.T, test func(v vault, point archive.Head, lose func())) {
+func withLostMarker(t *testing.T, test func(v archiveRig, point archive.Head, lose func())) {
 	for name, lose := range map[string]func(store *vfs.Mem, marker string) error{
 		"deleted":    (*vfs.Mem).Remove,
 		"emptied":    func(store *vfs.Mem, marker string) error { return vfs.WriteFile(store, marker, nil) },
@@ -32,7 +32,7 @@ func withLostMarker(t *testing.T, test func(v vault, point archive.Head, lose fu
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
+				v := startArchiveRig(t, 1)
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 3)
 				marker := v.stored(objects.Marker)[0]
@@ -42,20 +42,20 @@ func withLostMarker(t *testing.T, test func(v vault, point archive.Head, lose fu
 	}
 }
 
-func (v vault) removeAll(suffix string) {
+func (v archiveRig) removeAll(suffix string) {
 	for _, name := range v.stored(suffix) {
 		v.must(v.store.Remove(name))
 	}
 }
 
-func (v vault) wantRepaired(call archivecall.Call, want ...string) {
+func (v archiveRig) wantRepaired(call archivecall.Call, want ...string) {
 	v.t.Helper()
 	if got := v.call(call).Repaired; !slices.Equal(got, want) {
 		v.t.Errorf("%s has put back %q, want %q", call.Kind, got, want)
 	}
 }
 
-func (v vault) wantBackupsToGoOn() {
+func (v archiveRig) wantBackupsToGoOn() {
 	v.t.Helper()
 	v.produce(v.admin, "orders", 0, 3, 6)
 	v.wantRestored("orders", v.point().Point, v.records("orders"))
@@ -63,7 +63,7 @@ func (v vault) wantBackupsToGoOn() {
 }
 
 func TestArchive_TheControllerPutsTheMarkerBack(t *testing.T) {
-	withLostMarker(t, func(v vault, _ archive.Head, lose func()) {
+	withLostMarker(t, func(v archiveRig, _ archive.Head, lose func()) {
 		lose()
 		v.wantFailure(checkCall, objects.NoMarker, "`holdfast archive init`")
 		<-time.After(70 * time.Second)
@@ -73,7 +73,7 @@ func TestArchive_TheControllerPutsTheMarkerBack(t *testing.T) {
 }
 
 func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
-	withLostMarker(t, func(v vault, _ archive.Head, lose func()) {
+	withLostMarker(t, func(v archiveRig, _ archive.Head, lose func()) {
 		v.removeAll(v.point().Point + ".point")
 		lose()
 		v.awaitTrouble(objects.NoMarker, trouble.Warning)
@@ -83,7 +83,7 @@ func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
 }
 
 func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
-	withLostMarker(t, func(v vault, point archive.Head, lose func()) {
+	withLostMarker(t, func(v archiveRig, point archive.Head, lose func()) {
 		want := v.records("orders")
 		v.stopAll()
 		lose()
@@ -105,7 +105,7 @@ func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
 
 func TestArchive_NoMarkerGoesIntoAnotherStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.point()
 		points := path.Dir(v.stored(".claim")[0])
 		v.must(errors.Join(v.store.Rename(storeDir, "/unmounted"), v.store.MkdirAll(points)))
@@ -122,7 +122,7 @@ func TestArchive_NoMarkerGoesIntoAnotherStore(t *testing.T) {
 
 func TestArchive_ALostClaimHasACure(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -144,7 +144,7 @@ func TestArchive_ALostClaimHasACure(t *testing.T) {
 
 func TestArchive_OneThatCannotBeReadHidesNoOther(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.point()
 		v.stopAll()
 		first := v.stored(objects.Marker)[0]

@@ -17,13 +17,13 @@ import (
 )
 
 // added returns the stored objects with the given suffix that are not in `before`.
-func (v vault) added(suffix string, before []string) []string {
+func (v archiveRig) added(suffix string, before []string) []string {
 	return slices.DeleteFunc(v.stored(suffix), func(name string) bool { return slices.Contains(before, name) })
 }
 
 func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		for n := range 2*archive.PageChunks + 2 {
 			v.produce(v.admin, "orders", 0, n, n+1)
@@ -36,7 +36,7 @@ func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 		}{{"a chunk of the manifest", chunks[len(chunks)-2], 0}, {"a chunk of a page", chunks[3], 1}, {"a page", pages[1], 1}} {
 			before := v.stored("")
 			point := v.verifiedPoint()
-			spoilers["altered"](v, c.name)
+			corruptions["altered"](v, c.name)
 			if notes := v.damage(point); len(notes) != 1 {
 				t.Fatalf("%s: found %v", c.what, notes)
 			}
@@ -55,11 +55,11 @@ func TestMend_UploadsOnlyTheRecordsOfTheDamagedObject(t *testing.T) {
 
 func TestMend_KeepsWhatTheLogStillHasOfADamagedChunk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		point := v.reading().Verified
 		v.mustTrim("orders", 4)
-		spoilers["lost"](v, v.stored(".chunk")[1])
+		corruptions["lost"](v, v.stored(".chunk")[1])
 		v.damage(point)
 		v.wantRestored("orders", v.verifiedPoint(), v.records("orders"))
 	})
@@ -67,7 +67,7 @@ func TestMend_KeepsWhatTheLogStillHasOfADamagedChunk(t *testing.T) {
 
 func TestMend_AStoreThatLosesAllGetsFewCopies(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 		v.topic("orders", 1)
 		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.chunk"})
 		v.produce(v.admin, "orders", 0, 0, 3)
@@ -84,7 +84,7 @@ func TestMend_AStoreThatLosesAllGetsFewCopies(t *testing.T) {
 func TestSound_ReadingKeepsToItsBudgetAndOutlastsTheController(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const budget, records, size = 100_000, 40, 500_000
-		v := startVault(t, 1, config.ArchiveReadBytesKey, "100000")
+		v := startArchiveRig(t, 1, config.ArchiveReadBytesKey, "100000")
 		v.topic("orders", 1)
 		v.verifiedPoint()
 		c := v.client(kgo.ProducerBatchCompression(kgo.NoCompression()))

@@ -17,7 +17,7 @@ import (
 
 var restoreAllAsItIs = archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.RestoreOptions{All: true, AllowIncomplete: true}}
 
-func (v vault) mayClaim() bool {
+func (v archiveRig) mayClaim() bool {
 	v.t.Helper()
 	_, err := v.try(archivecall.Call{Kind: archivecall.Claim, DryRun: true})
 	if err != nil && !strings.Contains(err.Error(), "lacks 1 of") {
@@ -27,14 +27,14 @@ func (v vault) mayClaim() bool {
 }
 
 // planOfOrders returns the dry-run plan for restoring "orders" under another name.
-func (v vault) planOfOrders() *archivecall.Plan {
+func (v archiveRig) planOfOrders() *archivecall.Plan {
 	call := restoreAs("orders", "other", "")
 	call.Kind, call.DryRun = archivecall.Restore, true
 	return v.call(call).Plan
 }
 
 // successor stops the cluster, and starts a new cluster on the same store with the given planted faults.
-func (v vault) successor(faults string) vault {
+func (v archiveRig) successor(faults string) archiveRig {
 	v.stopAll()
 	w := v.another(1)
 	w.faults = faults
@@ -47,7 +47,7 @@ func (v vault) successor(faults string) vault {
 // The point is created while the first restore runs or, if `finishes` is true, after that restore was ended early.
 func copyOfAHalfCopy(finishes bool) func(*testing.T, string) error {
 	return func(t *testing.T, faults string) error {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		h := v.purgeAndRestoreHalf()
 		if finishes {
 			v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
@@ -70,7 +70,7 @@ func copyOfAHalfCopy(finishes bool) func(*testing.T, string) error {
 
 func TestPartialCopy_OnlyWarnsOnceItsOriginalHasExpired(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		h := v.purgeAndRestoreHalf()
 		v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
 		v.point()
@@ -94,7 +94,7 @@ func TestPartialCopy_OnlyWarnsOnceItsOriginalHasExpired(t *testing.T) {
 
 func TestClaim_CountsTheOriginalOfARunningRestoreUntilItIsDeleted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		h := v.purgeAndRestoreHalf()
 		v.anyPoint()
 		w := v.successor("")
@@ -112,7 +112,7 @@ func TestClaim_CountsTheOriginalOfARunningRestoreUntilItIsDeleted(t *testing.T) 
 
 func TestClaim_CountsNoDeletedCopy(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		v.backUpOrders().heal()
 		w := v.successor("")
 		w.awaitRestore(w.beginRestore(restoreOrders))
@@ -124,16 +124,16 @@ func TestClaim_CountsNoDeletedCopy(t *testing.T) {
 }
 
 // startMirroringRig starts a second cluster with the same object store and a mirror link to the first cluster.
-func (v vault) mirroringVault() (vault, sites) {
+func (v archiveRig) startMirroringRig() (archiveRig, sites) {
 	w := v.another(1, "mirror.link."+linkName+".bootstrap.servers", v.addresses())
 	return w, sites{t: v.t, here: w.txnFlock, there: v.txnFlock}
 }
 
 func TestClaim_CountsAMirrorOnlyWithAllThatThePointHas(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		v.backUpOrders().heal()
-		w, s := v.mirroringVault()
+		w, s := v.startMirroringRig()
 		s.mirror("orders")
 		s.awaitEnd("orders", 6)
 		if !w.mayClaim() {
@@ -165,10 +165,10 @@ func TestRestore_TakesNoNewMirrorForOneThatHadMore(t *testing.T) {
 	for name, keptFor := range map[string]string{"kept": "86400000", "purged": "0"} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := newVault(t, 1)
+				v := newArchiveRig(t, 1)
 				v.begin()
 				v.topic("orders", 1)
-				w, s := v.mirroringVault()
+				w, s := v.startMirroringRig()
 				w.world.Network.SetLink(w.boxes[0].host, v.boxes[0].host, vnet.Link{Latency: 200 * time.Millisecond})
 				withholds := s.withholding()
 				w.call(archivecall.Call{Kind: archivecall.Init})
@@ -198,9 +198,9 @@ func TestRestore_TakesNoNewMirrorForOneThatHadMore(t *testing.T) {
 
 func TestClaim_CountsNoMirrorThatWasForcedTooEarly(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		v.backUpOrders().heal()
-		w, s := v.mirroringVault()
+		w, s := v.startMirroringRig()
 		s.mirror("orders")
 		s.awaitEnd("orders", 6)
 		v.must(s.promote(mirrorcall.Promotion{Force: true}))
@@ -217,9 +217,9 @@ func TestClaim_CountsNoMirrorThatWasForcedTooEarly(t *testing.T) {
 
 func TestPromotion_WaitsForARestoreAtTheSource(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		h := v.purgeAndRestoreHalf()
-		_, s := v.mirroringVault()
+		_, s := v.startMirroringRig()
 		s.mirror("orders")
 		s.awaitEnd("orders", 3)
 		obstacles := func() []cutover.Obstacle {
@@ -241,7 +241,7 @@ func TestPromotion_WaitsForARestoreAtTheSource(t *testing.T) {
 
 func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		h := v.backUpOrders()
 		v.deleteTopic("orders")
 		number := v.restoreHalf(restoreOrders)
@@ -271,7 +271,7 @@ func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
 // same name may therefore be a partial copy, and the restore plan must warn.
 func TestRestore_SaysThatANameHasMeantSeveralTopics(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 6)
 		v.point()

@@ -10,7 +10,7 @@ import (
 // that time must record the original replication factor, or a restored topic would keep a single replica forever.
 func TestArchive_APointKeepsTheReplicationFactorOfBeforeARecovery(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 3)
+		v := startArchiveRig(t, 3)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		for i, b := range v.boxes {

@@ -21,7 +21,7 @@ import (
 )
 
 // bulk writes records of 500 KB with distinct keys. 34 such records fill an archive chunk.
-func (v vault) bulk(topic string, records int) {
+func (v archiveRig) bulk(topic string, records int) {
 	c := v.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer c.Close()
 	for i := range records {
@@ -31,7 +31,7 @@ func (v vault) bulk(topic string, records int) {
 }
 
 // watchChunks returns a function that counts the chunk uploads that have started, including failed uploads.
-func (v vault) watchChunks() (count func() int) {
+func (v archiveRig) watchChunks() (count func() int) {
 	var mu sync.Mutex
 	names := map[string]bool{}
 	v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
@@ -51,8 +51,8 @@ func (v vault) watchChunks() (count func() int) {
 
 // startUnarchivedRig starts a cluster that has records in the topic "orders", and whose archive is not initialized
 // yet.
-func unbegunVault(t *testing.T, records int, settings ...string) vault {
-	v := newVault(t, 1, "log.cleaner.backoff.ms", "200")
+func startUnarchivedRig(t *testing.T, records int, settings ...string) archiveRig {
+	v := newArchiveRig(t, 1, "log.cleaner.backoff.ms", "200")
 	v.begin()
 	v.topic("orders", 1, settings...)
 	v.bulk("orders", records)
@@ -61,8 +61,8 @@ func unbegunVault(t *testing.T, records int, settings ...string) vault {
 
 // startCompactedRig starts a cluster with a compacted topic whose backup is correct only with all three chunks: a
 // key of the first chunk was overwritten in the last.
-func compactedVault(t *testing.T) vault {
-	v := unbegunVault(t, 80, "cleanup.policy", "compact", "max.compaction.lag.ms", "500")
+func startCompactedRig(t *testing.T) archiveRig {
+	v := startUnarchivedRig(t, 80, "cleanup.policy", "compact", "max.compaction.lag.ms", "500")
 	v.bulk("orders", 1)
 	<-time.After(5 * time.Second)
 	v.must(v.admin.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("last"), Value: []byte("v")}).FirstErr())
@@ -70,13 +70,13 @@ func compactedVault(t *testing.T) vault {
 	return v
 }
 
-func (v vault) wantWhole(point string) {
+func (v archiveRig) wantWhole(point string) {
 	v.t.Helper()
-	v.must(v.spoiled(point))
+	v.must(v.verifyPoint(point))
 }
 
 // corruptLog flips a bit at byte position `at` of the log of "orders", with the broker stopped.
-func (v vault) spoilLog(at int64) {
+func (v archiveRig) corruptLog(at int64) {
 	b := v.boxes[0]
 	v.must(b.stop())
 	for _, name := range b.files("orders-0", ".log") {
@@ -93,8 +93,8 @@ func (v vault) spoilLog(at int64) {
 
 func TestArchive_ADamagedBatchIsUploadedUpToOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := unbegunVault(t, 72, "segment.bytes", "8388608")
-		v.spoilLog(25_250_000)
+		v := startUnarchivedRig(t, 72, "segment.bytes", "8388608")
+		v.corruptLog(25_250_000)
 		puts := v.watchChunks()
 		v.call(archivecall.Call{Kind: archivecall.Init})
 		v.awaitTrouble(archivecall.Unreadable, trouble.Warning)
@@ -111,8 +111,8 @@ func TestArchive_ADamagedBatchIsUploadedUpToOnce(t *testing.T) {
 
 func TestArchive_ADamagedCompactedLogIsUploadedOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := compactedVault(t)
-		v.spoilLog(25_250_000)
+		v := startCompactedRig(t)
+		v.corruptLog(25_250_000)
 		puts := v.watchChunks()
 		v.call(archivecall.Call{Kind: archivecall.Init})
 		v.awaitTrouble(archivecall.Unreadable, trouble.Warning)
@@ -128,9 +128,9 @@ func TestArchive_ADamagedCompactedLogIsUploadedOnce(t *testing.T) {
 }
 
 func TestArchive_AnUploadGoesOnWhereItHasFailed(t *testing.T) {
-	for kind, start := range map[string]func(*testing.T) vault{
-		"ordinary":  func(t *testing.T) vault { return unbegunVault(t, 80) },
-		"compacted": compactedVault,
+	for kind, start := range map[string]func(*testing.T) archiveRig{
+		"ordinary":  func(t *testing.T) archiveRig { return startUnarchivedRig(t, 80) },
+		"compacted": startCompactedRig,
 	} {
 		t.Run(kind, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -152,7 +152,7 @@ func TestArchive_AnUploadGoesOnWhereItHasFailed(t *testing.T) {
 
 func TestArchive_AManifestWaitsForTheController(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 2)
+		v := newArchiveRig(t, 2)
 		v.boxes[0].role, v.boxes[1].role = "controller", "broker"
 		v.begin()
 		v.call(archivecall.Call{Kind: archivecall.Init})
@@ -176,7 +176,7 @@ func TestArchive_AManifestWaitsForTheController(t *testing.T) {
 
 // plantLeftover stores an orphaned chunk, like an upload whose process was killed. The chunk's version is the
 // version of the only manifest plus `ahead`.
-func (v vault) plantLeftover(ahead int64, size int) (name string) {
+func (v archiveRig) plantLeftover(ahead int64, size int) (name string) {
 	manifest := v.stored(".manifest")[0]
 	version, _ := archive.VersionOf(path.Base(manifest))
 	name = path.Join(path.Dir(manifest), archive.Name(version+ahead, 7, archive.KindChunk))
@@ -184,7 +184,7 @@ func (v vault) plantLeftover(ahead int64, size int) (name string) {
 	return name
 }
 
-func (v vault) awaitGone(name string) {
+func (v archiveRig) awaitGone(name string) {
 	v.t.Helper()
 	v.eventually(name+" is deleted", func() bool { return !slices.Contains(v.stored(""), name) })
 }
@@ -193,7 +193,7 @@ func TestArchive_LeftoversGoBeforeAnyPointExpires(t *testing.T) {
 	for kind, later := range map[string]int{"idle": 0, "written": 3} {
 		t.Run(kind, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1, config.ArchiveIntervalKey, "30000")
+				v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "30000")
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 3)
 				points := []string{v.point().Point}
@@ -215,7 +215,7 @@ func TestArchive_LeftoversGoBeforeAnyPointExpires(t *testing.T) {
 
 func TestArchive_LeftoversLeaveAFullStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -233,7 +233,7 @@ func TestArchive_LeftoversLeaveAFullStore(t *testing.T) {
 
 func TestArchive_ALogThatDoesNotFitLeavesItsRoomToOthers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := compactedVault(t)
+		v := startCompactedRig(t)
 		v.store.SetCapacity(20 << 20)
 		puts := v.watchChunks()
 		v.call(archivecall.Call{Kind: archivecall.Init})
@@ -250,7 +250,7 @@ func TestArchive_ALogThatDoesNotFitLeavesItsRoomToOthers(t *testing.T) {
 
 func TestArchive_PartitionsWhosePutsFailStopNoOther(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "30000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "30000")
 		const partitions = 40
 		for _, topic := range []string{"locked", "orders"} {
 			v.topic(topic, partitions)

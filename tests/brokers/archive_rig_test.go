@@ -23,42 +23,42 @@ import (
 const storeDir = "/backups"
 
 // archiveRig is a test cluster whose brokers all mount the same object store.
-type vault struct {
+type archiveRig struct {
 	*txnFlock
 	store *vfs.Mem
 }
 
 // newArchiveRig creates a cluster with an empty object store, and does not start it.
-func newVault(t *testing.T, brokers int, settings ...string) vault {
+func newArchiveRig(t *testing.T, brokers int, settings ...string) archiveRig {
 	store := vfs.NewMem(55)
 	if err := store.MkdirAll(storeDir); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { <-time.After(time.Minute) }) // a slow store read outlives the broker that abandoned it
-	return mounting(t, store, brokers, settings...)
+	return newRigOnStore(t, store, brokers, settings...)
 }
 
-func mounting(t *testing.T, store *vfs.Mem, brokers int, settings ...string) vault {
-	v := vault{newTxnFlock(t, 2, brokers, append(settings, "archive.url", storeDir, "super.users", "User:ANONYMOUS")...), store}
+func newRigOnStore(t *testing.T, store *vfs.Mem, brokers int, settings ...string) archiveRig {
+	v := archiveRig{newTxnFlock(t, 2, brokers, append(settings, "archive.url", storeDir, "super.users", "User:ANONYMOUS")...), store}
 	v.mounts = store
 	return v
 }
 
 // startArchiveRig starts a cluster and initializes its archive.
-func startVault(t *testing.T, brokers int, settings ...string) vault {
-	v := newVault(t, brokers, settings...)
+func startArchiveRig(t *testing.T, brokers int, settings ...string) archiveRig {
+	v := newArchiveRig(t, brokers, settings...)
 	v.begin()
 	v.call(archivecall.Call{Kind: archivecall.Init})
 	return v
 }
 
 // another starts a new, empty cluster with the same archive.url.
-func (v vault) another(brokers int, settings ...string) vault {
+func (v archiveRig) another(brokers int, settings ...string) archiveRig {
 	return v.anotherOn("new", brokers, settings...)
 }
 
-func (v vault) anotherOn(hosts string, brokers int, settings ...string) vault {
-	w := mounting(v.t, v.store, brokers, settings...)
+func (v archiveRig) anotherOn(hosts string, brokers int, settings ...string) archiveRig {
+	w := newRigOnStore(v.t, v.store, brokers, settings...)
 	w.world, w.secret = v.world, auth.NewSecret(v.world.Rand)
 	for i, b := range w.boxes {
 		b.host = fmt.Sprint(hosts, b.id)
@@ -68,17 +68,17 @@ func (v vault) anotherOn(hosts string, brokers int, settings ...string) vault {
 	return w
 }
 
-func (v vault) topic(name string, partitions int32, settings ...string) {
+func (v archiveRig) topic(name string, partitions int32, settings ...string) {
 	v.t.Helper()
 	sites{t: v.t, there: v.txnFlock}.topic(name, partitions, settings...)
 }
 
-func (v vault) try(call archivecall.Call) (archivecall.Reply, error) {
+func (v archiveRig) try(call archivecall.Call) (archivecall.Reply, error) {
 	defer settle()
 	return ops.CallArchive(v.t.Context(), &ops.Conn{Client: v.admin}, call)
 }
 
-func (v vault) call(call archivecall.Call) archivecall.Reply {
+func (v archiveRig) call(call archivecall.Call) archivecall.Reply {
 	v.t.Helper()
 	answer, err := v.try(call)
 	if err != nil {
@@ -87,7 +87,7 @@ func (v vault) call(call archivecall.Call) archivecall.Reply {
 	return answer
 }
 
-func (v vault) wantFailure(call archivecall.Call, cause objects.Cause, text string) {
+func (v archiveRig) wantFailure(call archivecall.Call, cause objects.Cause, text string) {
 	v.t.Helper()
 	if _, err := v.try(call); objects.CauseOf(err) != cause || !strings.Contains(err.Error(), text) {
 		v.t.Fatalf("%s should fail as %s with %q: %s, %v", call.Kind, cause, text, objects.CauseOf(err), err)
@@ -95,12 +95,12 @@ func (v vault) wantFailure(call archivecall.Call, cause objects.Cause, text stri
 }
 
 // state returns the archive's status, or the zero value if no broker replies.
-func (v vault) state() archivecall.Status {
+func (v archiveRig) state() archivecall.Status {
 	status, _ := ops.Archive(v.t.Context(), &ops.Conn{Client: v.admin})
 	return status
 }
 
-func (v vault) eventually(what string, done func() bool) {
+func (v archiveRig) eventually(what string, done func() bool) {
 	v.t.Helper()
 	for range 1200 {
 		if done() {
@@ -112,7 +112,7 @@ func (v vault) eventually(what string, done func() bool) {
 }
 
 // anyPoint creates a new restore point and returns it, even if it is incomplete.
-func (v vault) anyPoint() archive.Head {
+func (v archiveRig) anyPoint() archive.Head {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
 	v.eventually("a point is made", func() bool {
@@ -123,7 +123,7 @@ func (v vault) anyPoint() archive.Head {
 	return *answer.Point
 }
 
-func (v vault) point() archive.Head {
+func (v archiveRig) point() archive.Head {
 	v.t.Helper()
 	h := v.anyPoint()
 	if !h.IsComplete() {
@@ -133,7 +133,7 @@ func (v vault) point() archive.Head {
 }
 
 // beginRestore starts a restore and returns its number.
-func (v vault) beginRestore(call archivecall.Call) int64 {
+func (v archiveRig) beginRestore(call archivecall.Call) int64 {
 	v.t.Helper()
 	call.Kind = archivecall.Restore
 	plan := v.call(call).Plan
@@ -143,7 +143,7 @@ func (v vault) beginRestore(call archivecall.Call) int64 {
 	return plan.Number
 }
 
-func (v vault) awaitRestore(number int64) (r archivecall.RestoreStatus) {
+func (v archiveRig) awaitRestore(number int64) (r archivecall.RestoreStatus) {
 	v.t.Helper()
 	v.eventually("the restore ends", func() bool {
 		all := v.state().Restores
@@ -161,7 +161,7 @@ func restoreAs(topic, as, point string) archivecall.Call {
 }
 
 // wantRestored restores a topic under a new name, and compares the records of its first partition.
-func (v vault) wantRestored(topic, point string, want []string) {
+func (v archiveRig) wantRestored(topic, point string, want []string) {
 	v.t.Helper()
 	as := fmt.Sprint("restored", len(v.state().Restores))
 	r := v.awaitRestore(v.beginRestore(restoreAs(topic, as, point)))
@@ -170,7 +170,7 @@ func (v vault) wantRestored(topic, point string, want []string) {
 	}
 }
 
-func (v vault) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
+func (v archiveRig) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
 		return slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
@@ -179,7 +179,7 @@ func (v vault) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
 	})
 }
 
-func (v vault) awaitNoTrouble() {
+func (v archiveRig) awaitNoTrouble() {
 	v.t.Helper()
 	v.eventually("all troubles end", func() bool {
 		s := v.state()
@@ -187,7 +187,7 @@ func (v vault) awaitNoTrouble() {
 	})
 }
 
-func (v vault) setForAll(key, value string) {
+func (v archiveRig) setForAll(key, value string) {
 	v.t.Helper()
 	answers, err := kadm.NewClient(v.admin).AlterBrokerConfigs(v.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}})
 	if err != nil || answers[0].Err != nil {
@@ -196,7 +196,7 @@ func (v vault) setForAll(key, value string) {
 }
 
 // stored lists the store's files whose names end with `suffix`.
-func (v vault) stored(suffix string) (names []string) {
+func (v archiveRig) stored(suffix string) (names []string) {
 	for dirs := []string{storeDir}; len(dirs) > 0; dirs = dirs[1:] {
 		entries, _ := v.store.ReadDir(dirs[0]) // the directory may just have been deleted
 		for _, e := range entries {
@@ -210,7 +210,7 @@ func (v vault) stored(suffix string) (names []string) {
 	return names
 }
 
-func (v vault) must(err error) {
+func (v archiveRig) must(err error) {
 	v.t.Helper()
 	if err != nil {
 		v.t.Fatal(err)
@@ -218,7 +218,7 @@ func (v vault) must(err error) {
 }
 
 // damage verifies a restore point and returns the errors found.
-func (v vault) damage(point string) (notes []archivecall.PartitionError) {
+func (v archiveRig) damage(point string) (notes []archivecall.PartitionError) {
 	v.t.Helper()
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		x := v.call(call).Verified

@@ -31,7 +31,7 @@ func allocatedBytes() int64 {
 
 // costOf measures the cost of `work`. Each store read and write takes 30 ms, as on S3, so that work which is
 // repeated while waiting for the store is counted.
-func (v vault) costOf(work func()) (c cost) {
+func (v archiveRig) costOf(work func()) (c cost) {
 	var calls, bytes atomic.Int64
 	v.store.SetLatency(v.world.Clock, func(op vfs.Op, _ string, n int) time.Duration {
 		if calls.Add(1); op == vfs.OpRead || op == vfs.OpWrite {
@@ -49,7 +49,7 @@ func (v vault) costOf(work func()) (c cost) {
 
 // pollUntil calls `done` at intervals of `pause` until it returns true, and fails the test after six simulated
 // hours.
-func (v vault) pollUntil(what string, pause time.Duration, done func() bool) {
+func (v archiveRig) pollUntil(what string, pause time.Duration, done func() bool) {
 	v.t.Helper()
 	for began := time.Now(); !done(); <-time.After(pause) {
 		if time.Since(began) > 6*time.Hour {
@@ -59,7 +59,7 @@ func (v vault) pollUntil(what string, pause time.Duration, done func() bool) {
 }
 
 // awaitVerifiedPoint creates a restore point, and waits until it is verified.
-func (v vault) awaitVerifiedPoint() {
+func (v archiveRig) awaitVerifiedPoint() {
 	v.t.Helper()
 	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Reply{}
 	v.pollUntil("a point is made", time.Second/2, func() bool {
@@ -76,7 +76,7 @@ var archiveWork = []string{"point", "verify", "restore", "sweep"}
 // of each operation in archiveWork.
 func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 	const day = "86400000"
-	v := startVault(t, 1, config.ArchiveIntervalKey, day, "log.retention.ms", "-1")
+	v := startArchiveRig(t, 1, config.ArchiveIntervalKey, day, "log.retention.ms", "-1")
 	v.topic("orders", int32(partitions))
 	write := func() {
 		records := make([]*kgo.Record, partitions)

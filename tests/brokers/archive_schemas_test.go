@@ -15,11 +15,11 @@ import (
 func TestArchive_ARecordsSchemaIsInThePointWithIt(t *testing.T) {
 	for kind, x := range map[string]struct {
 		hasRegistry bool
-		spoil       func(v vault, manifest string)
+		spoil       func(v archiveRig, manifest string)
 	}{
-		"a slow upload":  {true, func(vault, string) {}},
-		"a new registry": {false, func(vault, string) {}},
-		"a lost manifest": {true, func(v vault, manifest string) {
+		"a slow upload":  {true, func(archiveRig, string) {}},
+		"a new registry": {false, func(archiveRig, string) {}},
+		"a lost manifest": {true, func(v archiveRig, manifest string) {
 			v.must(v.store.Remove(manifest))
 			v.boxes[0].kill(1) // a new controller reads every manifest
 			v.startAll()
@@ -27,7 +27,7 @@ func TestArchive_ARecordsSchemaIsInThePointWithIt(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
+				v := startArchiveRig(t, 1)
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 1)
 				v.point()

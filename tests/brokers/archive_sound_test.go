@@ -21,19 +21,19 @@ import (
 )
 
 // corruptions lists the ways in which a store can lose or damage one object.
-var spoilers = map[string]func(v vault, name string){
-	"lost":    func(v vault, name string) { v.must(v.store.Remove(name)) },
-	"emptied": func(v vault, name string) { v.must(vfs.WritePrivateFile(v.store, name, nil)) },
-	"altered": func(v vault, name string) { v.must(v.store.FlipBit(name, 70)) },
-	"failing": func(v vault, name string) { v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) },
+var corruptions = map[string]func(v archiveRig, name string){
+	"lost":    func(v archiveRig, name string) { v.must(v.store.Remove(name)) },
+	"emptied": func(v archiveRig, name string) { v.must(vfs.WritePrivateFile(v.store, name, nil)) },
+	"altered": func(v archiveRig, name string) { v.must(v.store.FlipBit(name, 70)) },
+	"failing": func(v archiveRig, name string) { v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) },
 }
 
-func (v vault) listed() []archivecall.PointInfo {
+func (v archiveRig) listed() []archivecall.PointInfo {
 	return v.call(archivecall.Call{Kind: archivecall.List}).Points
 }
 
 // reading returns the status of restore point verification, or the zero value if no broker replies.
-func (v vault) reading() archivecall.ReadBackStatus {
+func (v archiveRig) reading() archivecall.ReadBackStatus {
 	if r := v.state().Reading; r != nil {
 		return *r
 	}
@@ -41,7 +41,7 @@ func (v vault) reading() archivecall.ReadBackStatus {
 }
 
 // verifiedPoint creates a restore point, waits until it is verified, and returns its name.
-func (v vault) verifiedPoint() string {
+func (v archiveRig) verifiedPoint() string {
 	v.t.Helper()
 	point := v.point().Point
 	v.eventually("point "+point+" is sound", func() bool { return v.reading().Verified == point })
@@ -50,7 +50,7 @@ func (v vault) verifiedPoint() string {
 
 // verdicts returns one character per listed restore point: s for verified, d for damaged, u for unread and ? for
 // suspect.
-func (v vault) verdicts() (letters string) {
+func (v archiveRig) verdicts() (letters string) {
 	for _, p := range v.listed() {
 		letters += map[archivecall.Verdict]string{archivecall.VerdictVerified: "s", archivecall.VerdictDamaged: "d",
 			archivecall.VerdictUnread: "u", archivecall.VerdictSuspect: "?"}[p.Health.Verdict]
@@ -58,7 +58,7 @@ func (v vault) verdicts() (letters string) {
 	return letters
 }
 
-func (v vault) awaitVerdicts(want string) {
+func (v archiveRig) awaitVerdicts(want string) {
 	v.t.Helper()
 	for range 600 {
 		if v.verdicts() == want {
@@ -70,7 +70,7 @@ func (v vault) awaitVerdicts(want string) {
 }
 
 // backUpThreeChunks creates restore points 1 to 4, which have 0 to 3 chunks of "orders".
-func (v vault) threeLots() {
+func (v archiveRig) backUpThreeChunks() {
 	v.eventually("the first point is sound", func() bool { return v.reading().Verified != "" })
 	v.topic("orders", 1)
 	for lot := range 3 {
@@ -80,7 +80,7 @@ func (v vault) threeLots() {
 }
 
 func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
-	for how, spoil := range spoilers {
+	for how, spoil := range corruptions {
 		for _, c := range []struct {
 			kind  string
 			which int
@@ -88,8 +88,8 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 		}{{".chunk", 1, "ssdds"}, {".manifest", 0, "sdsss"}, {".manifest", 2, "sssds"}, {".point", 2, "ssdss"}} {
 			t.Run(fmt.Sprint(how, c.kind, c.which), func(t *testing.T) {
 				bubble(t, func(t *testing.T) {
-					v := startVault(t, 1, config.ArchiveScrubKey, "60000")
-					v.threeLots()
+					v := startArchiveRig(t, 1, config.ArchiveScrubKey, "60000")
+					v.backUpThreeChunks()
 					spoil(v, v.stored(c.kind)[c.which])
 					v.awaitTrouble(archivestatus.Damaged, trouble.Warning)
 					v.wantRestored("orders", v.verifiedPoint(), v.records("orders"))
@@ -102,8 +102,8 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 
 func TestSound_ANewChunkIsReadBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 3)
-		v.threeLots()
+		v := startArchiveRig(t, 3)
+		v.backUpThreeChunks()
 		v.produce(v.admin, "orders", 0, 9, 12)
 		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*4-*.chunk"})
 		v.point()
@@ -118,9 +118,9 @@ func TestSound_ANewChunkIsReadBack(t *testing.T) {
 func TestSound_AListingComparesSizes(t *testing.T) {
 	for _, kind := range []string{".chunk", ".point"} {
 		bubble(t, func(t *testing.T) {
-			v := startVault(t, 1, config.ArchiveIntervalKey, "100000")
+			v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "100000")
 			v.setForAll(config.ArchiveHistoryKey, "600000")
-			v.threeLots()
+			v.backUpThreeChunks()
 			name := v.stored(kind)[1]
 			content, err := vfs.ReadFile(v.store, name, 1<<20)
 			v.must(errors.Join(err, vfs.WritePrivateFile(v.store, name, content[:len(content)-1])))
@@ -132,8 +132,8 @@ func TestSound_AListingComparesSizes(t *testing.T) {
 func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.T) {
 	for _, kind := range []string{".chunk", ".manifest"} {
 		bubble(t, func(t *testing.T) {
-			v := startVault(t, 3)
-			v.threeLots()
+			v := startArchiveRig(t, 3)
+			v.backUpThreeChunks()
 			name, newest := v.stored(kind)[2], v.reading().Verified
 			v.must(v.store.Rename(name, "/away"))
 			if notes := v.damage(newest); len(notes) != 1 || !strings.HasSuffix(v.verdicts(), "d") {
@@ -152,8 +152,8 @@ func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.
 
 func TestSound_APointThatVerifyCannotReadIsDamagedAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		name := v.stored(".point")[3]
 		info, err := v.store.Stat(name)
 		v.must(errors.Join(err, v.store.FlipBit(name, info.Size-20)))
@@ -166,14 +166,14 @@ func TestSound_APointThatVerifyCannotReadIsDamagedAtOnce(t *testing.T) {
 
 func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 1)
+		v := newArchiveRig(t, 1)
 		v.boxes[0].level = meta.LevelSound - 1
 		v.begin()
 		v.call(archivecall.Call{Kind: archivecall.Init})
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		bad := v.point().Point
-		spoilers["failing"](v, v.stored(".chunk")[0])
+		corruptions["failing"](v, v.stored(".chunk")[0])
 		v.damage(bad)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
 		v.setForAll(config.ArchiveHistoryKey, "0")
@@ -186,7 +186,7 @@ func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testin
 
 func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 1)
+		v := newArchiveRig(t, 1)
 		v.boxes[0].level = meta.LevelSound - 1
 		v.begin()
 		v.call(archivecall.Call{Kind: archivecall.Init})
@@ -209,9 +209,9 @@ func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
 
 func TestSound_ALostPointIsNotPassedOverInSilence(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
-		spoilers["lost"](v, v.stored(".point")[3])
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		corruptions["lost"](v, v.stored(".point")[3])
 		call := restoreAs("orders", "copy", "")
 		call.DryRun = true
 		if said := v.call(call).Plan.Warnings; !strings.Contains(fmt.Sprint(said), "1 newer point(s) cannot be read") {
@@ -224,9 +224,9 @@ func TestSound_ALostPointIsNotPassedOverInSilence(t *testing.T) {
 
 func TestSound_AClaimKeepsWhatIsKnownOfDamage(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
-		spoilers["altered"](v, v.stored(".chunk")[2])
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		corruptions["altered"](v, v.stored(".chunk")[2])
 		v.damage("")
 		drill := v.another(1)
 		drill.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
@@ -244,8 +244,8 @@ func TestSound_AClaimKeepsWhatIsKnownOfDamage(t *testing.T) {
 
 func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		point, had := v.reading().Verified, v.records("orders")
 		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 		v.mustTrim("orders", 9)
@@ -265,8 +265,8 @@ func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
 
 func TestSound_OldObjectsThatHangKeepNoNewPointWaiting(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveScrubKey, "10000")
-		v.threeLots()
+		v := startArchiveRig(t, 1, config.ArchiveScrubKey, "10000")
+		v.backUpThreeChunks()
 		old, back := v.stored(".chunk"), make(chan struct{})
 		defer close(back)
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
@@ -287,8 +287,8 @@ func TestSound_OldObjectsThatHangKeepNoNewPointWaiting(t *testing.T) {
 
 func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		good, had := v.reading().Verified, v.records("orders")
 		for _, versions := range []string{"*[4-9]", "*[1-9]?"} { // all chunks that are stored from here on are unreadable
 			v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: versions + "-*.chunk"})
@@ -316,8 +316,8 @@ func TestSound_AnOutageOrARevokedKeyIsNoDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1, config.ArchiveScrubKey, "5000")
-				v.threeLots()
+				v := startArchiveRig(t, 1, config.ArchiveScrubKey, "5000")
+				v.backUpThreeChunks()
 				v.store.Inject(fault)
 				for range 90 {
 					if <-time.After(time.Second); v.reading().DamageCount > 0 {
@@ -336,9 +336,9 @@ func TestSound_AnOutageOrARevokedKeyIsNoDamage(t *testing.T) {
 
 func TestSound_OneFailingManifestStopsNoPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
-		spoilers["failing"](v, v.stored(".manifest")[2])
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		corruptions["failing"](v, v.stored(".manifest")[2])
 		v.stopAll()
 		v.startAll()
 		v.topic("other", 1)
@@ -352,10 +352,10 @@ func TestSound_OneFailingManifestStopsNoPoint(t *testing.T) {
 
 func TestSound_ThePointsFromBeforeAClaimAreScrubbedToo(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		v.stopAll()
-		spoilers["altered"](v, v.stored(".chunk")[1])
+		corruptions["altered"](v, v.stored(".chunk")[1])
 		w := v.another(1, config.ArchiveScrubKey, "60000")
 		w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
 		w.awaitVerdicts("uuuus")
@@ -365,13 +365,13 @@ func TestSound_ThePointsFromBeforeAClaimAreScrubbedToo(t *testing.T) {
 
 func TestSound_AChunkThatOnlyOldPointsHaveIsScrubbedAndNotUploadedAgain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveScrubKey, "60000")
-		v.threeLots()
+		v := startArchiveRig(t, 1, config.ArchiveScrubKey, "60000")
+		v.backUpThreeChunks()
 		v.mustTrim("orders", 3)
 		v.verifiedPoint()
 		v.verifiedPoint()
 		chunks := v.stored(".chunk")
-		spoilers["altered"](v, chunks[0])
+		corruptions["altered"](v, chunks[0])
 		v.eventually("the damage is traced", func() bool {
 			return strings.HasPrefix(v.verdicts(), "sddd") && strings.HasSuffix(v.verdicts(), "s")
 		})
@@ -383,10 +383,10 @@ func TestSound_AChunkThatOnlyOldPointsHaveIsScrubbedAndNotUploadedAgain(t *testi
 
 func TestSound_ANewClusterIsToldOfAPointThatIsLostBetweenOthers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		v.stopAll()
-		spoilers["lost"](v, v.stored(".point")[2])
+		corruptions["lost"](v, v.stored(".point")[2])
 		w := v.another(1)
 		for _, when := range []string{"before", "after"} {
 			if points := w.listed(); len(points) < 4 || points[2].Error == nil || points[2].Error.Cause != objects.Missing {
@@ -401,8 +401,8 @@ func TestSound_ANewClusterIsToldOfAPointThatIsLostBetweenOthers(t *testing.T) {
 // be listed as lost.
 func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		oldest := v.stored(".point")[0]
 		content, err := vfs.ReadFile(v.store, oldest, 1<<20)
 		v.must(err)
@@ -420,8 +420,8 @@ func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
 
 func TestSound_APointThatLandsLateIsReadBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		var isStoring atomic.Bool
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpWrite && strings.Contains(name, ".point") && !isStoring.Swap(true) {
@@ -442,8 +442,8 @@ func TestSound_APointThatLandsLateIsReadBack(t *testing.T) {
 
 func TestSound_APointThatExpiresDuringAVerificationIsNotDamaged(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		drill, chunks, points := v.another(1), v.stored(".chunk"), v.stored(".point")
 		v.stopAll()
 		var isReading atomic.Bool
@@ -455,7 +455,7 @@ func TestSound_APointThatExpiresDuringAVerificationIsNotDamaged(t *testing.T) {
 		})
 		time.AfterFunc(time.Second/2, func() {
 			for _, name := range slices.Concat(points[3:], chunks) {
-				spoilers["lost"](v, name)
+				corruptions["lost"](v, name)
 			}
 		})
 		drill.wantFailure(archivecall.Call{Kind: archivecall.Verify}, archivecall.Refused, "has expired")

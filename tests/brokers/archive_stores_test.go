@@ -23,7 +23,7 @@ import (
 )
 
 // produceNoise writes records of 100 KiB that cannot be compressed.
-func (v vault) produceNoise(topic string, count int) {
+func (v archiveRig) produceNoise(topic string, count int) {
 	random := rand.NewChaCha8([32]byte{})
 	for range count {
 		value := make([]byte, 100<<10)
@@ -34,7 +34,7 @@ func (v vault) produceNoise(topic string, count int) {
 
 func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 2)
+		v := startArchiveRig(t, 2)
 		v.topic("orders", 1)
 		v.produceNoise("orders", 25)
 		point := v.point().Point
@@ -63,19 +63,19 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 // keepsProbes is a fault that makes the store refuse to delete probe objects.
 var keepsProbes = vfs.Fault{Op: vfs.OpRemove, Path: storeDir + "/*/probes/*[^p]", Err: fs.ErrPermission}
 
-func (v vault) probes() int {
+func (v archiveRig) probes() int {
 	return len(slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.Contains(name, "/probes/") }))
 }
 
 // leaveProbes adds probe objects, named as an earlier version named them, until the store has `count` probes.
-func (v vault) leaveProbes(count int) {
+func (v archiveRig) leaveProbes(count int) {
 	probes := path.Dir(v.stored(objects.Marker)[0]) + "/probes/"
 	for i := v.probes(); i < count; i++ {
 		v.must(vfs.WriteFile(v.store, fmt.Sprintf("%sa%015d", probes, i), nil))
 	}
 }
 
-func (v vault) wantWarning(call archivecall.Call, text string) {
+func (v archiveRig) wantWarning(call archivecall.Call, text string) {
 	v.t.Helper()
 	if checks := v.call(call).Checks; !strings.Contains(fmt.Sprint(checks), text) {
 		v.t.Errorf("%s should warn that %s: %v", call.Kind, text, checks)
@@ -84,7 +84,7 @@ func (v vault) wantWarning(call archivecall.Call, text string) {
 
 func TestArchive_AStoreThatDoesNotDeleteGetsBackups(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v := newArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 		v.store.Inject(keepsProbes)
 		v.begin()
 		v.wantWarning(archivecall.Call{Kind: archivecall.Init}, "does not delete")
@@ -102,7 +102,7 @@ func TestArchive_AStoreThatDoesNotDeleteGetsBackups(t *testing.T) {
 
 func TestArchive_ProbesDoNotPileUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		allow, heal := v.store.Inject(keepsProbes), v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
 		v.leaveProbes(archivestore.RetryProbesMax - 3)
@@ -130,14 +130,14 @@ func TestArchive_ProbesDoNotPileUp(t *testing.T) {
 
 func TestArchive_AFullStoreIsStillRead(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		point, want := v.point().Point, v.records("orders")
 		v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace})
 		v.produce(v.admin, "orders", 0, 3, 6)
 		v.awaitTrouble(objects.Full, trouble.Warning)
-		v.must(v.spoiled(point))
+		v.must(v.verifyPoint(point))
 		v.wantRestored("orders", point, want)
 	})
 }

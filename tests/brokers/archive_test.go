@@ -24,7 +24,7 @@ import (
 
 func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 3, "log.retention.ms", "-1")
+		v := startArchiveRig(t, 3, "log.retention.ms", "-1")
 		v.topic("orders", 2)
 		v.topic("empty", 1)
 		v.topic("scratch", 1, config.ArchiveEnableKey, "false")
@@ -78,7 +78,7 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 
 func TestArchive_AnEarlierPointAndItsTime(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 5)
 		first, want := v.point(), v.records("orders")
@@ -104,7 +104,7 @@ func TestArchive_AnEarlierPointAndItsTime(t *testing.T) {
 
 func TestArchive_AnIdlePartitionUploadsNothing(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 3)
 		v.produce(v.admin, "orders", 0, 0, 5)
 		v.point()
@@ -120,7 +120,7 @@ func TestArchive_AnIdlePartitionUploadsNothing(t *testing.T) {
 
 func TestArchive_LargeChunksGoWithoutAPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.point()
 		c := v.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -141,7 +141,7 @@ func TestArchive_LargeChunksGoWithoutAPoint(t *testing.T) {
 
 func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -172,7 +172,7 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 // trimmed records.
 func TestArchive_ATrimDuringAPointUploadsFirst(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -194,14 +194,14 @@ func TestArchive_ATrimDuringAPointUploadsFirst(t *testing.T) {
 }
 
 func TestArchive_AStoreThatFails(t *testing.T) {
-	for cause, spoil := range map[objects.Cause]func(v vault) (heal func()){
-		objects.NoStore: func(v vault) func() {
+	for cause, spoil := range map[objects.Cause]func(v archiveRig) (heal func()){
+		objects.NoStore: func(v archiveRig) func() {
 			v.must(errors.Join(v.store.Rename(storeDir, "/unmounted"), v.store.MkdirAll(storeDir)))
 			// Remove fails if the broker wrote to the empty mount point
 			return func() { v.must(errors.Join(v.store.Remove(storeDir), v.store.Rename("/unmounted", storeDir))) }
 		},
-		objects.Full: func(v vault) func() { return v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace}) },
-		objects.Hangs: func(v vault) func() {
+		objects.Full: func(v archiveRig) func() { return v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace}) },
+		objects.Hangs: func(v archiveRig) func() {
 			back := make(chan struct{})
 			v.store.SetLatency(v.world.Clock, func(vfs.Op, string, int) time.Duration {
 				<-back
@@ -212,7 +212,7 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 	} {
 		t.Run(string(cause), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+				v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 3)
 				good := v.point()
@@ -239,7 +239,7 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 
 func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 2)
+		v := newArchiveRig(t, 2)
 		v.must(v.store.MkdirAll("/own"))
 		v.boxes[1].extra = []config.Setting{setting("archive.url", "/own")}
 		v.begin()
@@ -262,7 +262,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 	} {
 		t.Run(string(cause), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
+				v := startArchiveRig(t, 1)
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 3)
 				v.point()
@@ -302,7 +302,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 
 func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000")
 		v.setForAll(config.ArchiveHistoryKey, "60000")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
@@ -315,7 +315,7 @@ func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 
 func TestArchive_WhatHasExpiredLeavesTheStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "5000")
 		topics := []string{"orders", "purged", "excluded"}
 		for _, name := range topics {
 			v.topic(name, 1)
@@ -352,7 +352,7 @@ func TestArchive_WhatHasExpiredLeavesTheStore(t *testing.T) {
 
 func TestArchive_ARestoreKeepsItsPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "5000")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		point, want, chunk := v.point(), v.records("orders"), v.stored(".chunk")[0]
@@ -374,7 +374,7 @@ func TestArchive_ARestoreKeepsItsPoint(t *testing.T) {
 // restore.
 func TestArchive_ACompactedTopicForgets(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, "log.cleaner.backoff.ms", "200")
+		v := startArchiveRig(t, 1, "log.cleaner.backoff.ms", "200")
 		v.topic("orders", 1, "cleanup.policy", "compact", "delete.retention.ms", "100", "max.compaction.lag.ms", "500")
 		p := v.producer("shop")
 		p.put("gone=1", "kept=1")
@@ -397,11 +397,11 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 	for kind, ownership := range map[string]string{"a rehearsal": "recovered", "a clone": "conflict"} {
 		t.Run(kind, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+				v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "5000")
 				v.topic("orders", 1)
 				v.produce(v.admin, "orders", 0, 0, 3)
 				v.point()
-				w := mounting(t, v.store, 1, config.ArchiveIntervalKey, "5000")
+				w := newRigOnStore(t, v.store, 1, config.ArchiveIntervalKey, "5000")
 				w.secret, w.boxes[0].host = v.secret, v.boxes[0].host // the copy runs on a separate network
 				w.boxes[0].restore(v.boxes[0].copyDisk())
 				if ownership == "recovered" {
@@ -437,7 +437,7 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 
 func TestArchive_AControllerThatHoldsNoPartition(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 2, config.ArchiveIntervalKey, "5000")
+		v := newArchiveRig(t, 2, config.ArchiveIntervalKey, "5000")
 		v.boxes[0].role, v.boxes[1].role = "controller", "broker"
 		v.begin()
 		v.call(archivecall.Call{Kind: archivecall.Init})
@@ -458,7 +458,7 @@ func TestArchive_AControllerThatHoldsNoPartition(t *testing.T) {
 
 func TestArchive_ASilentCoordinatorKeepsItsLastOffsets(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 3, "offsets.topic.replication.factor", "1")
+		v := startArchiveRig(t, 3, "offsets.topic.replication.factor", "1")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.seek("billing", "orders", 2)
@@ -479,7 +479,7 @@ func TestArchive_ASilentCoordinatorKeepsItsLastOffsets(t *testing.T) {
 
 func TestArchive_DeletingItsTopicCancelsARestore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -498,7 +498,7 @@ func TestArchive_DeletingItsTopicCancelsARestore(t *testing.T) {
 }
 
 // copyStore copies the current contents of the store to the directory `to`.
-func (v vault) copyStore(to string) {
+func (v archiveRig) copyStore(to string) {
 	for _, name := range v.stored("") {
 		content, err := vfs.ReadFile(v.store, name, 1<<20)
 		name = to + strings.TrimPrefix(name, storeDir)
@@ -508,7 +508,7 @@ func (v vault) copyStore(to string) {
 
 func TestArchive_AStoreThatIsPutBackGetsWhatItLacks(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -522,7 +522,7 @@ func TestArchive_AStoreThatIsPutBackGetsWhatItLacks(t *testing.T) {
 
 func TestArchive_ABrokerOnACopyOfTheStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 2)
+		v := startArchiveRig(t, 2)
 		v.createOn(v.admin, "orders", 1, "1", 2) // broker 1 is the controller
 		v.point()
 		v.copyStore("/stale")
@@ -539,7 +539,7 @@ func TestArchive_ABrokerOnACopyOfTheStore(t *testing.T) {
 
 func TestArchive_TheLastCompletePointStays(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "5000")
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
@@ -559,7 +559,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 
 func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
 		v.topic("orders", 1)
 		heal := v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*.chunk.tmp", Err: vfs.ErrNoSpace})
 		v.produce(v.admin, "orders", 0, 0, 3)
@@ -573,7 +573,7 @@ func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
 
 func TestArchive_AClaimIsNotFooledByANameOrAnUnsetHistory(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 10)
 		v.point()

@@ -14,13 +14,13 @@ import (
 )
 
 // beginLongRestore starts a restore that is throttled so much that it keeps running.
-func (v vault) beginLongRestore() int64 {
+func (v archiveRig) beginLongRestore() int64 {
 	call := restoreAs("orders", "copy", "")
 	call.Restore.Throttle = new(int64(1))
 	return v.beginRestore(call)
 }
 
-func (v vault) readRequests() (n int64) {
+func (v archiveRig) readRequests() (n int64) {
 	for _, w := range v.state().Brokers {
 		n += w.ReadRequests
 	}
@@ -29,7 +29,7 @@ func (v vault) readRequests() (n int64) {
 
 func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 3)
+		v := startArchiveRig(t, 3)
 		h := v.backUpOrders()
 		v.beginRestore(restoreAs("orders", "copy", h.point)) // this restore gets stuck on a missing chunk
 		v.topic("other", 3)
@@ -51,8 +51,8 @@ func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
 
 func TestYield_AScrubWaitsUntilTheRestoreEnds(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveScrubKey, "5000")
-		v.threeLots()
+		v := startArchiveRig(t, 1, config.ArchiveScrubKey, "5000")
+		v.backUpThreeChunks()
 		number := v.beginLongRestore()
 		<-time.After(20 * time.Second)
 		before := v.readRequests()
@@ -70,8 +70,8 @@ func TestYield_AScrubWaitsUntilTheRestoreEnds(t *testing.T) {
 // On a slow network link, verification reads that are in progress can take minutes, so a restore must cancel them.
 func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		var isReading atomic.Bool
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpRead && strings.Contains(name, ".chunk") && !isReading.Swap(true) {
@@ -95,8 +95,8 @@ func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
 
 func TestRestore_ReadsEachChunkOnce(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
 		var reads atomic.Int64
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpRead && strings.Contains(name, ".chunk") {
@@ -114,8 +114,8 @@ func TestRestore_ReadsEachChunkOnce(t *testing.T) {
 // and must read each old point once.
 func TestYield_AScrubHasTheTimeThatNewPointsLeave(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "1000")
-		v.threeLots()
+		v := startArchiveRig(t, 1, config.ArchiveIntervalKey, "1000")
+		v.backUpThreeChunks()
 		const points, read = 300, 10 * time.Millisecond
 		<-time.After(points * time.Second)
 		v.store.SetLatency(v.world.Clock, func(op vfs.Op, _ string, _ int) time.Duration {

@@ -16,7 +16,7 @@ import (
 )
 
 // acls returns the ACLs that broker b knows, one line per ACL.
-func (f *flock) rules(c *kgo.Client, b *box) (list []string) {
+func (f *flock) acls(c *kgo.Client, b *box) (list []string) {
 	f.t.Helper()
 	q := kmsg.NewPtrDescribeACLsRequest()
 	q.ResourceType, q.ResourcePatternType, q.Operation, q.PermissionType = 1, 1, 1, 1
@@ -56,7 +56,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 				}
 			}
 		}
-		want := f.rules(c, f.boxes[0])
+		want := f.acls(c, f.boxes[0])
 		if len(want) != step*steps {
 			t.Fatalf("%d rules", len(want))
 		}
@@ -64,7 +64,7 @@ func TestACLs_AreTheSameEverywhere(t *testing.T) {
 			t.Helper()
 			for _, b := range f.boxes {
 				deadline := time.Now().Add(time.Minute)
-				for !slices.Equal(f.rules(c, b), want) {
+				for !slices.Equal(f.acls(c, b), want) {
 					if time.Now().After(deadline) {
 						t.Fatalf("%s, broker %d has other rules", when, b.id)
 					}
@@ -99,7 +99,7 @@ func (f *flock) security(c *kgo.Client, b *box) []string {
 		}
 		return p
 	}
-	list := f.rules(c, b)
+	list := f.acls(c, b)
 	for _, u := range ask(kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).(*kmsg.DescribeUserSCRAMCredentialsResponse).Results {
 		for _, m := range u.CredentialInfos {
 			list = append(list, fmt.Sprintf("user %s: mechanism %d, %d iterations", u.User, m.Mechanism, m.Iterations))

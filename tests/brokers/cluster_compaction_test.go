@@ -20,18 +20,18 @@ import (
 )
 
 // compactedRig is a cluster of three brokers with one compacted partition, kv-0.
-type keyed struct {
+type compactedRig struct {
 	*flock
 	c *kgo.Client
 }
 
-func newKeyed(t *testing.T, level meta.FeatureLevel, extra ...string) *keyed {
+func newCompactedRig(t *testing.T, level meta.FeatureLevel, extra ...string) *compactedRig {
 	f := newFlock(t, 61, 3, append([]string{"log.cleaner.backoff.ms", "500", "log.retention.check.interval.ms", "5000"}, extra...)...)
 	for _, b := range f.boxes {
 		b.said, b.level = &journal{}, level
 	}
 	f.startAll()
-	k := &keyed{f, f.client()}
+	k := &compactedRig{f, f.client()}
 	settings := map[string]*string{"cleanup.policy": new("compact"), "max.compaction.lag.ms": new("1000"),
 		"delete.retention.ms": new("2000")}
 	if _, err := kadm.NewClient(k.c).CreateTopic(context.Background(), 1, 3, settings, "kv"); err != nil {
@@ -40,14 +40,14 @@ func newKeyed(t *testing.T, level meta.FeatureLevel, extra ...string) *keyed {
 	return k
 }
 
-func (k *keyed) close() {
+func (k *compactedRig) close() {
 	k.c.Close()
 	k.stopAll()
 }
 
 // put writes each "KEY=VALUE", or a tombstone for a bare "KEY", with a non-idempotent producer, which leaves no
 // producer state. It then waits for the log cleaners to run.
-func (k *keyed) put(pairs ...string) {
+func (k *compactedRig) put(pairs ...string) {
 	k.t.Helper()
 	c := k.client(kgo.DisableIdempotentWrite())
 	defer c.Close()
@@ -94,7 +94,7 @@ func (b *box) pairs(dir string) (pairs []string) {
 }
 
 // want checks that each running broker has exactly these records on disk, and that its log passes logcheck.
-func (k *keyed) want(pairs ...string) {
+func (k *compactedRig) want(pairs ...string) {
 	k.t.Helper()
 	for _, b := range k.boxes {
 		if b.node == nil {
@@ -113,12 +113,12 @@ func (k *keyed) want(pairs ...string) {
 	}
 }
 
-func (k *keyed) follower() *box { return k.boxes[int(k.leader(k.c, "kv", 0).id)%3] }
+func (k *compactedRig) follower() *box { return k.boxes[int(k.leader(k.c, "kv", 0).id)%3] }
 
 // Every replica must end up with only the newest value of each key, and consumers must read those values.
 func TestCompaction_EveryReplica(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0)
+		k := newCompactedRig(t, 0)
 		defer k.close()
 		k.put("a=1", "b=1", "a=2", "c=1", "b", "c=2")
 		k.want("a=2", "c=2")
@@ -130,7 +130,7 @@ func TestCompaction_EveryReplica(t *testing.T) {
 // copying the partition again.
 func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0)
+		k := newCompactedRig(t, 0)
 		defer k.close()
 		k.put("a=1", "b=1")
 		away := k.follower()
@@ -150,7 +150,7 @@ func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 // leader, which no longer has the tombstone, and must keep its old log until it is in sync.
 func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
+		k := newCompactedRig(t, 0, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
 		defer k.close()
 		k.put("a=1", "b=1")
 		away := k.follower()
@@ -178,7 +178,7 @@ func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 // also remove the value that the tombstone deletes.
 func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "scrub.interval.ms", "5000")
+		k := newCompactedRig(t, 0, "scrub.interval.ms", "5000")
 		defer k.close()
 		paused := k.follower()
 		off := []kadm.AlterConfig{{Name: "log.cleaner.enable", Value: new("false")}}
@@ -202,7 +202,7 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 // An upgraded cluster must compact nothing until the feature level is finalized.
 func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, meta.LevelCompaction-1)
+		k := newCompactedRig(t, meta.LevelCompaction-1)
 		defer k.close()
 		k.put("a=1", "a=2")
 		k.stopAll()
@@ -227,7 +227,7 @@ func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
 // records.
 func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		k := newCompactedRig(t, 0, "log.cleaner.replica.wait.ms", "3000")
 		defer k.close()
 		lag := func(ms string) {
 			set := []kadm.AlterConfig{{Name: "max.compaction.lag.ms", Value: &ms}}
@@ -270,7 +270,7 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 // controller before it empties its log.
 func TestCompaction_ElectableReplicaWithAnOlderLog(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		k := newCompactedRig(t, 0, "log.cleaner.replica.wait.ms", "3000")
 		defer k.close()
 		must := func(err error) {
 			t.Helper()

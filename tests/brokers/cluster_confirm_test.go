@@ -71,7 +71,7 @@ func TestRetention_ADeposedLeaderWaitsForTheController(t *testing.T) {
 
 func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0)
+		k := newCompactedRig(t, 0)
 		defer k.close()
 		lags := []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("40000")},
 			{Name: "max.compaction.lag.ms", Value: new("40000")}}

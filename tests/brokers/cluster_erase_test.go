@@ -16,7 +16,7 @@ import (
 // topic gets no more writes, and even if the broker stops or loses power before the erasure.
 func TestErase_ACompactedValueLeavesTheJournal(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0)
+		k := newCompactedRig(t, 0)
 		defer k.close()
 		<-time.After(time.Minute)
 		has := func(b *box) bool {

@@ -14,11 +14,11 @@ import (
 
 // extremes returns KEY, VALUE pairs that give each numeric broker setting the first of `numbers` that is valid
 // together with the settings chosen before. It skips settings whose names contain one of the strings in `skipped`.
-func extremes(numbers []string, spared ...string) (lines []string) {
+func extremes(numbers []string, skipped ...string) (lines []string) {
 	var file []config.Setting
 	for _, k := range config.BrokerKeys() {
 		isNumber := slices.Contains([]config.Type{config.Int, config.Short, config.Long, config.Double}, k.Type)
-		if !isNumber || slices.ContainsFunc(spared, func(text string) bool { return strings.Contains(k.Name, text) }) {
+		if !isNumber || slices.ContainsFunc(skipped, func(text string) bool { return strings.Contains(k.Name, text) }) {
 			continue
 		}
 		for _, n := range numbers {

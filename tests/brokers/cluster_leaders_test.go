@@ -10,7 +10,7 @@ import (
 )
 
 // nonPreferredLeaders counts the partitions of a topic that are not led by their preferred leader.
-func (f *flock) lent(c *kgo.Client, topic string) (n int) {
+func (f *flock) nonPreferredLeaders(c *kgo.Client, topic string) (n int) {
 	f.t.Helper()
 	told, err := kadm.NewClient(c).Metadata(f.t.Context(), topic)
 	if err != nil || len(told.Topics[topic].Partitions) == 0 {
@@ -44,11 +44,11 @@ func TestLeaders_AllReturnSoonAfterARestart(t *testing.T) {
 		f.boxes[3].kill(1)
 		<-time.After(10 * time.Second)
 		f.boxes[0].stopAndReturn()
-		if n := f.lent(f.admin, "t"); n != 450 {
+		if n := f.nonPreferredLeaders(f.admin, "t"); n != 450 {
 			t.Fatalf("%d partitions have another leader after the restart", n)
 		}
 		<-time.After(45 * time.Second)
-		if n := f.lent(f.admin, "t"); n > 0 {
+		if n := f.nonPreferredLeaders(f.admin, "t"); n > 0 {
 			t.Errorf("%d partitions still have another leader", n)
 		}
 	})
@@ -97,12 +97,12 @@ func TestLeaders_DoNotReturnToAFullDisk(t *testing.T) {
 		<-time.After(10 * time.Second)
 		relieved := epoch()
 		<-time.After(time.Minute)
-		if now := epoch(); now != relieved || f.lent(f.admin, "t") != 1 {
+		if now := epoch(); now != relieved || f.nonPreferredLeaders(f.admin, "t") != 1 {
 			t.Errorf("the leader's epoch has gone from %d to %d, or the full broker leads", relieved, now)
 		}
 		f.boxes[0].ground.Disk.SetCapacity(1 << 30)
 		<-time.After(time.Minute)
-		if f.lent(f.admin, "t") > 0 {
+		if f.nonPreferredLeaders(f.admin, "t") > 0 {
 			t.Error("the leader has not returned to the broker that has space again")
 		}
 	})

@@ -14,7 +14,7 @@ import (
 // be removed eventually, but not while a follower has the deleted value.
 func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0)
+		k := newCompactedRig(t, 0)
 		defer k.close()
 		admin := kadm.NewClient(k.c)
 		alterCluster(t, admin, "topic.delete.retention.ms", "0") // purge at once, so that the new topic gets the same directory

@@ -37,7 +37,7 @@ func startFor(limit time.Duration, boxes ...*box) []error {
 }
 
 // startWithOrders starts three brokers with ten records in "orders".
-func written(t *testing.T, seed uint64) *flock {
+func startWithOrders(t *testing.T, seed uint64) *flock {
 	f := newFlock(t, seed, 3)
 	f.startAll()
 	f.write("orders", 0, 10)
@@ -94,7 +94,7 @@ func (f *flock) followers() (list []*box) {
 func TestCopies_ADrillBesideTheClusterDoesNotStart(t *testing.T) {
 	for _, alone := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			f := written(t, 3100)
+			f := startWithOrders(t, 3100)
 			defer f.stopAll()
 			drill := &flock{t: t, world: f.world, secret: f.secret}
 			defer drill.stopAll()
@@ -117,7 +117,7 @@ func TestCopies_ADrillBesideTheClusterDoesNotStart(t *testing.T) {
 // duplicate and refuse it.
 func TestCopies_DoNotDisplaceABrokerThatIsHeard(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3110)
+		f := startWithOrders(t, 3110)
 		defer f.stopAll()
 		b := f.followers()[0]
 		clone := b.copyTo(f, "elsewhere")
@@ -137,7 +137,7 @@ func TestCopies_DoNotDisplaceABrokerThatIsHeard(t *testing.T) {
 
 func TestCopies_AStaleOneUsesUpNoStartOfTheOriginal(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3120)
+		f := startWithOrders(t, 3120)
 		defer f.stopAll()
 		b := f.followers()[0]
 		was, stale := b.node.Identity().DirectoryID, b.copyTo(f, "elsewhere")
@@ -160,7 +160,7 @@ func TestCopies_AStaleOneUsesUpNoStartOfTheOriginal(t *testing.T) {
 // taking new identities, because the third broker alone is no majority.
 func TestCopies_TwoOlderDirectoriesKeepTheirIdentities(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3130)
+		f := startWithOrders(t, 3130)
 		defer f.stopAll()
 		two := f.followers()
 		var copies []*box

@@ -31,7 +31,7 @@ func startTwenty(t *testing.T) (_ sites, lose func(start int64)) {
 	}
 }
 
-func wantParted(t *testing.T, m cutover.GroupMigration, from, to kafka.Offset) {
+func wantDiverged(t *testing.T, m cutover.GroupMigration, from, to kafka.Offset) {
 	t.Helper()
 	if want := []cutover.Change{{Kind: cutover.Diverged, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
 		t.Errorf("want a line for %d, which becomes %d: %+v, %v", from, to, m, m.Error)
@@ -69,7 +69,7 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			if err != nil || len(plan.Groups) != 2 {
 				t.Fatalf("%+v, %v", plan.Groups, err)
 			}
-			wantParted(t, plan.Groups[0], 20, want)
+			wantDiverged(t, plan.Groups[0], 20, want)
 			s.wantPosition("billing", "orders", int64(want))
 			s.wantPosition("early", "orders", 8)
 		})
@@ -85,7 +85,7 @@ func TestHistory_AGroupMovesNoFurtherThanBothSidesAgree(t *testing.T) {
 			s.awaitTrouble("orders", mirrorsource.Diverged)
 			s.there.seek("billing", "orders", 15)
 			s.wantPromoted(forced)
-			wantParted(t, s.moveGroup("billing"), 15, want)
+			wantDiverged(t, s.moveGroup("billing"), 15, want)
 			s.wantPosition("billing", "orders", int64(want))
 		})
 	}
@@ -102,12 +102,12 @@ func TestHistory_AnOldSiteThatReturnsShorterMovesNoGroupPastItsLoss(t *testing.T
 		lose(0)
 		s.there.seek("billing", "orders", 15)
 		p := s.wantPromoted(s.only("invoices", "billing"))
-		wantParted(t, p.Groups[0], 15, 10)
+		wantDiverged(t, p.Groups[0], 15, 10)
 
 		s.awaitLosses("orders-0 late 10 to 29 open")
 		s.there.mustTrim("orders", 25) // only the stored loss range still shows the divergence, and it may start too late
 		s.there.seek("reports", "orders", 27)
-		wantParted(t, s.moveGroup("reports"), 27, 0)
+		wantDiverged(t, s.moveGroup("reports"), 27, 0)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestHistory_NoGroupPassesUncheckedRecordsUntilTheyAreAccepted(t *testing.T)
 					t.Errorf("want a line for billing, and no window: %v, %s", p.Missing, p.Window)
 				}
 			} else {
-				wantParted(t, s.moveGroup("billing"), 27, 0)
+				wantDiverged(t, s.moveGroup("billing"), 27, 0)
 			}
 			s.wantPosition("billing", "orders", 0)
 			if s.acceptAll(); isStandby {
@@ -149,7 +149,7 @@ func TestHistory_AWayBackRaisesNoOffsetPastWhatTheSourceHasLost(t *testing.T) {
 			s.here.seek("billing", "invoices", 0)
 			s.here.seek("billing", "orders", 25)
 			s.rewind(older)
-			s.wantFailback(s.way("invoices"))
+			s.wantFailback(s.failbackOf("invoices"))
 			if got := s.there.position("billing", "orders"); got != 20 {
 				t.Errorf("%s: billing is at %d of the source, which gives the offsets from 20 on to other records", promoted, got)
 			}

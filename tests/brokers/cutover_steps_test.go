@@ -19,12 +19,12 @@ import (
 
 // interrupter is a client hook that cancels a command after a given number of calls. The last call reaches the
 // broker, but its reply is lost.
-type cutter struct {
+type interrupter struct {
 	left   atomic.Int64
 	cancel context.CancelFunc
 }
 
-func (c *cutter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+func (c *interrupter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.DescribeCluster && c.left.Add(-1) == 0 {
 		c.cancel()
 	}
@@ -35,7 +35,7 @@ func (c *cutter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time
 func (s sites) interruptAt(call int64, command func(context.Context, cutover.Link) error) (wasCut bool, _ error) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
-	c, l := &cutter{cancel: cancel}, s.link()
+	c, l := &interrupter{cancel: cancel}, s.link()
 	c.left.Store(call)
 	l.Conn.Client = s.here.client(kgo.WithHooks(c))
 	defer l.Conn.Client.Close()

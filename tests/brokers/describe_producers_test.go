@@ -10,7 +10,7 @@ import (
 // A follower must answer DescribeProducers, because Kafka's find-hanging tool asks one broker about all of its
 // replicas.
 func TestDescribeProducers_AtAFollower(t *testing.T) {
-	growing(t, 1, 3, func(g grower) {
+	withScalingRig(t, 1, 3, func(g scalingRig) {
 		adm := kadm.NewClient(g.c)
 		if _, err := adm.CreateTopic(g.t.Context(), 1, 3, nil, "t"); err != nil {
 			g.t.Fatal(err)

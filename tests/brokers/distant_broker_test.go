@@ -29,8 +29,8 @@ func TestCluster_ADistantBrokerKeepsItsSession(t *testing.T) {
 			}
 		}
 		<-time.After(10 * time.Second)
-		f.wantUnsaid("broker fenced")
-		f.wantUnsaid("no contact with the controller")
+		f.wantNotLogged("broker fenced")
+		f.wantNotLogged("no contact with the controller")
 		f.awaitISR(c, "orders", 0, 3)
 	})
 }

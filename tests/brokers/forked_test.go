@@ -21,9 +21,9 @@ import (
 func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 	withTruncationRig(t, func(y truncationRig) {
 		y.forceTruncation()
-		h := y.hire("worker")
+		h := y.joinConsumer("worker")
 		h.gets(100, "0-49x1")
-		h.says(sharepartition.Accept, 0, 49, kafka.ErrNone)
+		h.acks(sharepartition.Accept, 0, 49, kafka.ErrNone)
 		h.close()
 		y.gaps.must(y.boxes[1].stop())
 		y.gaps.must(y.boxes[2].start(y.t.Context()))
@@ -38,7 +38,7 @@ func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 		}
 		cutPower(1)
 		cutPower(2)
-		h = y.hire("next")
+		h = y.joinConsumer("next")
 		from := y.figures(0).Start
 		if from > 20 {
 			y.t.Fatalf("the queue goes on at %d, and has never had broker 3's records from 20 on", from)
@@ -47,7 +47,7 @@ func TestForked_ALaterLossOfTheTailHidesNothing(t *testing.T) {
 		h.accepts(from, 39)
 		h.close()
 		cutPower(3)
-		y.hire("last").gets(100, "") // records finished since the divergence stay finished
+		y.joinConsumer("last").gets(100, "") // records finished since the divergence stay finished
 	})
 }
 
@@ -57,7 +57,7 @@ func TestForked_NoElectionBringsAnOldTailBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)
 		f.begin()
-		y, old, must := yardOf(f), f.boxes[2], gapShop{flock: f.flock}.must
+		y, old, must := shareRigOf(f), f.boxes[2], gapRig{flock: f.flock}.must
 		y.createOn(y.admin, "jobs", 1, "2", 3, 2, 1)
 		y.setTopic("jobs", "durability", "page-cache")
 		y.produce(y.admin, "jobs", 0, 0, 20)
@@ -90,10 +90,10 @@ func TestForked_NoElectionBringsAnOldTailBack(t *testing.T) {
 }
 
 // appendUncommitted isolates the leader of "jobs", makes it append n records, and kills it.
-func (y yard) appendUncommitted(leader *box, n int) {
+func (y shareRig) appendUncommitted(leader *box, n int) {
 	c := y.client(kgo.ManualFlushing(), kgo.DisableIdempotentWrite())
 	defer c.Close()
-	gapShop{flock: y.flock}.must(c.Ping(y.t.Context()))
+	gapRig{flock: y.flock}.must(c.Ping(y.t.Context()))
 	y.world.Network.Partition([]string{leader.host}, y.others(leader), true)
 	for range n {
 		c.Produce(y.t.Context(), &kgo.Record{Topic: "jobs", Value: []byte("old")}, nil)
@@ -110,11 +110,11 @@ func (y yard) appendUncommitted(leader *box, n int) {
 // log is truncated to 20 and grows to 50.
 func withTruncatedQueue(t *testing.T, test func(y truncationRig)) {
 	withTruncationRig(t, func(y truncationRig) {
-		h := y.hire("worker")
+		h := y.joinConsumer("worker")
 		h.gets(100, "0-39x1")
 		h.accepts(0, 39)
 		h.close()
-		h.beat(-1)
+		h.heartbeat(-1)
 		y.forceTruncation()
 		test(y)
 	})
@@ -175,8 +175,8 @@ func TestForked_AForcedPromotionSetsAnInheritedOffsetBack(t *testing.T) {
 // forced recovery that truncated the log, so they must be rewound.
 func TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 5, "offsets.topic.replication.factor", "1")
-		y := yardOf(v.txnFlock)
+		v := startArchiveRig(t, 5, "offsets.topic.replication.factor", "1")
+		y := shareRigOf(v.txnFlock)
 		y.createOn(y.admin, "orders", 1, "1", 3, 2)
 		y.flock.coordinator(y.admin, "billing")
 		y.move(y.adm, kafka.OffsetsTopic, 4)
@@ -233,6 +233,6 @@ func restartBehind(t *testing.T, isPromoted bool) {
 				t.Errorf("the group that was further than the copy stands at %d", at)
 			}
 		}
-		yardOf(s.here).hire("a").gets(100, "60-61x1")
+		shareRigOf(s.here).joinConsumer("a").gets(100, "60-61x1")
 	})
 }

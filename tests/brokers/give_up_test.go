@@ -28,8 +28,8 @@ func TestGiveUp_ABatchThatIsSmallerThanAGap(t *testing.T) {
 		k.putBatches([]string{"a=1"}, []string{"b=precious"}, []string{"c=between"}, []string{"d=~"}, []string{"e=behind"})
 		<-time.After(checkpointed)
 		for _, b := range []*box{leader, paused} {
-			b.spoilValue("precious")
-			b.spoilValue("d\x02~")
+			b.corruptValue("precious")
+			b.corruptValue("d\x02~")
 		}
 		<-time.After(30 * time.Second)
 		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); text != "0 offset 1, offset 3" {
@@ -57,10 +57,10 @@ func TestGiveUp_NothingThatAFollowerHas(t *testing.T) {
 			defer k.close()
 			k.putBatches([]string{"a=before"}, []string{"b=hopeless"}, []string{"c=precious"}, []string{"d=behind"})
 			<-time.After(checkpointed)
-			follower.spoilValue("hopeless")
+			follower.corruptValue("hopeless")
 			if hasHeaders {
-				leader.spoilValue("hopeless")
-				leader.spoilValue("precious")
+				leader.corruptValue("hopeless")
+				leader.corruptValue("precious")
 			} else {
 				leader.wipeBetween("hopeless", "precious")
 			}
@@ -183,7 +183,7 @@ func TestGiveUp_InPartAndThenKilled(t *testing.T) {
 // batches and markers must not change any transaction's outcome.
 func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
+		k := newCompactedRig(t, 0, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
 		defer k.close()
 		c := k.client(kgo.TransactionalID("payer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer c.Close()
@@ -217,7 +217,7 @@ func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 	})
 }
 
-func (k *keyed) committedKeys() string {
+func (k *compactedRig) committedKeys() string {
 	reader := k.client(kgo.ConsumeTopics("kv"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer reader.Close()
 	ctx, cancel := context.WithTimeout(k.t.Context(), 20*time.Second)
@@ -234,7 +234,7 @@ func (k *keyed) committedKeys() string {
 func TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound(t *testing.T) {
 	for _, wrong := range [][]byte{{1}, make([]byte, record.HeaderSize)} {
 		bubble(t, func(t *testing.T) {
-			k := newKeyed(t, 0, "log.cleaner.enable", "false")
+			k := newCompactedRig(t, 0, "log.cleaner.enable", "false")
 			defer k.close()
 			c := k.client(kgo.TransactionalID("payer"))
 			defer c.Close()

@@ -21,7 +21,7 @@ import (
 
 // consumerSet tracks the members of the consumer group "crew" from the client side. The test fails if two members
 // own a partition at once, or if a member loses a partition without a revocation.
-type crew struct {
+type consumerSet struct {
 	f     *flock
 	admin *kgo.Client
 
@@ -32,15 +32,15 @@ type crew struct {
 	polling sync.WaitGroup
 }
 
-func newCrew(t *testing.T, brokers int) *crew {
+func newConsumerSet(t *testing.T, brokers int) *consumerSet {
 	f := newFlock(t, 848, brokers, "offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0")
 	f.startAll()
-	c := &crew{f: f, admin: f.client(), clients: map[string]*kgo.Client{}, holders: map[string]string{}, read: map[string]int{}}
+	c := &consumerSet{f: f, admin: f.client(), clients: map[string]*kgo.Client{}, holders: map[string]string{}, read: map[string]int{}}
 	f.createTopic(c.admin, "orders", 6, int16(brokers))
 	return c
 }
 
-func (c *crew) stop() {
+func (c *consumerSet) stop() {
 	for _, name := range slices.Sorted(maps.Keys(c.clients)) {
 		c.leave(name)
 	}
@@ -50,7 +50,7 @@ func (c *crew) stop() {
 }
 
 // join starts a member that consumes and commits. It uses the classic protocol unless opts say otherwise.
-func (c *crew) join(name string, opts ...kgo.Opt) {
+func (c *consumerSet) join(name string, opts ...kgo.Opt) {
 	each := func(do func(partition string)) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, topics map[string][]int32) {
 			c.mu.Lock()
@@ -78,7 +78,7 @@ func (c *crew) join(name string, opts ...kgo.Opt) {
 	c.polling.Go(func() { c.poll(client) })
 }
 
-func (c *crew) poll(client *kgo.Client) {
+func (c *consumerSet) poll(client *kgo.Client) {
 	for {
 		got := client.PollFetches(context.Background())
 		if got.IsClientClosed() {
@@ -99,12 +99,12 @@ func (c *crew) poll(client *kgo.Client) {
 	}
 }
 
-func (c *crew) leave(name string) {
+func (c *consumerSet) leave(name string) {
 	c.clients[name].Close()
 	delete(c.clients, name)
 }
 
-func (c *crew) await(want string, look func() string) {
+func (c *consumerSet) await(want string, look func() string) {
 	c.f.t.Helper()
 	got := ""
 	for range 240 {
@@ -117,7 +117,7 @@ func (c *crew) await(want string, look func() string) {
 }
 
 // awaitAssignment waits until the group's type, its state and each member's partition count match `want`.
-func (c *crew) awaitShares(want string) {
+func (c *consumerSet) awaitAssignment(want string) {
 	c.f.t.Helper()
 	c.await(want, func() string {
 		listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(context.Background(), c.admin)
@@ -135,7 +135,7 @@ func (c *crew) awaitShares(want string) {
 }
 
 // round writes record number n to each partition of orders, and waits until every record so far has been read exactly once.
-func (c *crew) round(n int) {
+func (c *consumerSet) round(n int) {
 	c.f.t.Helper()
 	want := map[string]int{}
 	for p := range int32(6) {
@@ -151,7 +151,7 @@ func (c *crew) round(n int) {
 	})
 }
 
-func (c *crew) killCoordinator(seed uint64) {
+func (c *consumerSet) killCoordinator(seed uint64) {
 	c.f.t.Helper()
 	c.f.coordinator(c.admin, "crew").kill(seed)
 	c.f.startAll()
@@ -160,18 +160,18 @@ func (c *crew) killCoordinator(seed uint64) {
 
 func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		c := newCrew(t, 3)
+		c := newConsumerSet(t, 3)
 		defer c.stop()
 		c.join("a", kgo.ServerSideBalancer())
 		c.join("b", kgo.ServerSideBalancer())
-		c.awaitShares("consumer Stable map[a:3 b:3]")
+		c.awaitAssignment("consumer Stable map[a:3 b:3]")
 		c.round(0)
 		c.join("c", kgo.ServerSideBalancer())
 		c.killCoordinator(1) // during the rebalance
-		c.awaitShares("consumer Stable map[a:2 b:2 c:2]")
+		c.awaitAssignment("consumer Stable map[a:2 b:2 c:2]")
 		c.round(1)
 		c.leave("a")
-		c.awaitShares("consumer Stable map[b:3 c:3]")
+		c.awaitAssignment("consumer Stable map[b:3 c:3]")
 		c.round(2)
 
 		admin, ctx := kadm.NewClient(c.admin), context.Background()
@@ -188,7 +188,7 @@ func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *te
 		}
 		c.leave("b")
 		c.leave("c")
-		c.awaitShares("consumer Empty map[]")
+		c.awaitAssignment("consumer Empty map[]")
 		if _, err := admin.DeleteGroup(ctx, "crew"); err != nil {
 			t.Errorf("deleting an empty group: %v", err)
 		}
@@ -197,44 +197,44 @@ func TestConsumerProtocol_MembersKeepTheirPartitionsWhenTheCoordinatorDies(t *te
 
 func TestConsumerProtocol_ALiveGroupIsConvertedAndBack(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		c := newCrew(t, 1)
+		c := newConsumerSet(t, 1)
 		defer c.stop()
 		c.join("a")
 		c.join("b")
-		c.awaitShares("classic Stable map[a:3 b:3]")
+		c.awaitAssignment("classic Stable map[a:3 b:3]")
 		c.round(0)
 		c.join("c", kgo.ServerSideBalancer())
-		c.awaitShares("consumer Stable map[a:2 b:2 c:2]")
+		c.awaitAssignment("consumer Stable map[a:2 b:2 c:2]")
 		c.killCoordinator(1)
 		c.round(1)
 		c.leave("a")
 		c.join("d")
-		c.awaitShares("consumer Stable map[b:2 c:2 d:2]")
+		c.awaitAssignment("consumer Stable map[b:2 c:2 d:2]")
 		c.round(2)
 		c.leave("c")
-		c.awaitShares("classic Stable map[b:3 d:3]")
+		c.awaitAssignment("classic Stable map[b:3 d:3]")
 		c.round(3)
 	})
 }
 
 func TestConsumerProtocol_APatternFollowsTopics(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		c := newCrew(t, 1)
+		c := newConsumerSet(t, 1)
 		defer c.stop()
 		c.join("a", kgo.ServerSideBalancer(), kgo.ConsumeRegex())
-		c.awaitShares("consumer Stable map[a:6]")
+		c.awaitAssignment("consumer Stable map[a:6]")
 		c.f.createTopic(c.admin, "refunds", 1, 1)
 		c.f.createTopic(c.admin, "orders-eu", 2, 1)
-		c.awaitShares("consumer Stable map[a:8]")
+		c.awaitAssignment("consumer Stable map[a:8]")
 		admin := kadm.NewClient(c.admin)
 		if _, err := admin.CreatePartitions(context.Background(), 1, "orders-eu"); err != nil {
 			t.Fatal(err)
 		}
-		c.awaitShares("consumer Stable map[a:9]")
+		c.awaitAssignment("consumer Stable map[a:9]")
 		if _, err := admin.DeleteTopic(context.Background(), "orders-eu"); err != nil {
 			t.Fatal(err)
 		}
-		c.awaitShares("consumer Stable map[a:6]")
+		c.awaitAssignment("consumer Stable map[a:6]")
 	})
 }
 

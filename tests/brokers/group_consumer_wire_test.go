@@ -11,7 +11,7 @@ import (
 )
 
 // rawMember is a member of the group "g" that sends the requests of the consumer protocol (KIP-848) by hand.
-type beater struct {
+type rawMember struct {
 	line  *line
 	id    string
 	epoch int32
@@ -20,7 +20,7 @@ type beater struct {
 
 type heartbeatRequest = kmsg.ConsumerGroupHeartbeatRequest
 
-func (b *beater) beat(changes ...func(*heartbeatRequest)) kafka.ErrorCode {
+func (b *rawMember) heartbeat(changes ...func(*heartbeatRequest)) kafka.ErrorCode {
 	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	q.Version, q.Group, q.MemberID, q.MemberEpoch, q.RebalanceTimeoutMillis = 1, "g", b.id, b.epoch, 60_000
 	q.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, b.holds...)
@@ -38,11 +38,11 @@ func (b *beater) beat(changes ...func(*heartbeatRequest)) kafka.ErrorCode {
 }
 
 // wantPartitions sends heartbeats for five seconds, and then checks that the member owns `want` partitions.
-func (b *beater) wantPartitions(want int) {
+func (b *rawMember) wantPartitions(want int) {
 	b.line.t.Helper()
 	for range 5 {
 		<-time.After(time.Second)
-		if code := b.beat(); code != kafka.ErrNone {
+		if code := b.heartbeat(); code != kafka.ErrNone {
 			b.line.t.Fatalf("the heartbeat of %s: %v", b.id, code)
 		}
 	}
@@ -101,9 +101,9 @@ func TestConsumerProtocol_MembersGetOnlyTopicsThatTheyMayDescribe(t *testing.T) 
 		restart(10)
 		defer func() { l.close() }()
 
-		m := &beater{line: l, id: "m"}
-		wantRefusal(t, "a topic by name", m.beat(subscribing("open", "secret")), kafka.ErrTopicAuthorizationFailed)
-		wantRefusal(t, "a pattern", m.beat(func(q *heartbeatRequest) { q.SubscribedTopicRegex = new(".*") }), kafka.ErrNone)
+		m := &rawMember{line: l, id: "m"}
+		wantRefusal(t, "a topic by name", m.heartbeat(subscribing("open", "secret")), kafka.ErrTopicAuthorizationFailed)
+		wantRefusal(t, "a pattern", m.heartbeat(func(q *heartbeatRequest) { q.SubscribedTopicRegex = new(".*") }), kafka.ErrNone)
 		m.wantPartitions(1)
 		l.rule(kmsg.ACLResourceTypeTopic, "secret", kmsg.ACLPermissionTypeAllow)
 		m.wantPartitions(3)
@@ -140,17 +140,17 @@ func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: new("12000")}}}}
 		wantRefusal(t, "the group's setting", kafka.ErrorCode(ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0].ErrorCode), 0)
 		l.found("classic") // a classic group whose only member times out while the disk is full
-		stays, dies := &beater{line: l, id: "stays"}, &beater{line: l, id: "dies"}
-		wantRefusal(t, "join", stays.beat(subscribing("t")), kafka.ErrNone)
-		wantRefusal(t, "join", dies.beat(subscribing("t")), kafka.ErrNone)
+		stays, dies := &rawMember{line: l, id: "stays"}, &rawMember{line: l, id: "dies"}
+		wantRefusal(t, "join", stays.heartbeat(subscribing("t")), kafka.ErrNone)
+		wantRefusal(t, "join", dies.heartbeat(subscribing("t")), kafka.ErrNone)
 		stays.wantPartitions(1)
 
 		r.ground.Disk.SetCapacity(1)
 		for range 4 {
 			stays.wantPartitions(1)
 		}
-		wantRefusal(t, "a new subscription", stays.beat(subscribing("t", "u")), kafka.ErrCoordinatorNotAvailable)
-		wantRefusal(t, "a new member", (&beater{line: l, id: "new"}).beat(subscribing("t")), kafka.ErrCoordinatorNotAvailable)
+		wantRefusal(t, "a new subscription", stays.heartbeat(subscribing("t", "u")), kafka.ErrCoordinatorNotAvailable)
+		wantRefusal(t, "a new member", (&rawMember{line: l, id: "new"}).heartbeat(subscribing("t")), kafka.ErrCoordinatorNotAvailable)
 		if got := len(l.describe("g").Members); got != 2 {
 			t.Fatalf("%d members on a full disk", got)
 		}

@@ -43,7 +43,7 @@ func TestHiddenOffsets_OutliveTheirRetentionAndTheirName(t *testing.T) {
 		f.createTopic(f.admin, "other", 1, 1)
 		commitAlone(f.flock, "g", "a", 5)
 		commitAlone(f.flock, "g", "other", 9)
-		first := hide(t, f.admin, "a")
+		first := softDelete(t, f.admin, "a")
 		wantListed(f.flock, f.admin, "g", "map[other:9]")
 		<-time.After(90 * time.Second)
 		wantListed(f.flock, f.admin, "g", "map[]")
@@ -52,7 +52,7 @@ func TestHiddenOffsets_OutliveTheirRetentionAndTheirName(t *testing.T) {
 		commitAlone(f.flock, "g", "a", 500)
 		f.boxes[0].kill(1)
 		f.startAll()
-		unhide(t, f.admin, first, "before")
+		undeleteAs(t, f.admin, first, "before")
 		<-time.After(20 * time.Second) // two offset expiration checks
 		wantListed(f.flock, f.admin, "g", "map[a:500 before:5]")
 	})
@@ -66,7 +66,7 @@ func TestHiddenOffsets_PendingOnesSurviveTheNextTopic(t *testing.T) {
 		commitAlone(f.flock, "g", "a", 5)
 		w := f.offsetWriter()
 		w.write(6)
-		first := hide(t, f.admin, "a")
+		first := softDelete(t, f.admin, "a")
 		f.createTopic(f.admin, "a", 1, 1)
 		commitAlone(f.flock, "g", "a", 500)
 		f.wantOffset(true, 500, kafka.ErrNone)
@@ -74,7 +74,7 @@ func TestHiddenOffsets_PendingOnesSurviveTheNextTopic(t *testing.T) {
 		w.write(501)
 		w.end(true)
 		f.wantOffset(true, 501, kafka.ErrNone)
-		unhide(t, f.admin, first, "before")
+		undeleteAs(t, f.admin, first, "before")
 		wantListed(f.flock, f.admin, "g", "map[a:501 before:6]")
 	})
 }
@@ -97,7 +97,7 @@ func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 		}
 		late := f.coordinator(c, group)
 		commitAlone(f, group, "a", 5)
-		id := hide(t, c, "a")
+		id := softDelete(t, c, "a")
 		<-time.After(time.Second)
 		toActive, toLate := f.stranger(active), f.stranger(late)
 		defer toActive.close()
@@ -125,16 +125,16 @@ func TestHiddenOffsets_ACoordinatorHearsLate(t *testing.T) {
 // new name that matches.
 func TestHiddenOffsets_APatternLosesAndRegainsTheTopic(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		c := newCrew(t, 1)
+		c := newConsumerSet(t, 1)
 		defer c.stop()
 		c.f.createTopic(c.admin, "orders-eu", 1, 1)
 		c.f.produce(c.admin, "orders-eu", 0, 0, 3)
 		commitAlone(c.f, "crew", "orders-eu", 2)
-		id := hide(t, c.admin, "orders-eu")
+		id := softDelete(t, c.admin, "orders-eu")
 		c.join("a", kgo.ServerSideBalancer(), kgo.ConsumeRegex())
-		c.awaitShares("consumer Stable map[a:6]")
-		unhide(t, c.admin, id, "orders-back")
-		c.awaitShares("consumer Stable map[a:7]")
+		c.awaitAssignment("consumer Stable map[a:6]")
+		undeleteAs(t, c.admin, id, "orders-back")
+		c.awaitAssignment("consumer Stable map[a:7]")
 		c.await("map[orders-back-0@2:1]", func() string {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -151,7 +151,7 @@ func TestHiddenTransactions_AnAbortReachesTheOldTopicOnly(t *testing.T) {
 		old := f.producer("old")
 		old.commit("kept", "b")
 		old.open("aborted", "b")
-		id := hide(t, f.admin, "b")
+		id := softDelete(t, f.admin, "b")
 		f.createOn(f.admin, "b", 1, "2", 2, 3, 1)
 		next := f.producer("next")
 		next.open("new", "b")
@@ -160,7 +160,7 @@ func TestHiddenTransactions_AnAbortReachesTheOldTopicOnly(t *testing.T) {
 		if stable, high := f.ends("b"); stable != 0 || high != 1 {
 			t.Errorf("the new topic is stable up to %d of %d, want 0 of 1", stable, high)
 		}
-		unhide(t, f.admin, id, "before")
+		undeleteAs(t, f.admin, id, "before")
 		next.mustEnd(kgo.TryCommit)
 		f.wantCommitted([]string{"kept"}, "before")
 		f.wantCommitted([]string{"new"}, "b")

@@ -24,17 +24,17 @@ import (
 )
 
 // scalingRig is a test cluster with helpers for draining and decommissioning brokers.
-type grower struct {
+type scalingRig struct {
 	*flock
 	c *kgo.Client
 }
 
-func growing(t *testing.T, seed uint64, brokers int, test func(grower), settings ...string) {
+func withScalingRig(t *testing.T, seed uint64, brokers int, test func(scalingRig), settings ...string) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, seed, brokers, settings...)
 		f.startAll()
 		defer f.stopAll()
-		g := grower{f, f.client(kgo.ProducerBatchCompression(kgo.NoCompression()))}
+		g := scalingRig{f, f.client(kgo.ProducerBatchCompression(kgo.NoCompression()))}
 		defer g.c.Close()
 		g.awaitPlan("all brokers", func(s reassignment.Status) bool { return upIn(s) == brokers })
 		test(g)
@@ -45,7 +45,7 @@ func upIn(s reassignment.Status) int {
 	return len(slices.DeleteFunc(slices.Clone(s.Brokers), func(b reassignment.BrokerStatus) bool { return b.State != "up" }))
 }
 
-func (g grower) intend(intent int8, brokers ...kafka.BrokerID) error {
+func (g scalingRig) intend(intent int8, brokers ...kafka.BrokerID) error {
 	q, list := kmsg.NewPtrAlterPartitionAssignmentsRequest(), kbin.AppendCompactArrayLen(nil, len(brokers))
 	for _, id := range brokers {
 		list = kbin.AppendInt32(list, int32(id))
@@ -59,14 +59,14 @@ func (g grower) intend(intent int8, brokers ...kafka.BrokerID) error {
 	return nil
 }
 
-func (g grower) mustIntend(intent int8, brokers ...kafka.BrokerID) {
+func (g scalingRig) mustIntend(intent int8, brokers ...kafka.BrokerID) {
 	g.t.Helper()
 	if err := g.intend(intent, brokers...); err != nil {
 		g.t.Fatal(err)
 	}
 }
 
-func (g grower) awaitPlan(what string, ok func(reassignment.Status) bool) (s reassignment.Status) {
+func (g scalingRig) awaitPlan(what string, ok func(reassignment.Status) bool) (s reassignment.Status) {
 	g.t.Helper()
 	for range 600 {
 		body, err := reportOf(g.t, g.c, kafka.NoBroker, admin.MovesRoute)
@@ -81,7 +81,7 @@ func (g grower) awaitPlan(what string, ok func(reassignment.Status) bool) (s rea
 
 // wantWarning checks that a reassignment warning contains `words`. It asks all running brokers, because any of them
 // may be the controller.
-func (g grower) wantWarning(words string) {
+func (g scalingRig) wantWarning(words string) {
 	g.t.Helper()
 	<-time.After(2 * time.Second)
 	var all []admin.CheckStatus
@@ -100,7 +100,7 @@ func isEmptied(id kafka.BrokerID) func(reassignment.Status) bool {
 }
 
 // fill writes records of 100 kB, numbered from `from` up to `to`, to partition 0.
-func (g grower) fill(topic string, from, to int) {
+func (g scalingRig) fill(topic string, from, to int) {
 	g.t.Helper()
 	for i := from; i < to; i++ {
 		r := &kgo.Record{Topic: topic, Key: make([]byte, 100_000), Value: fmt.Append(nil, i)}
@@ -110,14 +110,14 @@ func (g grower) fill(topic string, from, to int) {
 	}
 }
 
-func (g grower) follower(topic string) *box {
+func (g scalingRig) follower(topic string) *box {
 	return g.boxes[g.replicas(kadm.NewClient(g.c), topic)[1]-1]
 }
 
 // A partition is written ten times as fast as the reassignment throttle allows. The reassignment must still finish,
 // and must copy the old records no faster than the throttle.
 func TestGrowth_TheRateIsOnTopOfWrites(t *testing.T) {
-	growing(t, 1, 4, func(g grower) {
+	withScalingRig(t, 1, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 1, 3)
 		g.fill("orders", 0, 10)
 		from, began, n := g.follower("orders"), time.Now(), 10
@@ -134,7 +134,7 @@ func TestGrowth_TheRateIsOnTopOfWrites(t *testing.T) {
 }
 
 func TestGrowth_ADeadBrokerIsReplacedAfterItsTime(t *testing.T) {
-	growing(t, 2, 4, func(g grower) {
+	withScalingRig(t, 2, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 1, 2)
 		g.fill("orders", 0, 10)
 		dead, began := g.follower("orders"), time.Now()
@@ -154,7 +154,7 @@ func TestGrowth_ADeadBrokerIsReplacedAfterItsTime(t *testing.T) {
 // Two dead brokers must not be replaced automatically: a whole rack may be cut off, and its replicas would fill the
 // other disks.
 func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
-	growing(t, 7, 5, func(g grower) {
+	withScalingRig(t, 7, 5, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 5, 3)
 		g.boxes[3].kill(1)
 		g.boxes[4].kill(2)
@@ -166,7 +166,7 @@ func TestGrowth_TwoDeadBrokersWaitForAnOperator(t *testing.T) {
 }
 
 func TestGrowth_ADrainIsTakenBack(t *testing.T) {
-	growing(t, 3, 4, func(g grower) {
+	withScalingRig(t, 3, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 1, 3)
 		g.fill("orders", 0, 10)
 		before, from := g.replicas(kadm.NewClient(g.c), "orders"), g.follower("orders")
@@ -183,7 +183,7 @@ func TestGrowth_ADrainIsTakenBack(t *testing.T) {
 }
 
 func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
-	growing(t, 4, 4, func(g grower) {
+	withScalingRig(t, 4, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 4, 3)
 		g.produce(g.c, "orders", 0, 0, 10)
 		quorum := kmsg.NewPtrDescribeQuorumRequest()
@@ -212,7 +212,7 @@ func TestGrowth_TheControllerIsDecommissioned(t *testing.T) {
 }
 
 func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
-	growing(t, 5, 4, func(g grower) {
+	withScalingRig(t, 5, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 4, 3)
 		g.fill("orders", 0, 10)
 		refused := func(want error, words string, brokers ...kafka.BrokerID) {
@@ -236,7 +236,7 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 	})
 }
 
-func (g grower) deletedNames() (names []string) {
+func (g scalingRig) deletedNames() (names []string) {
 	g.t.Helper()
 	var d reassignment.Deletions
 	body, err := reportOf(g.t, g.c, kafka.NoBroker, admin.DeletedRoute)
@@ -250,7 +250,7 @@ func (g grower) deletedNames() (names []string) {
 }
 
 func TestGrowth_DeletedTopicsGoInTimeOrForRoom(t *testing.T) {
-	growing(t, 6, 3, func(g grower) {
+	withScalingRig(t, 6, 3, func(g scalingRig) {
 		ctx, adm := context.Background(), kadm.NewClient(g.c)
 		after := func(d time.Duration, want ...string) {
 			g.t.Helper()

@@ -16,7 +16,7 @@ import (
 
 // withDiskFaultRig runs `test` on three brokers with the topic "orders", whose three partitions have ten records
 // each.
-func sickCluster(t *testing.T, prepare func(*flock), test func(t *testing.T, f *flock, c *kgo.Client)) {
+func withDiskFaultRig(t *testing.T, prepare func(*flock), test func(t *testing.T, f *flock, c *kgo.Client)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 74, 3)
 		f.doors = true
@@ -77,7 +77,7 @@ func (f *flock) wantPage(b *box, route string, code int, text string) {
 	}
 }
 
-func (f *flock) wantUnsaid(text string) {
+func (f *flock) wantNotLogged(text string) {
 	f.t.Helper()
 	for _, b := range f.boxes {
 		if strings.Contains(b.said.String(), text) {
@@ -98,7 +98,7 @@ func TestHangingDisk_OthersTakeOver(t *testing.T) {
 		}
 		for i := range 3 {
 			t.Run(fmt.Sprint("level ", level, " broker ", i+1), func(t *testing.T) {
-				sickCluster(t, prepare, func(t *testing.T, f *flock, c *kgo.Client) { outliveHang(t, f, c, f.boxes[i]) })
+				withDiskFaultRig(t, prepare, func(t *testing.T, f *flock, c *kgo.Client) { outliveHang(t, f, c, f.boxes[i]) })
 			})
 		}
 	}
@@ -138,7 +138,7 @@ func TestHangingDisk_OfMostVoters(t *testing.T) {
 	}{"1 2": {nil, []int{0, 1}}, "2 3": {nil, []int{1, 2}}, "1 3": {nil, []int{0, 2}}, "all": {nil, []int{0, 1, 2}},
 		"the only one": {oneVoter, []int{0}}} {
 		t.Run(name, func(t *testing.T) {
-			sickCluster(t, x.prepare, func(t *testing.T, f *flock, c *kgo.Client) {
+			withDiskFaultRig(t, x.prepare, func(t *testing.T, f *flock, c *kgo.Client) {
 				for _, i := range x.sick {
 					f.boxes[i].hang(20 * time.Second)
 				}
@@ -146,7 +146,7 @@ func TestHangingDisk_OfMostVoters(t *testing.T) {
 				for _, i := range x.sick {
 					f.wantPage(f.boxes[i], "/v1/status", 200, `"hangs":true`)
 				}
-				f.wantUnsaid("clients are disconnected")
+				f.wantNotLogged("clients are disconnected")
 				if waited := f.produceToAll(c, 10, 20); waited > 15*time.Second {
 					t.Errorf("a write waited for %v", waited)
 				}
@@ -157,19 +157,19 @@ func TestHangingDisk_OfMostVoters(t *testing.T) {
 }
 
 func TestHangingDisk_AShortStallChangesNothing(t *testing.T) {
-	sickCluster(t, nil, func(_ *testing.T, f *flock, c *kgo.Client) {
+	withDiskFaultRig(t, nil, func(_ *testing.T, f *flock, c *kgo.Client) {
 		for i, b := range f.boxes {
 			b.hang(3 * time.Second)
 			f.produceToAll(c, 10+i, 11+i)
 			<-time.After(10 * time.Second)
 		}
-		f.wantUnsaid("fenced")
-		f.wantUnsaid("demoted")
+		f.wantNotLogged("fenced")
+		f.wantNotLogged("demoted")
 	})
 }
 
 func TestHangingDisk_DoesNotHoldAStopUp(t *testing.T) {
-	sickCluster(t, nil, func(t *testing.T, f *flock, _ *kgo.Client) {
+	withDiskFaultRig(t, nil, func(t *testing.T, f *flock, _ *kgo.Client) {
 		f.boxes[1].hang(20 * time.Second)
 		<-time.After(2 * time.Second)
 		if err := f.boxes[1].stop(); err == nil || !strings.Contains(err.Error(), "hangs") {
@@ -180,7 +180,7 @@ func TestHangingDisk_DoesNotHoldAStopUp(t *testing.T) {
 }
 
 func TestHangingDisk_OneWriteThatWaitsIsNamed(t *testing.T) {
-	sickCluster(t, nil, func(_ *testing.T, f *flock, c *kgo.Client) {
+	withDiskFaultRig(t, nil, func(_ *testing.T, f *flock, c *kgo.Client) {
 		until := time.Now().Add(15 * time.Second)
 		f.boxes[0].ground.Disk.SetLatency(clock.Real{}, func(_ vfs.Op, name string, _ int) time.Duration {
 			if strings.HasSuffix(name, ".probe") {
@@ -193,7 +193,7 @@ func TestHangingDisk_OneWriteThatWaitsIsNamed(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		f.wantPage(f.boxes[0], "/v1/status", 200, "a small write to "+dataDir+" has taken")
-		f.wantUnsaid("fenced")
+		f.wantNotLogged("fenced")
 		<-time.After(15 * time.Second)
 	})
 }

@@ -18,7 +18,7 @@ import (
 // consumer or scrub reads the marker. A manual abort of that transaction must be refused.
 func TestHiddenMarker_IsRecoveredAndNotResolved(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")
+		k := newCompactedRig(t, 0, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")
 		defer k.close()
 		if _, err := kadm.NewClient(k.c).CreateTopic(t.Context(), 1, 3, nil, "other"); err != nil {
 			t.Fatal(err)

@@ -19,7 +19,7 @@ import (
 )
 
 // softDelete deletes a topic, which can still be undeleted, and returns its id.
-func hide(t *testing.T, c *kgo.Client, topic string) [16]byte {
+func softDelete(t *testing.T, c *kgo.Client, topic string) [16]byte {
 	t.Helper()
 	gone, err := kadm.NewClient(c).DeleteTopic(context.Background(), topic)
 	if err != nil {
@@ -30,7 +30,7 @@ func hide(t *testing.T, c *kgo.Client, topic string) [16]byte {
 }
 
 // undeleteAs undeletes the topic with the given id under `name`.
-func unhide(t *testing.T, c *kgo.Client, id [16]byte, name string) {
+func undeleteAs(t *testing.T, c *kgo.Client, id [16]byte, name string) {
 	t.Helper()
 	x := kmsg.CreateTopicsRequestTopic{Topic: name}
 	x.UnknownTags.Set(wire.UndeleteTag, id[:])
@@ -66,7 +66,7 @@ func TestHidden_OutlivesEveryDisk(t *testing.T) {
 		defer c.Close()
 		f.createTopic(c, "orders", 1, 3)
 		f.produce(c, "orders", 0, 0, 30)
-		id := hide(t, c, "orders")
+		id := softDelete(t, c, "orders")
 		f.createTopic(c, "orders", 1, 3)
 		f.produce(c, "orders", 0, 100, 110)
 		for round, b := range f.boxes {
@@ -81,7 +81,7 @@ func TestHidden_OutlivesEveryDisk(t *testing.T) {
 			b.powerCut(uint64(i))
 		}
 		f.startAll()
-		unhide(t, c, id, "before")
+		undeleteAs(t, c, id, "before")
 		f.produce(c, "before", 0, 30, 40)
 		f.awaitISR(c, "before", 0, 3)
 		wantValues(t, f.readAll("before", 0, 40), numbers(0, 40))
@@ -107,10 +107,10 @@ func TestHidden_AFollowerHearsLate(t *testing.T) {
 		f.produce(c, "orders", 0, 0, 10)
 		late.kill(1)
 		f.produce(c, "orders", 0, 10, 20)
-		id := hide(t, c, "orders")
+		id := softDelete(t, c, "orders")
 		f.createOn(c, "orders", 1, "1", 1, 3)
 		f.produce(c, "orders", 0, 100, 110)
-		unhide(t, c, id, "before")
+		undeleteAs(t, c, id, "before")
 		f.startAll()
 		f.awaitISR(c, "orders", 0, 2)
 		f.awaitISR(c, "before", 0, 2)
@@ -130,7 +130,7 @@ func TestHidden_OutlivesTheMajority(t *testing.T) {
 		defer func() { c.Close() }()
 		f.createTopic(c, "orders", 1, 3)
 		f.produce(c, "orders", 0, 0, 10)
-		id := hide(t, c, "orders")
+		id := softDelete(t, c, "orders")
 		f.createTopic(c, "orders", 1, 3)
 		f.produce(c, "orders", 0, 100, 110)
 		for i, b := range f.boxes {
@@ -144,7 +144,7 @@ func TestHidden_OutlivesTheMajority(t *testing.T) {
 		}
 		c.Close()
 		c = f.client(kgo.SeedBrokers(left.address()))
-		unhide(t, c, id, "before")
+		undeleteAs(t, c, id, "before")
 		wantValues(t, f.readAll("before", 0, 10), numbers(0, 10))
 		wantValues(t, f.readAll("orders", 0, 10), numbers(100, 110))
 	})
@@ -161,12 +161,12 @@ func TestHidden_RetentionWaits(t *testing.T) {
 		defer c.Close()
 		r.createTopic(c, "t", 1, "retention.ms", "10000")
 		r.produceN(c, "t", 0, 5)
-		id := hide(t, c, "t")
+		id := softDelete(t, c, "t")
 		<-time.After(30 * time.Second)
 		r.kill(1)
 		r.mustStart()
 		<-time.After(30 * time.Second)
-		unhide(t, c, id, "t")
+		undeleteAs(t, c, id, "t")
 		<-time.After(50 * time.Second)
 		if start, end := r.marks(c, "t"); start != 0 || end != 5 {
 			t.Errorf("it has the offsets from %d to %d", start, end)
@@ -184,10 +184,10 @@ func TestHidden_GetsItsMarkers(t *testing.T) {
 		f := startTxnFlock(t, version)
 		p := f.producer("shop")
 		p.open("1", "a", "b")
-		id := hide(t, f.admin, "b")
+		id := softDelete(t, f.admin, "b")
 		p.mustEnd(kgo.TryCommit)
 		f.within(5*time.Second, "the transaction completes", func() bool { return f.describe("shop").State == "CompleteCommit" })
-		unhide(t, f.admin, id, "b")
+		undeleteAs(t, f.admin, id, "b")
 		f.wantCommitted([]string{"1"}, "a", "b")
 	})
 }
@@ -205,8 +205,8 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 		f.createOn(c, "stays", 1, "1", 1, 2)
 		f.createOn(c, "doomed-alone", 1, "1", 3)
 		f.createOn(c, "doomed-pair", 2, "1", 1, 3)
-		alone := hide(t, c, "doomed-alone")
-		hide(t, c, "doomed-pair")
+		alone := softDelete(t, c, "doomed-alone")
+		softDelete(t, c, "doomed-pair")
 		warnings := func() string {
 			return checkOf(t, c, 1, "deleted topics").Reason + checkOf(t, c, 2, "deleted topics").Reason
 		}
@@ -230,7 +230,7 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 				t.Errorf("the metrics of broker %d: %s", b.id, metrics)
 			}
 		}
-		unhide(t, c, alone, "back") // once undeleted, the topic can be given to `topic recover`
+		undeleteAs(t, c, alone, "back") // once undeleted, the topic can be given to `topic recover`
 		if got := warnings(); !strings.HasPrefix(got, "0 of their partitions have no leader") {
 			t.Errorf("the warning after an undelete: %s", got)
 		}
@@ -247,7 +247,7 @@ func TestHidden_OnlyWarnsOfDamage(t *testing.T) {
 		defer c.Close()
 		f.createTopic(c, "t", 1, 1)
 		f.produce(c, "t", 0, 0, 3)
-		hide(t, c, "t")
+		softDelete(t, c, "t")
 		if err := b.stop(); err != nil {
 			t.Fatal(err)
 		}
@@ -273,7 +273,7 @@ func TestHidden_OpensLast(t *testing.T) {
 		alterCluster(t, kadm.NewClient(c), "deletion.paused", "true") // otherwise the deleted topics are purged
 		for i := range 4 {
 			r.createTopic(c, fmt.Sprint("old", i), 20)
-			hide(t, c, fmt.Sprint("old", i))
+			softDelete(t, c, fmt.Sprint("old", i))
 			r.createTopic(c, fmt.Sprint("new", i), 1)
 		}
 		if err := r.stop(); err != nil {

@@ -19,13 +19,13 @@ import (
 const idleVariable = "HOLDFAST_IDLE"
 
 // idleCost is the work that brokers did during a period without requests.
-type idled struct {
+type idleCost struct {
 	disk    int64  // number of disk operations
 	objects uint64 // number of heap allocations
 }
 
 // idle starts brokers, creates partitions, and returns the work done while they are idle for the duration d.
-func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idled) {
+func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idleCost) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 1, brokers)
 		f.startAll()
@@ -47,7 +47,7 @@ func idle(t *testing.T, partitions, brokers int, d time.Duration) (did idled) {
 		runtime.ReadMemStats(&before)
 		<-time.After(d)
 		runtime.ReadMemStats(&after)
-		did = idled{disk: disk.Load(), objects: after.Mallocs - before.Mallocs}
+		did = idleCost{disk: disk.Load(), objects: after.Mallocs - before.Mallocs}
 	})
 	return did
 }

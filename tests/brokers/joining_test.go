@@ -25,7 +25,7 @@ func withRetainedReplica(t *testing.T) (f *flock, c *kgo.Client, leader, followe
 	return f, c, leader, follower, retained
 }
 
-func spoilRecord(t *testing.T, offset int64, on ...*box) {
+func corruptRecord(t *testing.T, offset int64, on ...*box) {
 	t.Helper()
 	for _, b := range on {
 		if err := b.ground.Disk.FlipBit(path.Join(dataDir, b.files("orders-0", ".log")[0]), offset*100_000+50_000); err != nil {
@@ -39,8 +39,8 @@ func TestJoining_ReadsOnBehindRotInDeletedRecords(t *testing.T) {
 		f, c, leader, good, retained := withRetainedReplica(t)
 		defer f.stopAll()
 		defer c.Close()
-		spoilRecord(t, 2, retained)
-		spoilRecord(t, 18, retained, leader)
+		corruptRecord(t, 2, retained)
+		corruptRecord(t, 18, retained, leader)
 		trim := kadm.Offsets{"orders": {0: {Topic: "orders", At: 5}}}
 		if answers, err := kadm.NewClient(c).DeleteRecords(t.Context(), trim); err != nil || answers.Error() != nil {
 			t.Fatal(answers, err)
@@ -58,7 +58,7 @@ func TestJoining_HealthSaysWhatItWaitsFor(t *testing.T) {
 		f, c, leader, good, retained := withRetainedReplica(t)
 		defer f.stopAll()
 		defer c.Close()
-		spoilRecord(t, 18, retained, leader)
+		corruptRecord(t, 18, retained, leader)
 		_ = good.stop()
 		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(retained.id))
 		<-time.After(time.Minute)
@@ -75,7 +75,7 @@ func TestJoining_HealthSaysWhatItWaitsFor(t *testing.T) {
 }
 
 func TestStrays_ADiskThatCannotBeListedIsNotEmpty(t *testing.T) {
-	growing(t, 68, 4, func(g grower) {
+	withScalingRig(t, 68, 4, func(g scalingRig) {
 		b := g.boxes[3]
 		_ = b.stop()
 		if err := b.ground.Disk.MkdirAll(path.Join(dataDir, "unknown-0")); err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // corruptBatch flips a bit in the batch at `offset` of t-0, whose batches are 300 KiB each.
-func (r *rig) spoil(segment, offset int64) {
+func (r *rig) corruptBatch(segment, offset int64) {
 	r.t.Helper()
 	file := path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", segment))
 	if err := r.ground.Disk.FlipBit(file, (offset-segment)*300<<10+200<<10); err != nil {
@@ -44,7 +44,7 @@ func TestKnownRot_OfAnOpenSegmentOutlivesARestart(t *testing.T) {
 			}
 		}
 		<-time.After(6 * time.Minute) // by then the broker verifies the written data on read
-		r.spoil(0, 4)
+		r.corruptBatch(0, 4)
 		if _, err := r.readAll("t", 0); err == nil {
 			t.Fatal("rot was served")
 		}
@@ -57,7 +57,7 @@ func TestKnownRot_OfAnOpenSegmentOutlivesARestart(t *testing.T) {
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}
-		r.spoil(0, 4)
+		r.corruptBatch(0, 4)
 		r.mustStart()
 		<-time.After(10 * time.Second)
 		r.wantCorrupt("with a sound file", 0)
@@ -71,7 +71,7 @@ func TestKnownRot_RecoverKnowsItAtOnceAfterARestart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := scrubbedRig(t, "scrub.interval.ms", "60000")
 		defer func() { _ = r.stop() }()
-		r.spoil(12, 13)
+		r.corruptBatch(12, 13)
 		<-time.After(3 * time.Minute)
 		r.restartInOrder()
 		c := r.client()
@@ -89,8 +89,8 @@ func TestKnownRot_EndsWithItsRecords(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := scrubbedRig(t, "scrub.interval.ms", "60000")
 		defer func() { _ = r.stop() }()
-		r.spoil(3, 3)
-		r.spoil(9, 10)
+		r.corruptBatch(3, 3)
+		r.corruptBatch(9, 10)
 		<-time.After(3 * time.Minute)
 		r.wantCorrupt("at first", 2)
 		c := r.client()

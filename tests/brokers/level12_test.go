@@ -37,7 +37,7 @@ func TestLevel12_Opens(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		unhide(t, c, id, "before")
+		undeleteAs(t, c, id, "before")
 		wantValues(t, f.readAll("before", 0, 3), numbers(0, 3))
 		if check := checkOf(t, c, 1, "directories"); check.Reason != "" {
 			t.Error(check.Reason)

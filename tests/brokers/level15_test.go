@@ -16,7 +16,7 @@ func TestLevel15_Opens(t *testing.T) {
 		defer f.stopAll()
 		c := f.client()
 		defer c.Close()
-		s := gapShop{f, c, kadm.NewClient(c)}
+		s := gapRig{f, c, kadm.NewClient(c)}
 		wantValues(t, f.readAll("orders", 0, 3), numbers(3, 6))
 		s.wantMissed("reports", "trim 1 to 2, skipped 3 to 5")
 		if answers, err := s.admin.DeleteRecords(t.Context(), ordersOffset(5)); err != nil || answers.Error() == nil {

@@ -24,7 +24,7 @@ func keptStore(t *testing.T, level string) *vfs.Mem {
 // continue its archive.
 func TestLevel17_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := mounting(t, keptStore(t, "level17"), 1)
+		v := newRigOnStore(t, keptStore(t, "level17"), 1)
 		unpackKept(t, v.boxes[0].ground.Disk, "testdata/level17/level17.tar.gz")
 		v.begin()
 		wantValues(t, v.readAll("copy", 0, 6), numbers(0, 6))
@@ -51,7 +51,7 @@ func TestLevel17_Opens(t *testing.T) {
 // A new cluster must be able to restore an archive of format 1.
 func TestLevel17_ItsArchiveRestores(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := mounting(t, keptStore(t, "level17"), 1)
+		v := newRigOnStore(t, keptStore(t, "level17"), 1)
 		v.begin()
 		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
 		got := v.readAll("orders", 0, 6)

@@ -12,7 +12,7 @@ func TestLevel18_ItsStoreRestoresWholeAndBackupsGoOn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		store := vfs.NewMem(18)
 		unpackKept(t, store, "testdata/level18/store.tar.gz")
-		v := mounting(t, store, 1)
+		v := newRigOnStore(t, store, 1)
 		v.must(store.Rename(dataDir, storeDir))
 		v.begin()
 		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))

@@ -14,7 +14,7 @@ func TestLevel19_Opens(t *testing.T) {
 		f := newTxnFlock(t, 2, 1, "offsets.retention.minutes", "120", "offsets.retention.check.interval.ms", "60000")
 		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level19/level19.tar.gz")
 		f.begin()
-		l, gaps := f.lineToGroups(), gapShop{f.flock, f.admin, yardOf(f).adm}
+		l, gaps := f.lineToGroups(), gapRig{f.flock, f.admin, shareRigOf(f).adm}
 		wantValues(t, f.readAll("orders", 0, 10), numbers(0, 10))
 		gaps.wantMissed("carried", "offsets-reused 4 to 9, skipped 4 to 9")
 		l.wantOffset("carried", "orders", 10)

@@ -9,7 +9,7 @@ import (
 // continue its archive.
 func TestLevel20_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := mounting(t, keptStore(t, "level20"), 1)
+		v := newRigOnStore(t, keptStore(t, "level20"), 1)
 		unpackKept(t, v.boxes[0].ground.Disk, "testdata/level20/level20.tar.gz")
 		v.begin()
 		wantValues(t, v.readAll("orders", 0, 9), numbers(0, 9))

@@ -15,13 +15,13 @@ func TestLevel22_Opens(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)
 		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level22/level22.tar.gz")
 		f.begin()
-		y := yardOf(f)
+		y := shareRigOf(f)
 		y.wantFigures("start 2, waiting 2, accepted 1, letters 1")
 		plan, err := resend.Prepare(t.Context(), &ops.Conn{Client: y.admin, Clock: y.world.Clock}, resend.Request{Group: "work"})
 		if err != nil || plan.Jobs != 0 || plan.SentBefore != 1 {
 			t.Fatalf("the plan to send letters back is %+v: %v", plan, err)
 		}
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(10, "3-3x1")
 		a.accepts(3, 3)
 		<-time.After(50 * time.Minute)

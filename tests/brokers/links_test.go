@@ -84,7 +84,7 @@ func TestLinks_BothEndsAreNamed(t *testing.T) {
 		m.heal()
 		<-time.After(notedAfter)
 		m.wantHealth(active)
-		m.wantUnsaid("demoted")
+		m.wantNotLogged("demoted")
 	})
 }
 
@@ -107,8 +107,8 @@ func TestLinks_ABrokerThatIsAwayIsNoBrokenLink(t *testing.T) {
 		<-time.After(4 * time.Second)
 		m.wantHealth(active)
 		<-time.After(notedAfter)
-		m.wantUnsaid("demoted")
-		m.wantUnsaid("reaches too few")
+		m.wantNotLogged("demoted")
+		m.wantNotLogged("reaches too few")
 	})
 }
 
@@ -204,7 +204,7 @@ func TestLinks_ALeaderMovesToAnEligibleReplica(t *testing.T) {
 			m.t.Error(err)
 		}
 		<-time.After(notedAfter)
-		m.wantUnsaid("demoted")
+		m.wantNotLogged("demoted")
 		m.heal()
 		m.wantAllWritten()
 	})
@@ -249,7 +249,7 @@ func TestLinks_WeakAcksHoldALeader(t *testing.T) {
 			m.wantHealth(active, "goes on leading weak-0: ", fmt.Sprintf("`holdfast cluster demote %d`", sick.id))
 			m.wantStop(active, sick, "acknowledged records with acks=1")
 			if ending == "demote" {
-				grower{m.flock, m.admin}.mustIntend(wire.IntentDemote, sick.id)
+				scalingRig{m.flock, m.admin}.mustIntend(wire.IntentDemote, sick.id)
 				if err := m.write(active, "weak", []int32{0}, 5*time.Second); err != nil {
 					m.t.Error(err)
 				}
@@ -296,7 +296,7 @@ func TestLinks_ReplicasAvoidThem(t *testing.T) {
 		m.cut(a, b)
 		<-time.After(notedAfter + 3*time.Second)
 		m.createTopic(m.admin, "fresh", 20, 2)
-		grower{m.flock, m.admin}.mustIntend(wire.IntentDrain, drained.id)
+		scalingRig{m.flock, m.admin}.mustIntend(wire.IntentDrain, drained.id)
 		var move kadm.AlterPartitionAssignmentsReq
 		move.Assign("moved", 0, []int32{int32(b.id), int32(a.id)})
 		if _, err := kadm.NewClient(m.admin).AlterPartitionAssignments(context.Background(), move); err != nil {
@@ -328,7 +328,7 @@ func TestLinks_ReplicasAvoidThem(t *testing.T) {
 func TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll(t *testing.T) {
 	meshOf(t, 3, nil, func(m *mesh) {
 		active, rest := m.controller()
-		grower{m.flock, m.admin}.mustIntend(wire.IntentDemote, rest[1].id)
+		scalingRig{m.flock, m.admin}.mustIntend(wire.IntentDemote, rest[1].id)
 		m.cut(active, rest[0])
 		<-time.After(40 * time.Second)
 		if s := m.status(rest[0]); s.Quorum.Leader != rest[1].id || !s.Ready || strings.Count(m.logs(), "broker fenced") != 1 {
@@ -437,7 +437,7 @@ func TestLinks_AFirewallForInboundConnectionsFencesNobody(t *testing.T) {
 		m.refuse(active, rest[0])
 		m.world.Network.Refuse(rest[1].host, rest[0].host, true)
 		<-time.After(30 * time.Second)
-		m.wantUnsaid("no heartbeat for")
+		m.wantNotLogged("no heartbeat for")
 	})
 }
 
@@ -481,7 +481,7 @@ func TestLinks_ACutOffBrokerIsDemoted(t *testing.T) {
 			<-time.After(20 * time.Second)
 			m.mustWrite(rest[0])
 		}
-		m.wantUnsaid("counts like the others again")
+		m.wantNotLogged("counts like the others again")
 		m.heal()
 		<-time.After(70 * time.Second)
 		m.wantHealth(rest[0])
@@ -520,8 +520,8 @@ func TestLinks_ADistantSiteIsSound(t *testing.T) {
 		<-time.After(30 * time.Second)
 		m.wantHealth(m.boxes[0])
 		m.wantStop(m.boxes[0], m.boxes[1], "")
-		m.wantUnsaid("broken")
-		m.wantUnsaid("demoted")
+		m.wantNotLogged("broken")
+		m.wantNotLogged("demoted")
 	})
 }
 

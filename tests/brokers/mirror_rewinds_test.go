@@ -14,7 +14,7 @@ import (
 )
 
 // recreateMirror deletes the mirror of a topic and creates it again, throttled to `throttle` bytes per second.
-func (s sites) copyAnew(topic string, throttle int64) {
+func (s sites) recreateMirror(topic string, throttle int64) {
 	s.t.Helper()
 	s.deleteMirror(topic)
 	c := cutover.CreateRequest{Throttle: &throttle}
@@ -33,7 +33,7 @@ func (s sites) unthrottle() {
 }
 
 // whileMirrorDown stops the mirroring cluster, calls `change`, and starts the cluster again.
-func (s sites) unseen(change func()) {
+func (s sites) whileMirrorDown(change func()) {
 	s.here.stopAll()
 	change()
 	s.here.startAll()
@@ -44,7 +44,7 @@ func (s sites) unseen(change func()) {
 func (s sites) wantCleanRestart(losses ...string) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
-	s.unseen(func() {
+	s.whileMirrorDown(func() {
 		s.there.stopAll()
 		s.there.startAll()
 	})
@@ -61,9 +61,9 @@ func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
 			s.write("orders", 10, 20)
 			s.awaitEnd("orders", 20)
 			s.here.seek("billing", "orders", 20)
-			s.copyAnew("orders", 1)
+			s.recreateMirror("orders", 1)
 			s.wantPosition("billing", "orders", 20)
-			s.unseen(func() {
+			s.whileMirrorDown(func() {
 				s.rewind(older)
 				s.write("orders", 100, 103)
 				s.write("orders", 103, 100+taken)
@@ -71,7 +71,7 @@ func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
 			s.unthrottle()
 			s.awaitTrouble("orders", mirrorsource.Diverged)
 			<-time.After(5 * time.Second)
-			s.copyAnew("orders", 0)
+			s.recreateMirror("orders", 0)
 			s.wantPosition("billing", "orders", 4) // the group's offset at the source
 			s.wantEqual("orders", 10+taken)
 		})
@@ -88,14 +88,14 @@ func TestRewind_ACopyAnewOfASoundSource(t *testing.T) {
 			s.mirror("prices")
 			s.awaitEnd("prices", 2)
 			s.here.seek("billing", "prices", 2)
-			s.copyAnew("prices", 1)
+			s.recreateMirror("prices", 1)
 			s.awaitEnd("prices", 1)
 			if c.isCompacted {
 				s.there.put("prices", "tea", []byte("new"))
 				s.there.awaitCompacted("prices", "tea=old")
 			}
 			if c.isInterrupted {
-				s.unseen(func() {})
+				s.whileMirrorDown(func() {})
 			}
 			s.unthrottle()
 			if c.isCompacted && c.isInterrupted {
@@ -118,7 +118,7 @@ func TestRewind_AcceptedRecordsHaveAWitness(t *testing.T) {
 			s.acceptAll()
 			s.wantCleanRestart("orders-0 late 10 to 11 accepted")
 			want := 2
-			s.unseen(func() {
+			s.whileMirrorDown(func() {
 				if s.rewind(older); isMarker {
 					p := s.there.producer("shop")
 					p.open("new", "orders")
@@ -150,7 +150,7 @@ func TestRewind_WithoutARecordToCompareIsUncertain(t *testing.T) {
 			<-time.After(30 * time.Second)
 			s.here.mustTrim("orders", 10)
 			s.wantCleanRestart()
-			s.unseen(func() {
+			s.whileMirrorDown(func() {
 				s.rewind(older)
 				s.write("orders", 100, 105)
 			})
@@ -167,15 +167,15 @@ func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
 		s := startPromoted(t, 1)
 		older := s.there.boxes[0].copyDisk()
 		s.here.writeKeyed("orders", 10, 15, 15)
-		s.wantFailback(s.way("orders"))
-		s.unseen(func() {
+		s.wantFailback(s.failbackOf("orders"))
+		s.whileMirrorDown(func() {
 			s.rewind(older)
 			s.write("orders", 100, 110)
 			s.there.mustTrim("orders", 18)
 		})
 		s.awaitLosses("orders-0 uncertain 10 to 14 open")
 		s.awaitTroubles("warning uncompared")
-		if again := s.wantFailback(s.way("orders")); !slices.Equal(again.Unchecked, []string{"orders"}) {
+		if again := s.wantFailback(s.failbackOf("orders")); !slices.Equal(again.Unchecked, []string{"orders"}) {
 			t.Errorf("another run does not say that it could not check: %+v", again)
 		}
 		s.acceptAll()
@@ -187,7 +187,7 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.writeKeyed("orders", 10, 15, 15)
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		s.wantCleanRestart()
 		s.there.mustTrim("orders", 15)
 		s.wantCleanRestart()
@@ -195,7 +195,7 @@ func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPrices(t, append(slices.Clone(quickCompaction), "min.compaction.lag.ms", "0")...)
 		s.here.put("prices", "tea", []byte("old"))
-		s.wantFailback(s.way("prices"))
+		s.wantFailback(s.failbackOf("prices"))
 		<-time.After(30 * time.Second)
 		s.there.put("prices", "tea", []byte("new"))
 		s.there.awaitCompacted("prices", "tea=old")
@@ -217,15 +217,15 @@ func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
 	bubble(t, func(t *testing.T) { // the client's records must not be mistaken for the failback's
 		s := start(t)
 		s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
-		s.wantKept(s.way("orders"), failback.Written, "orders-0")
-		s.giveUp(s.way("orders"), false)
+		s.wantKept(s.failbackOf("orders"), failback.Written, "orders-0")
+		s.abortFailback(s.failbackOf("orders"), false)
 		if done := s.save(); len(done) != 1 || done[0].Saved != 5 {
 			t.Errorf("%+v", done)
 		}
 	})
 	bubble(t, func(t *testing.T) { // the source must not treat the client's records as duplicates of the failback's
 		s := start(t)
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		code := s.tryWriteAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 105))
 		if _, end := s.there.ends("orders"); code != kerr.InvalidProducerEpoch.Code {
 			t.Errorf("the source has answered five more records with code %d, and ends at %d", code, end)

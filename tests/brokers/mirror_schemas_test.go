@@ -101,7 +101,7 @@ func TestMirrorSchemas_AreReadOnlyUntilTheirTopicIsPromoted_AndGoBack(t *testing
 		s.ours.want("GET /subjects/shop.Order/versions", "", "[1,2]")
 		s.wantSchemaTrouble("")
 
-		if p := s.wantFailback(s.way("orders")); p.Schemas.IDs != 2 || len(p.Schemas.Left) > 0 {
+		if p := s.wantFailback(s.failbackOf("orders")); p.Schemas.IDs != 2 || len(p.Schemas.Left) > 0 {
 			t.Errorf("two ids should have gone back: %+v", p.Schemas)
 		}
 		s.wantSameAnswers("/subjects/orders-value/versions/2")
@@ -143,7 +143,7 @@ func TestMirrorSchemas_AnIDWithAnotherMeaningStopsThePromotion(t *testing.T) {
 		s.wantRefusedFor(cutover.Promotion{}, mirrorcall.SchemasRefused)
 		s.wantPromoted(cutover.Promotion{AllowsMissingSchemas: true})
 		s.ours.want("GET /schemas/ids/7", "", orderSchema(0))
-		if p, err := s.way("orders").Plan(t.Context()); err != nil || !strings.Contains(fmt.Sprint(p.Obstacles), "misread") {
+		if p, err := s.failbackOf("orders").Plan(t.Context()); err != nil || !strings.Contains(fmt.Sprint(p.Obstacles), "misread") {
 			t.Errorf("the way back has the obstacles %v, %v", p.Obstacles, err)
 		}
 		s.there.boxes[0].kill(1)
@@ -281,7 +281,7 @@ func TestMirrorSchemas_OfARegistryAtAURL(t *testing.T) {
 		s.theirs.register("orders-value", orderSchema(4))
 		s.carryOut(cutover.Promotion{}, p)
 		s.wantSameAnswers("/schemas?deleted=true")
-		if p := s.wantFailback(s.way("orders")); len(p.Schemas.Left) != 1 {
+		if p := s.wantFailback(s.failbackOf("orders")); len(p.Schemas.Left) != 1 {
 			t.Errorf("the way back should say that it carries no schemas: %+v", p.Schemas)
 		}
 	})

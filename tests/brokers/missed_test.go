@@ -18,7 +18,7 @@ import (
 
 // gapRig is a cluster with the topic "orders", for tests in which records are deleted before a consumer group has
 // read them.
-type gapShop struct {
+type gapRig struct {
 	*flock
 	c     *kgo.Client
 	admin *kadm.Client
@@ -26,7 +26,7 @@ type gapShop struct {
 
 // withGapRig runs `test` on a cluster whose brokers support feature levels up to `level`, or all levels if `level`
 // is 0.
-func inGapShop(t *testing.T, brokers int, level meta.FeatureLevel, test func(gapShop), settings ...string) {
+func withGapRig(t *testing.T, brokers int, level meta.FeatureLevel, test func(gapRig), settings ...string) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 5200, brokers, append(settings, "offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",
 			"log.retention.check.interval.ms", "1000")...)
@@ -40,11 +40,11 @@ func inGapShop(t *testing.T, brokers int, level meta.FeatureLevel, test func(gap
 		defer c.Close()
 		f.createTopic(c, "orders", 1, int16(brokers))
 		f.coordinator(c, "billing")
-		test(gapShop{f, c, kadm.NewClient(c)})
+		test(gapRig{f, c, kadm.NewClient(c)})
 	})
 }
 
-func (s gapShop) must(err error) {
+func (s gapRig) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -57,31 +57,31 @@ func ordersOffset(offset int64) kadm.Offsets {
 	return offsets
 }
 
-func (s gapShop) commitAt(group string, offset int64) {
+func (s gapRig) commitAt(group string, offset int64) {
 	s.t.Helper()
 	s.must(s.admin.CommitAllOffsets(s.t.Context(), group, ordersOffset(offset)))
 }
 
-func (s gapShop) alter(pairs ...string) {
+func (s gapRig) alter(pairs ...string) {
 	s.t.Helper()
 	answers, err := s.admin.AlterTopicConfigs(s.t.Context(), set(pairs...), "orders")
 	s.must(err)
 	s.must(answers[0].Err)
 }
 
-func (s gapShop) trim(before int64) {
+func (s gapRig) trim(before int64) {
 	s.t.Helper()
 	answers, err := s.admin.DeleteRecords(s.t.Context(), ordersOffset(before))
 	s.must(err)
 	s.must(answers.Error())
 }
 
-func (s gapShop) source() lag.Source {
+func (s gapRig) source() lag.Source {
 	return lag.Source{Conn: &ops.Conn{Client: s.c, Clock: s.world.Clock}, Timeout: 20 * time.Second}
 }
 
 // wantMissed checks the offset ranges that a group has missed, and returns the group's lag report.
-func (s gapShop) wantMissed(group, want string) *lag.Group {
+func (s gapRig) wantMissed(group, want string) *lag.Group {
 	s.t.Helper()
 	list := s.source().Lags(s.t.Context(), []string{group})
 	if unknown := s.source().FindMissed(s.t.Context(), list); len(unknown) > 0 || list[0].Err != nil && !list[0].IsNotFound() {
@@ -101,7 +101,7 @@ func (s gapShop) wantMissed(group, want string) *lag.Group {
 	return &list[0]
 }
 
-func (s gapShop) wantMetric(name string, want float64) {
+func (s gapRig) wantMetric(name string, want float64) {
 	s.t.Helper()
 	got := 0.0
 	for _, b := range s.boxes {
@@ -115,7 +115,7 @@ func (s gapShop) wantMetric(name string, want float64) {
 }
 
 func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 20)
 		s.commitAt("billing", 5)
 		s.commitAt("audit", 20)
@@ -138,7 +138,7 @@ func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
 }
 
 func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		p := s.client(kgo.TransactionalID("shop"), kgo.ManualFlushing())
 		defer p.Close()
 		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} { // the markers get offsets 10 and 21
@@ -161,7 +161,7 @@ func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
 }
 
 func TestMissed_ReachesTheNextCoordinatorAndSurvivesIt(t *testing.T) {
-	inGapShop(t, 3, 0, func(s gapShop) {
+	withGapRig(t, 3, 0, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 20)
 		s.commitAt("billing", 5)
 		s.trim(8)
@@ -177,7 +177,7 @@ func TestMissed_ReachesTheNextCoordinatorAndSurvivesIt(t *testing.T) {
 }
 
 func TestMissed_OffsetsThatExpireBeforeRecords(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 20)
 		s.commitAt("billing", 5)
 		s.commitAt("audit", 20)
@@ -196,7 +196,7 @@ func TestMissed_OffsetsThatExpireBeforeRecords(t *testing.T) {
 }
 
 func TestMissed_HealthWarnsOfANamedGroup(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 20)
 		s.commitAt("billing", 5)
 		s.alter("retention.groups", "billing", "retention.ms", "1000", "retention.groups.max.ms", "10000")
@@ -214,7 +214,7 @@ func TestMissed_HealthWarnsOfANamedGroup(t *testing.T) {
 }
 
 func TestMissed_NothingIsWrittenBelowItsLevel(t *testing.T) {
-	inGapShop(t, 1, meta.LevelUnread-1, func(s gapShop) {
+	withGapRig(t, 1, meta.LevelUnread-1, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 20)
 		s.commitAt("billing", 5)
 		s.trim(8)
@@ -228,7 +228,7 @@ func TestMissed_NothingIsWrittenBelowItsLevel(t *testing.T) {
 }
 
 func TestMissed_SurvivesCompactionAndARestart(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		_, err := s.admin.AlterTopicConfigs(s.t.Context(), set("segment.bytes", "1024"), kafka.OffsetsTopic)
 		s.must(err)
 		s.produce(s.c, "orders", 0, 0, 20)
@@ -256,7 +256,7 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 		"subscribed with a pattern": {kgo.ConsumeTopics("inv.*"), kgo.ConsumeRegex(), kgo.ServerSideBalancer()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inGapShop(t, 1, 0, func(s gapShop) {
+			withGapRig(t, 1, 0, func(s gapRig) {
 				s.createTopic(s.c, "invoices", 1, 1)
 				s.produce(s.c, "orders", 0, 0, 20)
 				commits := ordersOffset(5)
@@ -283,7 +283,7 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 // Gaps that exceed the limit on metric series must still be counted. Otherwise an alert that excludes throwaway
 // groups by name would miss the other groups.
 func TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted(t *testing.T) {
-	inGapShop(t, 1, 0, func(s gapShop) {
+	withGapRig(t, 1, 0, func(s gapRig) {
 		s.produce(s.c, "orders", 0, 0, 10)
 		for i := range 1000 {
 			s.commitAt(fmt.Sprint("console-consumer-", i), 0)

@@ -76,7 +76,7 @@ func TestMissingSegments(t *testing.T) {
 					t.Fatalf("it does not go on: %s", text)
 				}
 				<-time.After(10 * time.Second)
-				gapShop{&flock{t: t, world: r.world}, client, kadm.NewClient(client)}.wantMissed("g",
+				gapRig{&flock{t: t, world: r.world}, client, kadm.NewClient(client)}.wantMissed("g",
 					"records-given-up "+strings.TrimPrefix(c.missing, "offsets "))
 				if err := produceOne(client, "orders", "more"); err != nil {
 					t.Fatal(err)

@@ -22,7 +22,7 @@ func startRewound(t *testing.T) sites {
 	older := s.there.boxes[0].copyDisk()
 	s.here.writeKeyed("orders", 10, 15, 15)
 	s.here.seek("billing", "orders", 12)
-	s.wantFailback(s.way("orders"))
+	s.wantFailback(s.failbackOf("orders"))
 	s.wantLostThere(false)
 	s.rewind(older)
 	return s
@@ -47,14 +47,14 @@ func TestMoveBack_ReturnsAgainWhatTheSourceHasLost(t *testing.T) {
 					t.Fatal("the only copy was deleted")
 				}
 			}
-			s.wantFailback(s.way("orders"))
+			s.wantFailback(s.failbackOf("orders"))
 			s.wantSameRecords("orders", 15)
 			if got := s.there.position("billing", "orders"); got != 12 {
 				t.Errorf("the group is at %d", got)
 			}
 			s.write("orders", 15, 18)
 			s.wantLostThere(false)
-			if again := s.wantFailback(s.way("orders")); again.IsDue() {
+			if again := s.wantFailback(s.failbackOf("orders")); again.IsDue() {
 				t.Errorf("a third run has done something: %+v", again)
 			}
 		})
@@ -68,11 +68,11 @@ func TestMoveBack_SavesAllThatARewoundSourceHasTaken(t *testing.T) {
 		bubble(t, func(t *testing.T) {
 			s := startRewound(t)
 			s.writeAs(s.mirrorOf("orders").Failback.Producer, "orders", numbers(100, 108))
-			s.wantKept(s.way("orders"), failback.Written, "orders-0")
+			s.wantKept(s.failbackOf("orders"), failback.Written, "orders-0")
 			if isNoticed {
 				s.wantLostThere(true)
 			}
-			s.giveUp(s.way("orders"), true)
+			s.abortFailback(s.failbackOf("orders"), true)
 			s.save()
 			if got := s.pairs("orders"); len(got) != 23 || got[15] != "=100" {
 				t.Errorf("want all 8 records of the source at the end: %q", got)
@@ -91,11 +91,11 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		s.write("orders", 5, 10)
 		s.mirror("orders")
 		s.promoteOnly("orders")
-		s.wantFailback(s.way("orders")) // a failback with no records to copy
+		s.wantFailback(s.failbackOf("orders")) // a failback with no records to copy
 		whole := s.there.boxes[0].copyDisk()
 		s.rewind(older)
 		s.write("orders", 100, 105)
-		s.wantKept(s.way("orders"), failback.Diverged, "orders-0")
+		s.wantKept(s.failbackOf("orders"), failback.Diverged, "orders-0")
 		s.wantLostThere(true)
 
 		s.rewind(whole)
@@ -103,7 +103,7 @@ func TestMoveBack_NoticesOtherLossesOfTheSource(t *testing.T) {
 		s.there.mustTrim("orders", 10)
 		s.wantLostThere(false)
 		s.recreate("orders")
-		s.wantKept(s.way("orders"), mirrorsource.Recreated, "orders")
+		s.wantKept(s.failbackOf("orders"), mirrorsource.Recreated, "orders")
 		s.wantLostThere(true)
 	})
 }
@@ -114,11 +114,11 @@ func TestMoveBack_ReturnedRecordsAreOlderThanLateOnes(t *testing.T) {
 		for _, key := range []string{"a", "b", "c"} {
 			s.here.put("prices", key, []byte("1"))
 		}
-		s.wantFailback(s.way("prices"))
+		s.wantFailback(s.failbackOf("prices"))
 		s.there.put("prices", "a", []byte("2"))
 		s.there.put("prices", "b", nil)
 		s.there.put("prices", "c", []byte("2"))
-		s.giveUp(s.way("prices"), true)
+		s.abortFailback(s.failbackOf("prices"), true)
 		s.here.put("prices", "c", []byte("3"))
 		s.save()
 		if got := s.table("prices"); !slices.Equal(got[:2], []string{"a=2", "c=3"}) {
@@ -144,7 +144,7 @@ func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 		s.promoteOnly("in|out")
 		s.here.seek("went-on", "in", 5)
 		s.here.seek("set-back-before", "in", 1)
-		w := s.way("out")
+		w := s.failbackOf("out")
 		w.Groups = groups
 		s.wantFailback(w)
 		if got := s.there.position("set-back-before", "in"); got != 1 {
@@ -155,7 +155,7 @@ func TestMoveBack_KeepsAGroupThatHasGoneOnAtTheSource(t *testing.T) {
 		}
 		s.wantFailback(w)
 		s.here.seek("set-back-later", "in", 2)
-		plan := s.wantFailback(s.way("in"))
+		plan := s.wantFailback(s.failbackOf("in"))
 		for g, want := range map[string]int64{"went-on": 10, "set-back-later": 2, "set-back-before": 10} {
 			if got := s.there.position(g, "in"); got != want {
 				t.Errorf("group %s is at %d, want %d", g, got, want)
@@ -178,10 +178,10 @@ func TestMoveBack_NamesAGroupWhoseInputWasMadeAnew(t *testing.T) {
 		s.promoteOnly("out")
 		s.here.seek("app", "in", 8)
 		s.recreate("in")
-		w := s.way("out")
+		w := s.failbackOf("out")
 		w.Groups = []string{"app"}
 		s.wantKept(w, failback.GroupUnfit, "group app")
-		if plan := s.wantFailback(s.way("out")); len(plan.Groups) != 1 || s.there.position("app", "in") >= 0 {
+		if plan := s.wantFailback(s.failbackOf("out")); len(plan.Groups) != 1 || s.there.position("app", "in") >= 0 {
 			t.Errorf("the group is not named, or has got an offset: %+v", plan.Groups)
 		}
 	})

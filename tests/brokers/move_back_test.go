@@ -28,7 +28,7 @@ import (
 )
 
 // failbackOf prepares a failback of `topics` with its own client of the source, as each run of the CLI command has.
-func (s sites) way(topics string, opts ...kgo.Opt) failbacksteps.Failback {
+func (s sites) failbackOf(topics string, opts ...kgo.Opt) failbacksteps.Failback {
 	s.t.Helper()
 	w := failbacksteps.Failback{Link: s.link(), Source: s.there.client(opts...)}
 	s.t.Cleanup(w.Source.Close)
@@ -67,7 +67,7 @@ func (s sites) wantKept(w failbacksteps.Failback, cause mirrorsource.Cause, plac
 	return p
 }
 
-func (s sites) giveUp(w failbacksteps.Failback, force bool) {
+func (s sites) abortFailback(w failbacksteps.Failback, force bool) {
 	s.t.Helper()
 	o, err := w.PlanAbort(s.t.Context(), force)
 	if err == nil {
@@ -214,7 +214,7 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 			}
 			p.mustEnd(kgo.TryCommit)
 		})
-		plan := s.wantFailback(s.way("orders"))
+		plan := s.wantFailback(s.failbackOf("orders"))
 		ended.Wait()
 		s.wantSameRecords("orders", 15)
 		if got := plan.Topics[0]; got.Records != 6 || got.Partitions[1].SourceTo != 1 {
@@ -234,7 +234,7 @@ func TestMoveBack_ReturnsCommittedRecordsAndGroups(t *testing.T) {
 
 		s.write("orders", 15, 18)
 		s.there.seek("at-end", "orders", 18)
-		if again := s.wantFailback(s.way("orders")); again.IsDue() || s.there.position("at-end", "orders") != 18 {
+		if again := s.wantFailback(s.failbackOf("orders")); again.IsDue() || s.there.position("at-end", "orders") != 18 {
 			t.Errorf("a second run has done something: %+v", again)
 		}
 		s.wantLate(0)
@@ -266,7 +266,7 @@ func (s sites) interrupt(n int) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer cancel()
-	if p, err := runFailback(ctx, s.way("orders", atRequest(kmsg.Produce, n, cancel))); !errors.Is(err, context.Canceled) {
+	if p, err := runFailback(ctx, s.failbackOf("orders", atRequest(kmsg.Produce, n, cancel))); !errors.Is(err, context.Canceled) {
 		s.t.Fatalf("the run was not interrupted: %v, %v", p.Obstacles, err)
 	}
 	<-time.After(time.Second)
@@ -282,7 +282,7 @@ func TestMoveBack_IsInterruptedAtEveryRequest(t *testing.T) {
 		s.here.seek("billing", "orders", 33)
 		for n, isBack := 1, false; !isBack; n++ {
 			ctx, cancel := context.WithCancel(t.Context())
-			w := s.way("orders", atRequest(-1, n, cancel))
+			w := s.failbackOf("orders", atRequest(-1, n, cancel))
 			p, err := runFailback(ctx, w)
 			if isBack = p.Returned; !isBack && ctx.Err() == nil {
 				t.Fatalf("run %d: %v, %v", n, p.Obstacles, err)
@@ -310,12 +310,12 @@ func TestMoveBack_RunsOverlap(t *testing.T) {
 			s.interrupt(1)
 			begin := make(chan struct{})
 			var other sync.WaitGroup
-			first := s.way("orders")
+			first := s.failbackOf("orders")
 			other.Go(func() {
 				<-begin
 				s.wantFailback(first)
 			})
-			s.wantFailback(s.way("orders", atRequest(kmsg.Produce, 2, func() {
+			s.wantFailback(s.failbackOf("orders", atRequest(kmsg.Produce, 2, func() {
 				close(begin)
 				<-time.After(lead)
 			})))
@@ -331,7 +331,7 @@ func TestMoveBack_RefusesBeforeItCloses(t *testing.T) {
 		s.here.putRecord(&kgo.Record{Topic: "orders", Value: make([]byte, 5000), Timestamp: time.Now().Add(-2 * time.Hour)})
 		s.here.writeKeyed("orders", 11, 20, 20)
 		s.here.setTopic("orders", "compression.type", "uncompressed")
-		w := s.way("orders")
+		w := s.failbackOf("orders")
 		for _, c := range []struct {
 			key, bad, good string
 			cause          mirrorsource.Cause
@@ -396,7 +396,7 @@ func TestMoveBack_RefusesWhatIsCompactedHere(t *testing.T) {
 		<-time.After(5 * time.Second)
 		s.here.writeKeyed("orders", 20, 21, 2)
 		s.here.awaitFewer("orders", 15)
-		s.wantKept(s.way("orders"), failback.Removed, "orders-0")
+		s.wantKept(s.failbackOf("orders"), failback.Removed, "orders-0")
 	})
 }
 
@@ -420,7 +420,7 @@ func TestMoveBack_HoldsHereWhileTheSourceCompacts(t *testing.T) {
 			t.Errorf("the troubles are %v", troubles)
 		}
 		want := s.here.records("orders")
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		got := s.there.records("orders")
 		if len(want) != 50 || !slices.Equal(got[len(got)-3:], want[47:]) || s.there.position("billing", "orders") != 12 {
 			t.Errorf("here:\n%q\nthere:\n%q", want, got)
@@ -438,17 +438,17 @@ func TestMoveBack_IsGivenUpAndTriedAgain(t *testing.T) {
 		s.here.stopAll()
 		s.here.startAll()
 		s.wantClosed("orders")
-		s.giveUp(s.way("orders"), false)
+		s.abortFailback(s.failbackOf("orders"), false)
 		s.wantNextOffset("orders", 41)
 		s.wantLate(0)
 
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		s.wantSameRecords("orders", 41)
-		if _, err := s.way("orders").PlanAbort(t.Context(), false); err == nil {
+		if _, err := s.failbackOf("orders").PlanAbort(t.Context(), false); err == nil {
 			t.Fatal("a topic that has gone back is opened without force")
 		}
 		s.write("orders", 41, 44)
-		s.giveUp(s.way("orders"), true)
+		s.abortFailback(s.failbackOf("orders"), true)
 		s.wantNextOffset("orders", 42)
 		s.wantLate(3)
 	})
@@ -459,14 +459,14 @@ func TestMoveBack_StopsAtAStrangersWrite(t *testing.T) {
 		s := startPromoted(t, 1, smallBatches...)
 		s.here.writeKeyed("orders", 10, 50, 50)
 		s.here.seek("billing", "orders", 45)
-		w := s.way("orders", atRequest(kmsg.Produce, 2, func() {
+		w := s.failbackOf("orders", atRequest(kmsg.Produce, 2, func() {
 			<-time.After(time.Second)
 			s.write("orders", 0, 1)
 		}))
 		if p := s.wantKept(w, failback.Written, "orders-0"); !p.Closed || s.there.position("billing", "orders") >= 0 {
 			t.Errorf("the topic is open, or the group has moved: %+v", p)
 		}
-		s.giveUp(w, false)
+		s.abortFailback(w, false)
 		s.wantNextOffset("orders", 50)
 		if phase := s.mirrorOf("orders").Failback.Phase; phase != mirrorcall.Reopened {
 			t.Errorf("the phase is %q", phase)
@@ -481,9 +481,9 @@ func TestMoveBack_ReturnedRecordsAreNeverSavedHere(t *testing.T) {
 		s.here.writeKeyed("orders", 11, 50, 50)
 		s.interrupt(2)
 		s.write("orders", 0, 1)
-		blind := s.way("orders")
+		blind := s.failbackOf("orders")
 		blind.Source = nil
-		s.giveUp(blind, false)
+		s.abortFailback(blind, false)
 		_, end := s.there.ends("orders")
 		s.wantLate(end - 10)
 		s.save()
@@ -508,7 +508,7 @@ func TestMoveBack_IsGivenUpWithANewPartition(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		s.interrupt(1)
-		s.giveUp(s.way("orders"), false)
+		s.abortFailback(s.failbackOf("orders"), false)
 		s.wantLate(0)
 	})
 }
@@ -523,7 +523,7 @@ func TestMoveBack_OutlastsLeadersOnBothSides(t *testing.T) {
 		s.here.writeKeyed("orders", 10, 90, 90)
 		var stops sync.WaitGroup
 		leaders := []*box{s.here.leader(s.here.admin, "orders", 0), s.there.leader(s.there.admin, "orders", 0)}
-		s.wantFailback(s.way("orders", atRequest(kmsg.Produce, 5, func() {
+		s.wantFailback(s.failbackOf("orders", atRequest(kmsg.Produce, 5, func() {
 			for _, b := range leaders {
 				stops.Go(func() { b.kill(1) })
 			}
@@ -556,7 +556,7 @@ func TestMoveBack_AClosedTopicKnowsItsLastBatches(t *testing.T) {
 			return kerr.ErrorForCode(answer.Topics[0].Partitions[0].ErrorCode)
 		}
 		first := send(0)
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		if again, next := send(0), send(1); first != nil || again != nil || !errors.Is(next, kerr.PolicyViolation) {
 			t.Errorf("the batch: %v; again: %v; the next: %v", first, again, next)
 		}
@@ -568,11 +568,11 @@ func TestMoveBack_GivesUpOnAnOpenTransaction(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.producer("writer", kgo.TransactionTimeout(10*time.Minute)).open("open", "orders")
 		s.here.writeKeyed("orders", 10, 12, 12)
-		if p := s.wantKept(s.way("orders"), failback.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
+		if p := s.wantKept(s.failbackOf("orders"), failback.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
 			t.Errorf("the plan is %+v", p)
 		}
 		<-time.After(10 * time.Minute)
-		s.wantFailback(s.way("orders"))
+		s.wantFailback(s.failbackOf("orders"))
 		s.wantSameRecords("orders", 12)
 	})
 }

@@ -14,16 +14,16 @@ import (
 
 // rackRig is a cluster with one rack per broker, and a topic "t" with one record. `near` is the follower in the
 // consumer's rack. The controller is neither `leader` nor `near`.
-type racked struct {
+type rackRig struct {
 	*flock
 	c            *kgo.Client
 	leader, near *box
 	topic        kadm.TopicID
 }
 
-func withRacks(t *testing.T, test func(r *racked)) {
+func withRacks(t *testing.T, test func(r *rackRig)) {
 	bubble(t, func(t *testing.T) {
-		r := &racked{flock: newFlock(t, 1, 3)}
+		r := &rackRig{flock: newFlock(t, 1, 3)}
 		for _, b := range r.boxes {
 			b.extra = append(b.extra, setting("broker.rack", b.host))
 		}
@@ -50,7 +50,7 @@ func withRacks(t *testing.T, test func(r *racked)) {
 
 // sentTo fetches from broker b as a consumer in the near rack, and returns the preferred read replica and the bytes
 // fetched. If `session` is true, the waiting fetch is the second of a fetch session.
-func (r *racked) sentTo(b *box, from int64, wait time.Duration, session bool) (replica int32, bytes int) {
+func (r *rackRig) sentTo(b *box, from int64, wait time.Duration, session bool) (replica int32, bytes int) {
 	c := r.client()
 	defer c.Close()
 	ask := func(q *kmsg.FetchRequest) *kmsg.FetchResponse {
@@ -79,7 +79,7 @@ func (r *racked) sentTo(b *box, from int64, wait time.Duration, session bool) (r
 	return -1, 0
 }
 
-func (r *racked) wantSent(when string, from *box, offset int64, want int32) {
+func (r *rackRig) wantSent(when string, from *box, offset int64, want int32) {
 	r.t.Helper()
 	if got, _ := r.sentTo(from, offset, 0, false); got != want {
 		r.t.Fatalf("%s, broker %d sends a consumer at offset %d to %d, want %d", when, from.id, offset, got, want)
@@ -87,13 +87,13 @@ func (r *racked) wantSent(when string, from *box, offset int64, want int32) {
 }
 
 func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
-	for name, breakLink := range map[string]func(r *racked, on bool){
-		"cut": func(r *racked, on bool) {
+	for name, breakLink := range map[string]func(r *rackRig, on bool){
+		"cut": func(r *rackRig, on bool) {
 			r.world.Network.Partition([]string{r.leader.host}, []string{r.near.host}, on)
 		},
-		"to follower":   func(r *racked, on bool) { r.world.Network.Cut(r.leader.host, r.near.host, on) },
-		"from follower": func(r *racked, on bool) { r.world.Network.Cut(r.near.host, r.leader.host, on) },
-		"large packets": func(r *racked, on bool) {
+		"to follower":   func(r *rackRig, on bool) { r.world.Network.Cut(r.leader.host, r.near.host, on) },
+		"from follower": func(r *rackRig, on bool) { r.world.Network.Cut(r.near.host, r.leader.host, on) },
+		"large packets": func(r *rackRig, on bool) {
 			r.world.Network.LimitPackets(r.leader.host, r.near.host, map[bool]int{true: 1400}[on])
 			if on {
 				r.c.Produce(context.Background(), &kgo.Record{Topic: "t", Value: make([]byte, 5000)}, nil)
@@ -101,7 +101,7 @@ func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRacks(t, func(r *racked) {
+			withRacks(t, func(r *rackRig) {
 				leader, near := int32(r.leader.id), int32(r.near.id)
 				parked := make(chan string, 2)
 				for _, session := range []bool{false, true} {
@@ -136,7 +136,7 @@ func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
 }
 
 func TestNearest_AnIdleFollowerKeepsItsConsumers(t *testing.T) {
-	withRacks(t, func(r *racked) {
+	withRacks(t, func(r *rackRig) {
 		if to, _ := r.sentTo(r.near, 1, time.Minute, true); to != -1 {
 			r.t.Errorf("the follower sends its consumer to %d", to)
 		}
@@ -145,7 +145,7 @@ func TestNearest_AnIdleFollowerKeepsItsConsumers(t *testing.T) {
 }
 
 func TestNearest_AConsumerGoesOn(t *testing.T) {
-	withRacks(t, func(r *racked) {
+	withRacks(t, func(r *rackRig) {
 		consumer := r.client(kgo.Rack(r.near.host), kgo.ConsumeTopics("t"))
 		defer consumer.Close()
 		poll := func(want int64) {

@@ -18,9 +18,9 @@ import (
 )
 
 // corruptValue flips a bit of `value` in the log of kv-0, and returns a function that flips it back.
-func (b *box) spoilValue(value string) (undo func()) { return b.spoilValueIn("kv-0", value) }
+func (b *box) corruptValue(value string) (undo func()) { return b.corruptValueIn("kv-0", value) }
 
-func (b *box) spoilValueIn(dir, value string) (undo func()) {
+func (b *box) corruptValueIn(dir, value string) (undo func()) {
 	for _, name := range b.files(dir, ".log") {
 		name = path.Join(dataDir, name)
 		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // a read error is reported below, as value not found
@@ -52,7 +52,7 @@ func TestOldCopy_StaysWhileItIsTheOnlyGoodOne(t *testing.T) {
 }
 
 func keepOldCopy(t *testing.T, course string) {
-	k := newKeyed(t, 0, "log.cleaner.replica.wait.ms", "3000")
+	k := newCompactedRig(t, 0, "log.cleaner.replica.wait.ms", "3000")
 	defer k.close()
 	k.put("z=0", "a=1", "b=precious")
 	leader, away := k.leader(k.c, "kv", 0), k.follower()
@@ -60,8 +60,8 @@ func keepOldCopy(t *testing.T, course string) {
 	away.kill(1)
 	k.put("a", "c=1")
 	<-time.After(checkpointed)
-	undo := leader.spoilValue("precious")
-	other.spoilValue("precious")
+	undo := leader.corruptValue("precious")
+	other.corruptValue("precious")
 	if course == "no room for it" {
 		away.ground.Disk.Inject(vfs.Fault{Op: vfs.OpCreate, Path: "*-damaged", Err: vfs.ErrNoSpace})
 	}
@@ -103,8 +103,8 @@ func TestCompaction_ReplicasThatDifferRepairEachOther(t *testing.T) {
 		defer k.close()
 		k.putBatches([]string{"a=old", "b=first"}, []string{"x=1"}, []string{"c=old", "d=second"}, []string{"a=new", "c=new"})
 		<-time.After(checkpointed)
-		paused.spoilValue("first")
-		leader.spoilValue("second")
+		paused.corruptValue("first")
+		leader.corruptValue("second")
 		<-time.After(time.Minute)
 		if said := checkOf(t, k.c, leader.id, "data").Reason + checkOf(t, k.c, paused.id, "data").Reason; said != "" {
 			t.Fatalf("health says %q", said)
@@ -118,7 +118,7 @@ func TestCompaction_ReplicasThatDifferRepairEachOther(t *testing.T) {
 	})
 }
 
-func (k *keyed) putBatches(batches ...[]string) {
+func (k *compactedRig) putBatches(batches ...[]string) {
 	c := k.client(kgo.DisableIdempotentWrite(), kgo.ManualFlushing(), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer c.Close()
 	for _, pairs := range batches {
@@ -167,9 +167,9 @@ func giveUpMarker(t *testing.T, isBehind bool) {
 		}
 		<-time.After(checkpointed)
 		const abortKey = "\x08\x00\x00\x00\x00\x0c"
-		leader.spoilValue(abortKey)
+		leader.corruptValue(abortKey)
 		if !isBehind {
-			paused.spoilValue(abortKey)
+			paused.corruptValue(abortKey)
 		}
 		k.startAll()
 		<-time.After(30 * time.Second)
@@ -183,8 +183,8 @@ func giveUpMarker(t *testing.T, isBehind bool) {
 }
 
 // withPausedCleaner starts a compacted partition with two replicas, of which only the leader compacts.
-func withPausedCleaner(t *testing.T) (k *keyed, leader, paused *box) {
-	k = newKeyed(t, 0, "scrub.interval.ms", "5000")
+func withPausedCleaner(t *testing.T) (k *compactedRig, leader, paused *box) {
+	k = newCompactedRig(t, 0, "scrub.interval.ms", "5000")
 	leader, paused = k.leader(k.c, "kv", 0), k.follower()
 	k.move(kadm.NewClient(k.c), "kv", int32(leader.id), int32(paused.id))
 	off := []kadm.AlterConfig{{Name: "log.cleaner.enable", Value: new("false")}}

@@ -11,7 +11,7 @@ import (
 
 // withStaleBackup returns a cluster of two brokers whose only voter is down, and a backup of that voter that lacks
 // the topic "later".
-func outlived(t *testing.T, seed uint64, stopped bool) (f *flock, backup *vfs.Mem) {
+func withStaleBackup(t *testing.T, seed uint64, stopped bool) (f *flock, backup *vfs.Mem) {
 	f = newFlock(t, seed, 2)
 	f.doors = true
 	f.startAll()
@@ -52,7 +52,7 @@ func (f *flock) recoverFromObserver() {
 func TestCopies_TheOnlyVoterStopsWhenAnObserverHasMore(t *testing.T) {
 	for _, stopped := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			f, backup := outlived(t, 3400, stopped)
+			f, backup := withStaleBackup(t, 3400, stopped)
 			defer f.stopAll()
 			voter := f.boxes[0]
 			voter.restore(backup)
@@ -75,7 +75,7 @@ func TestCopies_AnObserverRefusesAnotherHistory(t *testing.T) {
 		topics  int
 	}{{false, 0}, {false, 20}, {true, 0}, {true, 20}} {
 		bubble(t, func(t *testing.T) {
-			f, backup := outlived(t, 3410, x.stopped)
+			f, backup := withStaleBackup(t, 3410, x.stopped)
 			defer f.stopAll()
 			voter, observer := f.boxes[0], f.boxes[1]
 			observer.kill(2)

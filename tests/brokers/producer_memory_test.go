@@ -17,13 +17,13 @@ import (
 )
 
 // producerRig is a cluster whose producer state limit fits 50 short-lived producers in the topic "t".
-type crowd struct{ *txnFlock }
+type producerRig struct{ *txnFlock }
 
 const oneProducerBytes = 136
 
-func withCrowd(t *testing.T, brokers int, test func(c crowd)) {
+func withProducerRig(t *testing.T, brokers int, test func(c producerRig)) {
 	bubble(t, func(t *testing.T) {
-		c := crowd{newTxnFlock(t, 2, brokers, "producer.state.max.bytes", "6800")}
+		c := producerRig{newTxnFlock(t, 2, brokers, "producer.state.max.bytes", "6800")}
 		c.doors = true
 		c.begin()
 		c.createTopic(c.admin, "t", 1, int16(brokers))
@@ -31,7 +31,7 @@ func withCrowd(t *testing.T, brokers int, test func(c crowd)) {
 	})
 }
 
-func (c crowd) initProducer(transactionalID *string) (int64, kafka.ErrorCode) {
+func (c producerRig) initProducer(transactionalID *string) (int64, kafka.ErrorCode) {
 	q := kmsg.NewPtrInitProducerIDRequest()
 	q.TransactionalID, q.TransactionTimeoutMillis = transactionalID, 60_000
 	answer, err := c.admin.Broker(int(c.boxes[0].id)).Request(c.t.Context(), q)
@@ -43,7 +43,7 @@ func (c crowd) initProducer(transactionalID *string) (int64, kafka.ErrorCode) {
 }
 
 // write sends the first batch of the producer `id`, and returns the batch's offset.
-func (c crowd) write(id int64) int64 {
+func (c producerRig) write(id int64) int64 {
 	c.t.Helper()
 	m, err := metadata(c.admin, "t")
 	if err != nil {
@@ -66,7 +66,7 @@ func (c crowd) write(id int64) int64 {
 }
 
 // fill creates producers that write once each until the broker refuses a new producer, and returns their ids.
-func (c crowd) fill() (ids []int64) {
+func (c producerRig) fill() (ids []int64) {
 	c.t.Helper()
 	for len(ids) < 100 {
 		id, code := c.initProducer(nil)
@@ -80,11 +80,11 @@ func (c crowd) fill() (ids []int64) {
 	return nil
 }
 
-func (c crowd) metric(b *box, name string) int {
+func (c producerRig) metric(b *box, name string) int {
 	return int(valueOf((&rig{t: c.t, world: c.world}).familiesAt(b.door())["holdfast_producer_state_"+name].GetMetric()[0]))
 }
 
-func (c crowd) wantRemembered(when string, producers int) {
+func (c producerRig) wantRemembered(when string, producers int) {
 	c.t.Helper()
 	for _, b := range c.boxes {
 		if got := c.metric(b, "bytes"); got != producers*oneProducerBytes {
@@ -93,7 +93,7 @@ func (c crowd) wantRemembered(when string, producers int) {
 	}
 }
 
-func (c crowd) warning() (found admin.CheckStatus) {
+func (c producerRig) warning() (found admin.CheckStatus) {
 	_, body := (&rig{t: c.t, world: c.world}).getFromAt("operator", c.boxes[0].door(), "/v1/status")
 	var s admin.BrokerStatus
 	if err := json.Unmarshal([]byte(body), &s); err != nil {
@@ -108,7 +108,7 @@ func (c crowd) warning() (found admin.CheckStatus) {
 }
 
 func TestProducerMemory_NewOnesWaitAndRecentOnesStay(t *testing.T) {
-	withCrowd(t, 3, func(c crowd) {
+	withProducerRig(t, 3, func(c producerRig) {
 		if w := c.warning(); w.Reason != "" {
 			c.t.Errorf("without producers, health says %s", w.Reason)
 		}
@@ -137,7 +137,7 @@ func TestProducerMemory_NewOnesWaitAndRecentOnesStay(t *testing.T) {
 }
 
 func TestProducerMemory_TheMostSilentGoFirst(t *testing.T) {
-	withCrowd(t, 1, func(c crowd) {
+	withProducerRig(t, 1, func(c producerRig) {
 		for id := range int64(30) {
 			if c.write(id); id == 19 {
 				<-time.After(time.Hour)
@@ -164,7 +164,7 @@ func TestProducerMemory_TheMostSilentGoFirst(t *testing.T) {
 // At startup, a broker treats every loaded producer as recently active. The segments' append times must then
 // correct that age.
 func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
-	withCrowd(t, 1, func(c crowd) {
+	withProducerRig(t, 1, func(c producerRig) {
 		c.fill()
 		<-time.After(10 * time.Minute)
 		c.stopAll()
@@ -180,7 +180,7 @@ func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
 }
 
 func TestProducerMemory_TransactionsEnd(t *testing.T) {
-	withCrowd(t, 1, func(c crowd) {
+	withProducerRig(t, 1, func(c producerRig) {
 		longTimeout := kgo.TransactionTimeout(time.Minute)
 		ending, fenced := c.producer("ending", longTimeout), c.producer("fenced", longTimeout)
 		ending.open("kept", "t")
@@ -201,7 +201,7 @@ func TestProducerMemory_TransactionsEnd(t *testing.T) {
 }
 
 func TestProducerMemory_HealthSaysHowToFreeThatOfADeletedTopic(t *testing.T) {
-	withCrowd(t, 3, func(c crowd) {
+	withProducerRig(t, 3, func(c producerRig) {
 		c.fill()
 		cl := c.client()
 		defer cl.Close()

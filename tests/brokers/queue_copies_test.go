@@ -18,10 +18,10 @@ import (
 )
 
 // workSome writes ten records and has a share consumer accept all but offsets 2 and 5 to 9.
-func (y yard) workSome() *hand {
+func (y shareRig) workSome() *shareConsumer {
 	y.setGroup("share.auto.offset.reset", "earliest")
 	y.fill(10)
-	a := y.hire("a")
+	a := y.joinConsumer("a")
 	a.gets(5, "0-4x1")
 	a.accepts(0, 1)
 	a.accepts(3, 4)
@@ -32,10 +32,10 @@ func TestQueue_AStandbyHasTheStartOffset(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
-		a := yardOf(s.there).workSome()
+		a := shareRigOf(s.there).workSome()
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
-		here := yardOf(s.here)
+		here := shareRigOf(s.here)
 		here.wantFigures("start 2, waiting 8")
 		a.connect()
 		a.gets(1, "2-2x2")
@@ -44,7 +44,7 @@ func TestQueue_AStandbyHasTheStartOffset(t *testing.T) {
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
-		here.hire("b").gets(20, "5-9x1")
+		here.joinConsumer("b").gets(20, "5-9x1")
 	})
 }
 
@@ -52,16 +52,16 @@ func TestQueue_MovesOnceItsWorkersHaveStopped(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
-		a := yardOf(s.there).workSome()
+		a := shareRigOf(s.there).workSome()
 		s.mirror("jobs")
 		if m := s.moveGroup("work"); m.Error == nil || m.Error.Cause != mirrorsource.HasMembers {
 			t.Errorf("with a member: %+v", m)
 		}
-		a.beat(-1)
+		a.heartbeat(-1)
 		if m := s.moveGroup("work"); m.Error != nil || m.Raised != 1 {
 			t.Fatalf("%+v", m)
 		}
-		b := yardOf(s.here).hire("b")
+		b := shareRigOf(s.here).joinConsumer("b")
 		b.gets(20, "2-9x1") // these records come from a mirror
 		b.accepts(2, 9)
 	})
@@ -69,10 +69,10 @@ func TestQueue_MovesOnceItsWorkersHaveStopped(t *testing.T) {
 
 func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("jobs", 1)
-		yardOf(v.txnFlock).workSome()
-		yardOf(v.txnFlock).addPartition(3)
+		shareRigOf(v.txnFlock).workSome()
+		shareRigOf(v.txnFlock).addPartition(3)
 		v.point()
 		v.stopAll()
 
@@ -80,8 +80,8 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		if r := w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}})); r.Groups != 1 {
 			t.Fatalf("%+v", r)
 		}
-		yardOf(w.txnFlock).setGroup("share.auto.offset.reset", "latest")
-		b := yardOf(w.txnFlock).hire("b")
+		shareRigOf(w.txnFlock).setGroup("share.auto.offset.reset", "latest")
+		b := shareRigOf(w.txnFlock).joinConsumer("b")
 		b.gets(20, "2-9x1")
 		b.partition = 1
 		b.gets(20, "0-2x1")
@@ -109,7 +109,7 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
 		s.topic("other", 1)
-		there, here := yardOf(s.there), yardOf(s.here)
+		there, here := shareRigOf(s.there), shareRigOf(s.here)
 		there.createDLQ(1)
 		there.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		there.setGroup(config.ShareBackoffKey, "1")
@@ -139,10 +139,10 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
-		b := here.hire("b")
+		b := here.joinConsumer("b")
 		b.gets(2, "2-3x1")
-		b.says(sharepartition.Reject, 2, 2, kafka.ErrNone)
-		b.says(sharepartition.Release, 3, 3, kafka.ErrNone)
+		b.acks(sharepartition.Reject, 2, 2, kafka.ErrNone)
+		b.acks(sharepartition.Release, 3, 3, kafka.ErrNone)
 		b.gets(2, "4-5x1")
 		here.wantFigures("start 3, waiting 5, in flight 2, letters 1")
 	})
@@ -156,7 +156,7 @@ func TestQueue_AStandbyNamesSettingsThatItMayNotRead(t *testing.T) {
 		s.here.begin()
 		s.topic("jobs", 1)
 		// the group never had a member, so it is not listed as a share group
-		yardOf(s.there).setGroup(config.ShareBackoffKey, "1000")
+		shareRigOf(s.there).setGroup(config.ShareBackoffKey, "1000")
 		rights := kadm.NewACLs().Allow("User:ANONYMOUS").Topics("*").Clusters().Operations(kadm.OpAll).
 			ResourcePatternType(kadm.ACLPatternLiteral)
 		s.mustAdmin(kadm.NewClient(s.there.admin).CreateACLs(t.Context(), rights))
@@ -178,11 +178,11 @@ func TestQueue_MovesWithTheSettingsThatItLacks(t *testing.T) {
 		s.there.begin()
 		s.here.begin()
 		s.topic("jobs", 1)
-		there, here := yardOf(s.there), yardOf(s.here)
+		there, here := shareRigOf(s.there), shareRigOf(s.here)
 		there.setGroup(config.ShareLockKey, "5000")
 		there.setGroup(config.ShareDeliveryLimitKey, "3")
 		there.setGroup(config.ShareBackoffKey, "1000")
-		there.workSome().beat(-1)
+		there.workSome().heartbeat(-1)
 		here.setGroup(config.ShareDeliveryLimitKey, "9")
 		s.mirror("jobs")
 		m := s.moveGroup("work")
@@ -214,7 +214,7 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 					&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "first", SubscribedTopicNames: []string{"other"}})
 			}
 			s.wantValues("jobs", numbers(0, 2))
-			yardOf(s.here).hire("a").gets(10, "0-1x1")
+			shareRigOf(s.here).joinConsumer("a").gets(10, "0-1x1")
 		})
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 // wantMetrics checks the first series of each given holdfast_queue_* metric on broker b. A value of -1 means that
 // the metric must be absent.
-func (y yard) wantMetrics(b *box, want map[string]float64) {
+func (y shareRig) wantMetrics(b *box, want map[string]float64) {
 	y.t.Helper()
 	all := (&rig{t: y.t, world: y.world}).familiesAt(b.door())
 	for name, value := range want {
@@ -34,10 +34,10 @@ func (y yard) wantMetrics(b *box, want map[string]float64) {
 }
 
 func TestFigures_ExpiredLocksAreCountedAndLoggedOnceAMinute(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup(config.ShareLockKey, "15000")
 		y.fill(2)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1")
 		<-time.After(16 * time.Second)
 		a.gets(1, "0-0x2")
@@ -60,24 +60,24 @@ func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
 		f := newTxnFlock(t, 2, 1)
 		f.boxes[0].level, f.doors = meta.LevelPauses-1, true
 		f.begin()
-		y := yardOf(f)
+		y := shareRigOf(f)
 		y.createOn(y.admin, "jobs", 1, "1", 1)
 		y.setGroup(config.ShareResetKey, "earliest")
 		y.fill(1)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1")
-		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+		a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 		y.wantMetrics(y.boxes[0], map[string]float64{"waiting_records": 1, "expired_locks_total": -1, "paused_records": -1})
 	})
 }
 
 // withTransactions runs `test` with a share group that has never had a member. The topic has an aborted record at
 // offset 0, a committed record at 2 and an aborted record at 4, each followed by its marker.
-func withTransactions(t *testing.T, level string, test func(y yard, jobWritten time.Time)) {
-	inYard(t, 1, nil, func(y yard) { test(y, y.transact(level)) })
+func withTransactions(t *testing.T, level string, test func(y shareRig, jobWritten time.Time)) {
+	withShareRig(t, 1, nil, func(y shareRig) { test(y, y.transact(level)) })
 }
 
-func (y yard) transact(level string) (jobWritten time.Time) {
+func (y shareRig) transact(level string) (jobWritten time.Time) {
 	y.setGroup(config.ShareIsolationKey, level)
 	y.mustSeek(0)
 	p := y.producer("shop")
@@ -92,21 +92,21 @@ func (y yard) transact(level string) (jobWritten time.Time) {
 	return jobWritten
 }
 
-func (y yard) mustSeek(to int64) {
+func (y shareRig) mustSeek(to int64) {
 	y.t.Helper()
 	y.within(20*time.Second, "the seek succeeds", func() bool { return y.seek(to) == kafka.ErrNone })
 }
 
-func (y yard) restartOnly() {
+func (y shareRig) restartOnly() {
 	y.boxes[0].kill(1)
-	gapShop{flock: y.flock}.must(y.boxes[0].start(y.t.Context()))
+	gapRig{flock: y.flock}.must(y.boxes[0].start(y.t.Context()))
 	<-time.After(10 * time.Second)
 }
 
-func (y yard) mustTrim(before int64) { gapShop{flock: y.flock}.must(y.trim(before)) }
+func (y shareRig) mustTrim(before int64) { gapRig{flock: y.flock}.must(y.trim(before)) }
 
 func TestFigures_MarkersAndAbortedRecordsNeitherWaitNorExpire(t *testing.T) {
-	withTransactions(t, "read_committed", func(y yard, written time.Time) {
+	withTransactions(t, "read_committed", func(y shareRig, written time.Time) {
 		y.wantFigures("start 0, waiting 1")
 		if f := y.figures(0); f.Oldest < written.UnixMilli() {
 			y.t.Errorf("the oldest job is from %d, before %d", f.Oldest, written.UnixMilli())
@@ -119,16 +119,16 @@ func TestFigures_MarkersAndAbortedRecordsNeitherWaitNorExpire(t *testing.T) {
 		y.restartOnly()
 		y.wantFigures("start 6, expired 1")
 	})
-	withTransactions(t, "read_uncommitted", func(y yard, _ time.Time) {
+	withTransactions(t, "read_uncommitted", func(y shareRig, _ time.Time) {
 		y.wantFigures("start 0, waiting 3")
 		y.mustTrim(4)
-		y.hire("a").gets(5, "4-4x1")
+		y.joinConsumer("a").gets(5, "4-4x1")
 		y.wantFigures("start 4, in flight 1, expired 2")
 	})
 }
 
 func TestFigures_ANewLeaderCountsNoMarkerAsExpired(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.transact("read_committed")
 		y.mustTrim(6)
 		y.move(y.adm, "jobs", 2, 3)
@@ -141,10 +141,10 @@ func TestFigures_UnusedOffsetsOfAMirrorDoNotWait(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
-		yardOf(s.there).transact("read_committed")
+		shareRigOf(s.there).transact("read_committed")
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs"})
 		s.awaitRounds()
-		here := yardOf(s.here)
+		here := shareRigOf(s.here)
 		here.wantFigures("start 0, waiting 1")
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
@@ -160,7 +160,7 @@ func TestFigures_UnusedOffsetsOfAMirrorDoNotWait(t *testing.T) {
 }
 
 // wantBounds checks whether the waiting and expired counts are reported as upper bounds (1) or as exact (0).
-func (y yard) wantBounds(waiting, expired float64) {
+func (y shareRig) wantBounds(waiting, expired float64) {
 	y.t.Helper()
 	f, bit := y.figures(0), map[bool]float64{false: 1}
 	if bit[f.IsWaitingExact] != waiting || bit[f.IsExpiredExact] != expired {
@@ -169,7 +169,7 @@ func (y yard) wantBounds(waiting, expired float64) {
 }
 
 func TestFigures_WhatNoBrokerCanKnowIsAnUpperBound(t *testing.T) {
-	withTransactions(t, "read_committed", func(y yard, _ time.Time) {
+	withTransactions(t, "read_committed", func(y shareRig, _ time.Time) {
 		y.mustTrim(6)
 		y.restartOnly()
 		y.wantFigures("start 6, expired 6")
@@ -183,7 +183,7 @@ func TestFigures_WhatNoBrokerCanKnowIsAnUpperBound(t *testing.T) {
 
 func TestFigures_ALossOfPlainRecordsIsExact(t *testing.T) {
 	for _, hasTransactions := range []bool{false, true} {
-		inYard(t, 1, nil, func(y yard) {
+		withShareRig(t, 1, nil, func(y shareRig) {
 			y.mustSeek(0)
 			y.fill(5)
 			if hasTransactions {
@@ -201,20 +201,20 @@ func TestFigures_ALossOfPlainRecordsIsExact(t *testing.T) {
 
 func TestFigures_UnusedOffsetsOfARestoredTopicDoNotWait(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("jobs", 1)
-		yardOf(v.txnFlock).transact("read_committed")
+		shareRigOf(v.txnFlock).transact("read_committed")
 		v.point()
 		v.stopAll()
 		w := v.another(1)
 		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true}}))
-		yardOf(w.txnFlock).wantFigures("start 0, waiting 1")
-		yardOf(w.txnFlock).wantBounds(0, 0)
+		shareRigOf(w.txnFlock).wantFigures("start 0, waiting 1")
+		shareRigOf(w.txnFlock).wantBounds(0, 0)
 	})
 }
 
 func TestFigures_WhatCompactionHasRemovedDoesNotWait(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setTopic("jobs", "segment.ms", "1000")
 		y.mustSeek(0)
 		for _, n := range []int{6, 3, 1} {
@@ -232,7 +232,7 @@ func TestFigures_WhatCompactionHasRemovedDoesNotWait(t *testing.T) {
 }
 
 func TestFigures_ASeekCountsNoMarkerAsExpired(t *testing.T) {
-	withTransactions(t, "read_committed", func(y yard, _ time.Time) {
+	withTransactions(t, "read_committed", func(y shareRig, _ time.Time) {
 		y.mustTrim(6)
 		if code := y.seek(6); code != kafka.ErrNone {
 			y.t.Fatal(code)
@@ -242,10 +242,10 @@ func TestFigures_ASeekCountsNoMarkerAsExpired(t *testing.T) {
 }
 
 func TestFigures_APartitionThatHasNotBegunIsNamedWithItsCause(t *testing.T) {
-	inStaleYard(t, "", func(y staleYard) {
+	withStaleRig(t, "", func(y staleRig) {
 		y.fill(3)
 		defer y.withoutControllers()()
-		a := y.hireAtOnce()
+		a := y.joinAtOnce()
 		<-time.After(15 * time.Second)
 		answer := ask[*kmsg.DescribeShareGroupOffsetsResponse](a.line, &kmsg.DescribeShareGroupOffsetsRequest{Version: 1,
 			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "work"}}})

@@ -15,27 +15,27 @@ import (
 
 // waitsFor fetches until the share consumer gets records, checks them against `want`, and returns how long that
 // took.
-func (h *hand) waitsFor(want string) time.Duration {
-	h.yard.t.Helper()
+func (h *shareConsumer) waitsFor(want string) time.Duration {
+	h.shareRig.t.Helper()
 	began, got := time.Now(), ""
 	for got == "" && time.Since(began) < time.Hour {
 		got = h.fetch(100)
 	}
 	if got != want {
-		h.yard.t.Fatalf("%s gets %q after %v, want %q", h.id, got, time.Since(began), want)
+		h.shareRig.t.Fatalf("%s gets %q after %v, want %q", h.id, got, time.Since(began), want)
 	}
 	return time.Since(began)
 }
 
 func TestPauses_GrowUpToTheirLimit(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup(config.ShareBackoffKey, "10000")
 		y.setGroup(config.ShareBackoffMaxKey, "30000")
 		y.fill(1)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1")
 		for i, pause := range []time.Duration{10 * time.Second, 20 * time.Second, 30 * time.Second, 30 * time.Second} {
-			a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+			a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 			if took := a.waitsFor("0-0x" + string(rune('2'+i))); took < pause-100*time.Millisecond || took > pause+time.Second {
 				y.t.Errorf("pause %d takes %v, want %v", i+1, took, pause)
 			}
@@ -44,13 +44,13 @@ func TestPauses_GrowUpToTheirLimit(t *testing.T) {
 }
 
 func TestPauses_OtherJobsGoOnUpToTheLimitOfLocks(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup(config.ShareBackoffKey, "60000")
 		y.setGroup(config.ShareInFlightKey, "100")
 		y.fill(500)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(60, "0-59x1")
-		a.says(sharepartition.Release, 0, 59, kafka.ErrNone)
+		a.acks(sharepartition.Release, 0, 59, kafka.ErrNone)
 		a.gets(60, "60-99x1")
 		a.accepts(60, 99)
 		a.gets(60, "100-139x1")
@@ -63,13 +63,13 @@ func TestPauses_OtherJobsGoOnUpToTheLimitOfLocks(t *testing.T) {
 
 func TestPauses_NoneEndsEarlyOrNeverWhenLeadersAndWorkersChange(t *testing.T) {
 	const pause = 5 * time.Minute
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.setGroup(config.ShareBackoffKey, "300000")
 		y.fill(1)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1")
 		began := time.Now()
-		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+		a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 		for _, replicas := range [][]int32{{2, 3}, {3, 1}} {
 			<-time.After(time.Minute)
 			y.move(y.adm, "jobs", replicas...)
@@ -88,20 +88,20 @@ func TestPauses_NoneEndsEarlyOrNeverWhenLeadersAndWorkersChange(t *testing.T) {
 }
 
 // dualConsumer is a share consumer with sessions at the leaders of two partitions.
-type wide struct{ here, there *hand }
+type dualConsumer struct{ here, there *shareConsumer }
 
 // withTwoLeaders runs `test` with partitions 0 and 1 of "jobs" led by different brokers, one record in partition 0,
 // and a delivery limit of 2.
-func inWideYard(t *testing.T, test func(y yard, hire func(id string) wide)) {
-	inYard(t, 3, nil, func(y yard) {
+func withTwoLeaders(t *testing.T, test func(y shareRig, hire func(id string) dualConsumer)) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.setGroup(config.ShareDeliveryLimitKey, "2")
 		y.addPartition(0)
 		if y.leader(y.admin, "jobs", 0) == y.leader(y.admin, "jobs", 1) {
 			y.t.Fatal("one broker leads both partitions")
 		}
 		y.fill(1)
-		test(y, func(id string) wide {
-			w := wide{y.hire(id), y.hire(id)}
+		test(y, func(id string) dualConsumer {
+			w := dualConsumer{y.joinConsumer(id), y.joinConsumer(id)}
 			w.there.partition = 1
 			w.there.connect()
 			return w
@@ -109,14 +109,14 @@ func inWideYard(t *testing.T, test func(y yard, hire func(id string) wide)) {
 	})
 }
 
-func (w wide) dies() {
+func (w dualConsumer) dies() {
 	w.here.close()
 	w.there.close()
 	<-time.After(time.Second)
 }
 
 // closeSession ends the share session as franz-go does, releasing the records that the application has not seen.
-func (h *hand) closes(first, last int64) {
+func (h *shareConsumer) closeSession(first, last int64) {
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
 		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{sharepartition.Release}}}
 	ask[*kmsg.ShareAcknowledgeResponse](h.line, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: new("work"), MemberID: &h.id,
@@ -125,17 +125,17 @@ func (h *hand) closes(first, last int64) {
 }
 
 func TestAttempts_ALastOneBesideAnotherJobIsNotUsedUp(t *testing.T) {
-	for name, ends := range map[string]func(w wide){
-		"the worker dies":   wide.dies,
-		"it closes":         func(w wide) { w.here.closes(0, 0) },
-		"the locks run out": func(wide) { <-time.After(31 * time.Second) },
+	for name, ends := range map[string]func(w dualConsumer){
+		"the worker dies":   dualConsumer.dies,
+		"it closes":         func(w dualConsumer) { w.here.closeSession(0, 0) },
+		"the locks run out": func(dualConsumer) { <-time.After(31 * time.Second) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWideYard(t, func(y yard, hire func(string) wide) {
+			withTwoLeaders(t, func(y shareRig, hire func(string) dualConsumer) {
 				y.produce(y.admin, "jobs", 1, 0, 1)
 				w := hire("a")
 				w.here.gets(1, "0-0x1")
-				w.here.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+				w.here.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 				w.there.gets(1, "0-0x1")
 				w.here.gets(1, "0-0x2")
 				ends(w)
@@ -147,7 +147,7 @@ func TestAttempts_ALastOneBesideAnotherJobIsNotUsedUp(t *testing.T) {
 }
 
 func TestAttempts_ASuspectWaitsUntilItsWorkerHoldsNothingAnywhere(t *testing.T) {
-	inWideYard(t, func(y yard, hire func(string) wide) {
+	withTwoLeaders(t, func(y shareRig, hire func(string) dualConsumer) {
 		w := hire("a")
 		w.here.gets(1, "0-0x1")
 		w.dies()
@@ -169,7 +169,7 @@ func TestAttempts_ASuspectWaitsUntilItsWorkerHoldsNothingAnywhere(t *testing.T) 
 }
 
 func TestAttempts_AWorkerThatIsBusyForLongHoldsUpNoSuspect(t *testing.T) {
-	inWideYard(t, func(y yard, hire func(string) wide) {
+	withTwoLeaders(t, func(y shareRig, hire func(string) dualConsumer) {
 		w := hire("a")
 		w.here.gets(1, "0-0x1")
 		w.dies()
@@ -184,7 +184,7 @@ func TestAttempts_AWorkerThatIsBusyForLongHoldsUpNoSuspect(t *testing.T) {
 }
 
 func TestAttempts_AWorkerThatHangsInAnotherJobProvesNothing(t *testing.T) {
-	inWideYard(t, func(y yard, hire func(string) wide) {
+	withTwoLeaders(t, func(y shareRig, hire func(string) dualConsumer) {
 		w := hire("a")
 		w.here.gets(1, "0-0x1")
 		w.dies()
@@ -202,15 +202,15 @@ func TestAttempts_AWorkerThatHangsInAnotherJobProvesNothing(t *testing.T) {
 func TestAttempts_DuringAnUpgrade(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3)
-		old, must := f.boxes[2], gapShop{flock: f.flock}.must
+		old, must := f.boxes[2], gapRig{flock: f.flock}.must
 		old.level = meta.LevelPauses - 1
 		f.begin()
-		y := yardOf(f)
+		y := shareRigOf(f)
 		y.createOn(y.admin, "jobs", 1, "1", 1)
 		y.setGroup(config.ShareResetKey, "earliest")
 		y.setGroup(config.ShareDeliveryLimitKey, "2")
 		y.fill(1)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		for _, want := range []string{"0-0x1", "0-0x2", "0-0x2"} {
 			a.gets(1, want)
 			a.crash()
@@ -229,19 +229,19 @@ func TestAttempts_DuringAnUpgrade(t *testing.T) {
 }
 
 // getsUnbounded is like gets, but fetches in batch-optimized mode, in which `records` is not a strict limit.
-func (h *hand) getsUnbounded(records int32, want string) {
-	h.yard.t.Helper()
+func (h *shareConsumer) getsUnbounded(records int32, want string) {
+	h.shareRig.t.Helper()
 	q := h.fetchRequest(records)
 	q.ShareAcquireMode = 0
 	if got := acquired(ask[*kmsg.ShareFetchResponse](h.line, q)); got != want {
-		h.yard.t.Fatalf("%s gets %q, want %q", h.id, got, want)
+		h.shareRig.t.Fatalf("%s gets %q, want %q", h.id, got, want)
 	}
 }
 
 func TestPace_AQuickWorkerEarnsThreeTimesWhatItAsksFor(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(200)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.getsUnbounded(5, "0-4x1")
 		<-time.After(9 * time.Second)
 		a.accepts(0, 4)
@@ -252,12 +252,12 @@ func TestPace_AQuickWorkerEarnsThreeTimesWhatItAsksFor(t *testing.T) {
 }
 
 func TestPace_AWorkerWhoseLocksExpireGetsLess(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(200)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(10, "0-9x1")
 		<-time.After(40 * time.Second)
-		a.says(sharepartition.Accept, 0, 9, kafka.ErrInvalidRecordState)
+		a.acks(sharepartition.Accept, 0, 9, kafka.ErrInvalidRecordState)
 		a.gets(10, "0-4x2")
 		a.gets(10, "") // the consumer may not prefetch either
 		<-time.After(18 * time.Second)
@@ -269,10 +269,10 @@ func TestPace_AWorkerWhoseLocksExpireGetsLess(t *testing.T) {
 }
 
 func TestPace_AWorkerThatRenewsStarvesNoPartition(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(4)
 		y.addPartition(4)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.partition = 1
 		a.gets(0, "")
 		a.partition = 0
@@ -296,10 +296,10 @@ func TestPace_AWorkerThatRenewsStarvesNoPartition(t *testing.T) {
 }
 
 func TestQueue_ALockMayLastAnHour(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup(config.ShareLockKey, "3600000")
 		y.fill(1)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1")
 		for range 12 {
 			a.gets(1, "")
@@ -312,14 +312,14 @@ func TestQueue_ALockMayLastAnHour(t *testing.T) {
 // A share consumer that has begun to close must not get a record that is suspected of crashing consumers. It first
 // releases the record that made it fail, so it only appears to hold none.
 func TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect(t *testing.T) {
-	inWideYard(t, func(y yard, hire func(string) wide) {
+	withTwoLeaders(t, func(y shareRig, hire func(string) dualConsumer) {
 		w := hire("a")
 		w.here.gets(1, "0-0x1")
 		w.dies()
 		y.produce(y.admin, "jobs", 1, 0, 1)
 		w = hire("b")
 		w.there.gets(1, "0-0x1")
-		w.there.closes(0, 0)
+		w.there.closeSession(0, 0)
 		w.here.gets(1, "")
 	})
 }
@@ -328,10 +328,10 @@ func TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect(t *testing.T) {
 // delivery attempts to survive an outage of the application's database.
 func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
 	for crashes, seconds := range []time.Duration{150, 150, 140, 120, 80} {
-		inYard(t, 1, nil, func(y yard) {
+		withShareRig(t, 1, nil, func(y shareRig) {
 			y.setGroup(config.ShareBackoffKey, "10000")
 			y.fill(1)
-			a := y.hire("a")
+			a := y.joinConsumer("a")
 			for i := range crashes {
 				a.waitsFor(fmt.Sprint("0-0x", i+1))
 				a.crash()
@@ -340,13 +340,13 @@ func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
 			began := time.Now()
 			for got := "it"; time.Since(began) < seconds*time.Second || got == ""; got = a.fetch(1) {
 				if got != "" {
-					a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+					a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 				}
 				if time.Since(began) > 5*time.Minute {
 					y.t.Fatalf("after %d crashes the job has not outlasted the outage", crashes)
 				}
 			}
-			a.says(sharepartition.Release, 0, 0, kafka.ErrNone) // the delivery limit still applies
+			a.acks(sharepartition.Release, 0, 0, kafka.ErrNone) // the delivery limit still applies
 			y.wantFigures("start 1, given up 1")
 		})
 	}

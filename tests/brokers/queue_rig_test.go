@@ -18,16 +18,16 @@ import (
 
 // shareRig is a cluster with the topic "jobs", led by broker 1, and the share group "work", which reads the topic
 // from the beginning.
-type yard struct {
+type shareRig struct {
 	*txnFlock
 	adm *kadm.Client
 }
 
-func yardOf(f *txnFlock) yard { return yard{f, kadm.NewClient(f.admin)} }
+func shareRigOf(f *txnFlock) shareRig { return shareRig{f, kadm.NewClient(f.admin)} }
 
-func inYard(t *testing.T, brokers int, settings []string, test func(y yard)) {
+func withShareRig(t *testing.T, brokers int, settings []string, test func(y shareRig)) {
 	bubble(t, func(t *testing.T) {
-		y := yard{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
+		y := shareRig{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
 		for _, b := range y.boxes {
 			b.ground.Disk.SetCapacity(4 << 30)
 			b.said = &journal{}
@@ -41,7 +41,7 @@ func inYard(t *testing.T, brokers int, settings []string, test func(y yard)) {
 	})
 }
 
-func (y yard) alter(kind kmsg.ConfigResourceType, name, key, value string) {
+func (y shareRig) alter(kind kmsg.ConfigResourceType, name, key, value string) {
 	y.t.Helper()
 	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kind,
 		ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}}
@@ -51,21 +51,21 @@ func (y yard) alter(kind kmsg.ConfigResourceType, name, key, value string) {
 	<-time.After(time.Second) // until every broker has the new setting
 }
 
-func (y yard) setGroup(key, value string) {
+func (y shareRig) setGroup(key, value string) {
 	y.alter(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
 }
 
-func (y yard) setTopic(topic, key, value string) {
+func (y shareRig) setTopic(topic, key, value string) {
 	y.alter(kmsg.ConfigResourceTypeTopic, topic, key, value)
 }
 
-func (y yard) createDLQ(replicas ...int32) {
+func (y shareRig) createDLQ(replicas ...int32) {
 	y.createOn(y.admin, "dlq.work", 1, fmt.Sprint(min(2, len(replicas))), replicas...)
 	y.setTopic("dlq.work", config.DeadLettersKey, "true")
 }
 
 // fill writes one batch of n records to "jobs", with the keys k0, k1 and so on.
-func (y yard) fill(n int) {
+func (y shareRig) fill(n int) {
 	y.t.Helper()
 	c := y.client(kgo.ManualFlushing())
 	defer c.Close()
@@ -79,7 +79,7 @@ func (y yard) fill(n int) {
 }
 
 // addPartition adds a second partition to "jobs", and writes `records` records to it.
-func (y yard) addPartition(records int) {
+func (y shareRig) addPartition(records int) {
 	y.t.Helper()
 	if _, err := y.adm.CreatePartitions(y.t.Context(), 1, "jobs"); err != nil {
 		y.t.Fatal(err)
@@ -92,7 +92,7 @@ func (y yard) addPartition(records int) {
 
 // figures returns the share group's statistics for a partition of "jobs", waiting until the leader reports them.
 // They are zero if the share-partition has no state.
-func (y yard) figures(partition int32) (f wire.QueueFigures) {
+func (y shareRig) figures(partition int32) (f wire.QueueFigures) {
 	y.t.Helper()
 	y.within(30*time.Second, "the leader tells the figures", func() bool {
 		l := y.stranger(y.coordinatorOfWork())
@@ -111,10 +111,10 @@ func (y yard) figures(partition int32) (f wire.QueueFigures) {
 	return f
 }
 
-func (y yard) coordinatorOfWork() *box { return y.flock.coordinator(y.admin, "work") }
+func (y shareRig) coordinatorOfWork() *box { return y.flock.coordinator(y.admin, "work") }
 
 // wantFigures checks the start offset and all non-zero counts of the share-partition jobs-0.
-func (y yard) wantFigures(want string) {
+func (y shareRig) wantFigures(want string) {
 	y.t.Helper()
 	<-time.After(time.Second)
 	f := y.figures(0)
@@ -130,7 +130,7 @@ func (y yard) wantFigures(want string) {
 	}
 }
 
-func (y yard) seek(to int64) kafka.ErrorCode {
+func (y shareRig) seek(to int64) kafka.ErrorCode {
 	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "work", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
 		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: to}}}}}
 	var answer *kmsg.AlterShareGroupOffsetsResponse
@@ -145,8 +145,8 @@ func (y yard) seek(to int64) kafka.ErrorCode {
 }
 
 // shareConsumer is a share consumer that sends raw requests to the leader of one partition of "jobs".
-type hand struct {
-	yard
+type shareConsumer struct {
+	shareRig
 	*line
 	id        string
 	topic     [16]byte
@@ -154,32 +154,32 @@ type hand struct {
 	epoch     int32
 }
 
-func (y yard) hire(id string) *hand {
+func (y shareRig) joinConsumer(id string) *shareConsumer {
 	y.t.Helper()
-	h := &hand{yard: y, id: id}
-	h.topic = h.beat(0).Assignment.TopicPartitions[0].TopicID
+	h := &shareConsumer{shareRig: y, id: id}
+	h.topic = h.heartbeat(0).Assignment.TopicPartitions[0].TopicID
 	h.connect()
 	return h
 }
 
-func (h *hand) beat(epoch int32) (out *kmsg.ShareGroupHeartbeatResponse) {
-	h.yard.t.Helper()
+func (h *shareConsumer) heartbeat(epoch int32) (out *kmsg.ShareGroupHeartbeatResponse) {
+	h.shareRig.t.Helper()
 	h.within(20*time.Second, "a heartbeat succeeds", func() bool {
 		q := &kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: h.id, MemberEpoch: epoch, SubscribedTopicNames: []string{"jobs"}}
 		var err error
-		out, err = q.RequestWith(h.yard.t.Context(), h.admin)
+		out, err = q.RequestWith(h.shareRig.t.Context(), h.admin)
 		return err == nil && out.ErrorCode == 0
 	})
 	return out
 }
 
 // connect opens a connection to the partition's leader for a new share session.
-func (h *hand) connect() {
+func (h *shareConsumer) connect() {
 	h.line, h.epoch = h.stranger(h.leader(h.admin, "jobs", h.partition)), 0
-	h.yard.t.Cleanup(h.line.close)
+	h.shareRig.t.Cleanup(h.line.close)
 }
 
-func (h *hand) fetchRequest(records int32) *kmsg.ShareFetchRequest {
+func (h *shareConsumer) fetchRequest(records int32) *kmsg.ShareFetchRequest {
 	h.epoch++
 	return &kmsg.ShareFetchRequest{Version: 2, GroupID: new("work"), MemberID: &h.id, ShareSessionEpoch: h.epoch - 1,
 		MaxWaitMillis: 2000, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: records, ShareAcquireMode: 1,
@@ -204,20 +204,20 @@ func acquired(answer *kmsg.ShareFetchResponse) string {
 	return strings.Join(list, " ")
 }
 
-func (h *hand) fetch(records int32) string {
-	h.yard.t.Helper()
+func (h *shareConsumer) fetch(records int32) string {
+	h.shareRig.t.Helper()
 	return acquired(ask[*kmsg.ShareFetchResponse](h.line, h.fetchRequest(records)))
 }
 
-func (h *hand) gets(records int32, want string) {
-	h.yard.t.Helper()
+func (h *shareConsumer) gets(records int32, want string) {
+	h.shareRig.t.Helper()
 	if got := h.fetch(records); got != want {
-		h.yard.t.Fatalf("%s gets %q, want %q", h.id, got, want)
+		h.shareRig.t.Fatalf("%s gets %q, want %q", h.id, got, want)
 	}
 }
 
-func (h *hand) says(verdict sharepartition.AckType, first, last int64, want kafka.ErrorCode) {
-	h.yard.t.Helper()
+func (h *shareConsumer) acks(verdict sharepartition.AckType, first, last int64, want kafka.ErrorCode) {
+	h.shareRig.t.Helper()
 	h.epoch++
 	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
 		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{verdict}}}
@@ -230,17 +230,17 @@ func (h *hand) says(verdict sharepartition.AckType, first, last int64, want kafk
 		code = answer.Topics[0].Partitions[0].ErrorCode
 	}
 	if kafka.ErrorCode(code) != want {
-		h.yard.t.Fatalf("%s says %d of %d-%d, and gets %v; want %v", h.id, verdict, first, last, kafka.ErrorCode(code), want)
+		h.shareRig.t.Fatalf("%s says %d of %d-%d, and gets %v; want %v", h.id, verdict, first, last, kafka.ErrorCode(code), want)
 	}
 }
 
-func (h *hand) accepts(first, last int64) {
-	h.yard.t.Helper()
-	h.says(sharepartition.Accept, first, last, kafka.ErrNone)
+func (h *shareConsumer) accepts(first, last int64) {
+	h.shareRig.t.Helper()
+	h.acks(sharepartition.Accept, first, last, kafka.ErrNone)
 }
 
 // crash closes the consumer's connection without ending the session, and reconnects.
-func (h *hand) crash() {
+func (h *shareConsumer) crash() {
 	h.close()
 	<-time.After(time.Second)
 	h.connect()

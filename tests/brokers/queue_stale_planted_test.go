@@ -9,7 +9,7 @@ import "testing"
 func TestQueue_StaleSettingsAreSeenWhenPlanted(t *testing.T) {
 	for name, c := range staleCases {
 		t.Run(name, func(t *testing.T) {
-			inStaleYard(t, "queue-begins-unconfirmed", func(y staleYard) {
+			withStaleRig(t, "queue-begins-unconfirmed", func(y staleRig) {
 				if got := c.run(y); got != c.stale {
 					y.t.Errorf("got %q, want %q", got, c.stale)
 				}

@@ -12,7 +12,7 @@ import (
 )
 
 // subscribeAndLeave has a member of the share group "work" subscribe to the topics and leave again.
-func (f *txnFlock) visit(topics ...string) {
+func (f *txnFlock) subscribeAndLeave(topics ...string) {
 	f.t.Helper()
 	for _, epoch := range []int32{0, -1} {
 		f.within(20*time.Second, "a heartbeat succeeds", func() bool {
@@ -27,16 +27,16 @@ func (f *txnFlock) visit(topics ...string) {
 // though a consumer of another topic joined first.
 func (f *txnFlock) wantsWholeQueue() {
 	f.t.Helper()
-	f.visit("other")
+	f.subscribeAndLeave("other")
 	<-time.After(5 * time.Second)
-	yardOf(f).wantFigures("start 0, waiting 2")
-	yardOf(f).hire("a").gets(10, "0-1x1")
+	shareRigOf(f).wantFigures("start 0, waiting 2")
+	shareRigOf(f).joinConsumer("a").gets(10, "0-1x1")
 }
 
 func TestQueue_AStandbyKeepsSubscriptionsWithoutOffsets(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
-		s.there.visit("jobs", "secret")
+		s.there.subscribeAndLeave("jobs", "secret")
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs|other"})
 		s.awaitRounds()
 		s.topic("jobs", 1)
@@ -56,7 +56,7 @@ func TestQueue_MovesWithSubscriptionsWithoutOffsets(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("orders", 1)
 		s.mirror("orders")
-		s.there.visit("jobs")
+		s.there.subscribeAndLeave("jobs")
 		if m := s.moveGroup("work"); m.Error != nil || m.Settings == nil || !slices.Equal(m.Settings.Subscribed, []string{"jobs"}) {
 			t.Fatalf("%+v: %+v", m, m.Settings)
 		}
@@ -68,9 +68,9 @@ func TestQueue_MovesWithSubscriptionsWithoutOffsets(t *testing.T) {
 
 func TestQueue_IsRestoredWithSubscriptionsWithoutOffsets(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
-		v.visit("jobs")
+		v.subscribeAndLeave("jobs")
 		v.point()
 		v.stopAll()
 
@@ -96,13 +96,13 @@ func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "jobs|other"})
 		s.awaitEnd("jobs", 10)
 		<-time.After(10 * time.Second)
-		told, err := yardOf(s.here).adm.DescribeShareGroupOffsets(t.Context(), "work")
+		told, err := shareRigOf(s.here).adm.DescribeShareGroupOffsets(t.Context(), "work")
 		if err != nil || len(told["work"].Offsets) > 0 {
 			t.Errorf("before its offset has come, the group has %+v (%v)", told, err)
 		}
 		stuck.mustEnd(true)
 		s.awaitRounds()
-		yardOf(s.here).wantFigures("start 8, waiting 2")
+		shareRigOf(s.here).wantFigures("start 8, waiting 2")
 	})
 }
 
@@ -138,7 +138,7 @@ func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 			})
 		},
 		"restore": func(t *testing.T) *txnFlock {
-			v := startVault(t, 1)
+			v := startArchiveRig(t, 1)
 			v.topic("orders", 1)
 			v.topic("jobs", 1, "archive.enable", "false")
 			subscribe(v.txnFlock)
@@ -152,7 +152,7 @@ func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			busyBubble(t, func(t *testing.T) {
 				here := copyTo(t)
-				here.visit("orders")
+				here.subscribeAndLeave("orders")
 				here.createTopic(here.admin, "jobs", 1, 1)
 				here.produce(here.admin, "jobs", 0, 0, 2)
 				here.wantsWholeQueue()
@@ -163,7 +163,7 @@ func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
 
 func TestQueue_GetsTheOffsetsOfASecondRestoreWhileOtherWorkersRun(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		v.topic("jobs", 1)
 		v.produce(v.admin, "jobs", 0, 0, 5)
@@ -179,7 +179,7 @@ func TestQueue_GetsTheOffsetsOfASecondRestoreWhileOtherWorkersRun(t *testing.T) 
 			t.Fatal(answer)
 		}
 		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.RestoreOptions{All: true, SkipExisting: true}}))
-		yardOf(w.txnFlock).hire("a").gets(10, "3-4x1")
+		shareRigOf(w.txnFlock).joinConsumer("a").gets(10, "3-4x1")
 	})
 }
 
@@ -187,9 +187,9 @@ func TestQueue_MovesBackWithItsSubscriptions(t *testing.T) {
 	for _, topics := range [][]string{{"orders", "jobs"}, {"jobs"}} {
 		bubble(t, func(t *testing.T) {
 			s := startPromoted(t, 1)
-			s.here.visit(topics...)
+			s.here.subscribeAndLeave(topics...)
 			<-time.After(5 * time.Second)
-			w := s.way("orders")
+			w := s.failbackOf("orders")
 			w.Groups = []string{"work"}
 			s.wantFailback(w)
 			s.topic("jobs", 1)
@@ -208,11 +208,11 @@ func TestQueue_MovesBackToTheStartOfWhatOnlyTheSourceHas(t *testing.T) {
 				if isMirrored {
 					s.mirror("jobs")
 				}
-				s.here.visit("orders", "jobs")
+				s.here.subscribeAndLeave("orders", "jobs")
 				<-time.After(5 * time.Second)
-				yardOf(s.there).addPartition(3)
-				s.wantFailback(s.way("orders"))
-				worker := yardOf(s.there).hire("a")
+				shareRigOf(s.there).addPartition(3)
+				s.wantFailback(s.failbackOf("orders"))
+				worker := shareRigOf(s.there).joinConsumer("a")
 				worker.partition = 1
 				worker.gets(10, "0-2x1")
 			})

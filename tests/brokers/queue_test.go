@@ -22,13 +22,13 @@ import (
 )
 
 func TestQueue_AConfirmedAcceptanceOutlivesAPowerCutOfAll(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.fill(10)
-		a, b := y.hire("a"), y.hire("b")
+		a, b := y.joinConsumer("a"), y.joinConsumer("b")
 		a.gets(4, "0-3x1")
 		b.gets(4, "4-7x1")
-		b.says(sharepartition.Accept, 3, 4, kafka.ErrInvalidRecordState)
-		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+		b.acks(sharepartition.Accept, 3, 4, kafka.ErrInvalidRecordState)
+		a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 		y.wantFigures("start 0, waiting 3, in flight 7")
 		b.accepts(4, 6)
 		for i, box := range y.boxes {
@@ -46,9 +46,9 @@ func TestQueue_AConfirmedAcceptanceOutlivesAPowerCutOfAll(t *testing.T) {
 }
 
 func TestQueue_LocksOutliveTheCoordinatorButNotTheLeader(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.fill(6)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(4, "0-3x1")
 		for _, replicas := range [][]int32{{2, 3}, {3, 1}} {
 			y.move(y.adm, kafka.OffsetsTopic, replicas...)
@@ -57,33 +57,33 @@ func TestQueue_LocksOutliveTheCoordinatorButNotTheLeader(t *testing.T) {
 		a.accepts(0, 1)
 		y.move(y.adm, "jobs", 2, 3)
 		<-time.After(3 * time.Second)
-		a.says(sharepartition.Accept, 2, 3, kafka.ErrNotLeaderOrFollower)
+		a.acks(sharepartition.Accept, 2, 3, kafka.ErrNotLeaderOrFollower)
 		a.connect()
 		a.gets(10, "2-5x1")
 	})
 }
 
 func TestQueue_ALockEndsUnlessItIsRenewed(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(2)
-		a, b := y.hire("a"), y.hire("b")
+		a, b := y.joinConsumer("a"), y.joinConsumer("b")
 		a.gets(2, "0-1x1")
 		<-time.After(20 * time.Second)
-		a.says(sharepartition.Renew, 1, 1, kafka.ErrNone)
+		a.acks(sharepartition.Renew, 1, 1, kafka.ErrNone)
 		b.gets(2, "")
 		<-time.After(7 * time.Second)
 		b.gets(2, "0-0x2") // the lock expires while this fetch waits
-		a.says(sharepartition.Accept, 0, 1, kafka.ErrInvalidRecordState)
+		a.acks(sharepartition.Accept, 0, 1, kafka.ErrInvalidRecordState)
 		a.accepts(1, 1)
 	})
 }
 
 func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.createDLQ(2, 3)
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(8)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		for _, want := range []string{"0-7x1", "0-7x2", "0-3x3"} {
 			a.gets(500, want)
 			a.crash()
@@ -110,12 +110,12 @@ func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 }
 
 func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(3)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(3, "0-2x1")
-		a.says(sharepartition.Reject, 0, 0, kafka.ErrRequestTimedOut)
+		a.acks(sharepartition.Reject, 0, 0, kafka.ErrRequestTimedOut)
 		a.accepts(1, 1)
 		wantWhy := func(why string) {
 			y.wantFigures("start 0, in flight 1, archiving 1, accepted 1")
@@ -131,7 +131,7 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 		wantWhy("compacted")
 		y.setTopic("dlq.work", "cleanup.policy", "delete")
 		y.wantFigures("start 2, in flight 1, accepted 1, letters 1")
-		a.says(sharepartition.Reject, 2, 2, kafka.ErrNone)
+		a.acks(sharepartition.Reject, 2, 2, kafka.ErrNone)
 		y.boxes[0].powerCut(1)
 		y.startAll()
 		wantValues(y.t, y.readAll("dlq.work", 0, 2), []string{"0", "2"})
@@ -140,16 +140,16 @@ func TestQueue_ARejectWaitsForItsDeadLetter(t *testing.T) {
 }
 
 func TestQueue_SlowDisksRepeatNoLetter(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.createDLQ(2, 3)
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(3)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(3, "0-2x1")
 		for _, b := range y.boxes {
 			b.ground.Disk.SetLatency(y.world.Clock, flushesTake(400*time.Millisecond))
 		}
-		a.says(sharepartition.Reject, 0, 2, kafka.ErrNone)
+		a.acks(sharepartition.Reject, 0, 2, kafka.ErrNone)
 		if _, high := y.ends("dlq.work"); high != 3 {
 			y.t.Errorf("three rejects have left %d letters", high)
 		}
@@ -157,11 +157,11 @@ func TestQueue_SlowDisksRepeatNoLetter(t *testing.T) {
 }
 
 func TestQueue_WithoutADeadLetterTopicARejectIsCountedAndLogged(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(5)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(5, "0-4x1")
-		a.says(sharepartition.Reject, 1, 3, kafka.ErrNone)
+		a.acks(sharepartition.Reject, 1, 3, kafka.ErrNone)
 		y.wantFigures("start 0, in flight 2, given up 3")
 		if said := y.boxes[0].said.String(); !strings.Contains(said, "offsets=1-3") {
 			y.t.Errorf("the log has no line about them:\n%s", said)
@@ -170,35 +170,35 @@ func TestQueue_WithoutADeadLetterTopicARejectIsCountedAndLogged(t *testing.T) {
 }
 
 func TestQueue_AResetReachesALeaderWithNothingToDeliver(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.fill(4)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(4, "0-3x1")
 		a.accepts(0, 3)
 		if code := y.seek(1); code != kafka.ErrNonEmptyGroup {
 			y.t.Fatalf("a reset with a member: %v", code)
 		}
-		a.beat(-1) // leaves the group, but the share session keeps the share-partition loaded
+		a.heartbeat(-1) // leaves the group, but the share session keeps the share-partition loaded
 		if code := y.seek(1); code != kafka.ErrNone {
 			y.t.Fatal(code)
 		}
 		y.wantFigures("start 1, waiting 3, accepted 4")
-		y.hire("b").gets(4, "1-3x1")
+		y.joinConsumer("b").gets(4, "1-3x1")
 	})
 }
 
 func TestQueue_LatestIsDecidedOnceAndNewPartitionsAreReadWhole(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup("share.auto.offset.reset", "latest")
 		y.fill(3)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(10, "")
 		y.fill(2)
 		a.gets(10, "3-4x1")
 		y.boxes[0].powerCut(1)
 		y.startAll()
 		y.addPartition(2)
-		b := y.hire("b")
+		b := y.joinConsumer("b")
 		b.gets(10, "3-4x1")
 		b.partition = 1
 		b.gets(10, "0-1x1")
@@ -206,21 +206,21 @@ func TestQueue_LatestIsDecidedOnceAndNewPartitionsAreReadWhole(t *testing.T) {
 }
 
 func TestQueue_AResetBeyondTheEndSkipsNoLaterJob(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.fill(5)
 		if code := y.seek(20); code != kafka.ErrNone {
 			y.t.Fatal(code)
 		}
 		y.fill(5)
-		y.hire("a").gets(10, "5-9x1")
+		y.joinConsumer("a").gets(10, "5-9x1")
 	})
 }
 
 func TestQueue_BeginsWithoutAFetch(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.setGroup("share.auto.offset.reset", "latest")
 		y.fill(3)
-		y.hire("a").beat(-1)
+		y.joinConsumer("a").heartbeat(-1)
 		<-time.After(200 * time.Millisecond)
 		y.fill(2)
 		y.wantFigures("start 3, waiting 2")
@@ -232,18 +232,18 @@ func TestQueue_BeginsWithoutAFetch(t *testing.T) {
 }
 
 func TestQueue_ByDurationBeginsAtThatAge(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup("share.auto.offset.reset", "by_duration:PT30S")
 		y.fill(3)
 		<-time.After(time.Minute)
 		y.fill(2)
-		y.hire("a").gets(10, "3-4x1")
+		y.joinConsumer("a").gets(10, "3-4x1")
 	})
 }
 
 func TestQueue_MarkersAndAbortedRecordsAreFinishedUnseen(t *testing.T) {
 	for level, want := range map[string]string{"read_committed": "0-0x1 4-4x1", "read_uncommitted": "0-0x1 2-2x1 4-4x1 6-6x1"} {
-		inYard(t, 1, nil, func(y yard) {
+		withShareRig(t, 1, nil, func(y shareRig) {
 			y.setGroup("share.isolation.level", level)
 			p := y.producer("shop")
 			p.commit("a", "jobs")
@@ -251,7 +251,7 @@ func TestQueue_MarkersAndAbortedRecordsAreFinishedUnseen(t *testing.T) {
 			p.mustEnd(kgo.TryAbort)
 			p.commit("c", "jobs")
 			p.open("d", "jobs")
-			a := y.hire("a")
+			a := y.joinConsumer("a")
 			a.gets(10, want)
 			if level == "read_committed" {
 				a.accepts(0, 0)
@@ -264,7 +264,7 @@ func TestQueue_MarkersAndAbortedRecordsAreFinishedUnseen(t *testing.T) {
 	}
 }
 
-func (y yard) trim(before int64) error {
+func (y shareRig) trim(before int64) error {
 	var offsets kadm.Offsets
 	offsets.AddOffset("jobs", 0, before, -1)
 	got, err := y.adm.DeleteRecords(y.t.Context(), offsets)
@@ -275,11 +275,11 @@ func (y yard) trim(before int64) error {
 }
 
 func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(10)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(4, "0-3x1")
-		a.says(sharepartition.Release, 0, 0, kafka.ErrNone)
+		a.acks(sharepartition.Release, 0, 0, kafka.ErrNone)
 		if err := y.trim(6); err != nil {
 			y.t.Fatal(err)
 		}
@@ -291,7 +291,7 @@ func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
 			y.t.Fatal(err)
 		}
 		y.wantFigures("start 9, waiting 1, accepted 2, expired 7")
-		a.beat(-1)
+		a.heartbeat(-1)
 		if code := y.seek(0); code != kafka.ErrNone {
 			y.t.Fatal(code)
 		}
@@ -300,7 +300,7 @@ func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
 }
 
 func TestQueue_RetentionWaitsForANamedGroup(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup("share.auto.offset.reset", "latest")
 		y.setTopic("jobs", config.GroupsKey, "work")
 		y.setTopic("jobs", "retention.ms", "1000")
@@ -308,7 +308,7 @@ func TestQueue_RetentionWaitsForANamedGroup(t *testing.T) {
 			y.fill(5)
 			<-time.After(3 * time.Second)
 		}
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(15, "0-14x1")
 		a.accepts(0, 6)
 		a.accepts(8, 14)
@@ -321,13 +321,13 @@ func TestQueue_RetentionWaitsForANamedGroup(t *testing.T) {
 }
 
 func TestQueue_AnOutageUsesUpNoAttempt(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(4)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(2, "0-1x1")
 		y.boxes[0].leaveFree(8)
 		<-time.After(2 * time.Second)
-		a.says(sharepartition.Accept, 0, 0, kafka.ErrRequestTimedOut)
+		a.acks(sharepartition.Accept, 0, 0, kafka.ErrRequestTimedOut)
 		a.gets(2, "")
 		<-time.After(40 * time.Second)
 		if f := y.figures(0); wire.QueueProblem(f.Trouble) != wire.StateUnavailable {
@@ -340,9 +340,9 @@ func TestQueue_AnOutageUsesUpNoAttempt(t *testing.T) {
 }
 
 func TestQueue_AStopOfTheBrokerUsesUpNoAttempt(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(2)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(2, "0-1x1")
 		y.stopAll()
 		y.startAll()
@@ -352,9 +352,9 @@ func TestQueue_AStopOfTheBrokerUsesUpNoAttempt(t *testing.T) {
 }
 
 func TestQueue_OneWorkerCannotHoldAll(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setGroup("share.partition.max.record.locks", "100")
-		a, b := y.hire("a"), y.hire("b")
+		a, b := y.joinConsumer("a"), y.joinConsumer("b")
 		b.gets(1, "")
 		y.fill(1000)
 		a.gets(500, "0-49x1")
@@ -367,7 +367,7 @@ func TestQueue_OneWorkerCannotHoldAll(t *testing.T) {
 }
 
 func TestQueue_AMutedWorkerKeepsItsLocks(t *testing.T) {
-	inYard(t, 1, []string{"group.share.min.record.lock.duration.ms", "1000"}, func(y yard) {
+	withShareRig(t, 1, []string{"group.share.min.record.lock.duration.ms", "1000"}, func(y shareRig) {
 		y.setGroup("share.record.lock.duration.ms", "1000")
 		y.fill(500)
 		quota := kadm.AlterClientQuotaEntry{Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("line")}},
@@ -375,7 +375,7 @@ func TestQueue_AMutedWorkerKeepsItsLocks(t *testing.T) {
 		if _, err := y.adm.AlterClientQuotas(y.t.Context(), []kadm.AlterClientQuotaEntry{quota}); err != nil {
 			y.t.Fatal(err)
 		}
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(500, "0-499x1")
 		began := time.Now()
 		if a.accepts(0, 499); time.Since(began) < 2*time.Second {
@@ -385,9 +385,9 @@ func TestQueue_AMutedWorkerKeepsItsLocks(t *testing.T) {
 }
 
 func TestQueue_StateFollowsItsTopic(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.fill(4)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(3, "0-2x1")
 		a.accepts(0, 0)
 		if _, err := y.adm.DeleteTopic(y.t.Context(), "jobs"); err != nil {
@@ -406,7 +406,7 @@ func TestQueue_StateFollowsItsTopic(t *testing.T) {
 
 // Twenty franz-go share consumers wait for records that arrive one by one, so each record must wake a consumer.
 func TestQueue_RealWorkersGetEveryJobOnce(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		ctx, cancel := context.WithCancel(y.t.Context())
 		done := make(chan int)
 		for range 20 {
@@ -442,13 +442,13 @@ func TestQueue_RealWorkersGetEveryJobOnce(t *testing.T) {
 }
 
 func TestQueue_DamagedRecordsWaitForTheirRepair(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.setTopic("jobs", "segment.ms", "1000")
 		y.fill(50)
 		<-time.After(2 * time.Second)
 		y.fill(1)
 		<-time.After(checkpointed)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(1, "0-0x1") // the log treats this batch as verified from here on
 		if err := y.boxes[0].ground.Disk.FlipBit(path.Join(dataDir, "jobs-0", fmt.Sprintf("%020d.log", 0)), 100); err != nil {
 			y.t.Fatal(err)
@@ -461,12 +461,12 @@ func TestQueue_DamagedRecordsWaitForTheirRepair(t *testing.T) {
 }
 
 func TestQueue_WhatCompactionRemovesIsFinishedUnseen(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setTopic("jobs", "segment.ms", "1000")
 		y.fill(6)
-		a := y.hire("a")
+		a := y.joinConsumer("a")
 		a.gets(3, "0-2x1")
-		a.says(sharepartition.Release, 0, 2, kafka.ErrNone)
+		a.acks(sharepartition.Release, 0, 2, kafka.ErrNone)
 		for _, key := range []string{"k1", "k4", "end"} {
 			<-time.After(2 * time.Second)
 			newer := &kgo.Record{Topic: "jobs", Key: []byte(key), Value: []byte("new")}

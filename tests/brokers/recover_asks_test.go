@@ -29,7 +29,7 @@ func (b *box) offline(do func(d *rescue.Directory) error) error {
 
 func TestRecover_AsksWhetherTheClusterWorks(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3300)
+		f := startWithOrders(t, 3300)
 		defer f.stopAll()
 		restored := f.boxes[0].copyTo(f, "elsewhere")
 		want := func(refusal string, secrets ...auth.Secret) {
@@ -91,7 +91,7 @@ func (b *box) foundCopy(flag bool, others ...kafka.BrokerID) (founding kafka.Fou
 // their records has passed. The copy must not delete them at once.
 func TestRecover_ACopyIsAClusterOfItsOwn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3320)
+		f := startWithOrders(t, 3320)
 		defer f.stopAll()
 		c := f.client()
 		defer c.Close()
@@ -145,7 +145,7 @@ func TestRecover_ACopyIsAClusterOfItsOwn(t *testing.T) {
 // if the command is then repeated without the flag.
 func TestRecover_ACopyStaysOneAfterACrash(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3330)
+		f := startWithOrders(t, 3330)
 		b := f.boxes[0]
 		original := b.node.Identity()
 		f.stopAll()
@@ -183,7 +183,7 @@ func TestRecover_ACopyStaysOneAfterACrash(t *testing.T) {
 // backup knows of broker restarts and topics that the other backups lack.
 func TestRecover_ACopyFromBackupsOfDifferentMoments(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3340)
+		f := startWithOrders(t, 3340)
 		defer f.stopAll()
 		drill := &flock{t: t, world: f.world, secret: f.secret}
 		defer drill.stopAll()

@@ -29,7 +29,7 @@ func (b *box) wantRefusal(t *testing.T, refusal string, secrets ...auth.Secret) 
 // that time.
 func TestRecover_NotWhileAMajorityIsAboutToElect(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3350)
+		f := startWithOrders(t, 3350)
 		defer f.stopAll()
 		for i, b := range f.boxes {
 			b.powerCut(uint64(i))
@@ -46,7 +46,7 @@ func TestRecover_NotWhileAMajorityIsAboutToElect(t *testing.T) {
 
 func TestRecover_NotBesideAnotherRecovery(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3360)
+		f := startWithOrders(t, 3360)
 		defer f.stopAll()
 		f.stopAll()
 		backup := f.boxes[2].copyDisk()
@@ -77,7 +77,7 @@ func TestRecover_NotBesideAnotherRecovery(t *testing.T) {
 // recovery must be allowed.
 func TestRecover_OlderCopiesThatWaitAreNoMajority(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f := written(t, 3370)
+		f := startWithOrders(t, 3370)
 		defer f.stopAll()
 		backups := []*vfs.Mem{f.boxes[0].copyDisk(), f.boxes[1].copyDisk()}
 		for i, b := range f.boxes[:2] {
@@ -101,7 +101,7 @@ func TestRecover_OlderCopiesThatWaitAreNoMajority(t *testing.T) {
 
 func TestOlderCopy_IsNeitherDamageNorAnUnknownTopic(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {
-		f := written(t, 3380)
+		f := startWithOrders(t, 3380)
 		defer f.stopAll()
 		b := f.boxes[0]
 		backup := b.copyDisk()

@@ -20,7 +20,7 @@ import (
 )
 
 // corruptPoint empties a restore point's object, so that the point is still listed but cannot be read.
-func (v vault) spoilPoint(point string) {
+func (v archiveRig) corruptPoint(point string) {
 	names := v.stored(point + ".point")
 	v.must(vfs.WriteFile(v.store, names[0], nil))
 }
@@ -29,7 +29,7 @@ func TestRestore_ChoosesAmongTheTopicsOfAName(t *testing.T) {
 	for name, keptFor := range map[string]string{"in one point": "86400000", "across points": "0"} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
+				v := startArchiveRig(t, 1)
 				v.setForAll(config.DeletedKeptForKey, keptFor)
 				v.topic("orders", 1)
 				for n := range 3 {
@@ -59,7 +59,7 @@ func TestRestore_ChoosesAmongTheTopicsOfAName(t *testing.T) {
 
 func TestRestore_ACopyGivesGroupsNoLagUnasked(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1, config.GroupsKey, "billing")
 		v.produce(v.admin, "orders", 0, 0, 6)
 		v.seek("billing", "orders", 4)
@@ -90,11 +90,11 @@ func TestRestore_ACopyGivesGroupsNoLagUnasked(t *testing.T) {
 
 func TestRestore_SaysThatItTakesAnOlderPoint(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.backUpOrders().heal()
 		older, newest := v.point(), v.point()
 		w := v.successor("")
-		w.spoilPoint(newest.Point)
+		w.corruptPoint(newest.Point)
 		if plan := w.planOfOrders(); plan.Point.Point != older.Point || !strings.Contains(fmt.Sprint(plan.Warnings), newest.Point) {
 			t.Errorf("the plan is %+v", plan)
 		}
@@ -105,9 +105,9 @@ func TestRestore_SaysThatItTakesAnOlderPoint(t *testing.T) {
 
 func TestClaim_CountsNoMirrorThatHasOnlyWhatAnIncompletePointHas(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := plantedVault(t, "")
+		v := startFaultyRig(t, "")
 		v.backUpOrders().heal()
-		w, s := v.mirroringVault()
+		w, s := v.startMirroringRig()
 		s.mirror("orders")
 		s.awaitEnd("orders", 6)
 		w.stopAll()
@@ -124,7 +124,7 @@ func TestClaim_CountsNoMirrorThatHasOnlyWhatAnIncompletePointHas(t *testing.T) {
 
 // addPointWithoutLeaders stores a restore point after the point `after`, as a cluster would whose partitions are
 // all offline.
-func (v vault) addPointWithoutLeaders(after string) {
+func (v archiveRig) addPointWithoutLeaders(after string) {
 	a := archivestore.Archive{Store: objects.Directory{FS: v.store, Root: storeDir}, ID: path.Base(path.Dir(v.stored(objects.Marker)[0]))}
 	id, _ := archive.ParsePointID(after)
 	p, err := a.Point(v.t.Context(), id)
@@ -140,7 +140,7 @@ func (v vault) addPointWithoutLeaders(after string) {
 
 func TestRestore_OneBadObjectStopsOnlyItsPartition(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.backUpOrders().heal()
 		second := v.stored(".chunk")[1]
 		v.topic("wide", 16) // enough partitions for every restore fetcher
@@ -166,7 +166,7 @@ func TestRestore_OneBadObjectStopsOnlyItsPartition(t *testing.T) {
 func TestRestore_KeepsToItsThrottle(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const rate = 2000
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("orders", 1)
 		for range 10 {
 			v.put("orders", "key", 10)
@@ -192,7 +192,7 @@ func TestRestore_KeepsToItsThrottle(t *testing.T) {
 func TestRestore_AnObjectThatFailsSlowlyLeavesTheOthersTheirTime(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		const partitions, points = 16, 20
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("wide", partitions)
 		for n := range points {
 			for p := range int32(partitions) {
@@ -224,7 +224,7 @@ func TestRestore_AnObjectThatFailsSlowlyLeavesTheOthersTheirTime(t *testing.T) {
 
 func TestRestore_ThePlanWarnsOfKnownDamage(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("other", 1)
 		h := v.backUpOrders()
 		v.damage(h.point)

@@ -13,7 +13,7 @@ import (
 const resetKey = "share.auto.offset.reset"
 
 // groupSetting returns the effective value of a group's setting.
-func (v vault) groupSetting(group, key string) string {
+func (v archiveRig) groupSetting(group, key string) string {
 	v.t.Helper()
 	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, ConfigNames: []string{key}}}}
@@ -26,10 +26,10 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 	for name, call := range calls {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				v := startVault(t, 1)
+				v := startArchiveRig(t, 1)
 				v.topic("jobs", 1)
 				v.topic("other", 1)
-				old := yardOf(v.txnFlock)
+				old := shareRigOf(v.txnFlock)
 				old.workSome()
 				old.setGroup("share.delivery.count.limit", "7")
 				old.alter(kmsg.ConfigResourceTypeGroupConfig, "unbegun", resetKey, "earliest")
@@ -39,7 +39,7 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 				v.stopAll()
 
 				w := v.another(1)
-				yardOf(w.txnFlock).setGroup("share.delivery.count.limit", "3")
+				shareRigOf(w.txnFlock).setGroup("share.delivery.count.limit", "3")
 				w.awaitRestore(w.beginRestore(call))
 				for _, x := range []struct{ group, key, want string }{
 					{"work", resetKey, "earliest"},
@@ -58,9 +58,9 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 
 func TestRestore_ATopicOfTheOwnClusterBringsNoRemovedSettingBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
+		v := startArchiveRig(t, 1)
 		v.topic("jobs", 1)
-		yardOf(v.txnFlock).workSome()
+		shareRigOf(v.txnFlock).workSome()
 		point := v.point()
 		removal := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "work",
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: resetKey, Op: kmsg.IncrementalAlterConfigOpDelete}}}

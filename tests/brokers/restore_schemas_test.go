@@ -20,8 +20,8 @@ import (
 )
 
 // startSchemaArchive starts one broker with an archive, a schema registry listener, and one record in "orders".
-func schemaVault(t *testing.T, settings ...string) (vault, registryUser) {
-	v := newVault(t, 1, settings...)
+func startSchemaArchive(t *testing.T, settings ...string) (archiveRig, registryUser) {
+	v := newArchiveRig(t, 1, settings...)
 	v.withRegistry()
 	v.begin()
 	v.call(archivecall.Call{Kind: archivecall.Init})
@@ -30,18 +30,18 @@ func schemaVault(t *testing.T, settings ...string) (vault, registryUser) {
 	return v, v.boxes[0].registry()
 }
 
-func (v vault) anotherWithRegistry() (vault, registryUser) {
+func (v archiveRig) anotherWithRegistry() (archiveRig, registryUser) {
 	w := v.another(1, "schema.registry.listen", "new1:8081")
 	return w, w.boxes[0].registry()
 }
 
 // dirOf returns the store directory with the objects of a topic's first partition.
-func (v vault) dirOf(topic string) string {
+func (v archiveRig) dirOf(topic string) string {
 	shown := v.call(archivecall.Call{Kind: archivecall.Show, Topics: []string{topic}})
 	return path.Join(storeDir, shown.Archive, shown.Topics[0].ID.String(), "0")
 }
 
-func (v vault) schemaChunks() []string {
+func (v archiveRig) schemaChunks() []string {
 	dir := v.dirOf(kafka.SchemasTopic)
 	return slices.DeleteFunc(v.stored(".chunk"), func(name string) bool { return path.Dir(name) != dir })
 }
@@ -51,7 +51,7 @@ func restoreWish(wish archivecall.RestoreOptions, point string) archivecall.Call
 }
 
 // wantNotBegun checks that the restore's plan has an obstacle containing `text`, and that no restore has started.
-func (v vault) wantNotBegun(call archivecall.Call, text string) {
+func (v archiveRig) wantNotBegun(call archivecall.Call, text string) {
 	v.t.Helper()
 	if plan := v.call(call).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), text) || len(v.state().Restores) > 0 {
 		v.t.Fatalf("the plan should have the obstacle %q: %+v", text, plan)
@@ -60,7 +60,7 @@ func (v vault) wantNotBegun(call archivecall.Call, text string) {
 
 func TestRestoreSchemas_ComeBeforeTheRecordsOfARenamedTopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t)
+		v, u := startSchemaArchive(t)
 		before := v.point()
 		u.register("money", avroRecord("Money", "cents:long"))
 		order := u.register("orders-value", referring(avroRecord("Order", "price:Money"), "Money", "money", 1))
@@ -103,7 +103,7 @@ func TestRestoreSchemas_ComeBeforeTheRecordsOfARenamedTopic(t *testing.T) {
 func TestRestoreSchemas_OneThatIsRegisteredWhileThePointIsMade(t *testing.T) {
 	for _, isFirst := range []bool{false, true} {
 		bubble(t, func(t *testing.T) {
-			v, u := schemaVault(t)
+			v, u := startSchemaArchive(t)
 			if !isFirst {
 				u.register("early", avroRecord("Early"))
 			}
@@ -126,7 +126,7 @@ func TestRestoreSchemas_OneThatIsRegisteredWhileThePointIsMade(t *testing.T) {
 
 func TestRestoreSchemas_APointThatLacksSomeIsIncomplete(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t, "archive.interval.ms", "30000")
+		v, u := startSchemaArchive(t, "archive.interval.ms", "30000")
 		early := u.register("early", avroRecord("Early"))
 		v.point()
 		v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: v.dirOf(kafka.SchemasTopic) + "/*"})
@@ -146,7 +146,7 @@ func TestRestoreSchemas_APointThatLacksSomeIsIncomplete(t *testing.T) {
 
 func TestRestoreSchemas_APointIsIncompleteWhileOnlyTheyHaveNoLeader(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := newVault(t, 6, "archive.interval.ms", "30000")
+		v := newArchiveRig(t, 6, "archive.interval.ms", "30000")
 		v.withRegistry()
 		v.begin()
 		v.call(archivecall.Call{Kind: archivecall.Init})
@@ -181,7 +181,7 @@ func TestRestoreSchemas_APointIsIncompleteWhileOnlyTheyHaveNoLeader(t *testing.T
 
 func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t)
+		v, u := startSchemaArchive(t)
 		id, other := u.register("orders-value", avroRecord("Order")), u.register("other", avroRecord("Other"))
 		v.point()
 		w, there := v.anotherWithRegistry()
@@ -198,7 +198,7 @@ func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
 
 func TestRestoreSchemas_AloneAndBeforeAClaim(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t)
+		v, u := startSchemaArchive(t)
 		v.point()
 		only := restoreWish(archivecall.RestoreOptions{OnlySchemas: true}, "")
 		v.wantFailure(only, archivecall.Refused, "none was registered")
@@ -217,7 +217,7 @@ func TestRestoreSchemas_AloneAndBeforeAClaim(t *testing.T) {
 
 func TestRestoreSchemas_DamageIsFoundAndMended(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t)
+		v, u := startSchemaArchive(t)
 		id := u.register("orders-value", avroRecord("Order"))
 		point := v.point()
 		v.must(v.store.Remove(v.schemaChunks()[0]))
@@ -234,7 +234,7 @@ func TestRestoreSchemas_DamageIsFoundAndMended(t *testing.T) {
 
 func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, u := schemaVault(t)
+		v, u := startSchemaArchive(t)
 		u.register("orders-value", avroRecord("Order"))
 		off := []kadm.AlterConfig{{Name: "archive.enable", Value: new("false")}}
 		got, err := kadm.NewClient(v.admin).AlterTopicConfigs(t.Context(), off, kafka.SchemasTopic)
@@ -242,7 +242,7 @@ func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
 			t.Errorf("archive.enable=false: %v, %v", got, err)
 		}
 		v.point()
-		old := mounting(t, v.store, 1)
+		old := newRigOnStore(t, v.store, 1)
 		old.boxes[0].level = meta.LevelSchemas - 1
 		old.begin()
 		old.wantNotBegun(restoreAs("orders", "orders", ""), "holdfast cluster upgrade")
@@ -251,7 +251,7 @@ func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
 
 func TestRestoreSchemas_AClientsTopicOfThatNameStaysATopic(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v, _ := schemaVault(t)
+		v, _ := startSchemaArchive(t)
 		v.topic("other", 1)
 		name := v.stored(v.point().Point + ".point")[0]
 		content, err := vfs.ReadFile(v.store, name, archive.BodyBytesMax)

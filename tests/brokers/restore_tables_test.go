@@ -15,13 +15,13 @@ import (
 const tableBytes = 100_000
 
 // table creates a compacted topic whose retention.bytes fits about 95 values.
-func (v vault) table(name string) {
+func (v archiveRig) table(name string) {
 	v.topic(name, 1, "cleanup.policy", "compact,delete", "retention.bytes", fmt.Sprint(tableBytes), "segment.bytes", "16384",
 		"min.cleanable.dirty.ratio", "0.1")
 }
 
 // put writes a new value of 1,000 bytes for each of `keys` keys.
-func (v vault) put(topic, prefix string, keys int) {
+func (v archiveRig) put(topic, prefix string, keys int) {
 	dice := rand.NewChaCha8([32]byte{})
 	for i := range keys {
 		r := &kgo.Record{Topic: topic, Key: fmt.Append(nil, prefix, i), Value: make([]byte, 1000)}
@@ -32,7 +32,7 @@ func (v vault) put(topic, prefix string, keys int) {
 }
 
 // wantStartAtZero lets retention run, and checks that the log start offset is still 0.
-func (v vault) wantStartAtZero(topic, when string) {
+func (v archiveRig) wantStartAtZero(topic, when string) {
 	v.t.Helper()
 	<-time.After(2 * time.Minute)
 	if start := v.startOf(topic); start != 0 {
@@ -40,13 +40,13 @@ func (v vault) wantStartAtZero(topic, when string) {
 	}
 }
 
-func (v vault) startOf(topic string) int64 {
+func (v archiveRig) startOf(topic string) int64 {
 	starts, err := kadm.NewClient(v.admin).ListStartOffsets(v.t.Context(), topic)
 	v.must(err)
 	return starts[topic][0].Offset
 }
 
-func (v vault) alter(topic, key, value string) {
+func (v archiveRig) alter(topic, key, value string) {
 	answers, err := kadm.NewClient(v.admin).AlterTopicConfigs(v.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
 	v.must(err)
 	v.must(answers[0].Err)
@@ -54,7 +54,7 @@ func (v vault) alter(topic, key, value string) {
 
 func TestRestore_ATableKeepsItsKeys(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, "log.retention.check.interval.ms", "1000")
+		v := startArchiveRig(t, 1, "log.retention.check.interval.ms", "1000")
 		v.table("table")
 		v.put("table", "rare", 50)
 		for range 6 {
@@ -78,7 +78,7 @@ func TestRestore_ATableKeepsItsKeys(t *testing.T) {
 
 func TestPause_ATableIsCompactedBeforeItsSizeCounts(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, "log.retention.check.interval.ms", "1000", "log.cleaner.io.max.bytes.per.second", "20000")
+		v := startArchiveRig(t, 1, "log.retention.check.interval.ms", "1000", "log.cleaner.io.max.bytes.per.second", "20000")
 		v.table("table")
 		v.put("table", "rare", 50)
 		v.setForAll("deletion.paused", "true")

@@ -19,13 +19,13 @@ import (
 
 // restoredCluster returns a cluster with ten records on every broker, and an acknowledged eleventh record only on
 // the last broker. The other brokers were restored from disk snapshots taken `age` before a power failure.
-func restoredFlock(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel) (f *flock, good *box) {
-	return restoredFlockWith(t, brokers, age, level, func(f *flock, c *kgo.Client) { f.produce(c, "orders", 0, 10, 11) }, func(*flock) {})
+func restoredCluster(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel) (f *flock, good *box) {
+	return restoredClusterWith(t, brokers, age, level, func(f *flock, c *kgo.Client) { f.produce(c, "orders", 0, 10, 11) }, func(*flock) {})
 }
 
 // restoredClusterWith is like restoredCluster, but calls `last` to write the eleventh record, and `meanwhile` while
 // all brokers are down.
-func restoredFlockWith(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel, last func(*flock, *kgo.Client),
+func restoredClusterWith(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel, last func(*flock, *kgo.Client),
 	meanwhile func(*flock)) (f *flock, good *box) {
 	f = newFlock(t, 5003, brokers)
 	f.doors = true
@@ -87,7 +87,7 @@ func TestRestored_TheGoodCopySetsItsTailAside(t *testing.T) {
 		{3, 125 * time.Second, "records-lost", "losses"},
 	} {
 		bubble(t, func(t *testing.T) {
-			f, good := restoredFlock(t, x.brokers, x.age, 0)
+			f, good := restoredCluster(t, x.brokers, x.age, 0)
 			defer f.stopAll()
 			if _, ledger := f.get(f.boxes[0], "/v1/losses"); strings.Count(ledger, x.cause) != 1 {
 				t.Errorf("%+v: the ledger is %s", x, ledger)
@@ -123,7 +123,7 @@ func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 	} {
 		bubble(t, func(t *testing.T) {
 			last := func(f *flock, c *kgo.Client) { f.produceAt(c, "orders", time.Now().Add(x.producer)) }
-			f, _ := restoredFlockWith(t, 3, x.age, 0, last, func(*flock) { <-time.After(x.down) })
+			f, _ := restoredClusterWith(t, 3, x.age, 0, last, func(*flock) { <-time.After(x.down) })
 			defer f.stopAll()
 			if _, ledger := f.get(f.boxes[0], "/v1/losses"); strings.Count(ledger, x.cause) != 1 {
 				t.Errorf("%s: the ledger is %s", x.name, ledger)
@@ -134,7 +134,7 @@ func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 
 func TestRestored_BelowLevel14TheDirectorySaysIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		f, good := restoredFlock(t, 2, 0, meta.LevelDemotion)
+		f, good := restoredCluster(t, 2, 0, meta.LevelDemotion)
 		defer f.stopAll()
 		good.powerCut(2)
 		f.startAll()

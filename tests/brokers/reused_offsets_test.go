@@ -16,16 +16,16 @@ import (
 // truncationRig is a cluster of five brokers with the topic "jobs" on brokers 2 and 3, and the coordinators on
 // broker 1. Broker 2 is down, and has only 20 of the 40 records.
 type truncationRig struct {
-	yard
-	gaps gapShop
+	shareRig
+	gaps gapRig
 }
 
 func withTruncationRig(t *testing.T, test func(y truncationRig)) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 5, "group.initial.rebalance.delay.ms", "0", "group.consumer.session.timeout.ms", "60000")
 		f.begin()
-		y := truncationRig{yard: yardOf(f)}
-		y.gaps = gapShop{f.flock, f.admin, y.adm}
+		y := truncationRig{shareRig: shareRigOf(f)}
+		y.gaps = gapRig{f.flock, f.admin, y.adm}
 		y.createOn(y.admin, "jobs", 1, "1", 3, 2)
 		y.createOn(y.admin, "a", 1, "1", 3, 2)
 		y.flock.coordinator(y.admin, "g")
@@ -88,7 +88,7 @@ func (f *txnFlock) lineToGroups() *line {
 }
 
 // joinSubscribed creates a classic group with one member that subscribes to `topic`.
-func (l *line) foundReading(group, topic string) *kmsg.JoinGroupResponse {
+func (l *line) joinSubscribed(group, topic string) *kmsg.JoinGroupResponse {
 	l.t.Helper()
 	q := joinAs(group, "")
 	q.SessionTimeoutMillis, q.Protocols[0].Metadata = 600_000, (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)
@@ -128,10 +128,10 @@ func TestReusedOffsets_GroupsThatWereAwayReadTheNewRecords(t *testing.T) {
 func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 	withTruncationRig(t, func(y truncationRig) {
 		l := y.lineToGroups()
-		classic, modern := l.foundReading("classic", "jobs"), &beater{line: l, id: "modern-member-0123456789"}
-		wantRefusal(y.t, "the first heartbeat", modern.beat(subscribing("jobs")), kafka.ErrNone)
+		classic, modern := l.joinSubscribed("classic", "jobs"), &rawMember{line: l, id: "modern-member-0123456789"}
+		wantRefusal(y.t, "the first heartbeat", modern.heartbeat(subscribing("jobs")), kafka.ErrNone)
 		modern.wantPartitions(1)
-		late := l.foundReading("late", "jobs")
+		late := l.joinSubscribed("late", "jobs")
 		own := commitAt(9, "g", "jobs", 40)
 		own.MemberID, own.Generation = modern.id, modern.epoch
 		alone := commitAt(8, "alone", "jobs", 18)
@@ -158,19 +158,19 @@ func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 
 func TestReusedOffsets_AQueueDeliversTheNewJobs(t *testing.T) {
 	withTruncationRig(t, func(y truncationRig) {
-		h := y.hire("worker")
+		h := y.joinConsumer("worker")
 		h.gets(100, "0-39x1")
-		h.says(sharepartition.Accept, 0, 39, kafka.ErrNone)
+		h.acks(sharepartition.Accept, 0, 39, kafka.ErrNone)
 		h.close()
 		y.forceTruncation()
-		y.hire("next").gets(100, "20-49x1")
+		y.joinConsumer("next").gets(100, "20-49x1")
 	})
 }
 
 // A power cut removes unsynced records from the only replica, which continues as leader. The group's committed
 // offset was fsynced, and must be rewound to the new log end.
 func TestReusedOffsets_AfterAPowerCutInPageCacheMode(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setTopic("jobs", "durability", "page-cache")
 		y.produce(y.admin, "jobs", 0, 0, 40)
 		wantRefusal(y.t, "a commit", y.lineToGroups().commit(commitAt(8, "g", "jobs", 40)), kafka.ErrNone)
@@ -194,11 +194,11 @@ func TestReusedOffsets_AfterAPowerCutInPageCacheMode(t *testing.T) {
 }
 
 func TestReusedOffsets_AnElectionWithoutALossMovesNobody(t *testing.T) {
-	inYard(t, 3, nil, func(y yard) {
+	withShareRig(t, 3, nil, func(y shareRig) {
 		y.setTopic("jobs", "durability", "page-cache")
 		l := y.lineToGroups()
 		other := y.flock.coordinator(y.admin, "g").id%3 + 1
-		member := l.foundReading("g", "jobs")
+		member := l.joinSubscribed("g", "jobs")
 		y.fill(40)
 		wantRefusal(y.t, "a commit", l.commit(commitAsMember("g", "jobs", 40, member)), kafka.ErrNone)
 		for _, leader := range []kafka.BrokerID{other, other%3 + 1} {
@@ -213,7 +213,7 @@ func TestReusedOffsets_AnElectionWithoutALossMovesNobody(t *testing.T) {
 		l.wantOffset("g", "jobs", 40)
 		wantRefusal(y.t, "a commit", l.commit(commitAsMember("g", "jobs", 60, member)), kafka.ErrNone)
 		l.wantOffset("g", "jobs", 60)
-		gapShop{y.flock, y.admin, y.adm}.wantMissed("g", "")
+		gapRig{y.flock, y.admin, y.adm}.wantMissed("g", "")
 	})
 }
 
@@ -229,7 +229,7 @@ func TestReusedOffsets_AfterTheClusterIsRecovered(t *testing.T) {
 		for i, b := range f.boxes {
 			b.powerCut(uint64(i))
 		}
-		left, must := f.boxes[0], gapShop{flock: f.flock}.must
+		left, must := f.boxes[0], gapRig{flock: f.flock}.must
 		d, err := left.open()
 		must(err)
 		plan, err := d.Plan(nil, true)
@@ -270,9 +270,9 @@ func (l *line) wantNoIDBeforeAHighEpoch() {
 
 func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 	for _, kept := range []string{"0", "86400000"} {
-		inYard(t, 1, []string{"topic.delete.retention.ms", kept}, func(y yard) {
-			l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
-			member := l.foundReading("member", "jobs")
+		withShareRig(t, 1, []string{"topic.delete.retention.ms", kept}, func(y shareRig) {
+			l, gaps := y.lineToGroups(), gapRig{y.flock, y.admin, y.adm}
+			member := l.joinSubscribed("member", "jobs")
 			commits := []*kmsg.OffsetCommitRequest{commitAsMember("member", "jobs", 40, member),
 				commitAt(8, "alone", "jobs", 40), commitAt(8, "restarted", "jobs", 40)}
 			for _, q := range commits {
@@ -319,7 +319,7 @@ func (l *line) wantFetchedOffset(group string, want int64) {
 	}
 }
 
-func (y yard) trimJobs(before int64) {
+func (y shareRig) trimJobs(before int64) {
 	y.t.Helper()
 	var at kadm.Offsets
 	at.AddOffset("jobs", 0, before, -1)
@@ -331,9 +331,9 @@ func (y yard) trimJobs(before int64) {
 
 func TestReusedOffsets_ATopicThatWasMadeAnewAndTrimmed(t *testing.T) {
 	for _, kept := range []string{"0", "86400000"} {
-		inYard(t, 1, []string{"topic.delete.retention.ms", kept}, func(y yard) {
-			l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
-			running := commitAsMember("member", "jobs", 40, l.foundReading("member", "jobs"))
+		withShareRig(t, 1, []string{"topic.delete.retention.ms", kept}, func(y shareRig) {
+			l, gaps := y.lineToGroups(), gapRig{y.flock, y.admin, y.adm}
+			running := commitAsMember("member", "jobs", 40, l.joinSubscribed("member", "jobs"))
 			wantRefusal(y.t, "a commit", l.commit(running), kafka.ErrNone)
 			wantRefusal(y.t, "a commit", l.commit(commitAt(8, "stopped", "jobs", 40)), kafka.ErrNone)
 			_, err := y.adm.DeleteTopic(y.t.Context(), "jobs")
@@ -344,8 +344,8 @@ func TestReusedOffsets_ATopicThatWasMadeAnewAndTrimmed(t *testing.T) {
 			y.trimJobs(10)
 			<-time.After(2 * time.Second)
 			wantRefusal(y.t, "a position that was kept", l.commit(running), kafka.ErrUnknownMemberID)
-			l.foundReading("member", "jobs")
-			l.foundReading("stopped", "jobs")
+			l.joinSubscribed("member", "jobs")
+			l.joinSubscribed("stopped", "jobs")
 			for _, group := range []string{"member", "stopped", "stopped"} {
 				l.wantFetchedOffset(group, 10)
 				gaps.wantMissed(group, "trim 0 to 9")

@@ -214,7 +214,7 @@ func (x *riskTrial) ask() risk.Report {
 
 // injectFailures makes brokers fail at the worst moment: just after an acks=all write, and after an acks=1 write
 // that no follower has.
-func (x *riskTrial) strike(all outages) {
+func (x *riskTrial) injectFailures(all outages) {
 	var hosts []string
 	for _, id := range x.plan.ids() {
 		hosts = append(hosts, x.boxes[id-1].host)
@@ -318,7 +318,7 @@ func tryRisk(t *testing.T, seed uint64, plan riskPlan, all outages, seen map[str
 		<-time.After(electionsEnd)
 	}
 	said := x.ask()
-	x.strike(all)
+	x.injectFailures(all)
 	<-time.After(electionsEnd)
 	stopped := map[string]bool{}
 	for _, topic := range plan.topics {

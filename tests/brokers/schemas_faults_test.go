@@ -88,7 +88,7 @@ func TestSchemas_AGapTakesNoMeaning(t *testing.T) {
 		if err := b.stop(); err != nil {
 			t.Fatal(err)
 		}
-		b.spoilValueIn(kafka.SchemasTopic+"-0", "cents")
+		b.corruptValueIn(kafka.SchemasTopic+"-0", "cents")
 		f.startAll()
 		u.want("GET /schemas/ids/"+id, "", "!50301")
 		c := f.client()

@@ -26,12 +26,12 @@ import (
 
 // dropRig is a cluster of three brokers for tests of dropped-record reports. The topic "orders" has min ISR 3, and
 // is led by broker 1.
-type signed struct {
+type dropRig struct {
 	*flock
 	c *kgo.Client
 }
 
-func withDropRig(t *testing.T, test func(signed)) {
+func withDropRig(t *testing.T, test func(dropRig)) {
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 91, 3, config.DropTimeoutKey, "20000", config.DropRetentionKey, "600000")
 		f.startAll()
@@ -40,7 +40,7 @@ func withDropRig(t *testing.T, test func(signed)) {
 		defer c.Close()
 		f.createOn(c, "orders", 1, "3", 1, 2, 3)
 		f.awaitISR(c, "orders", 0, 3)
-		test(signed{f, c})
+		test(dropRig{f, c})
 	})
 }
 
@@ -73,14 +73,14 @@ func wantDrops(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 	}
 }
 
-func (s signed) wantAccepted(want string) {
+func (s dropRig) wantAccepted(want string) {
 	s.t.Helper()
 	if r, err := ops.AcceptDrops(s.t.Context(), &ops.Conn{Client: s.c}, drop.Filter{}); err != nil || formatDrops(r) != want {
 		s.t.Fatalf("accepted are %q, not %q: %v", formatDrops(r), want, err)
 	}
 }
 
-func (s signed) sendTooLarge(opts ...kgo.Opt) {
+func (s dropRig) sendTooLarge(opts ...kgo.Opt) {
 	c := s.client(append(opts, kgo.ClientID("shop"), kgo.ProducerBatchMaxBytes(4<<20),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	defer c.Close()
@@ -89,7 +89,7 @@ func (s signed) sendTooLarge(opts ...kgo.Opt) {
 }
 
 func TestSigns_OutliveAPowerCutUntilAcceptedOrExpired(t *testing.T) {
-	withDropRig(t, func(s signed) {
+	withDropRig(t, func(s dropRig) {
 		const both = "orders/shop: 1 lost, orders/shop: 1 refused"
 		s.sendTooLarge()
 		s.sendTooLarge(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
@@ -109,7 +109,7 @@ func TestSigns_OutliveAPowerCutUntilAcceptedOrExpired(t *testing.T) {
 }
 
 func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
-	withDropRig(t, func(s signed) {
+	withDropRig(t, func(s dropRig) {
 		persistent, hasty := s.client(kgo.ClientID("patient")), s.client(kgo.ClientID("hasty"))
 		defer persistent.Close()
 		s.produce(persistent, "orders", 0, 0, 1)
@@ -133,7 +133,7 @@ func TestSigns_OnlyWhoGivesUpIsNamed(t *testing.T) {
 }
 
 func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
-	withDropRig(t, func(s signed) {
+	withDropRig(t, func(s dropRig) {
 		b := s.boxes[0]
 		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*" + dropsvc.FileName + "*"})
 		s.sendTooLarge()
@@ -158,7 +158,7 @@ func TestSigns_AFileThatFailsIsToldAndStopsNothing(t *testing.T) {
 }
 
 func TestSigns_ARestartOnAFullDiskLeavesAGap(t *testing.T) {
-	withDropRig(t, func(s signed) {
+	withDropRig(t, func(s dropRig) {
 		b := s.boxes[0]
 		heal := b.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: dropsvc.FileName + ".tmp", Err: vfs.ErrNoSpace})
 		s.sendTooLarge()

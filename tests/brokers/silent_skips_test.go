@@ -20,10 +20,10 @@ import (
 func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 	withTruncationRig(t, func(y truncationRig) {
 		y.forceTruncation()
-		l, h := y.lineToGroups(), y.hire("worker")
+		l, h := y.lineToGroups(), y.joinConsumer("worker")
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "g", "jobs", 25)), kafka.ErrNone)
 		h.gets(100, "0-49x1")
-		h.says(sharepartition.Accept, 0, 49, kafka.ErrNone)
+		h.acks(sharepartition.Accept, 0, 49, kafka.ErrNone)
 		h.close()
 		y.gaps.must(y.boxes[1].stop())
 		y.gaps.must(y.boxes[2].start(y.t.Context()))
@@ -33,7 +33,7 @@ func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 		if at < 0 || at > 20 || code != kafka.ErrNone {
 			y.t.Errorf("the group stands at %d (%v), want 20 at most", at, code)
 		}
-		if got := y.hire("next").fetch(100); got != fmt.Sprintf("%d-39x1", min(at, 20)) {
+		if got := y.joinConsumer("next").fetch(100); got != fmt.Sprintf("%d-39x1", min(at, 20)) {
 			y.t.Errorf("the next worker gets %q, want all from %d on", got, min(at, 20))
 		}
 		q := kmsg.NewPtrOffsetForLeaderEpochRequest()
@@ -48,9 +48,9 @@ func TestSkips_ASecondRecoveryBringsTheOldTailBack(t *testing.T) {
 }
 
 // swap deletes the topics "jobs" and "v1", and undeletes "v1" under the name "jobs".
-func (y yard) swap() {
+func (y shareRig) swap() {
 	y.t.Helper()
-	must := gapShop{flock: y.flock}.must
+	must := gapRig{flock: y.flock}.must
 	topics, err := y.adm.ListTopics(y.t.Context(), "v1")
 	must(err)
 	_, err = y.adm.DeleteTopics(y.t.Context(), "v1", "jobs")
@@ -63,10 +63,10 @@ func (y yard) swap() {
 
 func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 	for _, isSwept := range []bool{false, true} {
-		inYard(t, 1, []string{"offsets.retention.check.interval.ms", "60000"}, func(y yard) {
+		withShareRig(t, 1, []string{"offsets.retention.check.interval.ms", "60000"}, func(y shareRig) {
 			y.createOn(y.admin, "v1", 1, "1", 1)
-			l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
-			member := l.foundReading("member", "jobs")
+			l, gaps := y.lineToGroups(), gapRig{y.flock, y.admin, y.adm}
+			member := l.joinSubscribed("member", "jobs")
 			for topic, at := range map[string]int64{"v1": 2, "jobs": 21} {
 				for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("member", topic, at, member),
 					commitAt(8, "alone", topic, at), commitAt(8, "restarted", topic, at)} {
@@ -85,7 +85,7 @@ func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 				gaps.wantMissed("member", "offsets-reused 2 to 30, skipped 2 to 30")
 			} else {
 				wantRefusal(y.t, "a position that was kept", code, kafka.ErrUnknownMemberID)
-				member = l.foundReading("member", "jobs")
+				member = l.joinSubscribed("member", "jobs")
 				l.wantFetchedOffset("member", 2)
 				wantRefusal(y.t, "a commit", l.commit(commitAsMember("member", "jobs", 31, member)), kafka.ErrNone)
 				gaps.wantMissed("member", "")
@@ -100,9 +100,9 @@ func TestSkips_ATopicComesBackUnderTheNameOfAnother(t *testing.T) {
 }
 
 func TestSkips_NeitherALookAtTheOffsetNorASeekHidesAKeptPosition(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
-		l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
-		member := l.foundReading("member", "jobs")
+	withShareRig(t, 1, nil, func(y shareRig) {
+		l, gaps := y.lineToGroups(), gapRig{y.flock, y.admin, y.adm}
+		member := l.joinSubscribed("member", "jobs")
 		for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("member", "jobs", 10, member),
 			commitAt(8, "running", "jobs", 10), commitAt(8, "restarted", "jobs", 10)} {
 			wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
@@ -128,8 +128,8 @@ func TestSkips_NeitherALookAtTheOffsetNorASeekHidesAKeptPosition(t *testing.T) {
 }
 
 func TestSkips_AnOffsetExpiresOnlyWithItsGap(t *testing.T) {
-	inYard(t, 3, []string{"offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000"}, func(y yard) {
-		l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
+	withShareRig(t, 3, []string{"offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000"}, func(y shareRig) {
+		l, gaps := y.lineToGroups(), gapRig{y.flock, y.admin, y.adm}
 		leader := y.boxes[y.flock.coordinator(y.admin, "g").id%3]
 		y.createOn(y.admin, "a", 1, "1", int32(leader.id))
 		y.produce(y.admin, "a", 0, 0, 20)
@@ -146,16 +146,16 @@ func TestSkips_AnOffsetExpiresOnlyWithItsGap(t *testing.T) {
 
 // withLostSegment runs `test` with three segments of three records in "jobs". `lose` deletes the segment with the
 // given base offset, and records its offsets as lost.
-func inLossYard(t *testing.T, test func(y yard, lose func(base int))) {
-	inYard(t, 1, nil, func(y yard) {
+func withLostSegment(t *testing.T, test func(y shareRig, lose func(base int))) {
+	withShareRig(t, 1, nil, func(y shareRig) {
 		y.setTopic("jobs", "segment.bytes", "1048576")
 		plain := y.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer plain.Close()
 		for range 9 {
-			gapShop{flock: y.flock}.must(produceOne(plain, "jobs", strings.Repeat(" ", 300<<10)))
+			gapRig{flock: y.flock}.must(produceOne(plain, "jobs", strings.Repeat(" ", 300<<10)))
 		}
 		test(y, func(base int) {
-			must, b := gapShop{flock: y.flock}.must, y.boxes[0]
+			must, b := gapRig{flock: y.flock}.must, y.boxes[0]
 			must(b.stop())
 			must(b.ground.Disk.Remove(path.Join(dataDir, "jobs-0", fmt.Sprintf("%020d.log", base))))
 			must(b.start(y.t.Context()))
@@ -171,25 +171,25 @@ func inLossYard(t *testing.T, test func(y yard, lose func(base int))) {
 }
 
 func TestSkips_TheOldestRecordsAreGivenUp(t *testing.T) {
-	inLossYard(t, func(y yard, lose func(int)) {
+	withLostSegment(t, func(y shareRig, lose func(int)) {
 		wantRefusal(y.t, "a commit", y.lineToGroups().commit(commitAt(8, "g", "jobs", 1)), kafka.ErrNone)
 		lose(0)
 		l := y.lineToGroups()
 		l.wantOffset("g", "jobs", 3)
 		wantRefusal(y.t, "the commit of a consumer that has jumped", l.commit(commitAt(8, "g", "jobs", 9)), kafka.ErrNone)
-		gapShop{y.flock, y.admin, y.adm}.wantMissed("g", "records-given-up 1 to 2, skipped 3 to 8")
+		gapRig{y.flock, y.admin, y.adm}.wantMissed("g", "records-given-up 1 to 2, skipped 3 to 8")
 	})
 }
 
 func TestSkips_RecordsBetweenOthersAreGivenUp(t *testing.T) {
-	inLossYard(t, func(y yard, lose func(int)) {
+	withLostSegment(t, func(y shareRig, lose func(int)) {
 		wantRefusal(y.t, "a commit", y.lineToGroups().commit(commitAt(8, "g", "jobs", 1)), kafka.ErrNone)
 		lose(3)
 		l := y.lineToGroups()
 		l.wantOffset("g", "jobs", 1)
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "g", "jobs", 9)), kafka.ErrNone)
-		gapShop{y.flock, y.admin, y.adm}.wantMissed("g", "records-given-up 3 to 5")
-		h := y.hire("worker")
+		gapRig{y.flock, y.admin, y.adm}.wantMissed("g", "records-given-up 3 to 5")
+		h := y.joinConsumer("worker")
 		for range 9 {
 			if y.figures(0).InFlight < 6 {
 				h.fetch(100)

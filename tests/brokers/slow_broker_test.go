@@ -47,7 +47,7 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 	for name, slowDown := range map[string]func(*box, time.Duration){"disk": (*box).slowDisk, "link": (*box).slowLink} {
 		for role, after := range map[string]int{"controller": 0, "other": 1} {
 			t.Run(name+" "+role, func(t *testing.T) {
-				sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+				withDiskFaultRig(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 					sick := f.boxes[(int(activeOfThreeVoters(t, f))-1+after)%3]
 					slowDown(sick, 200*time.Millisecond)
 					<-time.After(15 * time.Second)
@@ -62,7 +62,7 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 					<-time.After(65 * time.Second)
 					f.wantRoles(c, sick, 0, 3)
 					f.wantInAll(c, 3, 20)
-					f.wantUnsaid("fenced")
+					f.wantNotLogged("fenced")
 				})
 			})
 		}
@@ -72,7 +72,7 @@ func TestSlowBroker_IsDemotedAndComesBack(t *testing.T) {
 // A demoted slow broker must rejoin the ISR when another broker dies, even if a forgotten replication throttle is
 // set.
 func TestSlowBroker_StandsInForOneThatDies(t *testing.T) {
-	sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+	withDiskFaultRig(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 		f.throttle(kadm.NewClient(c), "leader", "orders", 1)
 		f.throttle(kadm.NewClient(c), "follower", "orders", 1)
 		f.boxes[2].slowDisk(200 * time.Millisecond)
@@ -97,12 +97,12 @@ func TestSlowBroker_StandsInForOneThatDies(t *testing.T) {
 
 func TestSlowBroker_StaysAsTheOnlyCopyInAnotherRack(t *testing.T) {
 	for racks, inSync := range map[string]int{"aab": 3, "abb": 0, "abc": 0} {
-		sickCluster(t, func(f *flock) {
+		withDiskFaultRig(t, func(f *flock) {
 			for i, b := range f.boxes {
 				b.extra = append(b.extra, setting("broker.rack", racks[i:i+1]))
 			}
 		}, func(_ *testing.T, f *flock, c *kgo.Client) {
-			grower{f, c}.mustIntend(wire.IntentDemote, 3)
+			scalingRig{f, c}.mustIntend(wire.IntentDemote, 3)
 			<-time.After(3 * time.Second)
 			f.wantRoles(c, f.boxes[2], 0, inSync)
 		})
@@ -110,12 +110,12 @@ func TestSlowBroker_StaysAsTheOnlyCopyInAnotherRack(t *testing.T) {
 }
 
 func TestSlowBroker_IsOnlyReportedBeforeTheUpgrade(t *testing.T) {
-	sickCluster(t, func(f *flock) { f.boxes[0].level = meta.LevelUndelete }, func(t *testing.T, f *flock, c *kgo.Client) {
+	withDiskFaultRig(t, func(f *flock) { f.boxes[0].level = meta.LevelUndelete }, func(t *testing.T, f *flock, c *kgo.Client) {
 		f.boxes[2].slowDisk(200 * time.Millisecond)
 		<-time.After(20 * time.Second)
 		f.wantRoles(c, f.boxes[2], 1, 3)
 		f.wantPage(f.boxes[activeOfThreeVoters(t, f)-1], "/v1/status", 200, `"slow-before-upgrade"`)
-		if err := (grower{f, c}).intend(wire.IntentDemote, 3); !strings.Contains(fmt.Sprint(err), "cluster upgrade") {
+		if err := (scalingRig{f, c}).intend(wire.IntentDemote, 3); !strings.Contains(fmt.Sprint(err), "cluster upgrade") {
 			t.Errorf("demote: %v", err)
 		}
 	})
@@ -126,7 +126,7 @@ func TestSlowBroker_IsOnlyReportedBeforeTheUpgrade(t *testing.T) {
 func TestSlowBroker_RollingRestartKeepsTwoCopies(t *testing.T) {
 	for _, minISR := range []string{"1", "2"} {
 		prepare := func(f *flock) { f.extra = append(f.extra, setting("min.insync.replicas", minISR)) }
-		sickCluster(t, prepare, func(t *testing.T, f *flock, c *kgo.Client) {
+		withDiskFaultRig(t, prepare, func(t *testing.T, f *flock, c *kgo.Client) {
 			f.boxes[2].slowDisk(200 * time.Millisecond)
 			<-time.After(15 * time.Second)
 			stop, written := make(chan struct{}, 1), make(chan int)
@@ -169,7 +169,7 @@ func wantTwoCopiesDuring(t *testing.T, observer *box, stopped <-chan time.Durati
 // With 1.4 s per disk write under load, the broker's lag is never within an eighth of replica.lag.time.max.ms. It
 // must still join the ISR when an operator ends its demotion.
 func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
-	sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+	withDiskFaultRig(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 		sick := f.boxes[activeOfThreeVoters(t, f)-1]
 		sick.slowDisk(900 * time.Millisecond)
 		<-time.After(30 * time.Second)
@@ -177,7 +177,7 @@ func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
 		sick.slowDisk(1400 * time.Millisecond)
 		for n, began := 0, time.Now(); time.Since(began) < 30*time.Second; n++ {
 			if n == 50 {
-				grower{f, c}.mustIntend(wire.IntentPromote, sick.id)
+				scalingRig{f, c}.mustIntend(wire.IntentPromote, sick.id)
 			}
 			for p := range int32(3) {
 				c.Produce(t.Context(), &kgo.Record{Topic: "orders", Partition: p}, nil)
@@ -185,7 +185,7 @@ func TestSlowBroker_JoinsWhenPromotedUnderLoad(t *testing.T) {
 			<-time.After(100 * time.Millisecond)
 		}
 		f.wantRoles(c, sick, 0, 3)
-		f.wantUnsaid("fenced")
+		f.wantNotLogged("fenced")
 		sick.slowDisk(0)
 	})
 }
@@ -196,7 +196,7 @@ func TestSlowBroker_MakesAMajority(t *testing.T) {
 	for _, write := range []time.Duration{700 * time.Millisecond, 2 * time.Second, 3 * time.Second} {
 		for role, after := range map[string]int{"controller": 0, "other": 1} {
 			t.Run(fmt.Sprint(write, " without the ", role), func(t *testing.T) {
-				sickCluster(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
+				withDiskFaultRig(t, nil, func(t *testing.T, f *flock, c *kgo.Client) {
 					active := int(activeOfThreeVoters(t, f)) - 1
 					sick := f.boxes[(active+2)%3]
 					sick.slowDisk(write)

@@ -230,7 +230,7 @@ func forceOrders(t *testing.T, c *kgo.Client, to *box) string {
 }
 
 func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
-	growing(t, 68, 4, func(g grower) {
+	withScalingRig(t, 68, 4, func(g scalingRig) {
 		g.createOn(g.c, "orders", 1, "1", 1, 2, 4)
 		g.produce(g.c, "orders", 0, 0, 10)
 		g.setForAll(g.c, config.MoveRateKey, "1024")
@@ -253,7 +253,7 @@ func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
 
 func TestSpare_OfACancelledMove(t *testing.T) {
 	for _, isNeeded := range []bool{false, true} {
-		growing(t, 70, 4, func(g grower) {
+		withScalingRig(t, 70, 4, func(g scalingRig) {
 			const size = 100_000
 			g.createOn(g.c, "orders", 1, "1", 1, 2, 3)
 			for range 40 {

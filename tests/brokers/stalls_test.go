@@ -18,7 +18,7 @@ import (
 )
 
 func TestStalls_ANewReplicaHasItsLeaderRepaired(t *testing.T) {
-	growing(t, 1, 4, func(g grower) {
+	withScalingRig(t, 1, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 1, 3)
 		g.fill("orders", 0, 10)
 		segment := path.Join(dataDir, "orders-0", "00000000000000000000.log")
@@ -33,7 +33,7 @@ func TestStalls_ANewReplicaHasItsLeaderRepaired(t *testing.T) {
 }
 
 func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
-	growing(t, 1, 4, func(g grower) {
+	withScalingRig(t, 1, 4, func(g scalingRig) {
 		g.createTopic(g.c, "orders", 1, 3)
 		adm := kadm.NewClient(g.c)
 		to := g.replicas(adm, "orders")
@@ -60,7 +60,7 @@ func (b *box) leaveFree(sixteenths int64) {
 }
 
 func TestStalls_FullFollowersKeepRoomForMarkers(t *testing.T) {
-	growing(t, 1, 3, func(g grower) {
+	withScalingRig(t, 1, 3, func(g scalingRig) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		g.createTopic(g.c, "orders", 1, 3)
@@ -94,7 +94,7 @@ func TestStalls_FullFollowersKeepRoomForMarkers(t *testing.T) {
 }
 
 func TestStalls_TwoCopiesAreAWarning(t *testing.T) {
-	growing(t, 1, 3, func(g grower) {
+	withScalingRig(t, 1, 3, func(g scalingRig) {
 		g.createTopic(g.c, "three", 1, 3)
 		g.createTopic(g.c, "two", 1, 2)
 		<-time.After(time.Second)

@@ -39,7 +39,7 @@ func TestTransactions_ADeposedCoordinatorEndsNoProducer(t *testing.T) {
 		defer func() { <-time.After(5 * time.Second) }()
 		toActive := f.client(kgo.SeedBrokers(f.boxes[active-1].address()))
 		defer toActive.Close()
-		grower{f.flock, toActive}.mustIntend(wire.IntentDemote, sick.id)
+		scalingRig{f.flock, toActive}.mustIntend(wire.IntentDemote, sick.id)
 		<-time.After(1500 * time.Millisecond)
 		successor := f.stranger(f.boxes[active-1])
 		defer successor.close()

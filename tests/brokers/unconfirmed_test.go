@@ -14,7 +14,7 @@ import (
 
 // trimAtLate sends DeleteRecords for the first five records of "jobs" to their leader, and returns the log start
 // offset in the response.
-func (y staleYard) trimAtLate(force bool) (int64, kafka.ErrorCode) {
+func (y staleRig) trimAtLate(force bool) (int64, kafka.ErrorCode) {
 	l := y.stranger(y.late)
 	defer l.close()
 	q := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 15_000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "jobs",
@@ -30,9 +30,9 @@ func (y staleYard) trimAtLate(force bool) (int64, kafka.ErrorCode) {
 func TestTrim_GoesByASettingThatItsLeaderHasNotHeardOf(t *testing.T) {
 	for key, value := range map[string]string{config.GroupsKey: "billing", "cleanup.policy": "compact"} {
 		t.Run(key, func(t *testing.T) {
-			inStaleYard(t, "", func(y staleYard) {
+			withStaleRig(t, "", func(y staleRig) {
 				y.fill(5)
-				y.alterUnheard(kmsg.ConfigResourceTypeTopic, "jobs", key, value)
+				y.alterDelayed(kmsg.ConfigResourceTypeTopic, "jobs", key, value)
 				_, code := y.trimAtLate(false)
 				wantRefusal(y.t, "the trim", code, kafka.ErrPolicyViolation)
 			})
@@ -41,7 +41,7 @@ func TestTrim_GoesByASettingThatItsLeaderHasNotHeardOf(t *testing.T) {
 }
 
 func TestTrim_WithoutAControllerOnlyByForce(t *testing.T) {
-	inStaleYard(t, "", func(y staleYard) {
+	withStaleRig(t, "", func(y staleRig) {
 		y.fill(5)
 		defer y.withoutControllers()()
 		_, code := y.trimAtLate(false)
@@ -53,8 +53,8 @@ func TestTrim_WithoutAControllerOnlyByForce(t *testing.T) {
 }
 
 func TestUndelete_LosesNothingByADefaultThatWasLoweredMeanwhile(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
-		must := gapShop{flock: y.flock}.must
+	withShareRig(t, 1, nil, func(y shareRig) {
+		must := gapRig{flock: y.flock}.must
 		y.setTopic("jobs", "segment.ms", "1000")
 		for range 3 {
 			y.fill(5)

@@ -20,14 +20,14 @@ import (
 
 // unreadRig is a cluster with the topic "orders", led by broker 1. The topic has a retention of one second, and
 // lists the group "billing" in retention.groups.
-type waitingFlock struct {
+type unreadRig struct {
 	*txnFlock
 	adm *kadm.Client
 }
 
-func waiting(t *testing.T, brokers int, settings []string, test func(f waitingFlock)) {
+func withUnreadRig(t *testing.T, brokers int, settings []string, test func(f unreadRig)) {
 	bubble(t, func(t *testing.T) {
-		f := waitingFlock{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
+		f := unreadRig{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
 		f.doors = true
 		f.begin()
 		f.adm = kadm.NewClient(f.admin)
@@ -38,7 +38,7 @@ func waiting(t *testing.T, brokers int, settings []string, test func(f waitingFl
 	})
 }
 
-func (f waitingFlock) set(key, value string) {
+func (f unreadRig) set(key, value string) {
 	f.t.Helper()
 	got, err := f.adm.AlterTopicConfigs(f.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, "orders")
 	if err != nil || got[0].Err != nil {
@@ -47,7 +47,7 @@ func (f waitingFlock) set(key, value string) {
 }
 
 // segments writes n segments of ten records each.
-func (f waitingFlock) segments(n int) {
+func (f unreadRig) segments(n int) {
 	for range n {
 		f.produce(f.admin, "orders", 0, 0, 10)
 		<-time.After(3 * time.Second)
@@ -55,7 +55,7 @@ func (f waitingFlock) segments(n int) {
 }
 
 // wantStart lets retention run, and then checks the log start offset.
-func (f waitingFlock) wantStart(want int64, when string) {
+func (f unreadRig) wantStart(want int64, when string) {
 	f.t.Helper()
 	<-time.After(4 * time.Second)
 	starts, err := f.adm.ListStartOffsets(f.t.Context(), "orders")
@@ -64,7 +64,7 @@ func (f waitingFlock) wantStart(want int64, when string) {
 	}
 }
 
-func (f waitingFlock) wantHealth(want string) {
+func (f unreadRig) wantHealth(want string) {
 	f.t.Helper()
 	var said []string
 	for _, c := range f.boxes[0].status().Checks {
@@ -77,7 +77,7 @@ func (f waitingFlock) wantHealth(want string) {
 	}
 }
 
-func (f waitingFlock) trim(before int64, force bool) kafka.ErrorCode {
+func (f unreadRig) trim(before int64, force bool) kafka.ErrorCode {
 	f.t.Helper()
 	l := f.stranger(f.boxes[0])
 	defer l.close()
@@ -91,7 +91,7 @@ func (f waitingFlock) trim(before int64, force bool) kafka.ErrorCode {
 }
 
 func TestUnread_RetentionWaitsForEveryNamedGroup(t *testing.T) {
-	waiting(t, 3, nil, func(f waitingFlock) {
+	withUnreadRig(t, 3, nil, func(f unreadRig) {
 		f.segments(3)
 		f.wantStart(0, "without such a group")
 		f.wantHealth(`names "billing", and there is no such group`)
@@ -117,7 +117,7 @@ func TestUnread_RetentionWaitsForEveryNamedGroup(t *testing.T) {
 }
 
 func TestUnread_ASeekBackHoldsAgain(t *testing.T) {
-	waiting(t, 1, nil, func(f waitingFlock) {
+	withUnreadRig(t, 1, nil, func(f unreadRig) {
 		f.set("retention.ms", "20000")
 		f.segments(1)
 		commit(f.t, f.admin, "billing", 10)
@@ -132,7 +132,7 @@ func TestUnread_ASeekBackHoldsAgain(t *testing.T) {
 // only on topics whose records can be truncated.
 func TestUnread_AnOldEpochCountsOnlyWhereRecordsMayBeCut(t *testing.T) {
 	for durability, want := range map[string]int64{"fsync": 20, "page-cache": 0} {
-		waiting(t, 3, nil, func(f waitingFlock) {
+		withUnreadRig(t, 3, nil, func(f unreadRig) {
 			f.set("durability", durability)
 			f.segments(1)
 			f.boxes[0].kill(1)
@@ -149,7 +149,7 @@ func TestUnread_AnOldEpochCountsOnlyWhereRecordsMayBeCut(t *testing.T) {
 }
 
 func TestUnread_APendingOffsetCountsOnlyIfItIsLower(t *testing.T) {
-	waiting(t, 1, nil, func(f waitingFlock) {
+	withUnreadRig(t, 1, nil, func(f unreadRig) {
 		f.set(config.GroupsKey, "billing,g")
 		f.segments(3)
 		commit(f.t, f.admin, "g", 20)
@@ -174,7 +174,7 @@ func TestUnread_APendingOffsetCountsOnlyIfItIsLower(t *testing.T) {
 }
 
 func TestUnread_AMarkerHoldsItsSegmentAndIsNotOverdue(t *testing.T) {
-	waiting(t, 1, nil, func(f waitingFlock) {
+	withUnreadRig(t, 1, nil, func(f unreadRig) {
 		p := f.producer("shop")
 		p.commit("kept", "orders")
 		p.open("aborted", "orders")
@@ -189,7 +189,7 @@ func TestUnread_AMarkerHoldsItsSegmentAndIsNotOverdue(t *testing.T) {
 }
 
 func TestUnread_TheLimitEndsTheWait(t *testing.T) {
-	waiting(t, 1, nil, func(f waitingFlock) {
+	withUnreadRig(t, 1, nil, func(f unreadRig) {
 		f.set(config.GroupsMaxKey, "30000")
 		f.segments(1)
 		<-time.After(15 * time.Second)
@@ -201,7 +201,7 @@ func TestUnread_TheLimitEndsTheWait(t *testing.T) {
 }
 
 func TestUnread_OffsetsOfNamedGroupsDoNotExpire(t *testing.T) {
-	waiting(t, 1, []string{"offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000"}, func(f waitingFlock) {
+	withUnreadRig(t, 1, []string{"offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "5000"}, func(f unreadRig) {
 		commit(f.t, f.admin, "billing", 0)
 		commit(f.t, f.admin, "other", 0)
 		<-time.After(80 * time.Second)
@@ -215,7 +215,7 @@ func TestUnread_OffsetsOfNamedGroupsDoNotExpire(t *testing.T) {
 }
 
 func TestUnread_ANamedGroupIsToldTheStart(t *testing.T) {
-	waiting(t, 3, nil, func(f waitingFlock) {
+	withUnreadRig(t, 3, nil, func(f unreadRig) {
 		f.segments(2)
 		want := func(group, topic string, all bool, offset int64, code kafka.ErrorCode) {
 			f.t.Helper()
@@ -249,7 +249,7 @@ func TestUnread_ANamedGroupIsToldTheStart(t *testing.T) {
 }
 
 func TestUnread_OnlyAForcedTrimPassesAGroup(t *testing.T) {
-	waiting(t, 3, nil, func(f waitingFlock) {
+	withUnreadRig(t, 3, nil, func(f unreadRig) {
 		f.set("retention.ms", "-1")
 		f.segments(2)
 		commit(f.t, f.admin, "billing", 5)
@@ -274,7 +274,7 @@ func TestUnread_OnlyAForcedTrimPassesAGroup(t *testing.T) {
 
 func TestUnread_TombstonesWait(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		k := newKeyed(t, 0, "offsets.topic.num.partitions", "1")
+		k := newCompactedRig(t, 0, "offsets.topic.num.partitions", "1")
 		defer k.close()
 		named := []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("g")}}
 		if _, err := kadm.NewClient(k.c).AlterTopicConfigs(t.Context(), named, "kv"); err != nil {
@@ -293,7 +293,7 @@ func TestUnread_TombstonesWait(t *testing.T) {
 // The disk that fills up is first the leader's, then a follower's.
 func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 	for full := range 2 {
-		waiting(t, 3, []string{config.GroupsFillKey, "60"}, func(f waitingFlock) {
+		withUnreadRig(t, 3, []string{config.GroupsFillKey, "60"}, func(f unreadRig) {
 			f.createOn(f.admin, "plain", 1, "2", 1, 2, 3)
 			commit(f.t, f.admin, "billing", 0)
 			c := f.client(kgo.RecordRetries(0), kgo.DisableIdempotentWrite())
@@ -327,7 +327,7 @@ func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 }
 
 func TestUnread_BadSettingsAreRefused(t *testing.T) {
-	waiting(t, 1, []string{"super.users", "User:root"}, func(f waitingFlock) {
+	withUnreadRig(t, 1, []string{"super.users", "User:root"}, func(f unreadRig) {
 		commit(f.t, f.admin, "billing", 0)
 		for _, x := range []struct{ topic, value, want string }{
 			{"orders", "a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q", "at most 16"},
@@ -348,7 +348,7 @@ func TestUnread_BadSettingsAreRefused(t *testing.T) {
 }
 
 func TestUnread_NamingAGroupAndForcingNeedRights(t *testing.T) {
-	waiting(t, 1, []string{"super.users", "User:ANONYMOUS"}, func(f waitingFlock) {
+	withUnreadRig(t, 1, []string{"super.users", "User:ANONYMOUS"}, func(f unreadRig) {
 		f.segments(1)
 		anybody := func() *kadm.ACLBuilder {
 			return kadm.NewACLs().Allow("User:*").AllowHosts().ResourcePatternType(kadm.ACLPatternLiteral)

@@ -37,10 +37,10 @@ func TestDebezium(t *testing.T) {
 			return err
 		}
 		c.env = append(c.env, "DATABASE_PORT="+db.port)
-		f := following{copying: c, db: db, topic: c.name + ".public.stock"}
+		f := debeziumRun{copying: c, db: db, topic: c.name + ".public.stock"}
 		_, err = db.ask("create table stock (id int primary key, amount int); insert into stock select i, 0 from generate_series(1, 500) i")
 		for i := 1; i <= starts && err == nil; i++ {
-			if err = f.life(i); err != nil {
+			if err = f.runOnce(i); err != nil {
 				err = fmt.Errorf("start %d: %w", i, err)
 			}
 		}
@@ -53,13 +53,13 @@ func TestDebezium(t *testing.T) {
 }
 
 // debeziumRun is a Debezium connector together with its source database and its target topic.
-type following struct {
+type debeziumRun struct {
 	*copying
 	db    postgres
 	topic string
 }
 
-func (f following) life(number int) error {
+func (f debeziumRun) runOnce(number int) error {
 	stop, err := f.start()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (f following) life(number int) error {
 }
 
 // change updates every row of the table, inserts one row and deletes ten.
-func (f following) change() error {
+func (f debeziumRun) change() error {
 	_, err := f.db.ask(`update stock set amount = amount + id; insert into stock select max(id) + 1, 1 from stock;
 		delete from stock where id in (select id from stock order by md5(amount::text), id limit 10)`)
 	return err
@@ -95,7 +95,7 @@ func (f following) change() error {
 
 // caughtUp waits until replaying the topic gives the table's contents. Snapshot records are an error unless
 // `snapshot` is true, as on the first start.
-func (f following) caughtUp(snapshot bool) error {
+func (f debeziumRun) caughtUp(snapshot bool) error {
 	rows, err := f.db.ask("select id, amount from stock")
 	if err != nil {
 		return err

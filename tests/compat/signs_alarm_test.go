@@ -27,7 +27,7 @@ const shortDropTimeout = 30 * time.Second
 
 // faultyCluster is a cluster that suffers faults while safely configured clients write, each to a topic named after
 // the client.
-type ordeal struct {
+type faultyCluster struct {
 	*cluster.Cluster
 	t      *testing.T
 	admin  *kadm.Client
@@ -43,7 +43,7 @@ type ordeal struct {
 func TestSignsRaiseNoFalseAlarm(t *testing.T) {
 	t.Parallel()
 	programs, began, seed := startAllCareless(t), time.Now(), rig.Seed(t)
-	o := startOrdeal(t, programs)
+	o := startFaultyCluster(t, programs)
 	var feeds []*repeated
 	for _, p := range programs {
 		must(t, p.open(o.Addr(), p.name, withSafety))
@@ -83,8 +83,8 @@ func TestSignsRaiseNoFalseAlarm(t *testing.T) {
 		Seed: seed, Rounds: kills, Figures: strings.Join(figures, "; "), Seconds: time.Since(began).Seconds()})
 }
 
-func startOrdeal(t *testing.T, programs []*careless) *ordeal {
-	o := &ordeal{t: t, refused: map[string]int64{}}
+func startFaultyCluster(t *testing.T, programs []*careless) *faultyCluster {
+	o := &faultyCluster{t: t, refused: map[string]int64{}}
 	for range 3 {
 		o.disks = append(o.disks, rig.NewDisk(t, 1<<10).Path())
 	}
@@ -98,7 +98,7 @@ func startOrdeal(t *testing.T, programs []*careless) *ordeal {
 	return o
 }
 
-func (o *ordeal) wantNoEvidence(after string, enough func(map[string]producerView) bool) {
+func (o *faultyCluster) wantNoEvidence(after string, enough func(map[string]producerView) bool) {
 	o.t.Log(time.Now().Format(time.TimeOnly), after)
 	for name, s := range awaitProducerViews(o.t, o.Cluster, enough) {
 		o.refused[name] = max(o.refused[name], s.retried+s.unknown+s.waiting)
@@ -108,14 +108,14 @@ func (o *ordeal) wantNoEvidence(after string, enough func(map[string]producerVie
 	}
 }
 
-func (o *ordeal) recover(from string) {
+func (o *faultyCluster) recover(from string) {
 	must(o.t, o.Start())
 	must(o.t, o.WaitISR(rig.Limit(time.Minute), o.topics...))
 	o.wantNoEvidence(from, anyProducerViews)
 }
 
 // fillDisks leaves each broker less free space than its reserve, for longer than the drop timeout.
-func (o *ordeal) fillDisks() {
+func (o *faultyCluster) fillDisks() {
 	for _, disk := range o.disks {
 		var space unix.Statfs_t
 		must(o.t, unix.Statfs(disk, &space))
@@ -132,7 +132,7 @@ func (o *ordeal) fillDisks() {
 }
 
 // throttle temporarily sets a produce quota below each client's rate, while the clients work off their backlog.
-func (o *ordeal) throttle() {
+func (o *faultyCluster) throttle() {
 	alter := func(op kadm.AlterClientQuotaOp) {
 		got, err := o.admin.AlterClientQuotas(o.t.Context(),
 			[]kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "client-id"}}, Ops: []kadm.AlterClientQuotaOp{op}}})
@@ -158,7 +158,7 @@ func (o *ordeal) throttle() {
 
 // move reassigns partition 0 of each topic to two of the three brokers. The partition then rejects writes while
 // either replica is down.
-func (o *ordeal) move(round int) {
+func (o *faultyCluster) move(round int) {
 	var q kadm.AlterPartitionAssignmentsReq
 	var moved kadm.TopicsSet
 	for _, topic := range o.topics {
@@ -177,7 +177,7 @@ func (o *ordeal) move(round int) {
 	o.recover("moves")
 }
 
-func (o *ordeal) restartInTurn() {
+func (o *faultyCluster) restartInTurn() {
 	for _, n := range o.Nodes {
 		must(o.t, n.Stop(time.Minute))
 		o.recover("a restart")

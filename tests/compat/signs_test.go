@@ -24,20 +24,20 @@ import (
 )
 
 // failureCause is a reason why produced records fail.
-type mishap struct {
+type failureCause struct {
 	name, heading string
 	size          int
 	isOutage      bool
 }
 
 var (
-	tooLargeForTopic  = mishap{"large", "above the topic's limit", overTopicLimit, false}
-	tooLargeForClient = mishap{"huge", "above the client's limit", overOwnLimit, false}
-	noPermission      = mishap{"denied", "no right", smallRecord, false}
-	outageThenEnd     = mishap{"ends", "outage, then it ends", smallRecord, true}
-	outageThenMore    = mishap{"continues", "outage, then it writes on", smallRecord, true}
+	tooLargeForTopic  = failureCause{"large", "above the topic's limit", overTopicLimit, false}
+	tooLargeForClient = failureCause{"huge", "above the client's limit", overOwnLimit, false}
+	noPermission      = failureCause{"denied", "no right", smallRecord, false}
+	outageThenEnd     = failureCause{"ends", "outage, then it ends", smallRecord, true}
+	outageThenMore    = failureCause{"continues", "outage, then it writes on", smallRecord, true}
 
-	mishaps       = []mishap{tooLargeForTopic, tooLargeForClient, noPermission, outageThenEnd, outageThenMore}
+	failureCauses = []failureCause{tooLargeForTopic, tooLargeForClient, noPermission, outageThenEnd, outageThenMore}
 	carelessModes = []string{withDefaults, withIdempotence, withoutAcks}
 )
 
@@ -48,7 +48,7 @@ const goodRecords, failingRecords = 3, 7
 type dropCase struct {
 	*careless
 	mode   string
-	mishap mishap
+	mishap failureCause
 }
 
 func (d dropCase) topic() string {
@@ -68,20 +68,20 @@ func TestSignsOfCarelessClients(t *testing.T) {
 	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{config.DropTimeoutKey + "=20000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"}})
 	cl := rig.NewClient(t, c.Addr())
-	play := func(of []mishap, steps ...func(dropCase) error) {
+	play := func(of []failureCause, steps ...func(dropCase) error) {
 		t.Helper()
 		sideBySide(t, programs, func(p *careless) error { return p.play(of, steps) })
 	}
-	play(mishaps, func(d dropCase) error { return d.createTopic(t, cl) })
-	play(mishaps, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood, dropCase.await)
+	play(failureCauses, func(d dropCase) error { return d.createTopic(t, cl) })
+	play(failureCauses, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood, dropCase.await)
 	denyWrites(t, c, cl, noPermission.name)
-	play([]mishap{tooLargeForTopic, tooLargeForClient, noPermission}, dropCase.handFailing, dropCase.await, dropCase.end)
+	play([]failureCause{tooLargeForTopic, tooLargeForClient, noPermission}, dropCase.handFailing, dropCase.await, dropCase.end)
 
 	must(t, c.Node(3).Stop(time.Minute))
-	play([]mishap{outageThenEnd, outageThenMore}, dropCase.handFailing, dropCase.await)
-	play([]mishap{outageThenEnd}, dropCase.end)
+	play([]failureCause{outageThenEnd, outageThenMore}, dropCase.handFailing, dropCase.await)
+	play([]failureCause{outageThenEnd}, dropCase.end)
 	must(t, c.Start())
-	play([]mishap{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handGood,
+	play([]failureCause{outageThenMore}, func(d dropCase) error { return c.WaitISR(time.Minute, d.topic()) }, dropCase.handGood,
 		dropCase.await, dropCase.end)
 
 	page := evidencePage + judgeDrops(t, c, programs)
@@ -94,7 +94,7 @@ func TestSignsOfCarelessClients(t *testing.T) {
 }
 
 // play runs each step for all producers before the next step, so that their timeouts run concurrently.
-func (p *careless) play(of []mishap, steps []func(dropCase) error) error {
+func (p *careless) play(of []failureCause, steps []func(dropCase) error) error {
 	for _, step := range steps {
 		for _, m := range of {
 			for _, mode := range carelessModes {
@@ -152,13 +152,13 @@ func judgeDrops(t *testing.T, c *cluster.Cluster, programs []*careless) string {
 	var page strings.Builder
 	for _, mode := range carelessModes {
 		fmt.Fprintf(&page, "\n## Settings: %s\n\n| client |", mode)
-		for _, m := range mishaps {
+		for _, m := range failureCauses {
 			fmt.Fprintf(&page, " %s |", m.heading)
 		}
-		fmt.Fprintf(&page, "\n|---|%s\n", strings.Repeat("---|", len(mishaps)))
+		fmt.Fprintf(&page, "\n|---|%s\n", strings.Repeat("---|", len(failureCauses)))
 		for _, p := range programs {
 			fmt.Fprintf(&page, "| %s %s |", p.name, p.version)
-			for _, m := range mishaps {
+			for _, m := range failureCauses {
 				d := dropCase{p, mode, m}
 				fmt.Fprintf(&page, " %s |", d.judge(t, seen[d.topic()], p.missing(t, c.Addr(), d.topic())))
 			}

@@ -73,7 +73,7 @@ func TestTablesAreRestored(t *testing.T) {
 				if c.copying, err = a.place(t, p, "group.initial.rebalance.delay.ms=0"); err != nil {
 					return err
 				}
-				return c.lives()
+				return c.runWithRestarts()
 			})
 			rig.Record(t, rig.Result{
 				What:    a.name + " counts words, and restores every count from its compacted changelog" + onBrokers(),
@@ -100,12 +100,12 @@ var restarts = []struct {
 	reaps, keeps bool
 }{{what: "with tombstones"}, {what: "without tombstones", reaps: true}, {what: "with its own files", reaps: true, keeps: true}}
 
-func (c *counting) lives() error {
+func (c *counting) runWithRestarts() error {
 	updates, steps := c.counter.small, restarts[:1]
 	if rig.Full() {
 		updates, steps = c.counter.full, restarts
 	}
-	if err := c.life(updates); err != nil {
+	if err := c.runOnce(updates); err != nil {
 		return fmt.Errorf("count: %w", err)
 	}
 	for i, step := range steps {
@@ -114,7 +114,7 @@ func (c *counting) lives() error {
 			err = os.RemoveAll(filepath.Join(filepath.Dir(c.log), "state"))
 		}
 		if err == nil {
-			err = c.life(c.counter.words)
+			err = c.runOnce(c.counter.words)
 		}
 		if err == nil && i == 0 {
 			err = c.measure(updates, left)
@@ -127,7 +127,7 @@ func (c *counting) lives() error {
 }
 
 // runOnce starts the program, sends it increments and some deletions, verifies all counts, and stops it.
-func (c *counting) life(updates int) error {
+func (c *counting) runOnce(updates int) error {
 	stop, err := c.start()
 	if err != nil {
 		return err

@@ -16,11 +16,11 @@ import (
 
 // alterRecord corrupts a partition's first batch on the leader's disk while the broker runs. A consumer that does
 // not verify checksums, like librdkafka, then reads the partition and must get intact records.
-func alterRecord(w *world, b blow) func() {
+func alterRecord(w *world, b faultTarget) func() {
 	w.mu.Lock()
 	s := w.streams[slices.IndexFunc(w.streams, func(s *stream) bool { return s.topic == "orders" })]
 	w.mu.Unlock()
-	s.writeLot(60, b.dice) // Write enough records, because the first few stay buffered in the broker's memory.
+	s.writeRecords(60, b.dice) // Write enough records, because the first few stay buffered in the broker's memory.
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	t, err := w.main.describe(ctx, s.topic)

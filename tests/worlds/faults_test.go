@@ -14,7 +14,7 @@ import (
 )
 
 // faultTarget is the broker that a fault hits, and the time until which the fault lasts.
-type blow struct {
+type faultTarget struct {
 	broker *broker
 	dice   *rand.Rand
 	until  time.Time // The fault may last longer, while the operator's checks run.
@@ -22,22 +22,22 @@ type blow struct {
 
 func nothing() {}
 
-func kill(_ *world, b blow) func() {
+func kill(_ *world, b faultTarget) func() {
 	b.broker.Kill(b.dice.Uint64())
 	return nothing
 }
 
-func stop(w *world, b blow) func() {
+func stop(w *world, b faultTarget) func() {
 	w.note("%s has stopped: %v", b.broker.Host, b.broker.Stop())
 	return nothing
 }
 
-func powerCut(_ *world, b blow) func() {
+func powerCut(_ *world, b faultTarget) func() {
 	b.broker.PowerCut(b.dice.Uint64())
 	return nothing
 }
 
-func blackout(w *world, b blow) func() {
+func blackout(w *world, b faultTarget) func() {
 	w.note("all brokers lose power")
 	var all sync.WaitGroup
 	for _, each := range w.main.brokers {
@@ -50,17 +50,17 @@ func blackout(w *world, b blow) func() {
 
 // failDisk makes the journal's writes and syncs fail. The fault ends with a power cut, which loses the pages whose
 // sync has failed.
-func failDisk(_ *world, b blow) func() {
+func failDisk(_ *world, b faultTarget) func() {
 	b.broker.Ground.Disk.Inject(vfs.Fault{Op: vfs.OpSync | vfs.OpWrite, Path: "holdfast.journal"})
 	return func() { b.broker.PowerCut(b.dice.Uint64()) }
 }
 
-func slowDisk(_ *world, b blow) func() {
+func slowDisk(_ *world, b faultTarget) func() {
 	each := between(b.dice, 20*time.Millisecond, 700*time.Millisecond)
 	return delaySyncs(b.broker, func() time.Duration { return each })
 }
 
-func hangDisk(_ *world, b blow) func() {
+func hangDisk(_ *world, b faultTarget) func() {
 	return delaySyncs(b.broker, func() time.Duration { return time.Until(b.until) })
 }
 
@@ -97,11 +97,11 @@ func (w *world) cut(one, other []string) (heal func()) {
 }
 
 // isolate cuts the broker off from the other brokers. Clients can still reach it.
-func isolate(w *world, b blow) func() {
+func isolate(w *world, b faultTarget) func() {
 	return w.cut(hostsOf(b.broker), hostsOf(w.main.others(b.broker)...))
 }
 
-func cutLink(w *world, b blow) func() {
+func cutLink(w *world, b faultTarget) func() {
 	from, to := b.broker.Host, oneOf(b.dice, w.main.others(b.broker)...).Host
 	if b.dice.IntN(2) == 0 {
 		w.note("%s and %s do not hear each other", from, to)
@@ -114,7 +114,7 @@ func cutLink(w *world, b blow) func() {
 
 // refuseDials simulates a wrong firewall rule, with which a broker refuses new connections from one other broker or
 // from all. Established connections may survive.
-func refuseDials(w *world, b blow) func() {
+func refuseDials(w *world, b faultTarget) func() {
 	others, resets := w.main.others(b.broker), b.dice.IntN(2) == 0
 	if b.dice.IntN(2) == 0 {
 		others = []*broker{oneOf(b.dice, others...)}
@@ -137,7 +137,7 @@ const smallMTU = 1400
 
 // loseLargePackets drops the large packets that a broker sends to the other brokers, that it receives from them, or
 // both.
-func loseLargePackets(w *world, b blow) func() {
+func loseLargePackets(w *world, b faultTarget) func() {
 	which := oneOf(b.dice, "from", "from", "to", "from and to")
 	w.note("large packets %s %s are lost", which, b.broker.Host)
 	limit := func(mtu int) {
@@ -156,7 +156,7 @@ func loseLargePackets(w *world, b blow) func() {
 
 // delayMetadata delays the active controller's traffic to a broker, but not so much that the broker loses its
 // leaderships.
-func delayMetadata(w *world, b blow) func() {
+func delayMetadata(w *world, b faultTarget) func() {
 	controller := w.main.others(b.broker)[0]
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -174,7 +174,7 @@ func delayMetadata(w *world, b blow) func() {
 }
 
 // resetConnections repeatedly resets one broker's connections, which loses the data in flight.
-func resetConnections(w *world, b blow) func() {
+func resetConnections(w *world, b faultTarget) func() {
 	others, dice := slices.Concat(hostsOf(w.main.others(b.broker)...), []string{clientHost}), diceOf(b.dice.Uint64(), "resets")
 	var resets sync.WaitGroup
 	resets.Go(func() {

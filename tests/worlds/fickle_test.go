@@ -28,15 +28,15 @@ var fickleTopics = []string{plainTopic, keyedTopic}
 
 // unstableSource is a mirror source that loses, trims and compacts records and recreates its topics. A single
 // goroutine performs these steps in sequence, so the test always knows what the source holds.
-type fickle struct {
+type unstableSource struct {
 	*site
 	dice *rand.Rand
 	sent int
 	// logs has, by topic, the acknowledged records that the source has not lost. Trimmed and compacted records stay
 	// in the list.
-	logs map[string][]deed
+	logs map[string][]sourceRecord
 	// lost has the records that the source lost with a disk. The mirror may still have them.
-	lost []deed
+	lost []sourceRecord
 	// commits is the history of the group's committed offset in the plain topic. -1 means no offset.
 	commits []commit
 	// hiddenFrom maps each topic to the id of its mirror while the link is cut.
@@ -44,7 +44,7 @@ type fickle struct {
 }
 
 // sourceRecord is a record that the unstable source has acknowledged.
-type deed struct {
+type sourceRecord struct {
 	offset     int64
 	key, value string // a tombstone has no value
 	at         time.Time
@@ -53,15 +53,15 @@ type deed struct {
 	hiddenFrom string
 }
 
-func startFickle(w *world) []string {
-	w.fickle = &fickle{site: w.newSite(sourceName+"-fickle", 1), dice: w.dice("fickle source"), logs: map[string][]deed{}}
+func startUnstableSource(w *world) []string {
+	w.fickle = &unstableSource{site: w.newSite(sourceName+"-fickle", 1), dice: w.dice("fickle source"), logs: map[string][]sourceRecord{}}
 	w.fickle.start()
 	// Without a default replication factor, a mirror created just after a recovery from one broker would have only
 	// one replica.
 	return []string{"mirror.link." + fickleLink + ".bootstrap.servers", w.fickle.addresses[0], "default.replication.factor", "3"}
 }
 
-func (f *fickle) create(topic string) {
+func (f *unstableSource) create(topic string) {
 	settings := []string{"segment.bytes", smallSegments}
 	if topic == keyedTopic {
 		settings = append(slices.Clone(compacted), "delete.retention.ms", strconv.FormatInt(tombstonesKept.Milliseconds(), 10))
@@ -71,10 +71,10 @@ func (f *fickle) create(topic string) {
 }
 
 // write produces count records. In the keyed topic, some are tombstones.
-func (f *fickle) write(topic string, count int) {
-	var deeds []deed
+func (f *unstableSource) write(topic string, count int) {
+	var deeds []sourceRecord
 	for range count {
-		d := f.newDeed(fmt.Sprint("key", f.dice.IntN(6)))
+		d := f.newRecord(fmt.Sprint("key", f.dice.IntN(6)))
 		if topic == keyedTopic && f.dice.IntN(4) == 0 {
 			d.value = ""
 		}
@@ -83,12 +83,12 @@ func (f *fickle) write(topic string, count int) {
 	f.send(topic, deeds...)
 }
 
-func (f *fickle) newDeed(key string) deed {
+func (f *unstableSource) newRecord(key string) sourceRecord {
 	f.sent++
-	return deed{key: key, value: fmt.Sprintf("%-300d", f.sent)}
+	return sourceRecord{key: key, value: fmt.Sprintf("%-300d", f.sent)}
 }
 
-func (f *fickle) send(topic string, deeds ...deed) {
+func (f *unstableSource) send(topic string, deeds ...sourceRecord) {
 	c := f.producer()
 	defer c.Close()
 	for _, d := range deeds {
@@ -103,9 +103,11 @@ func (f *fickle) send(topic string, deeds ...deed) {
 	}
 }
 
-func (f *fickle) end(topic string) int64 { return f.logs[topic][len(f.logs[topic])-1].offset + 1 }
+func (f *unstableSource) end(topic string) int64 {
+	return f.logs[topic][len(f.logs[topic])-1].offset + 1
+}
 
-func (f *fickle) commit() {
+func (f *unstableSource) commit() {
 	var offsets kadm.Offsets
 	offsets.AddOffset(plainTopic, 0, f.end(plainTopic), -1)
 	f.w.insist("commit at the fickle source", func(ctx context.Context) error {
@@ -114,12 +116,12 @@ func (f *fickle) commit() {
 	f.commits = append(f.commits, commit{f.end(plainTopic), time.Now()})
 }
 
-func (f *fickle) work() {
+func (f *unstableSource) work() {
 	f.write(oneOf(f.dice, fickleTopics...), 1+f.dice.IntN(8))
 	f.commit()
 }
 
-func (f *fickle) trim() {
+func (f *unstableSource) trim() {
 	f.write(plainTopic, 1+f.dice.IntN(8))
 	log := f.logs[plainTopic]
 	before := f.end(plainTopic) - int64(f.dice.IntN(min(3, len(log))))
@@ -140,13 +142,13 @@ func (f *fickle) trim() {
 }
 
 // forget writes a tombstone and triggers two log cleaner runs. The second run may remove the tombstone.
-func (f *fickle) forget(pause time.Duration) {
+func (f *unstableSource) forget(pause time.Duration) {
 	f.w.note("the fickle source deletes a key, and compacts after %v", pause)
-	f.send(keyedTopic, deed{key: oneOf(f.dice, f.logs[keyedTopic]...).key})
+	f.send(keyedTopic, sourceRecord{key: oneOf(f.dice, f.logs[keyedTopic]...).key})
 	for _, rest := range []time.Duration{pause, 3 * time.Second} {
-		var fillers []deed
+		var fillers []sourceRecord
 		for range 14 { // enough to roll a segment
-			fillers = append(fillers, f.newDeed("filler"))
+			fillers = append(fillers, f.newRecord("filler"))
 		}
 		f.send(keyedTopic, fillers...)
 		<-time.After(rest)
@@ -154,7 +156,7 @@ func (f *fickle) forget(pause time.Duration) {
 	f.w.tried("the source has compacted")
 }
 
-func (f *fickle) makeAnew() {
+func (f *unstableSource) recreateTopic() {
 	topic := oneOf(f.dice, fickleTopics...)
 	f.w.note("the fickle source makes %s anew", topic)
 	f.deleteTopic(topic, purging, f.dice)
@@ -169,7 +171,7 @@ func (f *fickle) makeAnew() {
 
 // prepareRewind snapshots the source's disk and then writes records and commits an offset. The returned function
 // reverts to the snapshot, which loses both.
-func (f *fickle) prepareRewind() (rewind func()) {
+func (f *unstableSource) prepareRewind() (rewind func()) {
 	b := f.broker(0)
 	disk := b.Ground.Disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep})
 	topic, committed := oneOf(f.dice, plainTopic, plainTopic, keyedTopic), f.commits[len(f.commits)-1].offset
@@ -190,7 +192,7 @@ func (f *fickle) prepareRewind() (rewind func()) {
 }
 
 // expose ends the period in which the link was cut, so that records that are not trimmed count as reachable again.
-func (f *fickle) expose() {
+func (f *unstableSource) expose() {
 	f.hiddenFrom = nil
 	for _, log := range f.logs {
 		for i := range log {
@@ -202,7 +204,7 @@ func (f *fickle) expose() {
 }
 
 // leastCommit returns the lowest committed offset that the group has had since the given time.
-func (f *fickle) leastCommit(since time.Time) int64 {
+func (f *unstableSource) leastCommit(since time.Time) int64 {
 	least := int64(-1)
 	for _, c := range f.commits {
 		if c.at.Before(since) || c.offset < least {

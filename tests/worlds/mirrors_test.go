@@ -37,7 +37,7 @@ func (w *world) newCopying(link, topic string) *copying {
 	} else {
 		s = w.source.newStream(topic, 2, "segment.bytes", smallSegments)
 	}
-	s.writeLot(3, w.dice("first lot of "+topic))
+	s.writeRecords(3, w.dice("first lot of "+topic))
 	return &copying{stream: s, link: link, choice: choice, mark: s.newBookmark("readers of " + topic)}
 }
 

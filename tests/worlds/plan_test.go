@@ -37,7 +37,7 @@ func features() []feature {
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
 		{name: "way-back", prepare: linkTo(homeLink), begin: beginFailback},
 		{name: "schema-standby", prepare: linkTo(schemasLink), begin: beginSchemaStandby},
-		{name: "upheavals", prepare: startFickle, begin: beginUpheavals},
+		{name: "upheavals", prepare: startUnstableSource, begin: beginUpheavals},
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
@@ -59,7 +59,7 @@ type fault struct {
 	longest time.Duration
 	// strike injects the fault and returns the function that ends it. Brokers that are down are restarted after
 	// that.
-	strike func(*world, blow) (heal func())
+	strike func(*world, faultTarget) (heal func())
 }
 
 // reach specifies whether a fault may overlap with other faults.

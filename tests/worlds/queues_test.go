@@ -36,7 +36,7 @@ type queue struct {
 func beginQueues(w *world) func() {
 	s := w.lasting("jobs", brokersEach)
 	w.main.createTopic(deadLetters, 1, config.DeadLettersKey, "true")
-	s.writeLot(3, w.dice("backlog"))
+	s.writeRecords(3, w.dice("backlog"))
 	s.load()
 	lasting := s.newQueue("workers")
 	w.repeat("worker", time.Second, func(dice *rand.Rand) {

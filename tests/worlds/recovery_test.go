@@ -8,7 +8,7 @@ import (
 
 // replaceDisk gives a broker an empty disk. The fault ends only when the broker is fully in sync again, because the
 // cluster could not survive the next fault before that.
-func replaceDisk(w *world, b blow) func() {
+func replaceDisk(w *world, b faultTarget) func() {
 	b.broker.Kill(b.dice.Uint64())
 	w.giveNewDisk(b.broker)
 	return w.refill
@@ -16,12 +16,12 @@ func replaceDisk(w *world, b blow) func() {
 
 func (w *world) refill() {
 	w.setCalm(time.Now())
-	w.main.awaitWhole()
+	w.main.awaitInSync()
 }
 
 // recoverFromOne destroys two of the three disks. The surviving broker was in sync, so `cluster recover` must keep
 // every record.
-func recoverFromOne(w *world, b blow) func() {
+func recoverFromOne(w *world, b faultTarget) func() {
 	blackout(w, b)
 	survivor := b.broker
 	for _, lost := range w.main.others(survivor) {

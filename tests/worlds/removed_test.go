@@ -12,7 +12,7 @@ import (
 
 // removeReplicas reassigns the topics under load away from a broker, and then back. It assigns them back either at
 // once, while the broker may still retain their files, or after the files are deleted.
-func removeReplicas(w *world, b blow) func() {
+func removeReplicas(w *world, b faultTarget) func() {
 	streams := w.lastingStreams()
 	assign := func(to []*broker) {
 		for _, s := range streams {

@@ -130,7 +130,7 @@ func beginRestores(w *world) func() {
 		count++
 		s := w.main.newStream(fmt.Sprint("purged", count), 1)
 		for range 3 {
-			s.writeLot(10, dice)
+			s.writeRecords(10, dice)
 			w.makeCompletePoint(dice)
 		}
 		w.main.deleteTopic(s.topic, purging, dice)

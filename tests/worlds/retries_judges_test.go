@@ -156,7 +156,7 @@ func (x *retries) finalFailureAt(r *kgo.Record, limit time.Time) (_ time.Time, i
 			since = a.at
 		}
 	}
-	for _, at := range x.mishaps {
+	for _, at := range x.disruptions {
 		if !at.Before(since) {
 			times = append(times, at.Add(-headStart))
 		}

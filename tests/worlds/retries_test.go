@@ -56,7 +56,7 @@ type retries struct {
 	attempts map[place][]*attempt
 	// disruptions are the times at which a consumer was stopped, lost a connection or was slow to close. At such a
 	// time it may have held a good record on its last delivery attempt.
-	mishaps []time.Time
+	disruptions []time.Time
 }
 
 // job is a record value that was produced. A resent dead letter has the same value.
@@ -107,7 +107,7 @@ func beginRetries(w *world) func() {
 	x.letterTopicName = x.vary(config.DeadLetterTopicKey, letterTopics[0], letterTopics[0], letterTopics[1], "")
 	w.tasks.Go(x.sendTasks)
 	w.repeat("bookings", time.Second, x.sendBookings)
-	w.tasks.Go(func() { x.employ(w.loading) })
+	w.tasks.Go(func() { x.runConsumers(w.loading) })
 	w.repeat("resend", 4*time.Second, func(dice *rand.Rand) {
 		x.resend(oneOf(dice, letterTopics...), dice)
 		w.rest(10 * w.pace(dice))
@@ -116,7 +116,7 @@ func beginRetries(w *world) func() {
 		x.backoff.change("0")
 		time.AfterFunc(5*time.Second, func() { x.isPoisonOff.Store(true) })
 		var finished time.Time
-		w.during(x.employ, func() {
+		w.during(x.runConsumers, func() {
 			x.awaitFinished()
 			for _, topic := range letterTopics {
 				x.resend(topic, w.dice("last resend of "+topic))
@@ -193,13 +193,13 @@ func (x *retries) book(c *kgo.Client, dice *rand.Rand) error {
 }
 
 // runConsumers keeps two share consumers running until ctx ends.
-func (x *retries) employ(ctx context.Context) {
+func (x *retries) runConsumers(ctx context.Context) {
 	var workers sync.WaitGroup
 	for i := range 2 {
 		dice := x.w.dice(fmt.Sprint("retrier ", i))
 		workers.Go(func() {
 			for ctx.Err() == nil {
-				x.live(ctx, dice)
+				x.runConsumer(ctx, dice)
 				<-time.After(between(dice, 0, 300*time.Millisecond))
 			}
 		})
@@ -207,20 +207,20 @@ func (x *retries) employ(ctx context.Context) {
 	workers.Wait()
 }
 
-func (x *retries) noteMishap(what any) {
+func (x *retries) noteDisruption(what any) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.mishaps = append(x.mishaps, time.Now())
+	x.disruptions = append(x.disruptions, time.Now())
 	x.w.record("%s: a mishap: %v", retriesGroup, what)
 }
 
 // runConsumer runs one share consumer until ctx ends or it gets a poison pill. On a poison pill, it either drops
 // its connections abruptly or closes its client.
-func (x *retries) live(ctx context.Context, dice *rand.Rand) {
+func (x *retries) runConsumer(ctx context.Context, dice *rand.Rand) {
 	life, die := context.WithCancel(context.Background())
 	born := time.Now()
 	var refusals atomic.Int64
-	seeds := flock.Seeds(mortalNet{x.w.ground.Network.Host(clientHost), life, x}, x.w.main.addresses)
+	seeds := flock.Seeds(killableNet{x.w.ground.Network.Host(clientHost), life, x}, x.w.main.addresses)
 	c := x.w.main.client(append(seeds, kgo.WithContext(life), kgo.ShareGroup(retriesGroup),
 		kgo.ConsumeTopics(tasksTopic, bookingsTopic), kgo.FetchMaxWait(time.Second),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
@@ -244,7 +244,7 @@ func (x *retries) live(ctx context.Context, dice *rand.Rand) {
 			x.confirm(answered, c.FlushAcks(life) == nil && life.Err() == nil && refusals.Load() == before)
 		})
 	}
-	x.noteMishap("a worker is stopped")
+	x.noteDisruption("a worker is stopped")
 	x.end(c, nothing)
 }
 
@@ -253,7 +253,7 @@ func (x *retries) end(c *kgo.Client, first func()) {
 	first()
 	c.Close()
 	if took := time.Since(began); took > time.Second {
-		x.noteMishap(fmt.Sprint("a worker has taken ", took, " to close"))
+		x.noteDisruption(fmt.Sprint("a worker has taken ", took, " to close"))
 	}
 }
 
@@ -299,30 +299,30 @@ func (x *retries) answerTo(p place, dice *rand.Rand) kgo.AckStatus {
 }
 
 // killableNet creates connections that are closed when the context `life` ends.
-type mortalNet struct {
+type killableNet struct {
 	vnet.Net
 	life context.Context
 	x    *retries
 }
 
-func (m mortalNet) Dial(address string, limit time.Duration) (net.Conn, error) {
+func (m killableNet) Dial(address string, limit time.Duration) (net.Conn, error) {
 	conn, err := m.Net.Dial(address, limit)
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(m.life, func() { conn.Close() })
-	return mortalConn{conn, m.life, m.x}, nil
+	return killableConn{conn, m.life, m.x}, nil
 }
 
 // killableConn is a connection that rejects writes once its consumer has crashed, so that the client cannot shut
 // down cleanly.
-type mortalConn struct {
+type killableConn struct {
 	net.Conn
 	life context.Context
 	x    *retries
 }
 
-func (m mortalConn) Write(b []byte) (int, error) {
+func (m killableConn) Write(b []byte) (int, error) {
 	if m.life.Err() != nil {
 		return 0, net.ErrClosed
 	}
@@ -330,15 +330,15 @@ func (m mortalConn) Write(b []byte) (int, error) {
 	return n, m.noted(err)
 }
 
-func (m mortalConn) Read(b []byte) (int, error) {
+func (m killableConn) Read(b []byte) (int, error) {
 	n, err := m.Conn.Read(b)
 	return n, m.noted(err)
 }
 
 // noted records a connection error as a disruption, unless the client caused it by closing, and returns err.
-func (m mortalConn) noted(err error) error {
+func (m killableConn) noted(err error) error {
 	if err != nil && m.life.Err() == nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, os.ErrDeadlineExceeded) {
-		m.x.noteMishap(err)
+		m.x.noteDisruption(err)
 	}
 	return err
 }

@@ -80,7 +80,7 @@ func (w *world) giveNewDisk(b *broker) {
 	b.Ground = w.ground.Host(b.Host, w.ground.Rand.Uint64())
 	b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync))
 	if w.source != nil || w.fickle != nil {
-		b.Ground.Net = wayToSource{b.Ground.Net, w}
+		b.Ground.Net = sourceNet{b.Ground.Net, w}
 	}
 }
 
@@ -93,7 +93,7 @@ func (s *site) others(b *broker) []*broker {
 
 func (s *site) start() {
 	s.startMissing()
-	s.awaitWhole()
+	s.awaitInSync()
 }
 
 // startMissing restarts the brokers that a fault has stopped.
@@ -167,7 +167,7 @@ func (s *site) createTopic(name string, partitions int32, settings ...string) {
 }
 
 // awaitInSync waits until every broker is running, is a caught-up voter, and is in the ISR of every partition.
-func (s *site) awaitWhole() {
+func (s *site) awaitInSync() {
 	s.w.insist("every broker has everything", func(ctx context.Context) error {
 		s.startMissing()
 		var directories []kafka.DirectoryID

@@ -40,32 +40,32 @@ func linkTo(name string) func(*world) []string {
 	}
 }
 
-func cutSource(w *world, b blow) func() {
+func cutSource(w *world, b faultTarget) func() {
 	return w.cut(hostsOf(w.source.brokers...), oneOf(b.dice, hostsOf(b.broker), hostsOf(w.main.brokers...)))
 }
 
-func powerCutSource(w *world, b blow) func() {
+func powerCutSource(w *world, b faultTarget) func() {
 	w.source.broker(0).PowerCut(b.dice.Uint64())
 	return w.source.startMissing
 }
 
-func emptyAnswers(w *world, _ blow) func() {
+func emptyAnswers(w *world, _ faultTarget) func() {
 	w.answers.empty.Store(true)
 	return func() { w.answers.empty.Store(false) }
 }
 
-func lateAnswers(w *world, b blow) func() {
+func lateAnswers(w *world, b faultTarget) func() {
 	w.answers.delay.Store(int64(between(b.dice, 100*time.Millisecond, 200*time.Millisecond) << b.dice.IntN(7)))
 	return func() { w.answers.delay.Store(0) }
 }
 
 // sourceNet is a broker's network on which the source's responses can be emptied or delayed.
-type wayToSource struct {
+type sourceNet struct {
 	vnet.Net
 	w *world
 }
 
-func (n wayToSource) Dial(address string, timeout time.Duration) (net.Conn, error) {
+func (n sourceNet) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	conn, err := n.Net.Dial(address, timeout)
 	if err != nil || !strings.HasPrefix(address, sourceName) {
 		return conn, err

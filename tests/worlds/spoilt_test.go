@@ -66,7 +66,7 @@ func (s *store) objects(kind string) (names []string) {
 
 // spoilObjects damages archive objects. The fault lasts until the damage is reported and a verified restore point
 // has followed, and then the objects are put back.
-func spoilObjects(w *world, b blow) func() {
+func spoilObjects(w *world, b faultTarget) func() {
 	var putBacks []func()
 	for range 1 + b.dice.IntN(3) {
 		names := w.store.objects(oneOf(b.dice, "chunk", "chunk", "chunk", "manifest", "point"))
@@ -206,7 +206,7 @@ func (w *world) tryVerified(ctx context.Context, c *ops.Conn, point string) erro
 
 // refuseDeletions makes the object store reject deletions. The fault lasts until a verified restore point has been
 // made despite it.
-func refuseDeletions(w *world, b blow) func() {
+func refuseDeletions(w *world, b faultTarget) func() {
 	heal := w.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
 	return func() {
 		w.main.startMissing()

@@ -74,23 +74,23 @@ func mountStore(w *world) []string {
 		"archive.scrub.interval.ms", fmt.Sprint(scrubInterval.Milliseconds())}
 }
 
-func failStore(w *world, b blow) func() {
+func failStore(w *world, b faultTarget) func() {
 	return w.store.Inject(vfs.Fault{Op: oneOf(b.dice, 0, vfs.OpWrite, vfs.OpSync|vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove, vfs.OpList),
 		After: b.dice.IntN(20)})
 }
 
-func fillStore(w *world, _ blow) func() {
+func fillStore(w *world, _ faultTarget) func() {
 	w.store.SetCapacity(1)
 	return func() { w.store.SetCapacity(0) }
 }
 
-func slowStore(w *world, b blow) func() {
+func slowStore(w *world, b faultTarget) func() {
 	w.store.delay.Store(int64(between(b.dice, 50*time.Millisecond, 2*time.Second)))
 	return func() { w.store.delay.Store(0) }
 }
 
 // cloneCluster starts snapshots of all brokers on a separate network. The clone assumes that it owns the archive.
-func cloneCluster(w *world, b blow) func() {
+func cloneCluster(w *world, b faultTarget) func() {
 	w.store.mu.Lock()
 	defer w.store.mu.Unlock()
 	w.store.clones = append(w.store.clones, cloneLife{from: time.Now()})

@@ -155,7 +155,7 @@ func (s *stream) load() {
 }
 
 // writeRecords writes count records to each partition and waits until they are acknowledged.
-func (s *stream) writeLot(count int32, dice *rand.Rand) {
+func (s *stream) writeRecords(count int32, dice *rand.Rand) {
 	c, writer := s.site.producer(), s.newWriter()
 	defer c.Close()
 	for i := range count * s.partitions {

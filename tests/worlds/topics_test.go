@@ -151,13 +151,13 @@ func (w *world) handLeadershipsTo(b *broker) {
 	for _, s := range w.streams {
 		w.insist(fmt.Sprintf("%s leads %s", b.Host, s.topic), func(ctx context.Context) error { return s.elect(ctx, w.main.admin, b) })
 	}
-	w.main.awaitWhole()
+	w.main.awaitInSync()
 }
 
 func beginUndeletion(w *world) func() {
 	s := w.main.newStream("undeleted", 2)
 	w.repeat("undeletion", 5*time.Second, func(dice *rand.Rand) {
-		s.writeLot(5, dice)
+		s.writeRecords(5, dice)
 		w.main.deleteTopic(s.topic, keeping, dice)
 		w.rest(between(dice, 0, 4*time.Second))
 		s.undelete(dice)

@@ -28,12 +28,12 @@ const (
 // upheavals is a standby of the unstable source, with its operator. The source does not change while a reported
 // result is being checked.
 type upheavals struct {
-	*fickle
+	*unstableSource
 	dice *rand.Rand
 }
 
 func beginUpheavals(w *world) func() {
-	u := &upheavals{fickle: w.fickle, dice: w.dice("upheavals")}
+	u := &upheavals{unstableSource: w.fickle, dice: w.dice("upheavals")}
 	for _, topic := range fickleTopics {
 		u.create(topic)
 	}
@@ -94,27 +94,27 @@ func (u *upheavals) status() (status mirrorcall.Status) {
 }
 
 func (u *upheavals) step() {
-	oneOf(u.dice, u.work, u.trim, u.makeAnew, u.copyAnew, u.deleteGroup,
+	oneOf(u.dice, u.work, u.trim, u.recreateTopic, u.deleteAnyCopy, u.deleteGroup,
 		func() { u.forget(2 * time.Second) },
 		func() { u.prepareRewind()() },
-		func() { u.unseen(u.trim) },
-		func() { u.unseen(u.makeAnew) },
+		func() { u.whileCut(u.trim) },
+		func() { u.whileCut(u.recreateTopic) },
 		u.missTombstone,
-		func() { u.unseen(u.prepareRewind(), oneOf(u.dice, u.work, u.trim, u.trim)) },
+		func() { u.whileCut(u.prepareRewind(), oneOf(u.dice, u.work, u.trim, u.trim)) },
 	)()
 }
 
 // missTombstone makes the mirror miss a tombstone. The mirror then has caught up but differs from the source, which
 // only comparing the records can detect.
 func (u *upheavals) missTombstone() {
-	u.unseen(func() { u.forget(tombstonesKept + 5*time.Second) })
+	u.whileCut(func() { u.forget(tombstonesKept + 5*time.Second) })
 	<-time.After(8 * time.Second)
 	u.acceptLosses()
 	u.ask(u.tryVerify)
 }
 
 // whileCut runs the given actions at the source while the link is cut.
-func (u *upheavals) unseen(things ...func()) {
+func (u *upheavals) whileCut(things ...func()) {
 	mirrors := map[string]string{}
 	for _, t := range u.status().Topics {
 		mirrors[t.Name] = t.ID.String()
@@ -131,7 +131,7 @@ func (u *upheavals) unseen(things ...func()) {
 	u.w.note("the fickle source is back")
 }
 
-func (u *upheavals) copyAnew() {
+func (u *upheavals) deleteAnyCopy() {
 	if topics := u.status().Topics; len(topics) > 0 {
 		u.deleteCopy(oneOf(u.dice, topics...).Name)
 	}
@@ -280,12 +280,12 @@ func (u *upheavals) demandRecords(c claim, mirror *mirrorcall.Topic, records []*
 }
 
 func (u *upheavals) demandKeys(c claim, mirror *mirrorcall.Topic, records []*kgo.Record) {
-	newest, here := map[string]deed{}, newestOf(records)
+	newest, here := map[string]sourceRecord{}, newestOf(records)
 	for _, d := range u.logs[keyedTopic] {
 		newest[d.key] = d
 	}
 	for key, d := range newest {
-		isOvertaken := slices.ContainsFunc(u.lost, func(x deed) bool { return x.key == key && x.value == here[key] && x.at.After(d.at) })
+		isOvertaken := slices.ContainsFunc(u.lost, func(x sourceRecord) bool { return x.key == key && x.value == here[key] && x.at.After(d.at) })
 		if d.at.Before(c.since) && here[key] != d.value && !isOvertaken && !u.isStored(mirror, d.offset) {
 			u.w.fail("%s has %s=%.8q, and not %.8q from offset %d of %s, acknowledged at %s, and no stored range has it: %+v", c.what, key,
 				here[key], d.value, d.offset, keyedTopic, u.w.stamp(d.at), mirror)

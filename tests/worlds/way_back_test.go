@@ -21,17 +21,17 @@ func beginFailback(w *world) func() {
 	w.must(err)
 	// The small size limit makes the failback need many writes.
 	s, dice := w.source.newStream(topic, 2, "max.message.bytes", "3000"), w.dice("way back")
-	s.writeLot(3, dice)
+	s.writeRecords(3, dice)
 	m := &copying{stream: s, link: homeLink, choice: choice, mark: s.newBookmark("readers of " + topic)}
 	w.tasks.Go(func() {
 		m.create(dice)
 		m.promote(cutover.Promotion{}, dice)
 		s.site = w.main
 		for range 1 + dice.IntN(3) {
-			s.writeLot(40, dice)
+			s.writeRecords(40, dice)
 			m.mark.advance()
 		}
-		s.writeLot(5, dice)
+		s.writeRecords(5, dice)
 		m.failBack(dice)
 		s.site = w.source.site
 	})

@@ -33,10 +33,10 @@ type world struct {
 	*trace
 	ground  *env.Test
 	main    *site
-	source  *source        // nil without a mirror link
-	fickle  *fickle        // nil without the feature "upheavals"
-	answers responseFaults // applied to all mirror sources
-	store   *store         // nil without backups
+	source  *source         // nil without a mirror link
+	fickle  *unstableSource // nil without the feature "upheavals"
+	answers responseFaults  // applied to all mirror sources
+	store   *store          // nil without backups
 
 	histories histories
 
@@ -115,7 +115,7 @@ func (w *world) run(p plan) {
 	for i, r := range p.rounds {
 		w.play(r, w.dice(fmt.Sprint("round ", i)))
 	}
-	w.main.awaitWhole()
+	w.main.awaitInSync()
 	w.note("the loads end")
 	endLoads()
 	w.tasks.Wait()
@@ -142,14 +142,14 @@ func (w *world) run(p plan) {
 func (w *world) play(r round, dice *rand.Rand) {
 	<-time.After(r.pause)
 	if r.faults[0].reach == whileWhole {
-		w.main.awaitWhole()
+		w.main.awaitInSync()
 	}
 	w.awaitWrite(dice)
 	w.main.checkProcesses() // The next fault would hide a broker that has crashed.
 	w.setCalm(time.Time{})
 	var heals []func()
 	for i, f := range r.faults {
-		b := blow{broker: w.main.broker(r.brokers[i]), dice: dice, until: time.Now().Add(r.lasts)}
+		b := faultTarget{broker: w.main.broker(r.brokers[i]), dice: dice, until: time.Now().Add(r.lasts)}
 		w.note("FAULT %s, drawn for %s", f.name, b.broker.Host)
 		heals = append(heals, f.strike(w, b))
 		w.meet(f.name)

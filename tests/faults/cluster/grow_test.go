@@ -47,7 +47,7 @@ type growth struct {
 	ledger *rig.Ledger
 	load   *rig.Load
 	// stopWatch stops watching the metadata logs and returns their history.
-	chronicle func() *cluster.MetadataHistory
+	stopWatch func() *cluster.MetadataHistory
 }
 
 const growthWait = 3 * time.Minute
@@ -65,7 +65,7 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	for _, n := range g.all {
 		n.Place.Members = n.Place.Members[:3]
 	}
-	c.Nodes, g.chronicle = g.all[:3], watchMetadata(t, g.all)
+	c.Nodes, g.stopWatch = g.all[:3], watchMetadata(t, g.all)
 	g.must(c.Start())
 	g.must(c.CreateTopics(g.topics...))
 	writer := rig.WriterSpec{Name: "fill", Topics: g.topics, SizeMin: 8 << 10, Window: 256, Compress: kgo.NoCompression()}
@@ -233,7 +233,7 @@ func (g *growth) judge() history.Report {
 	if !report.OK() {
 		g.t.Error(report)
 	}
-	moves, err := g.chronicle().CheckReassignments()
+	moves, err := g.stopWatch().CheckReassignments()
 	if g.must(err); moves < 48 {
 		g.t.Errorf("the metadata log shows only %d moves", moves)
 	}

@@ -23,7 +23,7 @@ import (
 // wait more than two seconds, and no record may be lost.
 func TestClosingAnOpenCluster(t *testing.T) {
 	t.Parallel()
-	w := &way{T: t, binary: rig.Binary(t), ledger: rig.NewLedger()}
+	w := &securing{T: t, binary: rig.Binary(t), ledger: rig.NewLedger()}
 	w.c = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Target: rig.DefaultTarget(t), Binary: rig.BinaryOf(t, rig.BeforeReleases)})
 	defer w.c.End()
 	w.must(w.c.CreateTopics(cluster.Topics()...))
@@ -72,7 +72,7 @@ func TestClosingAnOpenCluster(t *testing.T) {
 
 // waited checks the longest write and read latencies and returns them as text. Small runs may share their machine,
 // so their limit only detects hangs.
-func (w *way) waited(l *rig.Load, when string) string {
+func (w *securing) waited(l *rig.Load, when string) string {
 	w.Helper()
 	most := 15 * time.Second
 	if rig.Full() {
@@ -88,7 +88,7 @@ func (w *way) waited(l *rig.Load, when string) string {
 }
 
 // securing is a cluster that is being changed from open access to TLS, SASL and ACLs.
-type way struct {
+type securing struct {
 	*testing.T
 	c      *cluster.Cluster
 	ledger *rig.Ledger
@@ -97,7 +97,7 @@ type way struct {
 	second []string // addresses of the SASL_SSL listeners, by broker
 }
 
-func (w *way) must(err error) {
+func (w *securing) must(err error) {
 	w.Helper()
 	if err != nil {
 		w.Fatal(err)
@@ -105,7 +105,7 @@ func (w *way) must(err error) {
 }
 
 // holdfast runs a command on the brokers' machine, as an OS user who can read the broker secret.
-func (w *way) holdfast(args ...string) []byte {
+func (w *securing) holdfast(args ...string) []byte {
 	w.Helper()
 	if w.open == "" {
 		w.open = w.c.Addr()
@@ -122,7 +122,7 @@ func (w *way) holdfast(args ...string) []byte {
 	return out
 }
 
-func (w *way) openSecondListener() {
+func (w *securing) openSecondListener() {
 	w.Helper()
 	for _, n := range w.c.Nodes {
 		w.second = append(w.second, fmt.Sprintf("127.0.0.1:%d", rig.FreePort(w)))
@@ -134,7 +134,7 @@ func (w *way) openSecondListener() {
 }
 
 // doAsReported runs the commands that `acl report` suggests for granting the test user access.
-func (w *way) doAsReported() {
+func (w *securing) doAsReported() {
 	w.Helper()
 	var report struct {
 		Refused []struct {
@@ -164,7 +164,7 @@ func (w *way) doAsReported() {
 }
 
 // awaitMore waits until n more writes have been acknowledged.
-func (w *way) awaitMore(n int64) {
+func (w *securing) awaitMore(n int64) {
 	w.Helper()
 	want, until := w.ledger.Acks()+n, time.Now().Add(time.Minute)
 	for w.ledger.Acks() < want {

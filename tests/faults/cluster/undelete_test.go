@@ -27,7 +27,7 @@ func TestUndeleteNothingIsLost(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
 	for round := range rig.Rounds(t, 1, 10) {
-		s := &slip{t: t, ledger: rig.NewLedger(), topics: []rig.Topic{{Name: "orders", Partitions: 3, Replicas: 3}},
+		s := &undeleteRun{t: t, ledger: rig.NewLedger(), topics: []rig.Topic{{Name: "orders", Partitions: 3, Replicas: 3}},
 			c: cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Set: []string{"offsets.topic.num.partitions=3",
 				"group.initial.rebalance.delay.ms=0", "topic.delete.disk.max.percent=98"}})}
 		s.run(seed + uint64(round))
@@ -39,16 +39,16 @@ func TestUndeleteNothingIsLost(t *testing.T) {
 }
 
 // undeleteRun is the state of a cluster in which a topic is deleted by mistake.
-type slip struct {
+type undeleteRun struct {
 	t      *testing.T
 	c      *cluster.Cluster
 	topics []rig.Topic
 	ledger *rig.Ledger
 }
 
-const slipWait = 2 * time.Minute
+const undeleteWait = 2 * time.Minute
 
-func (s *slip) run(seed uint64) {
+func (s *undeleteRun) run(seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	s.must(s.c.CreateTopics(s.topics...))
 	writers := []rig.WriterSpec{
@@ -59,9 +59,9 @@ func (s *slip) run(seed uint64) {
 	}
 	load := rig.StartLoad(s.t, s.c.Addr(), s.ledger, seed, writers)
 	defer load.Stop()
-	s.must(load.WaitAcks(500, slipWait))
+	s.must(load.WaitAcks(500, undeleteWait))
 	_, committed := s.consume()
-	s.must(load.WaitAcks(500+rng.Int64N(500), slipWait))
+	s.must(load.WaitAcks(500+rng.Int64N(500), undeleteWait))
 	s.command("topic", "delete", "orders", "--yes")
 	load.Stop()
 
@@ -69,18 +69,18 @@ func (s *slip) run(seed uint64) {
 	replaced.Kill()
 	s.must(replaced.Wipe())
 	s.must(replaced.Start())
-	s.must(s.c.WaitVoters(slipWait)) // The replaced broker may still be catching up on its partitions.
+	s.must(s.c.WaitVoters(undeleteWait)) // The replaced broker may still be catching up on its partitions.
 	s.must(cluster.KillAll(s.c, rng))
 	s.must(s.c.Start())
 
-	s.must(s.c.Await(slipWait, func(ctx context.Context) error { return s.try(ctx, "topic", "undelete", "orders", "--dry-run") }))
+	s.must(s.c.Await(undeleteWait, func(ctx context.Context) error { return s.try(ctx, "topic", "undelete", "orders", "--dry-run") }))
 	s.command("topic", "undelete", "orders")
-	s.must(s.c.WaitISR(slipWait, "orders", kafka.OffsetsTopic))
+	s.must(s.c.WaitISR(undeleteWait, "orders", kafka.OffsetsTopic))
 	s.judge()
 	after := rig.StartLoad(s.t, s.c.Addr(), s.ledger, seed+1, writers)
 	defer after.Stop()
-	s.must(after.WaitAcks(200, slipWait))
-	s.must(after.Pause(slipWait))
+	s.must(after.WaitAcks(200, undeleteWait))
+	s.must(after.Pause(undeleteWait))
 	if first, _ := s.consume(); !maps.Equal(first, committed) {
 		s.t.Fatalf("the group goes on at %v, and had committed %v", first, committed)
 	}
@@ -88,32 +88,32 @@ func (s *slip) run(seed uint64) {
 	s.judge()
 }
 
-func (s *slip) must(err error) {
+func (s *undeleteRun) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatalf("%v\n%s", err, s.c.Tails(2000))
 	}
 }
 
-func (s *slip) try(ctx context.Context, args ...string) error {
+func (s *undeleteRun) try(ctx context.Context, args ...string) error {
 	if out, err := s.c.Nodes[0].Place.Tool(ctx, rig.Binary(s.t), args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%v: %w\n%s", args, err, out)
 	}
 	return nil
 }
 
-func (s *slip) command(args ...string) {
+func (s *undeleteRun) command(args ...string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), slipWait)
+	ctx, cancel := context.WithTimeout(s.t.Context(), undeleteWait)
 	defer cancel()
 	s.must(s.try(ctx, args...))
 }
 
 // consume reads from each partition as a group member and commits. It returns the first offset read and the
 // committed offset of each partition.
-func (s *slip) consume() (first, committed map[int32]int64) {
+func (s *undeleteRun) consume() (first, committed map[int32]int64) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), slipWait)
+	ctx, cancel := context.WithTimeout(s.t.Context(), undeleteWait)
 	defer cancel()
 	cl := rig.NewClient(s.t, s.c.Addr(), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	defer cl.Close()
@@ -130,16 +130,16 @@ func (s *slip) consume() (first, committed map[int32]int64) {
 	return first, committed
 }
 
-func (s *slip) judge() {
+func (s *undeleteRun) judge() {
 	s.t.Helper()
-	s.must(rig.Audit(s.c.Addr(), s.ledger, s.topics, slipWait))
+	s.must(rig.Audit(s.c.Addr(), s.ledger, s.topics, undeleteWait))
 	if report := s.ledger.Report(); !report.OK() {
 		s.t.Fatal(report)
 	}
 }
 
 // leadAll makes broker n the leader of every partition, so that consumers read its replicas.
-func (s *slip) leadAll(n *cluster.Node) {
+func (s *undeleteRun) leadAll(n *cluster.Node) {
 	s.t.Helper()
 	adm, order := kadm.NewClient(rig.NewClient(s.t, s.c.Addr())), []int32{int32(n.ID)}
 	for _, other := range s.c.Others(n.ID) {
@@ -149,7 +149,7 @@ func (s *slip) leadAll(n *cluster.Node) {
 	for p := range s.topics[0].Partitions {
 		request.Assign("orders", p, order)
 	}
-	s.must(s.c.Await(slipWait, func(ctx context.Context) error {
+	s.must(s.c.Await(undeleteWait, func(ctx context.Context) error {
 		if _, err := adm.AlterPartitionAssignments(ctx, request); err != nil {
 			return err
 		}

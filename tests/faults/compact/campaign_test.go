@@ -135,7 +135,7 @@ func (c campaign) live(t *testing.T, seed uint64, rounds int, impatient bool) (t
 		topics = append(topics, cached)
 	}
 	s := newStage(t, o, disks, topics)
-	s.write(seed, habits()...)
+	s.write(seed, writerProfiles()...)
 	defer s.load.Stop()
 	s.load.LimitAhead(1000)
 	s.load.KeepReading(500 * time.Millisecond)

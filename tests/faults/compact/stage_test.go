@@ -50,7 +50,7 @@ func eager() []rig.Topic {
 
 // writerProfiles returns writers that together produce about 1,200 records a second, singly and in batches, with
 // every codec.
-func habits() []compact.WriterProfile {
+func writerProfiles() []compact.WriterProfile {
 	return []compact.WriterProfile{
 		{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 1, Pace: 10 * time.Millisecond, Keep: 50},
 		{Codec: kgo.NoCompression(), Keys: 100, Size: 600, Burst: 12, Pace: 30 * time.Millisecond, Keep: 20},

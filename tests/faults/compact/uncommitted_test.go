@@ -27,7 +27,7 @@ func TestUncommittedRecordsSupersedeNothing(t *testing.T) {
 	topic.Partitions = 1
 	// The long session timeout keeps the leader in place while the other brokers are down.
 	s := newStage(t, cluster.Options{Set: []string{withoutPause, "broker.session.timeout.ms=6000"}}, nil, []rig.Topic{topic})
-	s.write(seed, habits()...)
+	s.write(seed, writerProfiles()...)
 	must(t, s.load.Go(2000, waitTimeout), s.load.Pause(waitTimeout))
 	old, err := s.WaitPartition(waitTimeout, tp, "a leader", func(p cluster.Partition) bool { return p.Leader > 0 })
 	must(t, err)

@@ -78,7 +78,7 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 				s := newStage(t, fmt.Sprintf("the %s of a %s is slow", part, r), setting{role: r, proxied: part == "link"})
 				defer s.end()
 				usual := s.median(3 * time.Second)
-				s.fallSick()
+				s.slowDown()
 				s.must(s.load.Pause(waitTimeout))
 				s.load.Resume()
 				s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.median(3*time.Second), usual*3/2)
@@ -91,7 +91,7 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 
 // slowDown delays the chosen broker's network if there is a proxy, and otherwise slows its disk. It returns when
 // the broker is demoted and out of the steady topic's ISRs.
-func (s *stage) fallSick() {
+func (s *stage) slowDown() {
 	s.t.Helper()
 	began := time.Now()
 	if s.proxy != nil {
@@ -119,7 +119,7 @@ func TestSecondBrokerDiesBesideADemotedOne(t *testing.T) {
 		t.Run(string(r), func(t *testing.T) {
 			s := newStage(t, "a broker is demoted, and then a "+string(r)+" is killed", setting{})
 			defer s.end()
-			s.fallSick()
+			s.slowDown()
 			time.Sleep(3 * time.Second)
 			dies, err := s.Controller(s.within(waitTimeout))
 			s.must(err)
@@ -139,7 +139,7 @@ func TestAllRestartBesideADemotedOne(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, "a broker is demoted, and then all restart in turn", setting{})
 	defer s.end()
-	s.fallSick()
+	s.slowDown()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var answers tally
@@ -198,7 +198,7 @@ func TestDemotedBrokerRecovers(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, "the disk of a demoted broker recovers", setting{})
 	defer s.end()
-	s.fallSick()
+	s.slowDown()
 	s.setSpeed(rig.CloudVolume, s.sick)
 	began := time.Now()
 	s.healthy()

@@ -81,8 +81,8 @@ type stage struct {
 func run(t *testing.T, name string, store stores.Store) {
 	began, seed, rounds, heavy := time.Now(), rig.Seed(t), rig.Rounds(t, 2, 30), sizetest.Pick(100, 3000)
 	s := &stage{t: t, rng: rand.New(rand.NewPCG(seed, 0)), store: store}
-	s.found("archive.interval.ms=2000", "log.cleaner.backoff.ms=200")
-	s.furnish(heavy)
+	s.startCluster("archive.interval.ms=2000", "log.cleaner.backoff.ms=200")
+	s.populate(heavy)
 	l := startLoad(t, s.brokers.Addr(), seed)
 	l.goesOn()
 	for round := range rounds {
@@ -97,7 +97,7 @@ func run(t *testing.T, name string, store stores.Store) {
 	l.kill()
 	s.wipe()
 
-	s.found()
+	s.startCluster()
 	point := s.lastComplete()
 	pointBegan, pointFinished := time.UnixMilli(int64(point.Began)), time.UnixMilli(int64(point.Finished)+1)
 	if pointBegan.Before(asked) {
@@ -125,7 +125,7 @@ func run(t *testing.T, name string, store stores.Store) {
 }
 
 // startCluster starts a new cluster that shares only the object store with any earlier cluster.
-func (s *stage) found(settings ...string) {
+func (s *stage) startCluster(settings ...string) {
 	s.brokers = sites.NewHoldfast(s.t, 3, slices.Concat(s.store.Settings(), settings,
 		[]string{"sasl.enabled.mechanisms=SCRAM-SHA-512", "group.initial.rebalance.delay.ms=0"})...)
 	s.brokers.Confine(stores.Environment(s.t)...)
@@ -137,7 +137,7 @@ func (s *stage) found(settings ...string) {
 	s.brokers.Start()
 }
 
-func (s *stage) furnish(heavy int) {
+func (s *stage) populate(heavy int) {
 	file := filepath.Join(s.t.TempDir(), "password")
 	must(s.t, os.WriteFile(file, []byte(password), 0o600))
 	s.brokers.Do("archive", "init", "--yes")

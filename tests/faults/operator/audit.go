@@ -69,7 +69,7 @@ func (r *Run) checkReplica(w *writer, last int, h replicaContents, leads bool) e
 	}
 	for index, offset := range w.offsets[:last+1] {
 		switch {
-		case offset == noOffset, w.book.MayBeGone(index):
+		case offset == noOffset, w.writes.MayBeGone(index):
 		case h.indexes[index]:
 			r.outcome.Kept++
 		default:

@@ -70,7 +70,7 @@ func (r *Run) trim(w *writer) {
 		return
 	}
 	w.Lock()
-	w.book.Trim(index)
+	w.writes.Trim(index)
 	w.Unlock()
 	var to kadm.Offsets
 	to.AddOffset(w.Topic, int32(w.Partition), offset, -1)

@@ -34,7 +34,7 @@ type load struct {
 type writer struct {
 	kafka.TopicPartition
 	sync.Mutex
-	book    model.WriteLog
+	writes  model.WriteLog
 	offsets []int64 // offsets maps each record's index to its acknowledged offset, or to noOffset.
 	lastErr error   // lastErr is the produce error of the latest record, or nil.
 	trimmed int64   // trimmed is the offset of the latest acknowledged DeleteRecords request.
@@ -65,7 +65,7 @@ func (w *writer) run(ctx context.Context, client *kgo.Client) {
 	for ; ctx.Err() == nil; time.Sleep(writeEvery) {
 		w.Lock()
 		key := fmt.Sprint("key-", len(w.offsets)%keysInUse)
-		index := w.book.Add(key, time.Now().UnixMilli(), recordBytes)
+		index := w.writes.Add(key, time.Now().UnixMilli(), recordBytes)
 		w.offsets = append(w.offsets, noOffset)
 		w.Unlock()
 
@@ -105,7 +105,7 @@ func (w *writer) newest() (index int, offset int64) {
 func (l *load) pass(s model.Settings) {
 	for _, w := range l.writers {
 		w.Lock()
-		w.book.Advance(time.Now().UnixMilli(), s.Allows(w.Topic))
+		w.writes.Advance(time.Now().UnixMilli(), s.Allows(w.Topic))
 		w.Unlock()
 	}
 }

@@ -49,7 +49,7 @@ func startCrew(t *testing.T, addr string) *crew {
 	for range workers {
 		c.running.Go(func() {
 			for ctx.Err() == nil {
-				if err := c.live(ctx); err != nil {
+				if err := c.runConsumer(ctx); err != nil {
 					t.Errorf("a worker does not start: %v", err)
 					return
 				}
@@ -67,7 +67,7 @@ func (c *crew) killOne() {
 
 // runConsumer runs one share consumer until it is killed or receives a poison pill. After that, the consumer sends
 // no more bytes.
-func (c *crew) live(ctx context.Context) error {
+func (c *crew) runConsumer(ctx context.Context) error {
 	ctx, die := context.WithCancel(ctx)
 	dial := func(limit context.Context, network, address string) (net.Conn, error) {
 		conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(limit, network, address)
@@ -75,7 +75,7 @@ func (c *crew) live(ctx context.Context) error {
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		return mortal{c.Tap(conn), ctx}, nil
+		return killableConn{c.Tap(conn), ctx}, nil
 	}
 	defer die()
 	client, err := kgo.NewClient(rig.Options(c.addr, kgo.WithContext(ctx), kgo.Dialer(dial), kgo.ShareGroup(group),
@@ -111,12 +111,12 @@ func (c *crew) live(ctx context.Context) error {
 
 // killableConn is a connection that rejects writes once its consumer is killed, so that the client cannot shut down
 // cleanly.
-type mortal struct {
+type killableConn struct {
 	net.Conn
 	life context.Context
 }
 
-func (m mortal) Write(b []byte) (int, error) {
+func (m killableConn) Write(b []byte) (int, error) {
 	if m.life.Err() != nil {
 		return 0, net.ErrClosed
 	}

@@ -52,8 +52,8 @@ type Verdict struct {
 	// These count records. A record is Confirmed if a broker has confirmed its acceptance. Otherwise it is
 	// DeadLettered if it has a dead letter, or else Unconfirmed if its acceptance was sent but neither confirmed
 	// nor refused.
-	Confirmed, Unconfirmed, Lettered int64
-	Deliveries, ByDeposed            int64
+	Confirmed, Unconfirmed, DeadLettered int64
+	Deliveries, ByDeposed                int64
 }
 
 // recordOutcome tracks the acknowledgements of one record.
@@ -80,7 +80,7 @@ func (h *History) Judge() (v Verdict) {
 		case f.accepted != nil:
 			v.Confirmed++
 		case isLettered:
-			v.Lettered++
+			v.DeadLettered++
 		case f.mayBeAccepted:
 			v.Unconfirmed++
 		default:
@@ -88,9 +88,9 @@ func (h *History) Judge() (v Verdict) {
 		}
 	}
 	if c := h.Counts; c.Unfinished+c.GivenUp+c.Expired != 0 || c.Accepted+c.DeadLetters != int64(len(h.Records)) ||
-		c.Accepted < v.Confirmed || c.DeadLetters > v.Lettered {
+		c.Accepted < v.Confirmed || c.DeadLetters > v.DeadLettered {
 		v.Other = append(v.Other, fmt.Sprintf("of %d jobs %d are confirmed as accepted and %d others have a letter; the group shows %+v",
-			len(h.Records), v.Confirmed, v.Lettered, c))
+			len(h.Records), v.Confirmed, v.DeadLettered, c))
 	}
 	return v
 }

@@ -70,15 +70,15 @@ func TestNoJobIsLost(t *testing.T) {
 			t.Errorf("%d findings, such as:\n%s", len(found), strings.Join(found[:min(len(found), 5)], "\n"))
 		}
 	}
-	if v.Confirmed < int64(len(h.Records))/2 || v.Lettered == 0 || s.crew.poisoned.Load() == 0 {
-		t.Errorf("the run shows too little: %d jobs confirmed as accepted, %d dead letters", v.Confirmed, v.Lettered)
+	if v.Confirmed < int64(len(h.Records))/2 || v.DeadLettered == 0 || s.crew.poisoned.Load() == 0 {
+		t.Errorf("the run shows too little: %d jobs confirmed as accepted, %d dead letters", v.Confirmed, v.DeadLettered)
 	}
 	what := "a share group on three brokers under kills of workers and brokers" + sizetest.Pick("", ", slow disks") + " and power cuts"
 	rig.Record(t, rig.Result{What: what + ": every job is accepted or in the dead letter topic, none comes again after its confirmation",
 		Seed: seed, Rounds: rounds, Sent: int64(len(h.Records)), Acknowledged: v.Confirmed, Lost: int64(len(v.Unaccounted)),
 		Duplicated: int64(len(v.Again)), Other: int64(len(v.Other)), Seconds: time.Since(began).Seconds(),
 		Figures: fmt.Sprintf("%d deliveries, %d of accepted jobs by a deposed leader; %d dead letters; %d acceptances whose answer was "+
-			"lost; %d workers killed, %d died of poison", v.Deliveries, v.ByDeposed, v.Lettered, v.Unconfirmed, s.crew.killed.Load(),
+			"lost; %d workers killed, %d died of poison", v.Deliveries, v.ByDeposed, v.DeadLettered, v.Unconfirmed, s.crew.killed.Load(),
 			s.crew.poisoned.Load())})
 }
 

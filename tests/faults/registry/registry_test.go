@@ -46,16 +46,16 @@ type site struct {
 // use.
 type stage struct {
 	site
-	t     *testing.T
-	dice  *rand.Rand
-	book  *meanings.Ledger
-	disks []*rig.Disk
-	store string // the archive.url setting
+	t      *testing.T
+	dice   *rand.Rand
+	ledger *meanings.Ledger
+	disks  []*rig.Disk
+	store  string // the archive.url setting
 }
 
 func TestAnIDKeepsItsMeaning(t *testing.T) {
 	began, seed, rounds := time.Now(), rig.Seed(t), rig.Rounds(t, 4, 20)
-	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 0)), book: &meanings.Ledger{Topic: topic}, store: "archive.url=" + rig.TempDir(t)}
+	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 0)), ledger: &meanings.Ledger{Topic: topic}, store: "archive.url=" + rig.TempDir(t)}
 	s.site = s.newSite(s.store, "archive.interval.ms=2000", "replica.lag.time.max.ms=4000")
 	for i := range s.Places {
 		s.disks = append(s.disks, rig.NewDisk(t, imageMiB))
@@ -72,8 +72,8 @@ func TestAnIDKeepsItsMeaning(t *testing.T) {
 	s.checkIDs(time.Now())
 	figures := []any{s.recoverFromStaleDisk(), s.restoreElsewhere(), s.failOver()}
 	rig.Record(t, rig.Result{What: "schemas were registered during kills, power cuts, a forced recovery, a restore and a fail-over",
-		Seed: seed, Rounds: rounds, Acknowledged: int64(len(s.book.Entries())), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%s; %s; %s; %d versions were deleted", append(figures, s.book.Deleted())...)})
+		Seed: seed, Rounds: rounds, Acknowledged: int64(len(s.ledger.Entries())), Seconds: time.Since(began).Seconds(),
+		Figures: fmt.Sprintf("%s; %s; %s; %d versions were deleted", append(figures, s.ledger.Deleted())...)})
 }
 
 func (s *stage) must(err error) {
@@ -106,13 +106,13 @@ func (s *stage) underLoad(happen func()) {
 	defer producers.Wait()
 	defer cancel()
 	write := func(e meanings.Entry) {
-		cl.TryProduce(ctx, &kgo.Record{Topic: s.book.Topic, Key: e.Key(), Value: e.Value()}, nil)
+		cl.TryProduce(ctx, &kgo.Record{Topic: s.ledger.Topic, Key: e.Key(), Value: e.Value()}, nil)
 	}
 	for range brokers {
 		dice := rand.New(rand.NewPCG(s.dice.Uint64(), 0))
 		producers.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(time.Duration(dice.IntN(40)) * time.Millisecond) {
-				if err := s.book.Step(ctx, registries, dice, write); meanings.IsFinding(err) {
+				if err := s.ledger.Step(ctx, registries, dice, write); meanings.IsFinding(err) {
 					s.t.Error(err)
 				}
 			}
@@ -123,9 +123,9 @@ func (s *stage) underLoad(happen func()) {
 }
 
 func (s *stage) goesOn() {
-	goal := len(s.book.Entries()) + 10
+	goal := len(s.ledger.Entries()) + 10
 	sites.Await(s.t, "schemas are registered", func() error {
-		if has := len(s.book.Entries()); has < goal {
+		if has := len(s.ledger.Entries()); has < goal {
 			return fmt.Errorf("%d of %d", has, goal)
 		}
 		return nil
@@ -187,12 +187,12 @@ func (s *stage) ask(question func(context.Context, schemacopy.Registry) error) {
 // checkIDs checks that every schema id returned before `since` still resolves. It returns the number of later ids
 // that were lost and came back when their schemas were registered again.
 func (s *stage) checkIDs(since time.Time) (revived int) {
-	for _, e := range s.book.Entries() {
+	for _, e := range s.ledger.Entries() {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
 			if e.Answered.Before(since) {
-				return s.book.Decode(ctx, at, e.Key(), e.Value())
+				return s.ledger.Decode(ctx, at, e.Key(), e.Value())
 			}
-			wasLost, err := s.book.RestoreIfLost(ctx, at, e)
+			wasLost, err := s.ledger.RestoreIfLost(ctx, at, e)
 			if wasLost {
 				revived++
 			}
@@ -203,9 +203,9 @@ func (s *stage) checkIDs(since time.Time) (revived int) {
 }
 
 func (s *stage) countDenied() (denied int) {
-	for _, e := range s.book.Entries() {
+	for _, e := range s.ledger.Entries() {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
-			err := s.book.Decode(ctx, at, e.Key(), e.Value())
+			err := s.ledger.Decode(ctx, at, e.Key(), e.Value())
 			if errors.Is(err, meanings.ErrSchemaMissing) {
 				denied++
 				return nil
@@ -221,7 +221,9 @@ func (s *stage) decodeRecords() (decoded int) {
 	defer cl.Close()
 	for _, records := range sites.Read(s.t, cl, topic) {
 		for _, r := range records {
-			s.ask(func(ctx context.Context, at schemacopy.Registry) error { return s.book.Decode(ctx, at, r.Key, r.Value) })
+			s.ask(func(ctx context.Context, at schemacopy.Registry) error {
+				return s.ledger.Decode(ctx, at, r.Key, r.Value)
+			})
 			decoded++
 		}
 	}
@@ -269,7 +271,7 @@ func (s *stage) recoverFromStaleDisk() string {
 	lost := s.countDenied()
 	for range lost {
 		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
-			_, err := s.book.Register(ctx, at)
+			_, err := s.ledger.Register(ctx, at)
 			return err
 		})
 	}
@@ -302,7 +304,7 @@ func (s *stage) restoreElsewhere() string {
 // besideOthers calls happen while producers register the schemas of another topic.
 func (s *stage) besideOthers(name string, happen func()) {
 	others := *s
-	others.book = &meanings.Ledger{Topic: name}
+	others.ledger = &meanings.Ledger{Topic: name}
 	s.Do("topic", "create", name)
 	others.underLoad(happen)
 	others.checkIDs(time.Now())

@@ -56,7 +56,7 @@ type load struct {
 	transactions copier.Ledger
 	copiers      []*copier.Copier
 	members      map[string]*member
-	book         meanings.Ledger
+	schemaLedger meanings.Ledger
 	fed          atomic.Int64 // records produced to each input partition
 	// expiring has the acknowledged records of the retention topic. Only the feeder goroutine may use it until the
 	// feeder has stopped.
@@ -87,7 +87,7 @@ func (s *stage) repeat(pause time.Duration, step func(context.Context)) (stop fu
 }
 
 func (s *stage) startLoad(seed uint64) *load {
-	l := &load{stage: s, ledger: rig.NewLedger(), book: meanings.Ledger{Topic: "typed"},
+	l := &load{stage: s, ledger: rig.NewLedger(), schemaLedger: meanings.Ledger{Topic: "typed"},
 		client: rig.NewClient(s.t, s.addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))}
 	context.AfterFunc(s.t.Context(), l.client.Close) // Only closing the client interrupts a produce in flight.
 	l.plain = rig.StartLoad(s.t, s.addr, l.ledger, seed,
@@ -111,7 +111,7 @@ func (s *stage) startLoad(seed uint64) *load {
 	l.stopFeeder = s.repeat(time.Second, func(context.Context) { l.feed() })
 	dice := rand.New(rand.NewPCG(seed, 1))
 	l.stopSchemas = s.repeat(s.round/10, func(ctx context.Context) {
-		if err := l.book.Step(ctx, s.registries, dice, func(meanings.Entry) {}); meanings.IsFinding(err) {
+		if err := l.schemaLedger.Step(ctx, s.registries, dice, func(meanings.Entry) {}); meanings.IsFinding(err) {
 			s.t.Error(err)
 		} else if err != nil {
 			s.t.Logf("a call of the registry has failed: %v", err)
@@ -152,7 +152,7 @@ func (s *stage) startMember(group ...kgo.Opt) *member {
 }
 
 func (l *load) progress() map[string]int64 {
-	counts := map[string]int64{"plain": l.ledger.Acks(), "keyed": l.keyed.Acks(), "schemas": int64(len(l.book.Entries()))}
+	counts := map[string]int64{"plain": l.ledger.Acks(), "keyed": l.keyed.Acks(), "schemas": int64(len(l.schemaLedger.Entries()))}
 	for _, c := range l.copiers {
 		counts[fmt.Sprint("copier ", c.Partition)] = c.Copied.Load()
 	}

@@ -23,7 +23,7 @@ func (l *load) judge() (r rig.Result) {
 	l.judgeTransactions(&r)
 	l.judgeSchemas()
 	r.Figures = fmt.Sprintf("%d transactions, %d jobs, %d schemas",
-		l.transactions.Count(copier.Committed), l.fed.Load()*copiers, len(l.book.Entries()))
+		l.transactions.Count(copier.Committed), l.fed.Load()*copiers, len(l.schemaLedger.Entries()))
 	return r
 }
 
@@ -134,9 +134,9 @@ func (l *load) readCopies() copier.Verdict {
 
 func (l *load) judgeSchemas() {
 	l.stopSchemas()
-	for i, e := range l.book.Entries() {
+	for i, e := range l.schemaLedger.Entries() {
 		sites.Await(l.t, "the registry answers", func() error {
-			err := l.book.Decode(l.t.Context(), l.registries[i%brokers], e.Key(), e.Value())
+			err := l.schemaLedger.Decode(l.t.Context(), l.registries[i%brokers], e.Key(), e.Value())
 			if meanings.IsFinding(err) {
 				l.t.Fatal(err)
 			}

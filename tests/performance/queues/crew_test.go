@@ -32,7 +32,7 @@ type crew struct {
 	refused  atomic.Int64 // acknowledgements that the broker rejected
 }
 
-func (s *system) hire(b *testing.B, group string, workers int, opts ...kgo.Opt) *crew {
+func (s *system) startConsumers(b *testing.B, group string, workers int, opts ...kgo.Opt) *crew {
 	c := &crew{system: s, name: s.name, group: group}
 	for range workers {
 		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(s.Addr(), ",")...), kgo.DisableClientMetrics(),
@@ -101,7 +101,7 @@ func (c *crew) work(limit time.Duration, most int64) {
 	all.Wait()
 }
 
-func (c *crew) dismiss() {
+func (c *crew) closeAll() {
 	var all sync.WaitGroup
 	for _, cl := range c.workers {
 		all.Go(func() {

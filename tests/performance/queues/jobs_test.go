@@ -26,7 +26,7 @@ const (
 )
 
 // fetchSizes are the settings for how many records a share consumer fetches at once.
-var appetites = []struct {
+var fetchSizes = []struct {
 	name string
 	opts []kgo.Opt
 }{
@@ -43,7 +43,7 @@ func BenchmarkJobs(b *testing.B) {
 	for left := *warming; left > 0 && !*withoutKafka && *against == ""; left -= warmingTurn {
 		warm(b, systems[1])
 	}
-	for _, a := range appetites {
+	for _, a := range fetchSizes {
 		for _, workers := range []int{1, 16, 200} {
 			b.Run(fmt.Sprintf("%s/workers=%d", a.name, workers), func(b *testing.B) { measureRate(b, systems, workers, a.opts) })
 		}
@@ -54,11 +54,11 @@ func BenchmarkJobs(b *testing.B) {
 // warm runs consumers of both fetch sizes to warm up the JVM's JIT compiler.
 func warm(b *testing.B, s *system) {
 	var all sync.WaitGroup
-	for _, a := range appetites {
-		c := s.hire(b, s.newGroup(b), 8, a.opts...)
+	for _, a := range fetchSizes {
+		c := s.startConsumers(b, s.newGroup(b), 8, a.opts...)
 		all.Go(func() {
 			c.work(warmingTurn, backlog)
-			c.dismiss()
+			c.closeAll()
 		})
 	}
 	all.Wait()
@@ -67,8 +67,8 @@ func warm(b *testing.B, s *system) {
 func measureRate(b *testing.B, systems []*system, workers int, opts []kgo.Opt) {
 	var crews []*crew
 	for _, s := range systems {
-		c := s.hire(b, s.newGroup(b), workers, opts...)
-		defer c.dismiss()
+		c := s.startConsumers(b, s.newGroup(b), workers, opts...)
+		defer c.closeAll()
 		crews = append(crews, c)
 	}
 	awaitAssignments(b, crews)
@@ -118,8 +118,8 @@ func measureExpiry(b *testing.B, systems []*system) {
 		for _, workers := range []int{2, 6, 16} {
 			for _, s := range systems {
 				// Fetch once per poll, as the Java client does, so that no records are acquired in advance.
-				c := s.hire(b, s.newGroup(b, "share.record.lock.duration.ms=3000"), workers, kgo.MaxConcurrentFetches(0))
-				defer c.dismiss()
+				c := s.startConsumers(b, s.newGroup(b, "share.record.lock.duration.ms=3000"), workers, kgo.MaxConcurrentFetches(0))
+				defer c.closeAll()
 				c.each, crews = each, append(crews, c)
 			}
 		}

@@ -20,14 +20,14 @@ func BenchmarkIdle(b *testing.B) {
 	s := newSystem(b, "holdfast", sites.NewHoldfast(b, 1).Cluster)
 	s.fill(b, partitions, partitions)
 	workOff := func() *crew {
-		c := s.hire(b, s.newGroup(b), 1)
+		c := s.startConsumers(b, s.newGroup(b), 1)
 		if c.work(time.Minute, partitions); c.jobs.Load() != partitions {
 			b.Fatalf("%d of %d jobs have come", c.jobs.Load(), partitions)
 		}
 		c.work(100*time.Millisecond, 1) // One more poll accepts the last records.
 		return c
 	}
-	workOff().dismiss() // The first group's one-time costs, such as __consumer_offsets, are not counted.
+	workOff().closeAll() // The first group's one-time costs, such as __consumer_offsets, are not counted.
 	before := s.heap(b)
 	var crews []*crew
 	for range groups {
@@ -35,7 +35,7 @@ func BenchmarkIdle(b *testing.B) {
 	}
 	b.ReportMetric((s.heap(b)-before)/(groups*partitions), "B/with-a-worker")
 	for _, c := range crews {
-		c.dismiss()
+		c.closeAll()
 	}
 	b.ReportMetric((s.heap(b)-before)/(groups*partitions), "B/without")
 	b.ReportMetric(0, "ns/op")

@@ -24,8 +24,8 @@ func BenchmarkPaused(b *testing.B) {
 			s := newSystem(b, "holdfast", sites.NewHoldfast(b, 1, "group.share.max.partition.max.record.locks=10000").Cluster)
 			s.fill(b, partitions, partitions*each)
 			workOff := func(name string, fails func(int64) bool) *crew {
-				c := s.hire(b, s.newGroup(b, "share.partition.max.record.locks=10000", "share.retry.backoff.ms=3600000"), 4)
-				b.Cleanup(c.dismiss)
+				c := s.startConsumers(b, s.newGroup(b, "share.partition.max.record.locks=10000", "share.retry.backoff.ms=3600000"), 4)
+				b.Cleanup(c.closeAll)
 				c.name, c.fails = name, fails
 				if c.work(5*time.Minute, partitions*each); c.jobs.Load() != partitions*each {
 					b.Fatalf("%d of %d jobs have come", c.jobs.Load(), partitions*each)

@@ -75,7 +75,7 @@ func outliveRack(t *testing.T) {
 		partitions = sizetest.Pick(2000, 20_000)
 	}
 	h.create(partitions)
-	h.await("they have formed", time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind+s.lent == 0 })
+	h.await("they have formed", time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind+s.notPreferred == 0 })
 	h.write("before")
 	controller, epoch := h.controller()
 	var rack []*flock.Machine
@@ -88,7 +88,7 @@ func outliveRack(t *testing.T) {
 	_, elected := h.controller()
 	h.bringBack(rack)
 	h.await("the rack is in sync", 5*time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind == 0 })
-	h.await("the leaders are even", 5*time.Minute, func(s hundredState) bool { return s.behind+s.lent == 0 })
+	h.await("the leaders are even", 5*time.Minute, func(s hundredState) bool { return s.behind+s.notPreferred == 0 })
 	h.write("after")
 	if _, last := h.controller(); last != elected {
 		t.Errorf("the controller's epoch was %d before the power cut, %d after it, and is %d", epoch, elected, last)
@@ -183,7 +183,7 @@ func (h *hundred) create(partitions int) {
 
 // hundredState counts the brokers, and the partitions that have no leader, an incomplete ISR, or a leader other
 // than the preferred one.
-type hundredState struct{ brokers, leaderless, behind, lent int }
+type hundredState struct{ brokers, leaderless, behind, notPreferred int }
 
 func (h *hundred) state() (s hundredState, _ error) {
 	ctx, cancel := context.WithTimeout(h.t.Context(), 20*time.Second)
@@ -204,7 +204,7 @@ func (h *hundred) state() (s hundredState, _ error) {
 			case len(p.ISR) < len(p.Replicas):
 				s.behind++
 			case p.Leader != p.Replicas[0]:
-				s.lent++
+				s.notPreferred++
 			}
 		}
 	}
