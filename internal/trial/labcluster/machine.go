@@ -49,8 +49,8 @@ type process struct {
 	failed atomic.Pointer[error]     // failed holds the error with which the broker exited by itself.
 }
 
-func newMachine(bed *Cluster, id kafka.BrokerID, secret auth.Secret) *machine {
-	m := &machine{cluster: bed, id: id, secret: secret, time: steppedClock{clock.NewSim(bed.began)}, disk: vfs.NewMem(uint64(id))}
+func newMachine(cluster *Cluster, id kafka.BrokerID, secret auth.Secret) *machine {
+	m := &machine{cluster: cluster, id: id, secret: secret, time: steppedClock{clock.NewSim(cluster.began)}, disk: vfs.NewMem(uint64(id))}
 	m.seen = Broker{ID: id}
 	m.disk.SetCapacity(diskBytes)
 	m.setDisk(Healthy)

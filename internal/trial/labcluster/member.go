@@ -35,8 +35,8 @@ func (m *member) run(ctx context.Context) {
 func (m *member) follow(ctx context.Context) error {
 	next, err := m.committed()
 	for err == nil && ctx.Err() == nil && !m.tally.isStopped() {
-		var cells []LogRecord
-		if cells, err = m.fetch(m.leader, next); errors.Is(err, kafka.ErrOffsetOutOfRange) {
+		var records []LogRecord
+		if records, err = m.fetch(m.leader, next); errors.Is(err, kafka.ErrOffsetOutOfRange) {
 			next, err = m.logStart() // Behave like auto.offset.reset=earliest.
 			continue
 		}
@@ -44,11 +44,11 @@ func (m *member) follow(ctx context.Context) error {
 			break
 		}
 		m.tally.reading(m.leader)
-		if len(cells) == 0 {
+		if len(records) == 0 {
 			continue
 		}
-		m.tally.found(false, cells)
-		next = cells[len(cells)-1].Offset + 1
+		m.tally.found(false, records)
+		next = records[len(records)-1].Offset + 1
 		for m.commit(next) != nil { // Retry until the commit succeeds, or these records would be read twice.
 			if !m.pause(ctx) {
 				return ctx.Err()

@@ -54,19 +54,19 @@ func (t *Cluster) setDirectionCut(w Direction, cut bool) {
 
 // cuts returns the links that are cut in both directions, and the cut direction of each link that is cut only one
 // way.
-func (t *Cluster) cuts() (links []PeerLink, ways []Direction) {
-	links, ways = []PeerLink{}, []Direction{}
+func (t *Cluster) cuts() (links []PeerLink, oneWay []Direction) {
+	links, oneWay = []PeerLink{}, []Direction{}
 	for _, l := range PeerLinks {
 		switch there, back := l.directions(); {
 		case t.cut[there] && t.cut[back]:
 			links = append(links, l)
 		case t.cut[there]:
-			ways = append(ways, there)
+			oneWay = append(oneWay, there)
 		case t.cut[back]:
-			ways = append(ways, back)
+			oneWay = append(oneWay, back)
 		}
 	}
-	return links, ways
+	return links, oneWay
 }
 
 // loseLargePackets starts or stops dropping the large packets that the machine sends to other brokers. Traffic to

@@ -35,7 +35,7 @@ func batchOf(number int, large bool, from *record.Producer, at time.Time) ([]byt
 
 // recordsOf decodes the records of all complete batches. It ignores a partial batch at the end, which a full fetch
 // response may contain.
-func recordsOf(batches []byte) (cells []LogRecord, err error) {
+func recordsOf(batches []byte) (records []LogRecord, err error) {
 	for len(batches) >= record.HeaderSize {
 		h, err := record.ParseHeader(batches)
 		if err != nil {
@@ -50,7 +50,7 @@ func recordsOf(batches []byte) (cells []LogRecord, err error) {
 		}
 		err = record.Iterate(batch, 0, func(r record.Record) error {
 			number, err := strconv.Atoi(string(r.Value))
-			cells = append(cells, LogRecord{Offset: r.Offset, Number: number})
+			records = append(records, LogRecord{Offset: r.Offset, Number: number})
 			return err
 		})
 		if err != nil {
@@ -58,7 +58,7 @@ func recordsOf(batches []byte) (cells []LogRecord, err error) {
 		}
 		batches = batches[len(batch):]
 	}
-	return cells, nil
+	return records, nil
 }
 
 // reader is a consumer without a group. After any fetch error or leader change it reads the log again from the
@@ -82,17 +82,17 @@ func (r *reader) follow(ctx context.Context) {
 	defer r.tally.reading(kafka.NoBroker)
 	leader, epoch := r.leader, r.epoch
 	for next := kafka.Offset(0); ctx.Err() == nil && r.epoch == epoch; {
-		cells, err := r.fetch(leader, next)
+		records, err := r.fetch(leader, next)
 		if err != nil {
 			return
 		}
 		r.tally.reading(leader)
-		r.tally.found(next == 0, cells)
-		if len(cells) == 0 {
+		r.tally.found(next == 0, records)
+		if len(records) == 0 {
 			r.findLeader() // Refresh the metadata, because an isolated leader does not know that it was replaced.
 			continue
 		}
-		next = cells[len(cells)-1].Offset + 1
+		next = records[len(records)-1].Offset + 1
 	}
 }
 

@@ -168,17 +168,17 @@ func (m *machine) refresh() (node.Peeked, bool) {
 	r := peeked.Replica
 	m.seen.Role, m.seen.Epoch, m.seen.Waiting = roleOf(peeked), r.Epoch, r.Waiting
 	if now := (logEnd{known: true, start: r.LogStart, end: r.LogEnd, epoch: peeked.LastEpoch}); now != m.peeked {
-		cells, err := lastCells(peeked)
+		records, err := lastRecords(peeked)
 		if err != nil {
 			return peeked, true // The log was truncated during the read. The next refresh sees what remains.
 		}
-		m.seen.Records, m.peeked = cells, now
+		m.seen.Records, m.peeked = records, now
 	}
 	m.seen.End, m.seen.Durable, m.seen.HighWatermark = r.LogEnd, r.Durable, r.HighWatermark
 	return peeked, true
 }
 
-func lastCells(p node.Peeked) ([]LogRecord, error) {
+func lastRecords(p node.Peeked) ([]LogRecord, error) {
 	batches, err := p.Batches(max(p.Replica.LogStart, p.Replica.LogEnd-RecordsShown), responseBytesMax)
 	if err != nil {
 		return nil, err

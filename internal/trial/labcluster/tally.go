@@ -151,13 +151,13 @@ func (t *tally) isStopped() bool {
 }
 
 // found adds the records that the consumer has just read. If fromStart is true, they begin a new pass over the log.
-func (t *tally) found(fromStart bool, cells []LogRecord) {
+func (t *tally) found(fromStart bool, records []LogRecord) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if fromStart {
 		t.log, t.highest, t.distinct = nil, 0, 0
 	}
-	for _, c := range cells {
+	for _, c := range records {
 		t.log = append(t.log, c)
 		if c.Number <= t.highest {
 			continue

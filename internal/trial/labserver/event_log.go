@@ -75,7 +75,7 @@ func (d *eventLog) noteAction(a labcluster.Action, p *labcluster.Snapshot) {
 		who += ", the leader,"
 	}
 	link := fmt.Sprintf("The link between brokers %d and %d", a.Broker, a.Other)
-	way := fmt.Sprintf("The way from broker %d to broker %d", a.Broker, a.Other)
+	direction := fmt.Sprintf("The way from broker %d to broker %d", a.Broker, a.Other)
 	d.add(p, byHand, "%s", map[labcluster.Verb]string{
 		labcluster.Kill:     who + " is killed.",
 		labcluster.Freeze:   who + " is frozen: it keeps its connections, and answers nobody.",
@@ -98,8 +98,8 @@ func (d *eventLog) noteAction(a labcluster.Action, p *labcluster.Snapshot) {
 
 		labcluster.LoseLarge:     who + " loses the large packets that it sends to other brokers. The writer's records are large now.",
 		labcluster.PassLarge:     who + " gets large packets through again.",
-		labcluster.CutOneWay:     way + " is cut.",
-		labcluster.ConnectOneWay: way + " is back.",
+		labcluster.CutOneWay:     direction + " is cut.",
+		labcluster.ConnectOneWay: direction + " is back.",
 
 		labcluster.StopReader:  "The reader is stopped.",
 		labcluster.StartReader: "The reader is started again.",

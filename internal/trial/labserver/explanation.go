@@ -131,8 +131,8 @@ func runningBrokers(p *labcluster.Snapshot) (n int) {
 	return n
 }
 
-func numbersOf(cells []labcluster.LogRecord) (numbers []int) {
-	for _, c := range cells {
+func numbersOf(records []labcluster.LogRecord) (numbers []int) {
+	for _, c := range records {
 		numbers = append(numbers, c.Number)
 	}
 	return numbers

@@ -125,11 +125,11 @@ func isRead(p *labcluster.Snapshot) bool {
 }
 
 // lastOf returns the number of the last record, or 0 if there is none.
-func lastOf(cells []labcluster.LogRecord) int {
-	if len(cells) == 0 {
+func lastOf(records []labcluster.LogRecord) int {
+	if len(records) == 0 {
 		return 0
 	}
-	return cells[len(cells)-1].Number
+	return records[len(records)-1].Number
 }
 
 // lastOnDisk returns the number of the last record that the broker has fsynced, or 0 if none is known.

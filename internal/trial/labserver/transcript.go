@@ -32,9 +32,9 @@ func PlayUnattended(ctx context.Context, wall clock.Clock, version string, sc Sc
 	defer s.cluster.Close()
 	p := ScenarioReport{Scenario: sc.Name, Settings: sc.Setup.Said, Steps: []playedStep{}}
 	text.printf("%s (%s)\n\n", sc.Title, sc.Setup.Said)
-	v, err := sc.play(s, func(step) error { return text.Err }, func(st step, said string) {
-		p.Steps = append(p.Steps, playedStep{Step: st.label, Text: said})
-		text.step(len(p.Steps), st.label, said, &s.now)
+	v, err := sc.play(s, func(step) error { return text.Err }, func(st step, outcome string) {
+		p.Steps = append(p.Steps, playedStep{Step: st.label, Text: outcome})
+		text.step(len(p.Steps), st.label, outcome, &s.now)
 	})
 	switch {
 	case ctx.Err() != nil:
@@ -59,10 +59,10 @@ func (t *Transcript) printf(format string, args ...any) {
 	}
 }
 
-func (t *Transcript) step(number int, label, said string, p *labcluster.Snapshot) {
+func (t *Transcript) step(number int, label, outcome string, p *labcluster.Snapshot) {
 	t.printf("%d. %s\n", number, label)
 	line := "  "
-	for word := range strings.FieldsSeq(said) {
+	for word := range strings.FieldsSeq(outcome) {
 		if len(line)+1+len(word) > lineWidth {
 			t.printf("%s\n", line)
 			line = "  "

@@ -55,23 +55,23 @@ func (f *memoryFile) Sync() error {
 }
 
 // fixture is a fake two-broker cluster with the single-partition topic t, and an in-memory acknowledgement file.
-type stage struct {
+type fixture struct {
 	*kfake.Cluster
 	t    *testing.T
 	o    verifier.Options
 	file memoryFile
 }
 
-func newStage(t *testing.T) *stage {
+func newFixture(t *testing.T) *fixture {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(1, "t"))
 	must(t, err)
 	t.Cleanup(c.Close)
-	return &stage{Cluster: c, t: t,
+	return &fixture{Cluster: c, t: t,
 		o: verifier.Options{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)}, Clock: clock.Real{}, Timeout: forever}}
 }
 
-func (s *stage) start(idempotent bool) *verifier.Verifier {
+func (s *fixture) start(idempotent bool) *verifier.Verifier {
 	w, err := verifier.Start(s.t.Context(), s.o, verifier.Load{Run: "r", Topic: "t", Idempotent: idempotent, Rate: 100, Size: 20}, &s.file)
 	must(s.t, err)
 	s.t.Cleanup(w.Close)
@@ -79,7 +79,7 @@ func (s *stage) start(idempotent bool) *verifier.Verifier {
 }
 
 // awaitMore waits until the tail reader has seen five more records.
-func (s *stage) awaitMore(w *verifier.Verifier) {
+func (s *fixture) awaitMore(w *verifier.Verifier) {
 	goal := w.Progress().Present + 5
 	await(s.t, "records are read", func() bool { return w.Progress().Present >= goal })
 }
@@ -88,7 +88,7 @@ func (s *stage) awaitMore(w *verifier.Verifier) {
 const foreign, corrupt = -1, -2
 
 // store produces one record for each counter.
-func (s *stage) store(counters ...int) {
+func (s *fixture) store(counters ...int) {
 	cl, err := kgo.NewClient(s.o.Client...)
 	must(s.t, err)
 	defer cl.Close()
@@ -108,7 +108,7 @@ func (s *stage) store(counters ...int) {
 }
 
 // note writes an acknowledgement file in which record i is acknowledged at offsets[i].
-func (s *stage) note(idempotent bool, offsets ...int64) {
+func (s *fixture) note(idempotent bool, offsets ...int64) {
 	w, err := ackfile.NewWriter(&s.file, ackfile.Header{Run: "r", Topic: "t", Idempotent: idempotent, Starts: []int64{0}})
 	must(s.t, err)
 	for i, offset := range offsets {
@@ -117,7 +117,7 @@ func (s *stage) note(idempotent bool, offsets ...int64) {
 	must(s.t, w.End(time.Time{}))
 }
 
-func (s *stage) recall() *verifier.Verifier {
+func (s *fixture) recall() *verifier.Verifier {
 	file, err := ackfile.NewReader(bytes.NewReader(s.file.Bytes()))
 	must(s.t, err)
 	w, err := verifier.FromFile(s.t.Context(), s.o, file)
@@ -126,7 +126,7 @@ func (s *stage) recall() *verifier.Verifier {
 	return w
 }
 
-func (s *stage) checkAgain() verifier.Verdict { return s.recall().Check(s.t.Context()) }
+func (s *fixture) checkAgain() verifier.Verdict { return s.recall().Check(s.t.Context()) }
 
 // brief summarises a verdict in one line.
 func brief(v verifier.Verdict) string {
@@ -137,7 +137,7 @@ func brief(v verifier.Verdict) string {
 	return text
 }
 
-func (s *stage) want(v verifier.Verdict, want, unverified string) {
+func (s *fixture) want(v verifier.Verdict, want, unverified string) {
 	s.t.Helper()
 	allUnverified := strings.Join(v.Unverified, "\n")
 	if brief(v) != want || !strings.Contains(allUnverified, unverified) || unverified == "" && allUnverified != "" {
@@ -173,7 +173,7 @@ func TestVerdictsOnLogs(t *testing.T) {
 		"nothing acknowledged": {want: "undecided 0=0+0+0", doubt: "nothing was tested"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
+			s := newFixture(t)
 			s.note(true, c.acks...)
 			s.store(c.log...)
 			must(t, s.DeleteRecords("t", 0, c.deleted))
@@ -183,19 +183,19 @@ func TestVerdictsOnLogs(t *testing.T) {
 }
 
 func TestARetryWithoutIdempotenceMayDouble(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(false, 1)
 	s.store(0, 0)
 	s.want(s.checkAgain(), "ok 1=1+0+0, doubled 1-1", "")
 }
 
 // refuse makes the given brokers fail one kind of request with err until the test ends.
-func (s *stage) refuse(key kmsg.Key, err *kerr.Error, nodes ...int32) *kfake.FaultHandle {
+func (s *fixture) refuse(key kmsg.Key, err *kerr.Error, nodes ...int32) *kfake.FaultHandle {
 	return s.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Nodes: nodes, Err: err, Count: -1})
 }
 
 func TestAPartitionThatCannotBeReadIsUndecided(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(true, 0, 1)
 	s.store(0, 1)
 	s.o.Timeout = 0
@@ -204,7 +204,7 @@ func TestAPartitionThatCannotBeReadIsUndecided(t *testing.T) {
 }
 
 func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(true, 0, 1)
 	s.store(0)
 	s.refuse(kmsg.Metadata, kerr.BrokerNotAvailable, 1-s.LeaderFor("t", 0))
@@ -221,7 +221,7 @@ func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
 // The metadata shows all replicas in sync, but the high watermark stays below the leader's log end. Records above
 // it are undecided, not lost.
 func TestRecordsAboveTheHighWatermarkAreNotLost(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(true, 0, 1)
 	s.store(0, 1)
 	s.o.Timeout = 0
@@ -235,7 +235,7 @@ func TestRecordsAboveTheHighWatermarkAreNotLost(t *testing.T) {
 }
 
 func TestAShortLogMayCatchUp(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(true, 0, 1)
 	s.store(0)
 	s.o.Settle = forever
@@ -248,7 +248,7 @@ func TestAShortLogMayCatchUp(t *testing.T) {
 }
 
 func TestADamagedFileIsUndecidedAndATornOneIsNot(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.note(true, 0, 2)
 	s.store(0, foreign, 1)
 	whole := bytes.Clone(s.file.Bytes())
@@ -263,7 +263,7 @@ func TestADamagedFileIsUndecidedAndATornOneIsNot(t *testing.T) {
 }
 
 func TestAnotherTopicOfTheSameNameIsUndecided(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	w := s.start(true)
 	s.awaitMore(w)
 	must(t, w.Stop(t.Context()))
@@ -277,7 +277,7 @@ func TestAnotherTopicOfTheSameNameIsUndecided(t *testing.T) {
 }
 
 func TestAPauseLosesNothingAndIsNamed(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	s.store(foreign, foreign)
 	w := s.start(true)
 	s.awaitMore(w)
@@ -298,7 +298,7 @@ func TestAPauseLosesNothingAndIsNamed(t *testing.T) {
 }
 
 func TestALossShowsWhileTheRunGoesOn(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	w := s.start(false)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
@@ -325,7 +325,7 @@ func TestALossShowsWhileTheRunGoesOn(t *testing.T) {
 }
 
 func TestTheTailReaderPassesDeletedRecords(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	refusal := s.refuse(kmsg.Fetch, kerr.NotLeaderForPartition)
 	w := s.start(true)
 	await(t, "records are acknowledged", func() bool { return w.Progress().Acknowledged > 3 })
@@ -338,7 +338,7 @@ func TestTheTailReaderPassesDeletedRecords(t *testing.T) {
 }
 
 func TestAFileThatFailsHaltsTheRun(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	w := s.start(true)
 	s.awaitMore(w)
 	s.file.full.Store(true)
@@ -351,7 +351,7 @@ func TestAFileThatFailsHaltsTheRun(t *testing.T) {
 }
 
 func TestRecordsWithoutAnAnswerAreNotLost(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	w := s.start(true)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
