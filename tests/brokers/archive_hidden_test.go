@@ -47,7 +47,7 @@ func (v archiveRig) awaitSaid(texts ...string) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("health says %q", texts), func() bool {
 		return slices.ContainsFunc(archivestatus.Findings(v.state()), func(t archivestatus.Finding) bool {
-			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Cure, text) })
+			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Fix, text) })
 		})
 	})
 }

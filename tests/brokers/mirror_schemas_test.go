@@ -54,7 +54,7 @@ func (s schemaSites) standBy() mirrorcall.Status {
 // empty.
 func (s schemaSites) wantSchemaTrouble(cause mirrorsource.Cause) {
 	s.t.Helper()
-	all := mirrorstatus.Summarize(s.status()).Troubles
+	all := mirrorstatus.Summarize(s.status()).Problems
 	if !slices.ContainsFunc(all, func(x mirrorstatus.Problem) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
 		s.t.Errorf("want the trouble %q: %+v", cause, all)
 	}

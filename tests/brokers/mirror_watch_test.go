@@ -17,7 +17,7 @@ func (s sites) awaitTroubles(want ...string) {
 	var got []string
 	for range 100 {
 		got = nil
-		for _, x := range mirrorstatus.Summarize(s.status()).Troubles {
+		for _, x := range mirrorstatus.Summarize(s.status()).Problems {
 			got = append(got, fmt.Sprint(x.Severity, " ", x.Cause))
 		}
 		if fmt.Sprint(got) == fmt.Sprint(want) {
@@ -25,7 +25,7 @@ func (s sites) awaitTroubles(want ...string) {
 		}
 		<-time.After(2 * time.Second)
 	}
-	s.t.Fatalf("the troubles are %q, want %q: %+v", got, want, mirrorstatus.Summarize(s.status()).Troubles)
+	s.t.Fatalf("the troubles are %q, want %q: %+v", got, want, mirrorstatus.Summarize(s.status()).Problems)
 }
 
 func (s sites) wantMetrics(lines ...string) {

@@ -83,8 +83,8 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	var wrong []error
 	summary := mirrorstatus.Summarize(s.status())
 	if summary.State != mirrorstatus.Copying || summary.Lag != 5 ||
-		!slices.ContainsFunc(summary.Troubles, func(x mirrorstatus.Problem) bool { return x.Cause == mirrorstatus.Withheld }) {
-		wrong = append(wrong, fmt.Errorf("status: %s with the lag %d, and %v", summary.State, summary.Lag, summary.Troubles))
+		!slices.ContainsFunc(summary.Problems, func(x mirrorstatus.Problem) bool { return x.Cause == mirrorstatus.Withheld }) {
+		wrong = append(wrong, fmt.Errorf("status: %s with the lag %d, and %v", summary.State, summary.Lag, summary.Problems))
 	}
 	if summary.Window < 90*time.Second {
 		wrong = append(wrong, fmt.Errorf("round: the loss window is %v", summary.Window))

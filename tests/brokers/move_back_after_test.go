@@ -31,7 +31,7 @@ func startRewound(t *testing.T) sites {
 func (s sites) wantLostThere(want bool) {
 	s.t.Helper()
 	<-time.After(90 * time.Second)
-	troubles := mirrorstatus.Summarize(s.status()).Troubles
+	troubles := mirrorstatus.Summarize(s.status()).Problems
 	if got := slices.ContainsFunc(troubles, func(x mirrorstatus.Problem) bool { return x.Cause == "lost-at-source" }); got != want {
 		s.t.Errorf("want a loss at the source: %t; the troubles are %v", want, troubles)
 	}

@@ -416,7 +416,7 @@ func TestMoveBack_HoldsHereWhileTheSourceCompacts(t *testing.T) {
 		s.here.setTopic("orders", "retention.bytes", "1")
 		s.there.awaitFewer("orders", 18)
 		<-time.After(15 * time.Minute)
-		if troubles := mirrorstatus.Summarize(s.status()).Troubles; len(troubles) != 1 || troubles[0].Cause != mirrorstatus.Closed {
+		if troubles := mirrorstatus.Summarize(s.status()).Problems; len(troubles) != 1 || troubles[0].Cause != mirrorstatus.Closed {
 			t.Errorf("the troubles are %v", troubles)
 		}
 		want := s.here.records("orders")

@@ -47,7 +47,7 @@ func withDropRig(t *testing.T, test func(dropRig)) {
 func formatDrops(r drop.Report) string {
 	var words []string
 	for _, p := range r.Producers {
-		for _, s := range p.Signs {
+		for _, s := range p.Evidence {
 			words = append(words, fmt.Sprintf("%s/%s: %d %s", p.Topic, p.ClientID, s.Records, s.Kind))
 			if !s.Authorized {
 				words = append(words, "without the right")
@@ -57,7 +57,7 @@ func formatDrops(r drop.Report) string {
 			words = append(words, fmt.Sprintf("%s/%s: %d waiting", p.Topic, p.ClientID, p.Waiting))
 		}
 	}
-	for _, f := range r.Flaws {
+	for _, f := range r.BlindSpots {
 		words = append(words, fmt.Sprint(f.Broker, " ", f.Cause))
 	}
 	return strings.Join(words, ", ")

@@ -151,16 +151,16 @@ func TestWindow_HealthFailsWithoutACopy(t *testing.T) {
 		s := startSites(t, 1, 1).guardOrders()
 		s.mustAdmin(kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "orders"))
 		s.topic("orders", 1)
-		fails := func() bool { return trouble.HasProblem(mirrorstatus.Summarize(s.status()).Troubles) }
+		fails := func() bool { return trouble.HasProblem(mirrorstatus.Summarize(s.status()).Problems) }
 		if <-time.After(4 * time.Minute); fails() {
-			t.Errorf("health fails within the limit: %v", mirrorstatus.Summarize(s.status()).Troubles)
+			t.Errorf("health fails within the limit: %v", mirrorstatus.Summarize(s.status()).Problems)
 		}
 		// neither this call nor a restart resets the timer
 		s.call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: "orders"})
 		s.here.boxes[0].kill(1)
 		s.here.startAll()
 		if <-time.After(90 * time.Second); !fails() || s.status().Exposure() < 5*time.Minute {
-			t.Errorf("after %v without a copy: %v", s.status().Exposure(), mirrorstatus.Summarize(s.status()).Troubles)
+			t.Errorf("after %v without a copy: %v", s.status().Exposure(), mirrorstatus.Summarize(s.status()).Problems)
 		}
 	})
 }

@@ -165,11 +165,11 @@ func awaitProducerViews(t *testing.T, c *cluster.Cluster, enough func(map[string
 		body, err := c.Nodes[0].Get(t.Context(), "/v1/producers")
 		must(t, err)
 		must(t, json.Unmarshal(body, &r))
-		if seen = producerViewsOf(r); len(r.Flaws) == 0 && enough(seen) {
+		if seen = producerViewsOf(r); len(r.BlindSpots) == 0 && enough(seen) {
 			return seen
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the report is not as expected after two minutes: %+v; flaws: %v", seen, r.Flaws)
+			t.Fatalf("the report is not as expected after two minutes: %+v; flaws: %v", seen, r.BlindSpots)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func producerViewsOf(r drop.Report) map[string]producerView {
 		if s.evidence == nil {
 			s.evidence = map[drop.Kind]int64{}
 		}
-		for _, evidence := range p.Signs {
+		for _, evidence := range p.Evidence {
 			s.evidence[evidence.Kind] += evidence.Records
 		}
 		seen[p.ClientID] = producerView{s.evidence, s.waiting + p.Waiting, s.unknown + p.Unknown, s.retried + p.Retried}

@@ -17,12 +17,12 @@ func (w *world) judgeDropEvidence() {
 	w.insist("no producer is said to drop records", func(ctx context.Context) error {
 		return w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
 			r, err := ops.Producers(ctx, c, drop.Filter{ClientID: new(retryingClientID)})
-			if err != nil || len(r.Flaws) > 0 {
-				return fmt.Errorf("the report is incomplete: %v, %v", r.Flaws, err)
+			if err != nil || len(r.BlindSpots) > 0 {
+				return fmt.Errorf("the report is incomplete: %v, %v", r.BlindSpots, err)
 			}
 			for _, p := range r.Producers {
 				switch {
-				case len(p.Signs) > 0:
+				case len(p.Evidence) > 0:
 					w.fail("a false alarm of dropped records: %+v", p)
 				case p.Waiting > 0:
 					return fmt.Errorf("records are still in doubt: %+v", p)

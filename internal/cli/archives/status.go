@@ -65,8 +65,8 @@ func writeProblem(p *page, t archivestatus.Finding) {
 	if t.Severity == trouble.Passing {
 		label = "note"
 	}
-	if p.Line("%s: %s.", label, t.Text); t.Cure != "" {
-		p.Line("  %s", t.Cure)
+	if p.Line("%s: %s.", label, t.Text); t.Fix != "" {
+		p.Line("  %s", t.Fix)
 	}
 }
 
@@ -110,7 +110,7 @@ func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	case r.Verified == "":
 		p.Line("Newest sound point: none.")
 	default:
-		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Verified, ageText(r.SoundAge), ageText(r.ReadAge))
+		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Verified, ageText(r.VerifiedAge), ageText(r.ReadAge))
 	}
 	if r.Unread > 0 {
 		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)

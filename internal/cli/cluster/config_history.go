@@ -42,7 +42,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 		interval = s.Interval
 	}
 	if t, is := archivestatus.SettingsFinding(interval, history); is && interval > 0 {
-		a.Talk("warning: %s. %s", t.Text, t.Cure)
+		a.Talk("warning: %s. %s", t.Text, t.Fix)
 	}
 	if s.Archive == "" || history >= s.History {
 		return nil

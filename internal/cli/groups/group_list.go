@@ -72,7 +72,7 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 	for _, g := range found {
 		row := listedGroup{Group: g.Group, State: g.State, Type: g.Type, Protocol: g.Protocol, Coordinator: g.Coordinator, Lag: g.Lag}
 		if g.IsShare() {
-			row.Queue, row.BehindMs, row.IsStuck = g.Queue, &g.BehindMs, len(g.Jams()) > 0
+			row.Queue, row.BehindMs, row.IsStuck = g.Queue, &g.BehindMs, len(g.Blockages()) > 0
 		}
 		list, rows = append(list, row), append(rows, row)
 	}

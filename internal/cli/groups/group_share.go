@@ -78,7 +78,7 @@ func shareSummaryText(g lag.Group) string {
 	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
 	line("Expired locks", attempts(g.LeastQueue.ExpiredLocks))
 	if g.LeastQueue.LocksExpire() {
-		line("  What to do", g.LocksCure())
+		line("  What to do", g.LocksFix())
 	}
 	if places := g.AtLimit(); len(places) > 0 {
 		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", partitionsText(places), g.Settings.LocksMax))
@@ -88,10 +88,10 @@ func shareSummaryText(g lag.Group) string {
 		line("Not begun", partitionsText(places)+": the jobs there are in no figure")
 	}
 	b.WriteString(blockingTxnsText(g))
-	for _, j := range g.Jams() {
+	for _, j := range g.Blockages() {
 		line("Stuck", partitionsText(j.Places)+": "+j.What)
 		line("  Why", display.Clean(j.Why))
-		line("  What to do", display.Clean(j.Cure))
+		line("  What to do", display.Clean(j.Fix))
 	}
 	return b.String()
 }

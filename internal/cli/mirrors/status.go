@@ -71,7 +71,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	all, verdict := statusResult{Links: []mirrorstatus.Link{}, Unused: told.Unused}, error(nil)
 	for _, s := range told.Links {
 		l := mirrorstatus.Summarize(s)
-		if trouble.HasProblem(l.Troubles) {
+		if trouble.HasProblem(l.Problems) {
 			verdict = command.Exit(command.ExitBad)
 		}
 		all.Links = append(all.Links, l)
@@ -145,13 +145,13 @@ func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 		p.Line("Written at the source after the promotion, and missing here:")
 		p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
-	for _, t := range l.Troubles {
+	for _, t := range l.Problems {
 		if t.Severity == trouble.Passing { // A transient problem is shown without its fix, which applies only if it persists.
 			p.Line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}
 		p.Line("%s: %s.", t.Severity, t.Text)
-		p.Line("  %s.", t.Cure)
+		p.Line("  %s.", t.Fix)
 	}
 }
 

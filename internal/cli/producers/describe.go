@@ -59,19 +59,19 @@ func description(p dropadvice.Producer) string {
 	say("Delivery:", display.Dash(string(p.Delivery)))
 	say("Last seen:", p.LastSeen.UTC().Format(time.RFC3339))
 	say("Records:", fmt.Sprintf("%d written, %d retried, %d waiting for a retry, %d unknown", p.Written, p.Retried, p.Waiting, p.Unknown))
-	for i, t := range p.Troubles {
+	for i, t := range p.Problems {
 		label := "Risk:"
-		if i < len(p.Signs) {
+		if i < len(p.Evidence) {
 			label = "Sign:"
 		}
 		say(label, t.Text)
 		label = "  cure:"
-		for sentence := range strings.SplitAfterSeq(t.Cure, ". ") {
+		for sentence := range strings.SplitAfterSeq(t.Fix, ". ") {
 			say(label, strings.TrimSpace(sentence))
 			label = ""
 		}
 	}
-	if len(p.Signs) > 0 {
+	if len(p.Evidence) > 0 {
 		say("Then:", p.AcceptCommand())
 	}
 	return out.String()

@@ -47,7 +47,7 @@ func (a *app) printTable(all []dropadvice.Producer, wide bool) error {
 	var rows [][]any
 	for _, p := range all {
 		dropped := p.Dropped()
-		if dropped != "" && !p.HasAuthorizedSign() {
+		if dropped != "" && !p.HasAuthorizedEvidence() {
 			dropped += " (no right to write)"
 		}
 		row := []any{p.TopicName(), p.UserName(), p.Name(), p.Library(), display.Dash(string(p.Delivery)), p.Written, display.Dash(dropped),

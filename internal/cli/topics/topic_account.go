@@ -96,14 +96,14 @@ func accountText(found account.Account) string {
 	outcomeWidth, amountWidth := 0, 0
 	for _, s := range found.Stages {
 		for _, f := range s.Figures {
-			outcomeWidth, amountWidth = max(outcomeWidth, len(f.Fate.Words())), max(amountWidth, len(f.Amount()))
+			outcomeWidth, amountWidth = max(outcomeWidth, len(f.Outcome.Words())), max(amountWidth, len(f.Amount()))
 		}
 	}
 	var lines []string
 	for _, s := range found.Stages {
 		lines = append(lines, s.Title())
 		for _, f := range s.Figures {
-			lines = append(lines, fmt.Sprintf("  %-*s  %*s  %s", outcomeWidth, f.Fate.Words(), amountWidth, f.Amount(), f.RestsOn))
+			lines = append(lines, fmt.Sprintf("  %-*s  %*s  %s", outcomeWidth, f.Outcome.Words(), amountWidth, f.Amount(), f.RestsOn))
 		}
 		for _, note := range s.Notes {
 			lines = append(lines, "  - "+note)

@@ -37,7 +37,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 		f, got := txns.Findings{IsHoldfast: true}, ""
 		f.List = txns.Merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
 		for _, x := range f.List {
-			got += x.Name() + " " + x.Standing() + " " + x.Where() + "; "
+			got += x.Name() + " " + x.StatusLabel() + " " + x.Where() + "; "
 		}
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

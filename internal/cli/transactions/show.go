@@ -63,7 +63,7 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 		}
 		var grid [][]any
 		for _, t := range f.List {
-			row := []any{t.Name(), t.Standing(), txns.FormatMillis(t.AgeMs), txns.FormatMillis(int64(t.TimeoutMs)), t.Where(),
+			row := []any{t.Name(), t.StatusLabel(), txns.FormatMillis(t.AgeMs), txns.FormatMillis(int64(t.TimeoutMs)), t.Where(),
 				t.Producer, t.Epoch, number(t.Coordinator)}
 			grid = append(grid, row[:len(header)])
 		}
@@ -160,7 +160,7 @@ func (a *app) printEach(list []*txns.Transaction) error {
 
 func headOf(t *txns.Transaction) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Transaction:  %s\nState:        %s\nProducer:     %d, epoch %d", t.Name(), t.Standing(), t.Producer, t.Epoch)
+	fmt.Fprintf(&b, "Transaction:  %s\nState:        %s\nProducer:     %d, epoch %d", t.Name(), t.StatusLabel(), t.Producer, t.Epoch)
 	if t.Version > 0 {
 		fmt.Fprintf(&b, ", transaction version %d", t.Version)
 	}

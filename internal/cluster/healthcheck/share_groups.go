@@ -19,7 +19,7 @@ type Stuck struct {
 	Cause string `json:"cause"` // Cause is a machine-readable code.
 	What  string `json:"what"`
 	Why   string `json:"why"` // Why is the error text from the partition leader.
-	Cure  string `json:"cure"`
+	Fix   string `json:"cure"`
 }
 
 // DescribeStuck turns the problem that a share-partition's leader reports into an explanation and a suggested fix.
@@ -27,21 +27,21 @@ func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 	switch kind {
 	case wire.StateUnavailable:
 		return Stuck{Cause: "state-unstored", What: "nothing is delivered, because the group's state cannot be stored", Why: why,
-			Cure: fmt.Sprintf("`%s` shows what that waits for", shell.Holdfast("topic describe", kafka.OffsetsTopic))}
+			Fix: fmt.Sprintf("`%s` shows what that waits for", shell.Holdfast("topic describe", kafka.OffsetsTopic))}
 	case wire.DeadLettersRefused:
 		return Stuck{Cause: "letters-refused", What: "failed records stay unfinished, because their dead letters are refused", Why: why,
-			Cure: fmt.Sprintf("Create or repair the dead letter topic that `%s` names, and keep a worker running",
+			Fix: fmt.Sprintf("Create or repair the dead letter topic that `%s` names, and keep a worker running",
 				shell.Holdfast("group config get", group))}
 	case wire.SettingsUnconfirmed:
 		return Stuck{Cause: "settings-unconfirmed", What: "records wait, because the next step cannot be undone", Why: why,
-			Cure: fmt.Sprintf("It goes on when a controller answers: see `%s`", shell.Holdfast("cluster controllers"))}
+			Fix: fmt.Sprintf("It goes on when a controller answers: see `%s`", shell.Holdfast("cluster controllers"))}
 	}
-	return Stuck{Cause: "other", What: "the queue does not get on", Why: why, Cure: "A newer version of holdfast can say more"}
+	return Stuck{Cause: "other", What: "the queue does not get on", Why: why, Fix: "A newer version of holdfast can say more"}
 }
 
 // StuckShareGroup returns the check about a share group that is stuck in some partitions of a topic. It is only a
 // warning, because it does not make any restart unsafe.
 func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) Check {
 	return Check{Name: "queues", OK: true, Reason: fmt.Sprintf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
-		"%s (%s). %s", group, partitions, topic, since.Round(time.Second), s.What, s.Why, s.Cure)}
+		"%s (%s). %s", group, partitions, topic, since.Round(time.Second), s.What, s.Why, s.Fix)}
 }

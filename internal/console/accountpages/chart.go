@@ -58,9 +58,9 @@ func chartOf(a account.Account) []stageBar {
 func stageBarOf(stage account.Stage) stageBar {
 	s := stageBar{Stage: stage}
 	for _, f := range stage.Figures {
-		p := part{Figure: f, Fill: fills[f.Fate]}
-		isDropped := stage.Kind == account.Producers && slices.Contains(drop.Kinds(), drop.Kind(f.Fate))
-		p.IsAlarm = f.Count != nil && *f.Count > 0 && (isDropped || p.Fill == "bad" || f.Fate == account.Losses)
+		p := part{Figure: f, Fill: fills[f.Outcome]}
+		isDropped := stage.Kind == account.Producers && slices.Contains(drop.Kinds(), drop.Kind(f.Outcome))
+		p.IsAlarm = f.Count != nil && *f.Count > 0 && (isDropped || p.Fill == "bad" || f.Outcome == account.Losses)
 		if p.Fill != "" {
 			s.HasBar, s.IsUnknown = true, s.IsUnknown || f.Count == nil || f.Bound == account.AtLeast
 		}

@@ -15,7 +15,7 @@ const backupsEvery = 5 * time.Second
 
 type backupsPage struct {
 	report[archivecall.Status]
-	Troubles []archivestatus.Finding
+	Problems []archivestatus.Finding
 	Backlog  int64
 	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
 	Here     string                      // Here is the -b flag that points a suggested command at this cluster.
@@ -28,7 +28,7 @@ func showBackups(r *console.Request) error {
 	}
 	page := backupsPage{report: got, Here: bootstrapFlag(r)}
 	if s := got.Value; s != nil {
-		page.Troubles, page.Restores = archivestatus.Findings(*s), slices.Clone(s.Restores)
+		page.Problems, page.Restores = archivestatus.Findings(*s), slices.Clone(s.Restores)
 		slices.Reverse(page.Restores)
 		for _, w := range s.Brokers {
 			page.Backlog += w.Backlog

@@ -43,9 +43,9 @@ func urlOf(p dropadvice.Producer) string {
 
 // producerReport holds the producers that the brokers report. It is cached and shared between requests.
 type producerReport struct {
-	all    []dropadvice.Producer // all lists the producers, those with the worst problems first.
-	Flaws  []drop.ReportProblem
-	Limits []string
+	all        []dropadvice.Producer // all lists the producers, those with the worst problems first.
+	BlindSpots []drop.ReportProblem
+	Limits     []string
 }
 
 type page struct {
@@ -66,7 +66,7 @@ func loadReport(r *console.Request) (producerReport, error) {
 		}
 		all := dropadvice.Explain(report.Producers)
 		slices.SortStableFunc(all, dropadvice.WorstFirst)
-		return producerReport{all, report.Flaws, dropadvice.Limits(report)}, nil
+		return producerReport{all, report.BlindSpots, dropadvice.Limits(report)}, nil
 	})
 }
 

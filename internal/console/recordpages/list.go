@@ -41,7 +41,7 @@ type progress struct {
 	// Total is the number of offsets to search when the search began. Shown is the number of entries on this page.
 	Total, Shown int64
 	Deleted      int64
-	Troubles     []scan.PartitionError
+	Problems     []scan.PartitionError
 	Stuck        bool
 	// IsLater is true if this is not the first page of the search.
 	IsLater bool
@@ -102,7 +102,7 @@ func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, lim
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
-	g.Left, g.Troubles, g.Stuck = page.Left, page.Errors, page.Stuck
+	g.Left, g.Problems, g.Stuck = page.Left, page.Errors, page.Stuck
 	g.Shown += int64(len(page.Entries))
 	g.Deleted += page.Deleted
 	g.update(page)
@@ -160,8 +160,8 @@ func (p *pages) list(r *console.Request) error {
 	if data.Rows, err = p.advance(r.Context(), topic, g, p.timing.First); err != nil {
 		return err
 	}
-	if len(beginErrs) == len(g.Troubles) { // scan.Begin failed on the same partitions, and its errors include the causes.
-		g.Troubles = beginErrs
+	if len(beginErrs) == len(g.Problems) { // scan.Begin failed on the same partitions, and its errors include the causes.
+		g.Problems = beginErrs
 	}
 	data.Progress = g
 	return r.Render(page)

@@ -18,7 +18,7 @@ type tailState struct {
 	Seen     scan.Cursor
 	Written  int64 // Written counts the offsets appended since the page was opened.
 	Shown    int64
-	Troubles []scan.PartitionError
+	Problems []scan.PartitionError
 	unsearched
 }
 
@@ -52,7 +52,7 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, err
 		return &tailState{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
 	poll := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
-	return &tailState{Search: s, Seen: poll.Seen, Troubles: poll.Errors}, nil
+	return &tailState{Search: s, Seen: poll.Seen, Problems: poll.Errors}, nil
 }
 
 // tail streams new records until the browser disconnects or Timing.TailMax has passed. It polls the end offsets,
@@ -101,9 +101,9 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 		return err
 	}
 	poll := scan.Follow(ctx, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
-	wasCalm := len(t.Troubles) == 0
-	t.Seen, t.Troubles = poll.Seen, poll.Errors
-	if len(poll.New) == 0 && wasCalm && len(t.Troubles) == 0 {
+	wasCalm := len(t.Problems) == 0
+	t.Seen, t.Problems = poll.Seen, poll.Errors
+	if len(poll.New) == 0 && wasCalm && len(t.Problems) == 0 {
 		return nil
 	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: poll.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
@@ -114,7 +114,7 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 	t.update(page)
 	t.Written += poll.New.Offsets()
 	t.Shown += int64(len(page.Entries))
-	t.Troubles = append(t.Troubles, page.Errors...)
+	t.Problems = append(t.Problems, page.Errors...)
 	if len(page.Left) > 0 {
 		rest := skippedRecords{Offsets: page.Left.Offsets(), URL: t.Search.URL("", "cursor", page.Left.String())}
 		if err := out.Prepend("rows", "skipped", rest); err != nil {

@@ -31,9 +31,9 @@ type replicaBar struct {
 	Lacks                       int64
 }
 
-// Picture returns the chart of the partition's replicas. It covers only the tail of the log, because the replicas
+// Chart returns the chart of the partition's replicas. It covers only the tail of the log, because the replicas
 // are identical before that.
-func (p *partition) Picture() replicaChart {
+func (p *partition) Chart() replicaChart {
 	low, high := p.HighWatermark, p.End
 	for _, x := range p.Replicas {
 		if low == unknown || x.Durable != unknown && x.Durable < low {

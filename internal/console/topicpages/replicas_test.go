@@ -116,7 +116,7 @@ func TestPicture_WithoutTheLeader(t *testing.T) {
 	s.silence(1, healthcheck.Paused)
 	s.own(2).HighWatermark, s.own(3).Durable, s.own(3).LogEnd = 98, 102, 102
 	p := newPartition(s.m, s.told)
-	v := p.Picture()
+	v := p.Chart()
 	if p.HighWatermark != unknown || v.Mark != "" || v.Lanes[0].Durable != unknown || v.Lanes[0].Committed != "0.00%" {
 		t.Errorf("the leader is drawn as %+v", v)
 	}
@@ -137,7 +137,7 @@ func TestPicture_HasEveryEnd(t *testing.T) {
 		s.follower(2).Durable, s.follower(2).FetchEnd = high, end
 		s.follower(3).Durable, s.follower(3).FetchEnd = max(0, high-some()), high
 		p := newPartition(s.m, s.told)
-		v := p.Picture()
+		v := p.Chart()
 		if low := int64(s.follower(3).Durable); v.From > 0 && low < v.From+v.Unit || int64(end) >= v.To {
 			t.Fatalf("the ends from %d to %d are drawn from %d to %d", low, end, v.From, v.To)
 		}

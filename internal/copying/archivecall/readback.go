@@ -67,11 +67,11 @@ type PointHealth struct {
 // ReadBackStatus summarizes, from the metadata, the verification of all restore points created since the current
 // ownership claim.
 type ReadBackStatus struct {
-	// Verified is the id of the newest restore point that is complete and verified. SoundAge is the time since that
+	// Verified is the id of the newest restore point that is complete and verified. VerifiedAge is the time since that
 	// point began, and ReadAge is the time since it was read back. Both ages are Never if no such point exists.
-	Verified string        `json:"sound,omitzero"`
-	SoundAge time.Duration `json:"sound_age_ns"`
-	ReadAge  time.Duration `json:"read_age_ns"`
+	Verified    string        `json:"sound,omitzero"`
+	VerifiedAge time.Duration `json:"sound_age_ns"`
+	ReadAge     time.Duration `json:"read_age_ns"`
 	// Unread counts the restore points that wait to be read back. Percent is how much of the newest point has been
 	// read back.
 	Unread  int `json:"unread"`
@@ -101,15 +101,15 @@ type ReadBackStatus struct {
 // take as long as its interval.
 func (r *ReadBackStatus) ScrubAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }
 
-// SoundExposure returns the age of the newest verified restore point or, without one, how long the cluster has
+// VerifiedExposure returns the age of the newest verified restore point or, without one, how long the cluster has
 // owned the archive. `o.Reading` must not be nil.
-func (o Summary) SoundExposure() time.Duration {
-	if o.Reading.SoundAge == Never {
+func (o Summary) VerifiedExposure() time.Duration {
+	if o.Reading.VerifiedAge == Never {
 		return o.Owned
 	}
-	return o.Reading.SoundAge
+	return o.Reading.VerifiedAge
 }
 
-// SoundAgeMax returns the highest healthy age of the newest verified restore point. It is one interval more than
+// VerifiedAgeMax returns the highest healthy age of the newest verified restore point. It is one interval more than
 // AgeMax, because reading a point back may take an interval.
-func (o Summary) SoundAgeMax() time.Duration { return o.AgeMax() + o.Interval }
+func (o Summary) VerifiedAgeMax() time.Duration { return o.AgeMax() + o.Interval }

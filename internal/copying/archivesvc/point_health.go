@@ -39,7 +39,7 @@ func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timest
 			verified = p
 		}
 	}
-	if r.SoundAge, r.ReadAge = age(verified.Began), age(verified.Read); verified.Read != 0 {
+	if r.VerifiedAge, r.ReadAge = age(verified.Began), age(verified.Read); verified.Read != 0 {
 		r.Verified = verified.ID.String()
 	}
 	if newest := newestStored(image); newest != nil {

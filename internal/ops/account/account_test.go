@@ -16,7 +16,7 @@ func wantFigures(t *testing.T, s Stage, want string) {
 	t.Helper()
 	var parts []string
 	for _, f := range s.Figures {
-		parts = append(parts, string(f.Fate)+" "+f.Amount())
+		parts = append(parts, string(f.Outcome)+" "+f.Amount())
 	}
 	if got := strings.Join(parts, ", "); got != want {
 		t.Errorf("%s: %s\nwant %s", s.Kind, got, want)
@@ -26,7 +26,7 @@ func wantFigures(t *testing.T, s Stage, want string) {
 func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 	row := func(w drop.Writer, kind drop.Kind, authorized bool, n int64) drop.Producer {
 		return drop.Producer{Activity: drop.Activity{Writer: w},
-			Signs: []drop.Evidence{{Cause: drop.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
+			Evidence: []drop.Evidence{{Cause: drop.Cause{Kind: kind, Authorized: authorized}, Records: n}}}
 	}
 	report := drop.Report{Producers: []drop.Producer{
 		row(drop.Writer{Topic: "t", User: "a", ClientID: "shop"}, drop.Refused, true, 1),
@@ -39,7 +39,7 @@ func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 	wantFigures(t, stages[0], "lost 0 records, refused 1 record, given-up 0 records, reported 0 records")
 	wantFigures(t, stages[1], "lost 8 records, reported 2 records")
 	wantFigures(t, stages[2], "refused 16 records")
-	report.Flaws = []drop.ReportProblem{{Broker: 2, Cause: drop.Silent}}
+	report.BlindSpots = []drop.ReportProblem{{Broker: 2, Cause: drop.Silent}}
 	wantFigures(t, producerStages("t", queryResult[drop.Report]{value: report})[0],
 		"lost unknown, refused at least 1 record, given-up unknown, reported unknown")
 }

@@ -23,7 +23,7 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 		own.noteUnknown("what producers have dropped: %v", report.err)
 	}
 	own.note("signs go by the topic's name; accepted and expired ones, and the buffer of a killed client, are not counted")
-	for _, problem := range report.value.Flaws {
+	for _, problem := range report.value.BlindSpots {
 		own.noteUnknown("%s", problem.String())
 		isPartial = isPartial || problem.Cause != drop.Unsaved
 	}
@@ -85,7 +85,7 @@ func stageOfEvidence(w drop.Writer, evidence drop.Evidence) Kind {
 func (s *Stage) noteEvidence(rows []drop.Producer) map[drop.Kind]int64 {
 	totals := map[drop.Kind]int64{}
 	for _, p := range rows {
-		p.Signs = slices.DeleteFunc(slices.Clone(p.Signs), func(x drop.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
+		p.Evidence = slices.DeleteFunc(slices.Clone(p.Evidence), func(x drop.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
 		var parts []string
 		for _, kind := range drop.Kinds() {
 			if n := p.Records(kind); n > 0 {

@@ -73,7 +73,7 @@ func (s Stage) Title() string {
 func (s Stage) IsGroup() bool { return s.Kind == ConsumerGroup || s.Kind == ShareGroup }
 
 func (s *Stage) add(outcome Outcome, n sum, unit Unit, restsOn string) {
-	f := Figure{Fate: outcome, Count: &n.known, Unit: unit, RestsOn: restsOn}
+	f := Figure{Outcome: outcome, Count: &n.known, Unit: unit, RestsOn: restsOn}
 	switch {
 	case n.isPartial && (n.known == 0 || n.mayBeLess):
 		f.Count = nil
@@ -121,7 +121,7 @@ var unanswered = sum{isPartial: true}
 
 // Figure is the count of records, offsets or ledger entries with one outcome.
 type Figure struct {
-	Fate    Outcome `json:"fate"`
+	Outcome Outcome `json:"fate"`
 	Count   *int64  `json:"count"` // Nil if the count is unknown.
 	Bound   Bound   `json:"bound,omitzero"`
 	Unit    Unit    `json:"unit"`

@@ -47,7 +47,7 @@ func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding
 		unit := cmp.Or(units[d.Kind], "partitions")
 		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Kind, ageText(d.Behind), unit, d.Left),
-			Cure: "It goes on by itself, and points are made meanwhile."}
+			Fix:  "It goes on by itself, and points are made meanwhile."}
 	}
 	fix := Fix(d.Error.Cause)
 	if d.Error.Cause == objects.Denied {
@@ -55,5 +55,5 @@ func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding
 	}
 	return Finding{Severity: trouble.After(d.FailingFor, archivecall.FailureGrace), Cause: Undeleted,
 		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Kind, d.Error.Cause, d.Error.Text),
-		Cure: "Backups do not wait for it, and it is tried again. " + fix}
+		Fix:  "Backups do not wait for it, and it is tried again. " + fix}
 }

@@ -89,15 +89,15 @@ func backupFindings(s archivecall.Status) []Finding {
 		return nil
 	case s.Archive == "":
 		return []Finding{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
-			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
+			Fix: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
 				"this cluster was restored from."}}
 	case isReader && s.URL == "": // Without archive.url, this cluster is probably a disaster recovery drill, so only warn.
 		return []Finding{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
-			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
+			Fix: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
 	case isReader:
 		return []Finding{{Severity: trouble.Problem, Cause: NotOwner,
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
-			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
+			Fix:  "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
 	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s))
 }
@@ -109,7 +109,7 @@ func pointFindings(s archivecall.Status) (all []Finding) {
 			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", ageText(age))
 		}
 		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
-			Cure: "`holdfast archive status` shows what the next one waits for."})
+			Fix: "`holdfast archive status` shows what the next one waits for."})
 	}
 	if t, is := SettingsFinding(s.Interval, s.History); is {
 		all = append(all, t)
@@ -121,17 +121,17 @@ func pointFindings(s archivecall.Status) (all []Finding) {
 	w := s.Watch
 	if w == nil {
 		return append(all, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
-			Cure: "Ask again."})
+			Fix: "Ask again."})
 	}
 	if s.Lacking > 0 {
 		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Fix(archivecall.Incomplete)})
+		all = append(all, Finding{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Fix: Fix(archivecall.Incomplete)})
 	}
 	if w.PointError != nil {
-		t := Finding{Severity: trouble.Warning, Cause: w.PointError.Cause, Cure: Fix(w.PointError.Cause),
+		t := Finding{Severity: trouble.Warning, Cause: w.PointError.Cause, Fix: Fix(w.PointError.Cause),
 			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.PointError.Cause, w.PointError.Text)}
 		all = append(all, t)
 	}
@@ -155,18 +155,18 @@ func brokerFindings(s archivecall.Status) (all []Finding) {
 	for _, w := range s.Brokers {
 		if w.StoreError != nil {
 			add(w, Finding{Severity: trouble.After(w.FailingFor, archivecall.FailureGrace), Cause: w.StoreError.Cause,
-				Cure: Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)})
+				Fix: Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)})
 		}
 		if w.Silent {
-			add(w, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
+			add(w, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Fix: "Ask again."})
 		}
 		// Use the lowest severity, because this setup is common in a first trial. The doctor command reports it.
 		if w.SharesDisk {
-			add(w, Finding{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
+			add(w, Finding{Severity: trouble.Passing, Cause: SharesDisk, Fix: "Mount another disk there, or use S3.",
 				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
 		if len(w.Failing) > 0 {
-			all = append(all, Finding{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Fix(w.Failing[0].Cause),
+			all = append(all, Finding{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Fix: Fix(w.Failing[0].Cause),
 				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))})
 		}
 	}
@@ -186,27 +186,27 @@ func restoreFinding(r archivecall.RestoreStatus) Finding {
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
-		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryFix(r.Number)}
+		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Fix: ExpiryFix(r.Number)}
 	}
 	if i := slices.IndexFunc(r.Problems, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
-		return Finding{Severity: trouble.Problem, Cause: r.Problems[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
+		return Finding{Severity: trouble.Problem, Cause: r.Problems[i].Cause, Fix: "Put the object back, and it goes on. " + giveUp,
 			Text: name + " has stopped in " + partitionsText(r.Problems[i:i+1], 1)}
 	}
 	switch {
 	case r.Phase == "creating":
 		return Finding{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
-			Cure: "If its command has ended, run that again."}
+			Fix: "If its command has ended, run that again."}
 	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
 		return Finding{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
-			Cure: "Put the object back, and it goes on. " + giveUp}
+			Fix: "Put the object back, and it goes on. " + giveUp}
 	case r.Stalled != nil:
 		return Finding{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
-			Cure: Fix(r.Stalled.Cause)}
+			Fix: Fix(r.Stalled.Cause)}
 	case len(r.Problems) > 0:
-		return Finding{Severity: trouble.Warning, Cause: r.Problems[0].Cause, Cure: Fix(r.Problems[0].Cause),
+		return Finding{Severity: trouble.Warning, Cause: r.Problems[0].Cause, Fix: Fix(r.Problems[0].Cause),
 			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))}
 	}
-	return Finding{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
+	return Finding{Severity: trouble.Warning, Cause: Restoring, Fix: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
 }
 

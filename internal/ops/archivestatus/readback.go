@@ -30,26 +30,26 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 	// metadata yet.
 	if s.Restoring > 0 && (r.Unread > 0 || r.ScrubPoint != "" || isOverdue) {
 		fix = endRestore
-		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
+		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Fix: "They go on in full when it has ended.",
 			Text: "reading back and scrubbing take turns with a restore"})
 	}
-	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
+	if age := s.VerifiedExposure(); age > s.VerifiedAgeMax() && r.Unread > 0 {
 		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
 		if r.Verified == "" {
 			text = "no restore point is sound"
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Cure: fix,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: fix,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if isOverdue {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Cure: fix,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Fix: fix,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {
 		why := w.ReadError
 		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause,
-			Cure: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
+			Fix: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
 	}
 	return all
 }
@@ -67,7 +67,7 @@ func damageFinding(r *archivecall.ReadBackStatus) Finding {
 		text += "; there are more than can be named"
 	}
 	return Finding{Severity: trouble.Warning, Cause: Damaged, Text: text,
-		Cure: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
+		Fix: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
 			"whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the store's disks."}
 }
 

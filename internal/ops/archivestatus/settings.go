@@ -23,6 +23,6 @@ func SettingsFinding(interval, history time.Duration) (_ Finding, is bool) {
 	return Finding{Severity: trouble.Warning, Cause: TooManyPoints,
 		Text: fmt.Sprintf("archive.history.ms and archive.interval.ms need %d restore points, and %d can be kept: beyond those, one is "+
 			"made only every %s", needed, archivecall.PointsKept, ageText(archivecall.EffectiveInterval(needed, interval, history))),
-		Cure: fmt.Sprintf("Raise archive.interval.ms to %d, or lower archive.history.ms to %d.",
+		Fix: fmt.Sprintf("Raise archive.interval.ms to %d, or lower archive.history.ms to %d.",
 			(history.Milliseconds()+archivecall.PointsKept-1)/archivecall.PointsKept, interval.Milliseconds()*archivecall.PointsKept)}, true
 }

@@ -15,7 +15,7 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 	}
 	for _, x := range problems {
 		f := risk.Finding{Level: risk.Warning, Cause: risk.BackupBehind, What: "a restore would lack records", Why: display.Clean(x.Text),
-			Advice: x.Cure}
+			Advice: x.Fix}
 		switch {
 		case x.Cause == archivestatus.SharesDisk:
 			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"

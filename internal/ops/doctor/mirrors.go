@@ -42,7 +42,7 @@ func addMirrors(c *risk.Cluster, links []mirrorstatus.Link, err error) {
 				here.IsMirror, copied = true, append(copied, t.Name)
 			}
 		}
-		for _, x := range l.Troubles {
+		for _, x := range l.Problems {
 			if x.Severity == trouble.Passing {
 				continue
 			}
@@ -52,7 +52,7 @@ func addMirrors(c *risk.Cluster, links []mirrorstatus.Link, err error) {
 				continue
 			}
 			f := *cmp.Or(mirrorFindings[x.Cause], mirrorBehind)
-			f.Level, f.Why, f.Advice = risk.Warning, why, x.Cure
+			f.Level, f.Why, f.Advice = risk.Warning, why, x.Fix
 			if len(x.Topics) == 0 {
 				x.Topics = copied
 			}

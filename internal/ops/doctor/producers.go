@@ -32,8 +32,8 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		}
 		return
 	}
-	givesCounts := slices.ContainsFunc(r.Producers, func(p drop.Producer) bool { return len(p.Signs) > 0 })
-	for _, f := range r.Flaws {
+	givesCounts := slices.ContainsFunc(r.Producers, func(p drop.Producer) bool { return len(p.Evidence) > 0 })
+	for _, f := range r.BlindSpots {
 		// A broker that is down, or too old to track dropped records, is reported only if some producer has dropped
 		// records, because the counts shown may then be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
@@ -47,7 +47,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		switch {
 		case topics[p.Topic] != nil:
 			byTopic[p.Topic] = append(byTopic[p.Topic], p)
-		case p.HasAuthorizedSign() && (p.Topic == "" || len(chosen) == 0):
+		case p.HasAuthorizedEvidence() && (p.Topic == "" || len(chosen) == 0):
 			elsewhere = append(elsewhere, p)
 		}
 	}
@@ -63,9 +63,9 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 // create without authorization yields only advice, not a warning.
 func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
 	for _, p := range dropadvice.SelectWorst(all, producersShown) {
-		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Troubles[0].Text,
-			Advice: p.Troubles[0].Cure, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
-		if p.HasAuthorizedSign() {
+		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Problems[0].Text,
+			Advice: p.Problems[0].Fix, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
+		if p.HasAuthorizedEvidence() {
 			f.Level = risk.Warning
 		}
 		list = append(list, f)
@@ -83,15 +83,15 @@ func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
 func adviceOnIdempotence(all []dropadvice.Producer) (list []risk.Finding) {
 	names := map[string][]string{}
 	for _, p := range all {
-		for _, t := range p.Troubles {
+		for _, t := range p.Problems {
 			if p.Written == 0 || t.Cause != dropadvice.NoIdempotence && t.Cause != dropadvice.WeakAcks {
 				continue
 			}
-			if names[t.Cure] == nil {
-				list = append(list, risk.Finding{Level: risk.Safe, Cause: risk.NoIdempotence, Advice: t.Cure,
+			if names[t.Fix] == nil {
+				list = append(list, risk.Finding{Level: risk.Safe, Cause: risk.NoIdempotence, Advice: t.Fix,
 					What: "a retry can store a record twice, and no broker sees whether the client gives up"})
 			}
-			names[t.Cure] = append(names[t.Cure], p.Who())
+			names[t.Fix] = append(names[t.Fix], p.Who())
 		}
 	}
 	for i := range list {
@@ -104,9 +104,9 @@ func adviceOnIdempotence(all []dropadvice.Producer) (list []risk.Finding) {
 func addFixes(writers []risk.WeakAcksProducer, all []dropadvice.Producer) {
 	fixes := map[string]string{}
 	for _, p := range all {
-		for _, t := range p.Troubles {
+		for _, t := range p.Problems {
 			if t.Cause == dropadvice.NoAcks {
-				fixes[p.ClientID] = strings.TrimSuffix(t.Cure, ".")
+				fixes[p.ClientID] = strings.TrimSuffix(t.Fix, ".")
 			}
 		}
 	}

@@ -95,8 +95,8 @@ func shareProblemsOf(g *lag.Group, settings sharesettings.Settings) risk.ShareGr
 	if g.LeastQueue.LocksExpire() {
 		q.ExpiredLocks = g.LeastQueue.ExpiredLocks
 	}
-	for _, j := range g.Jams() {
-		stall := risk.ShareStall{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Cure)}
+	for _, j := range g.Blockages() {
+		stall := risk.ShareStall{What: j.What, Why: display.Clean(j.Why), Fix: display.Clean(j.Fix)}
 		for _, p := range j.Places {
 			stall.Partitions = append(stall.Partitions, kafka.PartitionIndex(p.Partition))
 		}

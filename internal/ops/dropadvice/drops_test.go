@@ -12,7 +12,7 @@ import (
 )
 
 func producer(user kafka.Principal, id string, all ...drop.Evidence) drop.Producer {
-	return drop.Producer{Activity: drop.Activity{Writer: drop.Writer{Topic: "t", User: user, ClientID: id}}, Signs: all}
+	return drop.Producer{Activity: drop.Activity{Writer: drop.Writer{Topic: "t", User: user, ClientID: id}}, Evidence: all}
 }
 
 func evidenceOf(kind drop.Kind, records int64, authorized bool) drop.Evidence {
@@ -36,8 +36,8 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 	} {
 		p := producer("User:a", c.id, evidenceOf(drop.NotRetried, 1, true))
 		p.Software, p.Delivery = c.software, drop.AcksOne
-		got := explained(p).Troubles
-		if len(got) != 2 || !strings.Contains(got[0].Cure, c.patience) || !strings.Contains(got[1].Cure, c.delivery) {
+		got := explained(p).Problems
+		if len(got) != 2 || !strings.Contains(got[0].Fix, c.patience) || !strings.Contains(got[1].Fix, c.delivery) {
 			t.Errorf("%v: %v", c, got)
 		}
 	}

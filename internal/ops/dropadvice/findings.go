@@ -58,7 +58,7 @@ func (d clientAdvice) explainEvidence(s drop.Evidence) Finding {
 		}
 	}
 	steps = append(steps, d.fixForError(s.Code)...)
-	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Cure: sentences(append(steps, d.errors)...)}
+	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Fix: sentences(append(steps, d.errors)...)}
 }
 
 // fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
@@ -86,7 +86,7 @@ func (d clientAdvice) fixForError(code kafka.ErrorCode) []string {
 
 func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
 	add := func(cause Cause, text string, steps ...string) {
-		all = append(all, Finding{Severity: trouble.Passing, Cause: cause, Text: text, Cure: sentences(steps...)})
+		all = append(all, Finding{Severity: trouble.Passing, Cause: cause, Text: text, Fix: sentences(steps...)})
 	}
 	switch p.Delivery {
 	case drop.AcksZero:

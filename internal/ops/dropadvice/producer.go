@@ -15,9 +15,9 @@ const unauthorizedSuffix = "; its user had no right to write there"
 // Producer describes the writes of one client id and user to one topic, with explanations of any problems.
 type Producer struct {
 	drop.Producer
-	// Troubles has one finding for each element of Signs (the evidence of dropped records), in the same order,
+	// Problems has one finding for each element of Signs (the evidence of dropped records), in the same order,
 	// followed by the risks of the producer's settings.
-	Troubles []Finding `json:"troubles,omitempty"`
+	Problems []Finding `json:"troubles,omitempty"`
 }
 
 // Explain returns the producers with an explanation and a fix for each of their problems.
@@ -26,22 +26,22 @@ func Explain(seen []drop.Producer) []Producer {
 	for i := range seen {
 		p, d := &all[i], adviceFor(&seen[i])
 		p.Producer = seen[i]
-		for _, s := range p.Signs {
-			p.Troubles = append(p.Troubles, d.explainEvidence(s))
+		for _, s := range p.Evidence {
+			p.Problems = append(p.Problems, d.explainEvidence(s))
 		}
-		p.Troubles = append(p.Troubles, d.risks(&seen[i])...)
+		p.Problems = append(p.Problems, d.risks(&seen[i])...)
 	}
 	return all
 }
 
 // WithEvidence returns the producers for which there is evidence of dropped records.
 func WithEvidence(all []Producer) []Producer {
-	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool { return len(p.Signs) == 0 })
+	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool { return len(p.Evidence) == 0 })
 }
 
-// HasAuthorizedSign reports whether the producer dropped any records that its user was authorized to write.
-func (p Producer) HasAuthorizedSign() bool {
-	return slices.ContainsFunc(p.Signs, func(s drop.Evidence) bool { return s.Authorized })
+// HasAuthorizedEvidence reports whether the producer dropped any records that its user was authorized to write.
+func (p Producer) HasAuthorizedEvidence() bool {
+	return slices.ContainsFunc(p.Evidence, func(s drop.Evidence) bool { return s.Authorized })
 }
 
 // Name returns the producer's client id, formatted for a table cell.
@@ -89,7 +89,7 @@ func (p Producer) Dropped() string {
 // producer that has dropped records.
 func (p Producer) Summary() string {
 	text := p.Who() + ", topic " + p.TopicName() + ": " + p.Dropped()
-	if !p.HasAuthorizedSign() {
+	if !p.HasAuthorizedEvidence() {
 		text += unauthorizedSuffix
 	}
 	return text

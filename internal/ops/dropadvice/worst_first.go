@@ -29,7 +29,7 @@ func SelectWorst(all []Producer, most int) []Producer {
 // WorstFirst compares producers by their dropped records. Producers that are authorized to write sort first, and
 // then those with more records of the most certain kind of evidence.
 func WorstFirst(x, y Producer) int {
-	if first := x.HasAuthorizedSign(); first != y.HasAuthorizedSign() {
+	if first := x.HasAuthorizedEvidence(); first != y.HasAuthorizedEvidence() {
 		if first {
 			return -1
 		}

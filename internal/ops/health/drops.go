@@ -29,7 +29,7 @@ func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
 	if more := len(all) - droppersShown; more > 0 {
 		warn(fmt.Sprintf("and %d more. See `holdfast producer list --dropped`", more))
 	}
-	for _, f := range r.Flaws {
+	for _, f := range r.BlindSpots {
 		warn(display.Clean(f.String()))
 	}
 	return reasons

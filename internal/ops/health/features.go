@@ -36,9 +36,9 @@ func mirrorReasons(links []mirrorstatus.Link, err error) (reasons []healthcheck.
 		return unknownReason(err), true
 	}
 	for _, l := range links {
-		reasons = append(reasons, reasonsOf("mirror: link "+l.Name+": ", l.Troubles)...)
+		reasons = append(reasons, reasonsOf("mirror: link "+l.Name+": ", l.Problems)...)
 		transient = transient ||
-			slices.ContainsFunc(l.Troubles, func(t mirrorstatus.Problem) bool { return t.Cause == mirrorstatus.Unanswered })
+			slices.ContainsFunc(l.Problems, func(t mirrorstatus.Problem) bool { return t.Cause == mirrorstatus.Unanswered })
 	}
 	return reasons, transient
 }

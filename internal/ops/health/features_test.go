@@ -19,7 +19,7 @@ func TestMirrors_SilenceFailsAndAPauseDoesNot(t *testing.T) {
 		well  bool
 	}{trouble.Passing: {0, true}, trouble.Warning: {1, true}, trouble.Problem: {1, false}} {
 		reasons, _ := mirrorReasons(
-			[]mirrorstatus.Link{{Troubles: []mirrorstatus.Problem{{Severity: severity, Text: "of the source\x1b[2J"}}}}, nil)
+			[]mirrorstatus.Link{{Problems: []mirrorstatus.Problem{{Severity: severity, Text: "of the source\x1b[2J"}}}}, nil)
 		if len(reasons) != want.lines || (&healthcheck.Health{Reasons: reasons}).IsHealthy() != want.well ||
 			want.lines > 0 && strings.Contains(reasons[0].Text, "\x1b") {
 			t.Errorf("%s: %+v", severity, reasons)

@@ -11,7 +11,7 @@ type Reason uint8
 
 // The reasons for lag. Each comment names the fields of Cause that the reason sets in addition to Places.
 const (
-	// StuckSharePartition means that share-partitions cannot make progress. Group.Jams has the details.
+	// StuckSharePartition means that share-partitions cannot make progress. Group.Blockages has the details.
 	StuckSharePartition Reason = iota
 	NoMembers                  // NoMembers means that the group has no members to read its records. It sets Records.
 	// OpenTransaction means that read_committed consumers wait for an open transaction. It sets Records to the

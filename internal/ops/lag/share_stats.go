@@ -45,8 +45,8 @@ var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
 // HasAttempts reports whether the retry statistics are known. It returns false for a nil receiver.
 func (q *ShareStats) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
-// LocksCure returns advice for an operator whose share group has expiring acquisition locks.
-func (g Group) LocksCure() string {
+// LocksFix returns advice for an operator whose share group has expiring acquisition locks.
+func (g Group) LocksFix() string {
 	renewal := "or have the workers renew their locks, "
 	if g.Settings != nil && g.Settings.ForbidsRenewal {
 		renewal = ""
@@ -175,9 +175,9 @@ type StuckPartitions struct {
 	Places []TopicPartition
 }
 
-// Jams returns the share-partitions that cannot make progress, grouped by cause. Each entry has the leader's
+// Blockages returns the share-partitions that cannot make progress, grouped by cause. Each entry has the leader's
 // message about its first partition.
-func (g *Group) Jams() (list []StuckPartitions) {
+func (g *Group) Blockages() (list []StuckPartitions) {
 	for _, p := range g.Offsets {
 		if p.Stuck == nil {
 			continue

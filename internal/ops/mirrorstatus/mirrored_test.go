@@ -118,9 +118,9 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 			change(&s)
 		}
 		var got []string
-		for _, x := range Summarize(s).Troubles {
+		for _, x := range Summarize(s).Problems {
 			got = append(got, fmt.Sprint(x.Severity, " ", x.Cause))
-			if x.Text == "" || fixes[x.Cause] == "" || strings.Contains(x.Cure, "LINK") {
+			if x.Text == "" || fixes[x.Cause] == "" || strings.Contains(x.Fix, "LINK") {
 				t.Errorf("case %d: no text or no cure: %+v", i, x)
 			}
 		}
@@ -137,7 +137,7 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 	for i := range partitions {
 		partitions[i].Partition = kafka.PartitionIndex(i)
 	}
-	troubles := Summarize(statusOf(partitions, partitions)).Troubles
+	troubles := Summarize(statusOf(partitions, partitions)).Problems
 	const want = "t0-0, t0-1, t0-2, t0-3 and 996 more: paused (unreachable): nobody answers; nothing was copied for 1h0m0s"
 	if len(troubles) != 1 || troubles[0].Text != want || !slices.Equal(troubles[0].Topics, []string{"t0", "t1"}) {
 		t.Errorf("%+v", troubles)
@@ -149,7 +149,7 @@ func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 		s := statusOf()
 		s.Topics, s.Controller.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}},
 			mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")
-		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
+		if troubles := Summarize(s).Problems; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}
 	}

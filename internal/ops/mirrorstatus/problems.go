@@ -67,7 +67,7 @@ func gather(name string, found []finding) []Problem {
 		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		problems = append(problems, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
-			Cure:   cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
+			Fix:    cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
 	}
 	trouble.Sort(problems)
 	return problems

@@ -90,7 +90,7 @@ type Link struct {
 	Topics        []Topic                `json:"topics"`
 	Late          []mirrorcall.LateRange `json:"late,omitzero"`
 	Schemas       *mirrorcall.Schemas    `json:"schemas,omitzero"`
-	Troubles      []Problem              `json:"troubles"` // the link's problems, most severe first
+	Problems      []Problem              `json:"troubles"` // the link's problems, most severe first
 }
 
 // All returns the summary of each link.
@@ -105,7 +105,7 @@ func All(all mirrorcall.Links) (list []Link) {
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
 		WindowMax: s.WindowMax, Omitted: s.Omitted, PartialWindow: s.PartialWindow, Outside: Outside(s), Topics: []Topic{},
-		Troubles: problemsOf(s)}
+		Problems: problemsOf(s)}
 	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
 	if s.Controller != nil {

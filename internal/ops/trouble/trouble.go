@@ -36,11 +36,11 @@ type Issue[C ~string] struct {
 	Topics  []string `json:"topics,omitzero"`
 	Restore int64    `json:"restore,omitzero"`
 	Text    string   `json:"text"` // Text describes the issue, without a final full stop.
-	Cure    string   `json:"cure"` // Cure is the suggested fix, with commands in backticks.
+	Fix     string   `json:"cure"` // Cure is the suggested fix, with commands in backticks.
 }
 
 // String returns the description followed by the suggested fix.
-func (t Issue[C]) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
+func (t Issue[C]) String() string { return strings.TrimSuffix(t.Text+". "+t.Fix, " ") }
 
 // Sort sorts issues by severity, worst first, keeping the order of equally severe issues.
 func Sort[C ~string](all []Issue[C]) {

@@ -10,9 +10,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Standing returns the transaction's state for display, followed by its stored decision and the flags "stuck" and
+// StatusLabel returns the transaction's state for display, followed by its stored decision and the flags "stuck" and
 // "weak" where they apply.
-func (t *Transaction) Standing() string {
+func (t *Transaction) StatusLabel() string {
 	text := t.State
 	if t.Decision != "" && t.Coordinator >= 0 {
 		text += ", " + t.Decision + " is decided"

@@ -35,9 +35,9 @@ func (e emitter) archive(o *archivecall.Summary, w *archivecall.BrokerStatus) {
 
 func (e emitter) archiveReading(o *archivecall.Summary, r *archivecall.ReadBackStatus) {
 	e.gauge("holdfast_archive_sound_point_age_seconds", "How long ago the newest complete point began that was read back, and has no "+
-		"known damage. Before the first, how long ago the archive was begun or claimed.", o.SoundExposure().Seconds())
+		"known damage. Before the first, how long ago the archive was begun or claimed.", o.VerifiedExposure().Seconds())
 	e.gauge("holdfast_archive_sound_point_age_max_seconds", "The highest age that is healthy: four times archive.interval.ms, and a "+
-		"minute.", o.SoundAgeMax().Seconds())
+		"minute.", o.VerifiedAgeMax().Seconds())
 	e.gauge("holdfast_archive_point_read_ratio", "How much of the newest point was read back, from 0 to 1.", float64(r.Percent)/100)
 	e.gauge("holdfast_archive_unread_points", "Kept points that wait to be read back.", float64(r.Unread))
 	e.gauge("holdfast_archive_scrub_age_seconds", "The longest time for which an object that was read back may not have been read "+

@@ -23,9 +23,9 @@ type Call struct {
 // Report is the cluster-wide response to a List or Accept call.
 type Report struct {
 	Producers []Producer `json:"producers"` // Sorted by topic, user and client id.
-	// Flaws lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
+	// BlindSpots lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
 	// complete only if this list is empty.
-	Flaws []ReportProblem `json:"flaws,omitempty"`
+	BlindSpots []ReportProblem `json:"flaws,omitempty"`
 	// Crowded is true if a broker had no room for the statistics of some producers. Evidence of dropped records is
 	// not affected.
 	Crowded      bool             `json:"crowded,omitzero"`
@@ -76,13 +76,13 @@ func (f ReportProblem) String() string {
 type Producer struct {
 	Activity
 	// Waiting counts the records that were rejected with a retriable error, and that the client may still retry.
-	Waiting int64      `json:"waiting"`
-	Signs   []Evidence `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
+	Waiting  int64      `json:"waiting"`
+	Evidence []Evidence `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
 }
 
 // Records returns the number of the producer's dropped records of the given kind.
 func (p *Producer) Records(kind Kind) (n int64) {
-	for _, s := range p.Signs {
+	for _, s := range p.Evidence {
 		if s.Kind == kind {
 			n = Sum(n, s.Records)
 		}
@@ -119,7 +119,7 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 		}
 	}
 	for _, w := range slices.SortedFunc(maps.Keys(all), Writer.compare) {
-		slices.SortFunc(all[w].Signs, worstFirst)
+		slices.SortFunc(all[w].Evidence, worstFirst)
 		r.Producers = append(r.Producers, *all[w])
 	}
 	return r
@@ -131,13 +131,13 @@ func (r *Report) noteProblems(id kafka.BrokerID, p *Part) {
 		r.TelemetryOff = append(r.TelemetryOff, id)
 	}
 	if p.Unsaved != "" {
-		r.Flaws = append(r.Flaws, ReportProblem{id, Unsaved, p.Unsaved})
+		r.BlindSpots = append(r.BlindSpots, ReportProblem{id, Unsaved, p.Unsaved})
 	}
 	if !p.Gap.IsZero() {
-		r.Flaws = append(r.Flaws, ReportProblem{id, Unreadable, p.Gap.UTC().Format(time.RFC3339)})
+		r.BlindSpots = append(r.BlindSpots, ReportProblem{id, Unreadable, p.Gap.UTC().Format(time.RFC3339)})
 	}
 	if p.Omitted > 0 {
-		r.Flaws = append(r.Flaws, ReportProblem{Broker: id, Cause: CutShort})
+		r.BlindSpots = append(r.BlindSpots, ReportProblem{Broker: id, Cause: CutShort})
 	}
 }
 
@@ -162,9 +162,9 @@ func (all producers) seen(w Writer, c Client, at time.Time) *Producer {
 
 func (all producers) addEvidence(e Entry) {
 	p := all.seen(e.Writer, e.Client, e.Last)
-	if i := slices.IndexFunc(p.Signs, func(s Evidence) bool { return s.Cause == e.Cause }); i >= 0 {
-		p.Signs[i].add(e.Evidence)
+	if i := slices.IndexFunc(p.Evidence, func(s Evidence) bool { return s.Cause == e.Cause }); i >= 0 {
+		p.Evidence[i].add(e.Evidence)
 	} else {
-		p.Signs = append(p.Signs, e.Evidence)
+		p.Evidence = append(p.Evidence, e.Evidence)
 	}
 }

@@ -41,7 +41,7 @@ func (k *Store) Report(ctx context.Context, call drop.Call) drop.Report {
 		}
 	}
 	r := drop.Merge(parts)
-	r.Flaws = append(problems, r.Flaws...)
+	r.BlindSpots = append(problems, r.BlindSpots...)
 	return r
 }
 

@@ -130,7 +130,7 @@ func (s *spoiling) awaitVerified() string {
 	began := time.Now()
 	return s.brokers.AwaitBackups("a new point is sound", func(status archivecall.Status) error {
 		// The reported age may date from the start of the status request, so allow a margin.
-		if r := status.Reading; r == nil || r.Verified == "" || r.SoundAge+500*time.Millisecond > time.Since(began) {
+		if r := status.Reading; r == nil || r.Verified == "" || r.VerifiedAge+500*time.Millisecond > time.Since(began) {
 			return fmt.Errorf("%+v, %+v, %+v", r, status.Watch, status.Brokers)
 		}
 		return nil
