@@ -72,7 +72,7 @@
 //	world.go        Run: one event after the other
 //	event.go        what is to come
 //	loop.go         what a process does again and again
-//	errand.go       what it does with waits in the middle
+//	coroutine.go    what it does with waits in the middle
 //	network.go      messages and questions
 //	node.go         one broker's process
 //	death.go        how it ends, and starts again
@@ -83,7 +83,7 @@
 //	serve.go        their leaders
 //	stream.go       what these push instead
 //	damage.go       replicas that have lost records
-//	lives.go        heartbeats, leaving, deaths that were seen
+//	liveness.go     heartbeats, leaving, deaths that were seen
 //	control.go      commands, registration, sessions, recovery
 //	producer.go     idempotent producers
 //	consumer.go     consumers
@@ -95,11 +95,11 @@
 //	protocols.go    how it gets partitions: classic, KIP-848, assign()
 //	group_host.go   their coordinators
 //	seek.go         a group stops, and is sought back
-//	jobs.go         a share group, its dead letter topic, and its resets
-//	worker.go       one of its consumers
+//	share_group.go  a share group, its dead letter topic, and its resets
+//	share_consumer.go  one of its consumers
 //	dispatcher.go   the leaders that serve them
-//	lost_jobs.go    a forced recovery gives up accepted records
-//	named.go        an operator names groups in retention.groups
+//	share_recovery.go  a forced recovery gives up accepted records
+//	retention_groups.go  an operator names groups in retention.groups
 //	release.go      leaders ask them before they delete
 //	feature.go      the table of all features and faults
 //	plan.go         the seed's choice
@@ -109,10 +109,10 @@
 //	minority.go     a majority heals first, and has to serve
 //	shortcut.go     the network is interrupted for moments, and everybody knows who leads
 //	rot.go          bits that rot, and who finds them
-//	mend.go         their repair from another replica
+//	repair.go       their repair from another replica
 //	compact.go      a compacted topic: keys, rounds, and what each replica has left
 //	operate.go      an operator: settings, files, clocks, trims, cancelled moves
-//	raise.go        a limit is raised after the broker that kept most has left
+//	raise_retention.go  a limit is raised after the broker that kept most has left
 //	expire.go       what brokers do there: state their files, and apply retention
 //	clocks.go       wrong clocks, back-fills, and the age of copies
 //	restore.go      directories that go back to a backup
@@ -125,32 +125,32 @@
 //	source.go       what they copy from
 //	archive.go      backups: leaders upload and sweep
 //	points.go       the controller claims the archive, and makes and expires points
-//	from_point.go   a topic is restored from one
-//	rewind.go       a forced recovery gives up archived records
+//	archive_restore.go  a topic is restored from one
+//	archive_recovery.go  a forced recovery gives up archived records
 //	objects.go      their store, and its faults
 //	racks.go        racks, and what placements and moves owe them
-//	moves.go        what brokers do there: plan, hand votes over, purge
+//	reassign.go     what brokers do there: plan, hand votes over, purge
 //	hang.go         disks that hang, and what their brokers do
-//	relief.go       demotions, and leaders that leave full disks
+//	slow_broker.go  demotions, and leaders that leave full disks
 //	trials.go       faults that last for longer than anything may wait
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	plant_unread.go others: what leaders make of named groups
 //	plant_upload.go others: what an upload reads
-//	plant_jobs.go   others: what becomes of a share group's state and letters
+//	plant_share.go  others: what becomes of a share group's state and letters
 //	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
-//	check_gone.go   what no disk may have any more at rest
+//	check_removal.go  what no disk may have any more at rest
 //	check_txn.go    transactions
 //	check_groups.go owners of partitions, and committed offsets
-//	check_jobs.go   what becomes of each record of a share group
+//	check_share.go  what becomes of each record of a share group
 //	check_unread.go what waits for named groups
 //	check_mirror.go what a mirror commits
 //	check_archive.go what a point has, and what may be deleted
-//	check_room.go   the room for their commits
+//	check_space.go  the room for their commits
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums
 //	pairs.go        which features have met
