@@ -225,7 +225,8 @@ func TestMirror_ExcludesTopics(t *testing.T) {
 
 func TestMirror_CheckComparesWhoMayRead(t *testing.T) {
 	t.Parallel()
-	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
+	old := cliCluster{consoletest.Start(t,
+		consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
 	old.run("topic create orders -p 1").want(t, 0)
 	old.operate("acl grant admin ANONYMOUS -y").want(t, 0)
 	old.operate("cluster config set security.mode=enforce -y").want(t, 0)

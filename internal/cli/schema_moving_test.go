@@ -29,7 +29,8 @@ type otherRegistry struct {
 
 func startOtherRegistry(t *testing.T) *otherRegistry {
 	address := freeAddress()
-	r := &otherRegistry{cliCluster: cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"schema.registry.listen=" + address}}), t}}
+	r := &otherRegistry{
+		cliCluster: cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"schema.registry.listen=" + address}}), t}}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		switch {

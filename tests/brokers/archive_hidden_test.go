@@ -176,7 +176,8 @@ func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 }
 
 func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testing.T) {
-	for name, prepare := range map[string]func(h newOwner){"before the first expiry": func(newOwner) {}, "after it": newOwner.expireAdopted} {
+	for name, prepare := range map[string]func(h newOwner){"before the first expiry": func(newOwner) {},
+		"after it": newOwner.expireAdopted} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				h := startNewOwner(t)

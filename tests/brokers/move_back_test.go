@@ -568,7 +568,8 @@ func TestMoveBack_GivesUpOnAnOpenTransaction(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.producer("writer", kgo.TransactionTimeout(10*time.Minute)).open("open", "orders")
 		s.here.writeKeyed("orders", 10, 12, 12)
-		if p := s.wantKept(s.failbackOf("orders"), failback.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
+		if p := s.wantKept(s.failbackOf("orders"), failback.Undecided, ""); !p.Closed ||
+			!strings.Contains(p.Obstacles[0].Text, "orders-0") {
 			t.Errorf("the plan is %+v", p)
 		}
 		<-time.After(10 * time.Minute)

@@ -73,7 +73,8 @@ func TestSignsOfCarelessClients(t *testing.T) {
 		sideBySide(t, programs, func(p *careless) error { return p.play(of, steps) })
 	}
 	play(failureCauses, func(d dropCase) error { return d.createTopic(t, cl) })
-	play(failureCauses, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood, dropCase.await)
+	play(failureCauses, func(d dropCase) error { return d.open(c.Nodes[0].Place.Addr, d.topic(), d.mode) }, dropCase.handGood,
+		dropCase.await)
 	denyWrites(t, c, cl, noPermission.name)
 	play([]failureCause{tooLargeForTopic, tooLargeForClient, noPermission}, dropCase.handFailing, dropCase.await, dropCase.end)
 

@@ -285,7 +285,10 @@ func (u *upheavals) demandKeys(c claim, mirror *mirrorcall.Topic, records []*kgo
 		newest[d.key] = d
 	}
 	for key, d := range newest {
-		isOvertaken := slices.ContainsFunc(u.lost, func(x sourceRecord) bool { return x.key == key && x.value == here[key] && x.at.After(d.at) })
+		isOvertaken := slices.ContainsFunc(u.lost, func(x sourceRecord) bool {
+			return x.key == key && x.value == here[key] &&
+				x.at.After(d.at)
+		})
 		if d.at.Before(c.since) && here[key] != d.value && !isOvertaken && !u.isStored(mirror, d.offset) {
 			u.w.fail("%s has %s=%.8q, and not %.8q from offset %d of %s, acknowledged at %s, and no stored range has it: %+v", c.what, key,
 				here[key], d.value, d.offset, keyedTopic, u.w.stamp(d.at), mirror)

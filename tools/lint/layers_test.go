@@ -239,7 +239,8 @@ func checkKnownNames(t *tree) (found []finding) {
 			found = append(found, finding{list + name, t.layers.lines[name], "there is no package " + t.layers.paths[name]})
 		}
 	}
-	named := slices.Concat(goroutinePackages, filePackages, secretKeepers, formatPackages, healthPackages, dialers, []string{"record", "wire"})
+	named := slices.Concat(goroutinePackages, filePackages, secretKeepers, formatPackages, healthPackages, dialers,
+		[]string{"record", "wire"})
 	for _, b := range slices.Concat(bans, bannedImports) {
 		named = append(named, b.allowed...)
 	}

@@ -17,7 +17,8 @@ type report struct {
 }
 
 func reportOf(r drop.Report) report {
-	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.BlindSpots) == 0, Gaps: r.BlindSpots, Limits: dropadvice.Limits(r)}
+	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.BlindSpots) == 0, Gaps: r.BlindSpots,
+		Limits: dropadvice.Limits(r)}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is

@@ -38,21 +38,22 @@ func offsetRangesOf(ctx context.Context, r *console.Request, topics []topic) map
 			}
 		}
 	}
-	results := queryBrokers(ctx, slices.Collect(maps.Keys(led)), func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
-		leader := broker(r, id)
-		starts, err := listOffsets(ctx, leader, led[id], earliest)
-		if err != nil {
-			return nil, err
-		}
-		ends, err := listOffsets(ctx, leader, led[id], latest)
-		spans := map[topicPartition]offsetRange{}
-		for at, end := range ends {
-			if start, ok := starts[at]; ok {
-				spans[at] = offsetRange{start, end}
+	results := queryBrokers(ctx, slices.Collect(maps.Keys(led)),
+		func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
+			leader := broker(r, id)
+			starts, err := listOffsets(ctx, leader, led[id], earliest)
+			if err != nil {
+				return nil, err
 			}
-		}
-		return spans, err
-	})
+			ends, err := listOffsets(ctx, leader, led[id], latest)
+			spans := map[topicPartition]offsetRange{}
+			for at, end := range ends {
+				if start, ok := starts[at]; ok {
+					spans[at] = offsetRange{start, end}
+				}
+			}
+			return spans, err
+		})
 	all := map[topicPartition]offsetRange{}
 	for _, spans := range results.byBroker {
 		maps.Copy(all, spans)

@@ -102,8 +102,8 @@ func TestMissed_Traces(t *testing.T) {
 		"what was heard before is not looked at": {func(r *missedRig) { _ = r.tell(1, removal(0, 0, 20, wire.MissedByTrim)) }, ""},
 		"only the first commit is kept": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 90); r.mustCommit("g", 0, 99) },
 			"10 retention:10-20 skipped:20-90"},
-		"a commit inside the gap is not the first": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 15); r.mustCommit("g", 0, 90) },
-			"10 retention:10-20 skipped:20-90"},
+		"a commit inside the gap is not the first": {
+			func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 15); r.mustCommit("g", 0, 90) }, "10 retention:10-20 skipped:20-90"},
 		"a seek back ends the doubt": {func(r *missedRig) { r.retain(0, 20); r.mustCommit("g", 0, 90); r.mustCommit("g", 0, 20) },
 			"10 retention:10-20"},
 		"a transaction commits": {func(r *missedRig) {

@@ -559,7 +559,8 @@ func explore(seed uint64, broken mutant, s *stats) (found violation) {
 	}
 	w.log = []effect.Stored{{Record: effect.Record{Key: encodeKey(theID), Value: encodeValue(&first)}}}
 	for i := range w.partitions {
-		w.partitions[i] = &modelPartition{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*producerState{}, stored: map[*work]bool{}}
+		w.partitions[i] = &modelPartition{index: i, topic: part(i).ID, producers: map[kafka.ProducerID]*producerState{},
+			stored: map[*work]bool{}}
 	}
 	w.load()
 	w.addClient()

@@ -27,7 +27,8 @@ func TestProofOf_DoubtsAPointThatMayListADamagedObject(t *testing.T) {
 		{"it is unknown which points list the chunk", own, chunk, meta.Untraced, archivecall.VerdictSuspect},
 		{"the point was not read back yet", unread, chunk, meta.Untraced, archivecall.VerdictUnread},
 		{"damage beyond the limit of records is in older points", own, meta.DamageOverflow, meta.Bounded, archivecall.VerdictVerified},
-		{"damage beyond the limit of records may be in an adopted point", adopted, meta.DamageOverflow, meta.Bounded, archivecall.VerdictSuspect},
+		{"damage beyond the limit of records may be in an adopted point", adopted, meta.DamageOverflow, meta.Bounded,
+			archivecall.VerdictSuspect},
 		{"the chunk is of a later generation than the adopted point", adopted, chunk, meta.Bounded, archivecall.VerdictVerified},
 	} {
 		image, _, err := meta.Empty().Apply(meta.Empty().Offset()+1, []meta.Record{

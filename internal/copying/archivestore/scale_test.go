@@ -217,11 +217,13 @@ func (s *syntheticStore) costOf(t *testing.T, work func(*syntheticStore, *testin
 func TestCosts_GrowLinearly(t *testing.T) {
 	sizetest.SkipSweep(t)
 	partitions, points := sizetest.Pick(20, 10_000), 2000
-	whole, tenths := newSyntheticStore(t, partitions, points), []*syntheticStore{newSyntheticStore(t, partitions/10, points), newSyntheticStore(t, partitions, points/10)}
+	whole, tenths := newSyntheticStore(t, partitions, points),
+		[]*syntheticStore{newSyntheticStore(t, partitions/10, points), newSyntheticStore(t, partitions, points/10)}
 	for _, x := range []struct {
 		name string
 		work func(*syntheticStore, *testing.T)
-	}{{"point", (*syntheticStore).point}, {"sweep", (*syntheticStore).sweep}, {"verify", (*syntheticStore).verify}, {"restore", (*syntheticStore).restore}} {
+	}{{"point", (*syntheticStore).point}, {"sweep", (*syntheticStore).sweep}, {"verify", (*syntheticStore).verify},
+		{"restore", (*syntheticStore).restore}} {
 		t.Run(x.name, func(t *testing.T) {
 			large := whole.costOf(t, x.work)
 			for _, tenth := range tenths {

@@ -50,12 +50,14 @@ func (s *Service) currentDamage(id kafka.TopicIDPartition, d archivecall.Damage)
 // cannot record single objects, the whole partition is uploaded again instead.
 func (s *Service) reportDamage(ctx context.Context, claim controller.Claim, reports ...controller.FoundDamage) error {
 	image := s.o.Quorum.Image()
-	reports = slices.DeleteFunc(slices.Clone(reports), func(f controller.FoundDamage) bool { return image.DamagedObject(f.DamageKey) != nil })
+	reports = slices.DeleteFunc(slices.Clone(reports),
+		func(f controller.FoundDamage) bool { return image.DamagedObject(f.DamageKey) != nil })
 	if len(reports) == 0 {
 		return nil
 	}
 	s.o.Log.Error("objects of the archive are damaged: the points that list them do not restore whole, and what the log still has is "+
-		"uploaded again", "objects", len(reports), "topic", reports[0].Topic, "partition", reports[0].ID.Partition, "error", reports[0].Text)
+		"uploaded again", "objects", len(reports), "topic", reports[0].Topic, "partition", reports[0].ID.Partition,
+		"error", reports[0].Text)
 	for some := range slices.Chunk(reports, damageBatch) {
 		distrust := controller.DistrustManifests{Claim: claim}
 		for i := range some {

@@ -16,7 +16,8 @@ func TestReadVersions_StopsAtTheLimitOfBytes(t *testing.T) {
 			return schema.Answer{Status: http.StatusOK, Body: []byte(`{"id":1,"schema":"\"int\""}`)}, nil
 		}}
 		w.bytes.Store(readBefore)
-		if err := w.readVersions(t.Context(), &subjectListing{name: "s", versions: map[int32]apiSchema{}}, []int32{1}); !errors.Is(err, want) {
+		if err := w.readVersions(t.Context(), &subjectListing{name: "s", versions: map[int32]apiSchema{}}, []int32{1}); !errors.Is(err,
+			want) {
 			t.Errorf("after %d bytes: got the error %v, want %v", readBefore, err, want)
 		}
 	}

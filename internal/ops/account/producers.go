@@ -85,7 +85,8 @@ func stageOfEvidence(w drop.Writer, evidence drop.Evidence) Kind {
 func (s *Stage) noteEvidence(rows []drop.Producer) map[drop.Kind]int64 {
 	totals := map[drop.Kind]int64{}
 	for _, p := range rows {
-		p.Evidence = slices.DeleteFunc(slices.Clone(p.Evidence), func(x drop.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
+		p.Evidence = slices.DeleteFunc(slices.Clone(p.Evidence),
+			func(x drop.Evidence) bool { return stageOfEvidence(p.Writer, x) != s.Kind })
 		var parts []string
 		for _, kind := range drop.Kinds() {
 			if n := p.Records(kind); n > 0 {

@@ -44,7 +44,8 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 }
 
 func TestDropped_KeepsKindsApart(t *testing.T) {
-	p := explained(producer("User:a", "x", evidenceOf(drop.Refused, 3, true), evidenceOf(drop.Refused, 4, true), evidenceOf(drop.Reported, 7, true)))
+	p := explained(producer("User:a", "x", evidenceOf(drop.Refused, 3, true), evidenceOf(drop.Refused, 4, true),
+		evidenceOf(drop.Reported, 7, true)))
 	if got := p.Dropped(); got != "7 records refused, 7 records reported failed" {
 		t.Error(got)
 	}

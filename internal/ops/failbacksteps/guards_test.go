@@ -25,7 +25,8 @@ func TestFetchedOf_TakesRecordsOnlyFromAResponseWithOneTopic(t *testing.T) {
 // A failback copies what was written after the promotion, so it needs the offset at which each partition was promoted.
 func TestUnfit_RefusesATopicWhoseEndsAtThePromotionAreUnknown(t *testing.T) {
 	const allRights = -1
-	both := clusterView{cluster: mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {Partitions: make([]mirrorsource.Partition, 1)}}}}
+	both := clusterView{
+		cluster: mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"orders": {Partitions: make([]mirrorsource.Partition, 1)}}}}
 	for _, c := range []struct {
 		ends    []kafka.Offset
 		refused bool

@@ -196,7 +196,8 @@ func (o dlqFixture) wantRecords(topic string, want ...string) {
 
 func TestSend(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}})
-	for name, test := range map[string]func(dlqFixture){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce, "anew": madeAnew,
+	for name, test := range map[string]func(dlqFixture){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce,
+		"anew":    madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
 		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,

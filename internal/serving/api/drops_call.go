@@ -45,7 +45,10 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	return answer(func(ctx context.Context) any {
 		report := a.o.Signs.Report(ctx, call)
 		change.Detail = fmt.Sprintf("the signs of %d producers", len(report.Producers))
-		if slices.ContainsFunc(report.BlindSpots, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }) {
+		if slices.ContainsFunc(report.BlindSpots, func(f drop.ReportProblem) bool {
+			return f.Cause == drop.Silent ||
+				f.Cause == drop.Unsaved
+		}) {
 			change.Result = kafka.ErrRequestTimedOut
 		}
 		a.o.Audit.Changed(change)

@@ -56,7 +56,8 @@ func onTransaction(op kmsg.ACLOperation, name string) aclGrant {
 var theTopics = []string{"t", "u", "nothing"}
 
 func aclCases() []aclCase {
-	return slices.Concat(dataACLCases(), groupACLCases(), adminACLCases(), otherACLCases(), transactionACLCases(), liveGroupACLCases(), shareACLCases())
+	return slices.Concat(dataACLCases(), groupACLCases(), adminACLCases(), otherACLCases(), transactionACLCases(), liveGroupACLCases(),
+		shareACLCases())
 }
 
 func dataACLCases() []aclCase {
@@ -389,7 +390,8 @@ func adminACLCases() []aclCase {
 			q.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
 			return q
 		}},
-		{"55_describe_quorum", []aclGrant{onCluster(mayDescribe)}, func(*aclFixture) kmsg.Request { return describeQuorumQuestions()[4].q }},
+		{"55_describe_quorum", []aclGrant{onCluster(mayDescribe)},
+			func(*aclFixture) kmsg.Request { return describeQuorumQuestions()[4].q }},
 		{"57_update_features", []aclGrant{onCluster(mayAlter)}, func(*aclFixture) kmsg.Request { return updateFeaturesQuestions()[0].q }},
 		{"60_describe_cluster", []aclGrant{onCluster(mayDescribe)}, func(*aclFixture) kmsg.Request {
 			q := kmsg.NewPtrDescribeClusterRequest()

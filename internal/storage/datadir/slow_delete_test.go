@@ -44,7 +44,8 @@ func (s deleteFixture) trash() int { return len(must(filepath.Glob(s.o.Dir + "/*
 
 func TestSweep_CutsOnlyWhatHasNoOtherName(t *testing.T) {
 	s, backup := newDeleteFixture(t), t.TempDir()
-	alone, linked, outside := s.addSparseFile("alone", slowDeleteMin+1), s.addSparseFile("linked", slowDeleteMin), s.addSparseFile("outside", slowDeleteMin)
+	alone, linked, outside := s.addSparseFile("alone", slowDeleteMin+1), s.addSparseFile("linked", slowDeleteMin),
+		s.addSparseFile("outside", slowDeleteMin)
 	s.must(errors.Join(os.Link(linked.Name(), backup+"/linked"),
 		os.Rename(outside.Name(), backup+"/outside"), os.Symlink(backup+"/outside", outside.Name())))
 	s.must(s.d.Remove(t.Context(), []Removal{s.removal}))

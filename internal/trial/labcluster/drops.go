@@ -38,7 +38,8 @@ func (c *client) fetchDropEvidence(broker kafka.BrokerID) (found *drop.Producer)
 	}
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
 		var report drop.Report
-		if tag != wire.ReportTag || json.Unmarshal((&kbin.Reader{Src: value}).CompactBytes(), &report) != nil || len(report.BlindSpots) > 0 {
+		if tag != wire.ReportTag || json.Unmarshal((&kbin.Reader{Src: value}).CompactBytes(), &report) != nil ||
+			len(report.BlindSpots) > 0 {
 			return
 		}
 		for _, p := range report.Producers {

@@ -40,7 +40,8 @@ func (a *application) start(t *testing.T, addr string) {
 		a.crew.repeat(t, addr, 20*time.Millisecond, a.copy, options...)
 		return
 	}
-	options = rig.Options(addr, append(options, longTimeout, kgo.TransactionalID(a.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	options = rig.Options(addr,
+		append(options, longTimeout, kgo.TransactionalID(a.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	a.crew.restart(t, func() error {
 		session, err := kgo.NewGroupTransactSession(options...)
 		if err != nil {

@@ -75,7 +75,10 @@ func outliveRack(t *testing.T) {
 		partitions = sizetest.Pick(2000, 20_000)
 	}
 	h.create(partitions)
-	h.await("they have formed", time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind+s.notPreferred == 0 })
+	h.await("they have formed", time.Minute, func(s hundredState) bool {
+		return s.brokers == hundredBrokers &&
+			s.behind+s.notPreferred == 0
+	})
 	h.write("before")
 	controller, epoch := h.controller()
 	var rack []*flock.Machine
