@@ -31,7 +31,7 @@ func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	t.Parallel()
 	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
 	fillShop(t, a.cliCluster)
-	g := readArchiveGuide(a, "backup.md")
+	g := readArchiveGuide(a, "backup.md before #snapshots-of-a-data-directory")
 	g.run(3)
 	a.awaitSays("archive status", "Newest sound point: "+decoded[restore.Contents](t, a.archive("list --point latest -O json")).Point.Point)
 	g.run(1)

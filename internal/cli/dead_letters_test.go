@@ -21,9 +21,8 @@ func TestDeadLetters_TheGuide(t *testing.T) {
 	p.run("topic create jobs -p 1").want(t, 0)
 	p.run("group seek audit --topic jobs --to start --execute").want(t, 0)
 	p.produce("jobs", "2\nseven\n3\n").want(t, 0)
-	g := readGuide(p, "dead-letters.md")
-	// the guide uses `holdfast dev`, which has three brokers
-	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0], "factor 3", "factor 1")
+	g := readGuide(p, "queues.md#dead-letters")
+	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0], "factor 3", "factor 1") // the guide uses three brokers
 	g.run(2)
 	work := func(line, n string) result {
 		return hf(t, "", "consume", "jobs", "--share-group", "workers", "--exec", line, "-n", n, "-b", p.Addresses[0])

@@ -1,12 +1,12 @@
 package cli_test
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"holdfast/internal/console/consoletest"
+	"holdfast/tests/manual/pages"
 )
 
 // guide holds the commands of a documentation page that have not run yet, each with its documented output.
@@ -21,12 +21,9 @@ type guide struct {
 type guideStep struct{ line, prints string }
 
 func readGuide(p cliCluster, name string) *guide {
-	text, err := os.ReadFile("../../docs/guide/" + name)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	text := pages.Guide(p.t, name)
 	g := &guide{p: p, here: strings.NewReplacer(), alike: func(text string) string { return byChance.ReplaceAllString(text, " ") }}
-	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		for _, step := range strings.Split(block[1], "$ holdfast ")[1:] {
 			line, prints, _ := strings.Cut(step, "\n")
 			g.steps = append(g.steps, guideStep{strings.ReplaceAll(line, "'", ""), prints})
@@ -102,7 +99,7 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 	s := startSites(t, 3)
 	fillShop(t, s.old)
 	s.old.run("group seek reports --topic prices --to start --execute").want(t, 0)
-	g := readGuide(s.new, "move-from-kafka.md")
+	g := readGuide(s.new, "move-from-kafka.md before #move-one-application-at-a-time")
 	g.run(6)
 	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // simulates a producer that was not migrated
 	g.run(2)
@@ -115,7 +112,7 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	fillShop(t, main)
 	o := consoletest.Options{Brokers: 3, Set: append([]string{"mirror.link.main.bootstrap.servers=" + main.Addresses[0]}, quickGroups...)}
 	p := cliCluster{consoletest.Start(t, o), t}
-	g := readGuide(p, "standby.md")
+	g := readGuide(p, "standby.md before #rehearse-a-fail-over")
 	g.run(2)
 	p.Await("--force is advised against", func() bool {
 		return strings.Contains(p.mirror("promote main --force --dry-run").err, "the source has just answered")
@@ -158,7 +155,7 @@ func TestMirror_TheGuideToMoveOneApplicationAtATime(t *testing.T) {
 	s := startChain(t, 100)
 	s.new.mirror("promote old --topics invoices --idle 0s --dry-run").want(t, 0, "have to run here: mailer", "billing  1        1")
 
-	g := readGuide(s.new, "move-one-at-a-time.md")
+	g := readGuide(s.new, "move-from-kafka.md#move-one-application-at-a-time")
 	g.run(1)
 	work(s.new, "mailer", "invoices", "letters", "30")
 	g.run(1)

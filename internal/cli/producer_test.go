@@ -37,7 +37,7 @@ func TestProducer_TheGuide_AndABrokerThatIsDown(t *testing.T) {
 	for _, size := range []int{10, 2000, 10, 2000, 10} {
 		p.sendHeedless("checkout", size)
 	}
-	g := readGuide(p, "producers.md")
+	g := readGuide(p, "producers.md before #the-account-of-a-topic")
 	ofTest := regexp.MustCompile(`(?m)^  ! broker \d, (file system|unsafe setting).*\n|kgo \S+`)
 	g.alike = func(text string) string { return byChance.ReplaceAllString(ofTest.ReplaceAllString(text, ""), " ") }
 	g.run(4)

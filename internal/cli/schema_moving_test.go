@@ -78,7 +78,7 @@ func (r *otherRegistry) fill() *otherRegistry {
 func TestSchemaMoving_TheGuide(t *testing.T) {
 	t.Parallel()
 	from, to, file := startOtherRegistry(t).fill(), startOtherRegistry(t), filepath.Join(t.TempDir(), "schemas.json")
-	g := readGuide(startOtherRegistry(t).cliCluster, "schemas-moving.md")
+	g := readGuide(startOtherRegistry(t).cliCluster, "schemas.md#move-schemas")
 	g.here = strings.NewReplacer("http://registry:8081", from.url, "http://other:8081", to.url, "schemas.json", file)
 	g.run(4)
 	fromFile := startOtherRegistry(t)

@@ -1,12 +1,12 @@
 package cli_test
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"holdfast/internal/console/consoletest"
+	"holdfast/tests/manual/pages"
 )
 
 // startStandbyOf starts a one-broker cluster with a mirror link to `source` configured.
@@ -27,7 +27,7 @@ func TestStandby_TheGuideToADrill(t *testing.T) {
 	standby := startStandbyOf(production, "main")
 	standby.mirror("standby main --topics .* -y").want(t, 0)
 	standby.awaitWindow("main")
-	g := readGuide(standby, "drill.md")
+	g := readGuide(standby, "standby.md#rehearse-a-fail-over")
 	g.run(1)
 	drill := startStandbyOf(standby, "drill")
 	g.p = drill
@@ -48,11 +48,8 @@ func TestStandby_TheGuideToADrill(t *testing.T) {
 type recipe []string
 
 func readRecipe(t *testing.T, name string) (lines recipe) {
-	text, err := os.ReadFile("../../docs/guide/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, found := range regexp.MustCompile(`(?m)^    holdfast (.*)$`).FindAllStringSubmatch(string(text), -1) {
+	text := pages.Guide(t, name)
+	for _, found := range regexp.MustCompile(`(?m)^    holdfast (.*)$`).FindAllStringSubmatch(text, -1) {
 		lines = append(lines, strings.ReplaceAll(found[1], "'", ""))
 	}
 	return lines
@@ -60,7 +57,7 @@ func readRecipe(t *testing.T, name string) (lines recipe) {
 
 func TestStandby_TheGuideToFailBack(t *testing.T) {
 	t.Parallel()
-	steps := readRecipe(t, "fail-back.md")
+	steps := readRecipe(t, "standby.md#fail-back")
 	next := func(on cliCluster) result {
 		t.Helper()
 		line := strings.Replace(steps[0], "mirror promote", "mirror promote --idle 100ms", 1)

@@ -96,7 +96,7 @@ func TestTopicAccount_TheGuide(t *testing.T) {
 	a.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
 	a.run("topic trim orders --offset 5 --yes").want(t, 0)
 	a.Await("the point is read back", func() bool { return strings.Contains(a.operate("topic account orders").out, "is sound") })
-	g := readGuide(a.cliCluster, "account.md")
+	g := readGuide(a.cliCluster, "producers.md#the-account-of-a-topic")
 	alike, point := g.alike, regexp.MustCompile(`point \S+ of`)
 	g.alike = func(text string) string { return alike(point.ReplaceAllString(text, "")) }
 	g.run(1)

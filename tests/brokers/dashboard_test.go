@@ -11,24 +11,22 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/manual/pages"
 )
 
 // TestDashboards_TheNamesOfTheirQueries: the manual says which names of the community's
 // dashboards are served and which are not, and is right.
 func TestDashboards_TheNamesOfTheirQueries(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guide/dashboards.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	not := pages.Guide(t, "alerts.md#not-served")
 	metrics, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, not, ok := strings.Cut(string(page), "\n## Not served\n")
 	_, served, found := strings.Cut(string(metrics), "\n## With the names of kafka_exporter and Strimzi\n")
 	row := regexp.MustCompile("(?m)^\\| `([a-z0-9_]+)` \\|")
 	yes, no := row.FindAllStringSubmatch(served, -1), row.FindAllStringSubmatch(not, -1)
-	if !ok || !found || len(yes) < 30 || len(no) < 10 {
+	if !found || len(yes) < 30 || len(no) < 10 {
 		t.Fatalf("%d and %d names in the tables", len(yes), len(no))
 	}
 	bubble(t, func(t *testing.T) {

@@ -18,7 +18,7 @@ var healthLine = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 // checkHealthLines requires a row in the health page for each of a broker's self-checks, and for each row a
 // matching message in the code.
 func checkHealthLines(t *tree) (found []finding) {
-	page := (t.markdown[healthPage] + t.markdown["docs/reference/health-copies.md"])
+	page := t.markdown[healthPage]
 	if page == "" {
 		return nil
 	}

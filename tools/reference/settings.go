@@ -12,7 +12,7 @@ const settingsIntro = `Every setting of a [topic](#topic-settings) and of a [bro
 
 const topicIntro = "Set them with `holdfast topic create TOPIC --set KEY=VALUE` or `holdfast topic alter`, at any time. " +
 	"A topic without a value of its own takes that of the broker setting; where there are several, the first that is set. " +
-	"[What is deleted](../guide/deletion.md#which-value-counts) says which value counts when brokers differ."
+	"[What is deleted](../guide/retention.md#which-value-counts) says which value counts when brokers differ."
 
 const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in the environment, or with `--set KEY=VALUE`. " +
 	"Flags override the environment, which overrides the file. " +

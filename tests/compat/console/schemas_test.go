@@ -19,7 +19,7 @@ func TestGuideToSchemas(t *testing.T) {
 	began, registry, dir := time.Now(), freeAddress(t), t.TempDir()
 	d := startDev(t, "schema.registry.listen="+registry)
 	typed := guides.Shell{Dir: dir, Brokers: d.address, Here: []string{"127.0.0.1:8081", registry}, Quiet: true,
-		Path: filepath.Dir(schemas.Python(t.Context(), t).Path)}.Type(t, "schemas.md")
+		Path: filepath.Dir(schemas.Python(t.Context(), t).Path)}.Type(t, "schemas.md before #read-avro-protobuf-and-json-schema-records")
 	browser.Open(t, "http://"+d.admin+"/topics/orders/records/0/0").Await("body", `"item"`)
 	browser.Open(t, "http://"+d.admin+"/brokers/schema?subject=orders-value").Await(".schema-lines", `"count"`)
 	rig.Record(t, rig.Result{Rounds: typed, Seconds: time.Since(began).Seconds(),

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -20,6 +19,7 @@ import (
 
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
+	"holdfast/tests/manual/pages"
 )
 
 // application copies each record to the same partition of another topic. Without a committed offset it would start
@@ -106,9 +106,8 @@ func (a *application) goesOn(t *testing.T) {
 
 // guideCommands returns the holdfast commands of a guide page, except those with --give-up.
 func guideCommands(t *testing.T, page, source string) (commands [][]string) {
-	text, err := os.ReadFile("../../../docs/guide/" + page)
-	must(t, err)
-	for _, line := range regexp.MustCompile(`(?m)^(?:\$|   ) holdfast (.*)$`).FindAllStringSubmatch(string(text), -1) {
+	text := pages.Guide(t, page)
+	for _, line := range regexp.MustCompile(`(?m)^(?:\$|   ) holdfast (.*)$`).FindAllStringSubmatch(text, -1) {
 		if !strings.Contains(line[1], "--give-up") {
 			commands = append(commands, strings.Fields(strings.ReplaceAll(line[1], "kafka-1:9092", source)))
 		}
@@ -152,7 +151,8 @@ func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 		a.goesOn(t)
 		mailer.goesOn(t)
 	}
-	forward, back := guideCommands(t, "move-one-at-a-time.md", ""), guideCommands(t, "move-back.md", kafka.Addr())
+	forward := guideCommands(t, "move-from-kafka.md#move-one-application-at-a-time", "")
+	back := guideCommands(t, "move-back.md", kafka.Addr())
 	restartAfter(mailer, forward[0], here.Addr())
 	restartAfter(billing, forward[1], here.Addr())
 

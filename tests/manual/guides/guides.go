@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"holdfast/tests/harness/rig"
+	"holdfast/tests/manual/pages"
 )
 
 // Shell is the environment in which the commands of a guide page are run.
@@ -33,11 +34,12 @@ var (
 )
 
 // Type writes the files that the guide page `name` tells the reader to save, and runs the page's commands. It fails
-// the test unless the output matches the page. It returns the number of commands.
+// the test unless the output matches the page. It returns the number of commands. The name can select a part of the
+// page, as [pages.Guide] describes.
 func (s Shell) Type(t *testing.T, name string) int {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", name))
-	page := strings.NewReplacer(append([]string{"127.0.0.1:9092", s.Brokers}, s.Here...)...).Replace(string(text))
+	page := strings.NewReplacer(append([]string{"127.0.0.1:9092", s.Brokers}, s.Here...)...).Replace(pages.Guide(t, name))
+	var err error
 	for _, file := range savedFile.FindAllStringSubmatch(page, -1) {
 		err = errors.Join(err, os.WriteFile(filepath.Join(s.Dir, file[1]), []byte(file[2]), 0o600))
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/tests/manual/pages"
 )
 
 // The test installs the first values of the migration guide and runs the guide's mirror commands. The source is a
@@ -20,11 +22,8 @@ func TestPods_MoveInAsInTheGuide(t *testing.T) {
 		return
 	}
 	const source = "10.99.0.1:9092"
-	guide, err := os.ReadFile("../../../docs/guide/move-on-kubernetes.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	page := strings.NewReplacer("my-cluster-kafka-bootstrap.kafka.svc:9092", source, "'", "").Replace(string(guide))
+	guide := pages.Guide(t, "move-from-kafka.md#move-in-on-kubernetes")
+	page := strings.NewReplacer("my-cluster-kafka-bootstrap.kafka.svc:9092", source, "'", "").Replace(guide)
 	values := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	install(t, values[1][1]) // The values with TLS are only rendered, not run.
 	k := newKubelet(t, install(t, values[0][1]))
