@@ -31,11 +31,11 @@ type failureCause struct {
 }
 
 var (
-	tooLargeForTopic  = failureCause{"large", "above the topic's limit", overTopicLimit, false}
-	tooLargeForClient = failureCause{"huge", "above the client's limit", overOwnLimit, false}
-	noPermission      = failureCause{"denied", "no right", smallRecord, false}
-	outageThenEnd     = failureCause{"ends", "outage, then it ends", smallRecord, true}
-	outageThenMore    = failureCause{"continues", "outage, then it writes on", smallRecord, true}
+	tooLargeForTopic  = failureCause{"large", "above the topic's size limit", overTopicLimit, false}
+	tooLargeForClient = failureCause{"huge", "above the client's size limit", overOwnLimit, false}
+	noPermission      = failureCause{"denied", "no write permission", smallRecord, false}
+	outageThenEnd     = failureCause{"ends", "outage, then the producer exits", smallRecord, true}
+	outageThenMore    = failureCause{"continues", "outage, then the producer continues", smallRecord, true}
 
 	failureCauses = []failureCause{tooLargeForTopic, tooLargeForClient, noPermission, outageThenEnd, outageThenMore}
 	carelessModes = []string{withDefaults, withIdempotence, withoutAcks}
@@ -222,20 +222,23 @@ const evidencePage = `<!-- Written by tests/compat; never edit it by hand. -->
 
 # What brokers see of each client's dropped records
 
-A program that ignores errors hands its client 3 good records, and then 7 that meet a mishap.
-Each cell has the **true count** of records that are missing from the topic, and then the signs that the cluster shows.
+In this test, an application that ignores producer errors sends 3 valid records, and then 7 records that run into a fault.
+In each cell, the **bold number** is how many records are really missing from the topic.
+The rest of the cell shows the [producer errors](signs.md) that the cluster reports.
 
-- *unknown*: brokers counted refusals, but cannot tell whether the records came again. That is no sign.
-- *nothing*: brokers refused no record, and no report arrived.
-- A sign can be below the true count, because a client also drops records that it has never sent.
-- The outage is a partition with too few in-sync replicas. Clients are set to give up within about 8 seconds.
-  A program that writes on sends 3 more records right after the outage.
-  The leader still takes records with acks=0.
-- *Reported failed* is Java's own count, which can be too high after timeouts.
-  The first report comes after 30 to 90 seconds. A producer that is idle when it closes, as these are, seldom sends a last one.
+- *unknown* means that brokers rejected records, but cannot tell whether the producer retried them.
+  The cluster does not report unknown records as dropped.
+- *nothing* means that brokers rejected no record, and that the client reported no failure.
+- The cluster can report fewer records than are missing, because a client also drops records that it has never sent.
+- In the outage columns, the partition has too few in-sync replicas, and clients are set to stop retrying within about 8 seconds.
+  In the last column, the application sends 3 more records right after the outage.
+  During the outage, the leader still accepts records with acks=0.
+- *Reported failed* is the Java client's own count of failed records, which can be too high after timeouts.
+  The Java client sends its first report after 30 to 90 seconds.
+  A Java producer that is idle when it closes, as in this test, seldom sends a final report.
 - KafkaJS has no size limit of its own.
 
-Counts vary with how a client batches. To repeat the run:
+The counts vary with how a client batches its records. To repeat the test, run:
 
     go run ./tests/prove -only signs
 `

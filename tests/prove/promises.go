@@ -46,46 +46,49 @@ var promises = []promise{
 		core:   true,
 	},
 	{
-		text:   "Writes survive a power cut of one broker or of all",
+		text:   "Acknowledged writes survive a power cut of one broker or of all brokers",
 		suites: "powercut",
 		tests:  "TestPowerCutNothingIsLost TestPowerCutOfOneOfThreeNothingIsLost TestPowerCutOfThreeNothingIsLost",
 		core:   true,
 	},
 	{
-		text:   "Writes survive brokers that freeze, slow down or are cut off from each other",
+		text:   "Acknowledged writes survive when brokers hang, slow down or are cut off from each other",
 		suites: "cluster,accident",
 		tests:  "TestPausesAndCutsNothingIsLost TestLeaderPaused TestLeaderCutOff TestOneWayCuts TestFollowerPausedAndSlowed",
 		core:   true,
 	},
 	{
-		text:   "Writes survive connections between brokers that are interrupted again and again",
+		text:   "Acknowledged writes survive repeated interruptions of the connections between brokers",
 		suites: "cuts",
 		tests:  "TestCuts",
 		core:   true,
 	},
 	{
-		text:   "Writes survive the loss of a disk, and the broker copies its records back to an empty disk",
+		text: "Acknowledged writes survive the loss of a broker's disk, and the broker replicates its records again onto an empty " +
+			"disk",
 		suites: "cluster,accident",
 		tests:  "TestWipedBrokerComesBack TestTwoWipedBrokersFoundNothing",
 		core:   true,
 	},
 	{
-		text:   "Writes survive the loss of two disks of three, with `cluster recover`, if the third broker was in sync",
+		text: "If two of three brokers lose their disks and the third broker was in sync, `cluster recover` keeps every " +
+			"acknowledged write",
 		suites: "accident",
 		tests:  "TestTwoDisksOfThreeLost TestSurvivorWasCutOff",
 	},
 	{
-		text:   "Writes survive a data directory that is replaced by an older copy",
+		text:   "Acknowledged writes survive when a broker's data directory is replaced by an older copy",
 		suites: "accident",
 		tests:  "TestRestoredSnapshot TestLastInSyncReturnsWithoutItsTail",
 	},
 	{
-		text:   "`kill -9`, power cuts, lost disks and broken networks also lose nothing for clients that use TLS and log in",
+		text: "Clients that use TLS and authentication lose no acknowledged write through `kill -9`, power cuts, lost disks and " +
+			"network faults",
 		suites: "cluster-tls,groups-tls,accident-tls,kill9-tls,powercut-tls",
 	},
 	{
-		text: "Only what an operator's settings ask for is deleted, and a cluster that is called healthy serves, " +
-			"whatever is set, moved, copied, removed or taken back to the release before",
+		text: "While an operator changes settings, moves, copies or removes data, or downgrades brokers, records are deleted only " +
+			"as the settings require. A cluster that reports itself healthy serves clients",
 		suites: "operator",
 		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising TestOperatorUpgradesBrokersWhoseFilesDiffer",
 	},
@@ -97,7 +100,8 @@ var promises = []promise{
 		core:    true,
 	},
 	{
-		text:    "Real brokers lose nothing under drawn features, faults and commands, and what they call complete, equal or healthy is so",
+		text: "Real brokers lose no acknowledged write under randomly chosen features, faults and commands. Every report of " +
+			"\"complete\", \"equal\" or \"healthy\" is true",
 		suites:  "worlds",
 		lasting: realWorlds,
 	},
@@ -109,30 +113,32 @@ var promises = []promise{
 			"TestUncommittedRecordsSupersedeNothing",
 	},
 	{
-		text:   "A broker whose disk is full of compacted topics makes room by itself, and accepts writes again",
+		text:   "A broker whose disk is full of compacted topics frees space by itself, and accepts writes again",
 		suites: "compact",
 		tests:  "TestDiskFullOfCompactedTopics",
 	},
 	{
-		text:    "Under constant updates, a compacted topic takes at most 1.2 times the bytes of its live batches, and its dirty part",
+		text: "Under constant updates, a compacted topic uses at most 1.2 times the size of the batches with current values, plus " +
+			"the part of the log that is not yet compacted",
 		suites:  "compact-hour",
 		tests:   "TestBytesOnDiskStayBounded",
 		figures: true,
 	},
 	{
-		text:   "Twenty viewers of 1,000 groups with 200 partitions each add at most 128 MB to a broker",
+		text:   "Twenty clients that view 1,000 consumer groups with 200 partitions each add at most 128 MB to a broker's memory",
 		suites: "visits",
 		tests:  "TestViewersOfGroupsStayWithinTheBudget",
 		plain:  true,
 	},
 	{
-		text:   "Partitions that nobody uses cost a broker no work",
+		text:   "A broker does no work for idle partitions",
 		suites: "idle,visits",
 		tests:  "TestIdlePartitionsAreLeftAlone TestRequestsLeaveIdlePartitionsAlone",
 		plain:  true,
 	},
 	{
-		text:   "Stored bytes cost no heap, and leaders come back after a restart or a lost rack, also among 100 brokers",
+		text: "A broker's heap does not grow with the stored data. Leadership returns to the preferred leaders after a restart or " +
+			"a rack failure, also with 100 brokers",
 		suites: "scale",
 		plain:  true,
 	},
@@ -142,12 +148,14 @@ var promises = []promise{
 		tests:  "TestSurvive",
 	},
 	{
-		text:   "Retention deletes no record that a group in `retention.groups` has not committed, whichever client it uses",
+		text: "Retention deletes no record until every consumer group in `retention.groups` has committed it, whichever client the " +
+			"group uses",
 		suites: "compat3",
 		tests:  "TestRetentionWaits",
 	},
 	{
-		text:   "A named group that stops fills no disk: only its topic refuses writes, until the group has read on",
+		text: "A stopped consumer group in `retention.groups` cannot fill the disk: only the group's topic rejects writes, until " +
+			"the group resumes reading",
 		suites: "badinput",
 		tests:  "TestCluster_AStoppedGroup",
 	},
@@ -157,14 +165,14 @@ var promises = []promise{
 		tests:  "TestKillNoCommitIsLost TestKillOfThreeNoCommitIsLost",
 	},
 	{
-		text: "A copier that reads, writes and commits in transactions loses, doubles and tears nothing, and nothing aborted is read, " +
-			"through `kill -9`, pauses, power cuts and late requests",
+		text: "A transactional application that copies a topic loses and duplicates no record through `kill -9`, pauses, power " +
+			"cuts and delayed requests. Consumers see no partial or aborted transaction",
 		suites:  "copier",
 		tests:   "TestCopierCopiesOnce",
 		figures: true,
 	},
 	{
-		text:   "With too few replicas, writes fail with an error that clients retry, and succeed later",
+		text:   "With too few in-sync replicas, writes fail with a retriable error, and succeed when the replicas are back",
 		suites: "accident",
 		tests:  "TestTooFewReplicas TestTwoOfThreeKilled",
 	},
@@ -175,13 +183,15 @@ var promises = []promise{
 		core:   true,
 	},
 	{
-		text:   "No write fails or is lost while three brokers grow to six and shrink to three, with kills on the way",
+		text: "No write fails or is lost while a cluster grows from three brokers to six and shrinks to three again, even when " +
+			"brokers are killed meanwhile",
 		suites: "cluster",
 		tests:  "TestGrowAndShrink",
 		core:   true,
 	},
 	{
-		text:   "A deleted topic comes back with every record and its group's offsets, after a new disk and `kill -9` of all brokers",
+		text: "A deleted topic can be undeleted with every record and its committed offsets, even after a disk replacement and " +
+			"`kill -9` of all brokers",
 		suites: "cluster",
 		tests:  "TestUndeleteNothingIsLost",
 		core:   true,
@@ -192,14 +202,15 @@ var promises = []promise{
 		tests:  "TestRollingRestart",
 	},
 	{
-		text:   "No write fails or is lost while the released version is replaced by this one, broker by broker, and back",
+		text: "No write fails or is lost during a rolling upgrade from the last release to the current version, or during the " +
+			"rollback",
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
 			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost TestUpgradeToScaleNothingIsLost",
 		core: true,
 	},
 	{
-		text:   "A running cluster gets TLS, logins and access rules, and no client is refused anything on the way",
+		text:   "TLS, authentication and ACLs can be enabled on a running cluster without rejecting any client request",
 		suites: "cluster",
 		tests:  "TestClosingAnOpenCluster",
 	},
@@ -211,99 +222,107 @@ var promises = []promise{
 		core:    true,
 	},
 	{
-		text:   "Writes go on within 10 s when a leader's disk hangs, and within 10 s after the disks of most voters have hung",
+		text: "Writes resume within 10 s when a leader's disk hangs, and within 10 s after a disk hang on a majority of the " +
+			"controllers",
 		suites: "disks",
 		tests:  "TestLeadersDiskHangs TestMostVotersDisksHang",
 		core:   true,
 	},
 	{
-		text:   "A broker with a slow disk or link is demoted within 15 s, stands in when another one stops, and returns within 90 s",
+		text: "A broker with a slow disk or network is demoted (gives up its leaderships) within 15 s. The demoted broker takes " +
+			"over if another broker stops, and returns to normal within 90 s of recovering",
 		suites: "disks",
 		tests:  "TestSlowBrokerIsDemoted TestSecondBrokerDiesBesideADemotedOne TestAllRestartBesideADemotedOne TestDemotedBrokerRecovers",
 		core:   true,
 	},
 	{
-		text:   "Without demotion, a disk of 200 ms makes the median write take at most 0.7 s, and the last release replays its journal",
+		text: "If a broker with a disk latency of 200 ms is not demoted, the median write takes at most 0.7 s. The last release " +
+			"can replay the journal that such a slow broker wrote",
 		suites: "disks",
 		tests:  "TestSlowDiskThatIsNotDemoted TestLastReleaseReplaysRoundsOfSlowDisks",
 	},
 	{
-		text:   "Nobody is demoted or fenced for a full load, a checkpoint, a move or a short stall, or when all are slow or asleep",
+		text: "No broker is demoted or fenced because of full load, a checkpoint, a reassignment or a short stall, or when all " +
+			"brokers are slow or suspended",
 		suites: "disks",
 		tests:  "TestSoundBrokersAreLeftAlone TestBusyBrokersAreLeftAlone",
 	},
 	{
-		text:    "Writes go on within 20 s, and health names the link, when one link is cut or a broker loses large packets",
+		text: "When the network between two brokers fails, or a broker loses large packets, writes resume within 20 s and `cluster " +
+			"health` names the broken connection",
 		suites:  "links",
 		tests:   "TestEachBrokenLink",
 		figures: true,
 	},
 	{
-		text:   "Nobody is demoted or replaced for its links when 10 % of all packets are lost, or a site is 80 ms away",
+		text: "No broker is demoted or replaced as leader when the network loses 10 % of all packets, or when a site has 80 ms of " +
+			"latency",
 		suites: "links",
 		tests:  "TestPoorLinksAreLeftAlone",
 	},
 	{
-		text:   "A broker that gets little processor time goes on leading its partitions",
+		text:   "A broker that gets little CPU time remains the leader of its partitions",
 		suites: "cluster,failover",
 		tests:  "TestStarvedBrokerKeepsItsPlace TestStarvedBrokerCausesNoElection",
 	},
 	{
-		text:   "A broker with a full disk refuses writes, and accepts them again when there is room",
+		text:   "A broker with a full disk rejects writes, and accepts writes again when space is free",
 		suites: "badinput",
 		tests:  "TestFullDisk TestCluster_FullDisk",
 	},
 	{
-		text:    "Copying keeps to its throttle, and writes continue (latency before and while copying)",
+		text: "Copying replicas respects the replication throttle, and writes continue. The figures show the write latency before " +
+			"and during the copy",
 		suites:  "cluster",
 		tests:   "TestRefillLeavesRoomForWrites TestKafkaReassignsWithAThrottle",
 		figures: true,
 	},
 	{
-		text:   "Leaders and records are spread evenly",
+		text:   "Leaders and records are spread evenly over the brokers",
 		suites: "cluster",
 		tests:  "TestLeadersAndBytesAreEven",
 	},
 	{
-		text:   "Malformed requests and brokers of other clusters do not affect anybody else",
+		text:   "Malformed requests, and connections from brokers of other clusters, do not affect other clients",
 		suites: "badinput",
 		tests: "TestBadBatches TestDecompressionBombs TestRequestsForUnknownThings TestBadFrames TestUnsupportedApiVersions " +
 			"TestSlowFrames TestRandomBytes TestCluster_Strangers TestCluster_MemoryIsHeld",
 		plain: true,
 	},
 	{
-		text:    "Slow, silent and idle clients hardly slow down others (latency of a normal client)",
+		text:    "Slow, silent and idle clients hardly slow down other clients. The figures show the latency of a normal client",
 		suites:  "hostile",
 		tests:   "TestCrowds TestIdleConnections TestHalfwayIn",
 		figures: true,
 	},
 	{
-		text:   "Only one process at a time can open a data directory, and only a version that knows its format",
+		text:   "Only one process at a time can open a data directory, and only if its Holdfast version knows the directory's format",
 		suites: "badinput",
 		tests:  "TestSecondProcess TestNewerDirectory",
 	},
 	{
-		text:   "Kafka's clients log in over TLS, with passwords and with tokens of an OpenID provider",
+		text:   "Kafka clients authenticate over TLS, with passwords and with tokens from an OpenID provider",
 		suites: "compat",
 		tests:  "TestLogins TestTokens",
 		plain:  true,
 	},
 	{
-		text:   "Kafka's clients and tools work ([which ones](clients.md))",
+		text:   "The [tested Kafka clients and tools](clients.md) work with Holdfast",
 		suites: "compat,compat3",
 		tests: "TestClients TestApps TestKcat TestQuota_OfLibrdkafka TestKgoSuite TestFranzMany TestFranzEveryCodec TestToldOfDeath " +
 			"TestCoordinatorsHeir TestTakenProducers TestKafkaTools TestKafkaDumpTool",
 		plain: true,
 	},
 	{
-		text:   "Kafka's clients and dump tool, Connect with Debezium, and readers like schema registries work on compacted topics",
+		text: "Compacted topics work with Kafka clients, Kafka's log dump tool, Kafka Connect with Debezium, and applications that " +
+			"read a topic as a schema registry does",
 		suites: "compat,compat3",
 		tests:  "TestCleanedTopics TestKafkaDumpToolReadsCleanedFiles TestDebezium TestRegistryStarts",
 		plain:  true,
 	},
 	{
-		text: "Kafka Streams, Flink, Connect, Spring and transactional clients process each record exactly once, " +
-			"and groups move to KIP-848 and back, while a broker is killed every 10 s",
+		text: "While a broker is killed every 10 s, Kafka Streams, Flink, Connect, Spring and transactional clients process each " +
+			"record exactly once, and consumer groups switch to the KIP-848 protocol and back",
 		suites: "programs",
 		tests:  "TestExactlyOnce TestExactJudge TestNewGroupProtocol TestToolsOfTransactionsAndGroups",
 	},
@@ -314,7 +333,7 @@ var promises = []promise{
 		figures: true,
 	},
 	{
-		text:    "A thousand members form a consumer group",
+		text:    "A consumer group with a thousand members completes its rebalance",
 		suites:  "members",
 		tests:   "TestManyMembersConverge",
 		figures: true,
@@ -326,13 +345,13 @@ var promises = []promise{
 		figures: true,
 	},
 	{
-		text:    "One of three brokers with thousands of busy partitions has every record again soon after `kill -9`",
+		text:    "After `kill -9`, one of three brokers with thousands of busy partitions is soon in sync again",
 		suites:  "restart",
 		tests:   "TestRestartWithManyPartitions",
 		figures: true,
 	},
 	{
-		text:   "The packages and the image install, run and upgrade, and two builds have the same bytes",
+		text:   "The packages and the container image install, run and upgrade, and two builds are byte-identical",
 		suites: "install",
 		tests:  "TestPackageServes TestDebianPackage TestImage TestOtherSystems TestSameBytes",
 		plain:  true,
@@ -349,115 +368,125 @@ var promises = []promise{
 		tests:  "TestOurComposeFile",
 	},
 	{
-		text: "Compose files and Testcontainers for Kafka's images work with the compat image, " +
-			"and three brokers never become three clusters",
+		text: "Compose files and Testcontainers written for Kafka's images work with Holdfast's Kafka-compatible image. Three " +
+			"brokers in one Compose file never form three separate clusters",
 		suites:  "install",
 		tests:   "TestComposeFiles TestComposeFilesWithoutASecret TestTestcontainers",
 		figures: true,
 	},
 	{
-		text:    "The tools of the compat image have the output and the exit status of Apache Kafka's",
+		text: "The command-line tools in Holdfast's Kafka-compatible image have the same output and exit status as Apache Kafka's " +
+			"tools",
 		suites:  "compat",
 		tests:   "TestStandIns",
 		figures: true,
 	},
 	{
-		text: "Avro, Protobuf and JSON Schema records of Confluent's Python serializers decode to what was written, " +
-			"also through Apicurio",
+		text: "Holdfast correctly decodes Avro, Protobuf and JSON Schema records from Confluent's Python serializers, also with " +
+			"Apicurio as the registry",
 		suites: "compat",
 		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio",
 		plain:  true,
 	},
 	{
-		text:   "A link follows Apicurio's schemas with their ids, and the promoted records decode without it",
+		text:   "A mirror link copies Apicurio's schemas with their ids, and after the promotion the records decode without Apicurio",
 		suites: "compat",
 		tests:  "TestLinkFollowsApicurio",
 		plain:  true,
 	},
 	{
-		text: "Topics and groups move in from Apache Kafka 4.4 and 2.8 with the same offsets and records, " +
-			"under load and with kills on both sides",
+		text: "Topics and consumer groups migrate from Apache Kafka 4.4 and 2.8 with the same offsets and records, under load and " +
+			"while brokers of both clusters are killed",
 		suites: "mirror",
 		tests:  "TestMoveFromKafka44 TestMoveFromKafka28 TestMoveWithoutTopicIDs TestMoveOverSASLWithACLs",
 	},
 	{
-		text:   "Every client reads mirrors of compacted, transactional and trimmed topics, and waits at their ends without spinning",
+		text: "Every tested client reads mirrors of compacted topics, transactional topics and topics with deleted records, and " +
+			"waits at the end of a mirror without busy polling",
 		suites: "compat",
 		tests:  "TestMirroredTopics",
 		plain:  true,
 	},
 	{
-		text: "Three applications in a chain move from Apache Kafka one at a time under load, one moves back and forward again, " +
-			"and no input is skipped or repeated",
+		text: "Three applications in a pipeline migrate from Apache Kafka one at a time under load, and one application fails back " +
+			"and migrates again. No input record is skipped or processed twice",
 		suites:  "mirror",
 		tests:   "TestChainMovesOneAtATimeAndBack",
 		figures: true,
 	},
 	{
-		text:    "A Kafka Streams program with exactly-once moves in from Apache Kafka, and its results are exact",
+		text:    "A Kafka Streams application with exactly-once processing migrates from Apache Kafka, and its results stay exact",
 		suites:  "mirror",
 		tests:   "TestStreamsMoveWithExactlyOnce",
 		figures: true,
 	},
 	{
-		text:   "A mirror stops and keeps the records that its source loses in a power cut, and pauses at messages from before Kafka 0.11",
+		text: "If the source cluster loses records in a power cut, the mirror stops and keeps the records. A mirror pauses at " +
+			"messages in a format older than Kafka 0.11",
 		suites: "mirror",
 		tests:  "TestKafkaLosesRecordsInPowerCut TestOldMessageFormatPauses",
 		plain:  true,
 	},
 	{
-		text:    "When a site is killed, its standby has every record from before the loss window, and no group is ahead of its results",
+		text: "When a whole cluster is killed, its standby has every record older than the reported replication lag (the window). " +
+			"No group's copied offset is ahead of the group's copied output",
 		suites:  "mirror",
 		tests:   "TestStandbyKeepsItsWindow",
 		figures: true,
 	},
 	{
-		text: "After all disks are wiped, a new cluster restores what was committed when the last complete point began, " +
-			"with offsets, groups, users and ACLs",
+		text: "After all disks are wiped, a new cluster restores every record that was committed when the last complete restore " +
+			"point began, with offsets, consumer groups, users and ACLs",
 		suites:  "drill",
 		tests:   "TestDrillWithDirectory TestDrillWithGarage TestDrillWithSeaweedFS",
 		figures: true,
 	},
 	{
-		text:    "With objects of each kind spoilt in Garage, a complete point restores or its damage is named, and a sound point follows",
+		text: "When backup objects of each kind are corrupted in the S3 store Garage, each complete restore point either restores " +
+			"or is reported as damaged. The backup then creates a new verified restore point",
 		suites:  "drill",
 		tests:   "TestGarageWithEachKindOfObjectSpoilt",
 		figures: true,
 	},
 	{
-		text:    "Through kills, power cuts, a forced recovery, a restore and a fail-over, no schema id gets a second meaning",
+		text: "No schema id ever refers to a different schema, through broker kills, power cuts, a forced recovery, a restore and " +
+			"a failover",
 		suites:  "meanings",
 		tests:   "TestAnIDKeepsItsMeaning",
 		figures: true,
 	},
 	{
-		text: "Under kills of workers and brokers, slow disks and power cuts, every job of a queue is accepted or a dead letter, " +
-			"and none comes again after its confirmation",
+		text: "Through killed workers and brokers, slow disks and power cuts, every job of a share group is either accepted or " +
+			"becomes a dead letter. No job is delivered again after the broker has confirmed its acknowledgement",
 		suites:  "queues",
 		figures: true,
 		core:    true,
 	},
 	{
-		text: "The guide's workers in Java, Python and Go do every good job through an outage of two minutes, poison and kills. " +
-			"The dead letters are exactly the poison, and after a fix one command has them done",
+		text: "The queue guide's workers in Java, Python and Go finish every valid job despite a two-minute outage, poison " +
+			"messages and kills. Only the poison messages become dead letters, and after a fix one command has the dead letters " +
+			"processed",
 		suites:  "outage",
 		tests:   "TestGuideWorkersDoTheirJobs TestQueueOutlastsOutage",
 		figures: true,
 	},
 	{
-		text:   "Brokers show records that six clients drop ([which ones](signs-clients.md)), and never call too many lost",
+		text: "Brokers report [records that six tested clients drop](signs-clients.md), and never report more lost records than " +
+			"are really missing",
 		suites: "signs",
 		tests:  "TestSignsOfCarelessClients",
 		plain:  true,
 	},
 	{
-		text:   "With safe settings, these clients leave no sign through kills, restarts, moves, quotas and full disks",
+		text: "With safe producer settings, brokers report no dropped records for the six tested clients through kills, restarts, " +
+			"reassignments, quotas and full disks",
 		suites: "signs",
 		tests:  "TestSignsRaiseNoFalseAlarm",
 		plain:  true,
 	},
 	{
-		text:   "Java's producer reports its failed records, and telemetry disturbs neither old clients nor new ones",
+		text: "The Java producer reports its failed records through client telemetry, and telemetry disturbs neither old nor new " +
+			"clients",
 		suites: "signs",
 		tests:  "TestSignsThatJavaReports TestSignsTelemetryDisturbsNoClient",
 		plain:  true,
@@ -469,25 +498,26 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "Share groups answer as those of Kafka 4.4 do, but for a list of differences with their reasons",
+		text:   "Holdfast's share groups respond like the share groups of Kafka 4.4, except for a list of explained differences",
 		suites: "shares",
 		plain:  true,
 	},
 	{
-		text: "Under hours of light load of every kind, with kills, nothing is lost, no alert is false, and memory, goroutines and " +
-			"files do not creep",
+		text: "During hours of light, mixed load with broker kills, no acknowledged write is lost and no false alert fires. " +
+			"Memory, goroutines and open files do not leak",
 		suites: "soak",
 		tests:  "TestSoak",
 	},
 	{
-		text:   "Garage and SeaweedFS work as stores, and a wrong bucket or key is named with its cure",
+		text: "The S3 servers Garage and SeaweedFS work as backup stores, and the error for a wrong bucket or access key explains " +
+			"the fix",
 		suites: "stores",
 		tests:  "TestGarageConforms TestSeaweedFSConforms",
 		plain:  true,
 	},
 	{
-		text: "Confluent's serializers for Python, Go and JavaScript, KafkaJS's and Flink's read each other's records through the " +
-			"registry, except for named faults of the clients",
+		text: "Confluent's serializers for Python, Go and JavaScript, and the serializers of KafkaJS and Flink, read each other's " +
+			"records through Holdfast's schema registry, except for listed client bugs",
 		suites: "registry",
 		plain:  true,
 	},
@@ -497,17 +527,20 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "The guides to writing and reading, and to Kafka Connect, print what they show, and the translated commands run",
+		text: "The commands in the guides to producing, consuming and Kafka Connect print the output shown. The Holdfast " +
+			"equivalents of Kafka's commands run",
 		suites: "guides",
 		plain:  true,
 	},
 	{
-		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
+		text: "The web console works behind nginx under a URL prefix, and shows records from Confluent's Python serializers in " +
+			"Chromium",
 		suites: "console",
 		plain:  true,
 	},
 	{
-		text:   "The pages of the console and the lab work in Chromium, keep names and records as text, and load nothing from elsewhere",
+		text: "The pages of the web console and of the failure lab work in Chromium, never interpret names or records as HTML, and " +
+			"load nothing from other sites",
 		suites: "browser",
 		plain:  true,
 		core:   true,
@@ -520,45 +553,50 @@ var promises = []promise{
 		core:   true,
 	},
 	{
-		text:   "The tests above notice a broker that breaks these promises: each planted fault is caught",
+		text:   "The fault tests detect a broker that breaks these promises: each deliberately injected bug is caught",
 		suites: "cluster,groups,powercut,compat,compat3,world,kill9",
 		tests: "TestKillCatchesPlantedFaults TestKillCatchesACommitAnsweredTooEarly TestPowerCutCatchesPlantedFaults " +
 			"TestPowerCutCatchesStrawman TestPowerCutOfThreeCatchesPlantedFaults TestSurviveCatchesAPlantedFault " +
 			"TestWorldCatchesAPlantedFault TestEveryPlantedFaultIsFound TestKillCatchesStrawman",
 	},
 	{
-		text:   "The tests of compaction and of an operator's work notice planted faults, and those of version 0.1.0",
+		text: "The tests of compaction and of operator actions catch deliberately injected bugs, and the known bugs of version " +
+			"0.1.0",
 		suites: "compact,operator",
 		tests:  "TestCleaningCatchesPlantedFaults TestOperatorFindsTheFaultsOfTheReleaseBefore",
 	},
 	{
-		text:   "For comparison: Apache Kafka with its defaults, when all brokers lose power",
+		text:   "For comparison: the writes that Apache Kafka loses with its default settings when all brokers lose power",
 		suites: "powercut",
 		tests:  "TestPowerCutOfThreeOfApacheKafka",
 	},
 	{
-		text:   "`holdfast verify` finds no record lost beside `kill -9` and power cuts, and its file outlives its own death",
+		text: "`holdfast verify` finds no lost record during `kill -9` and power cuts, and its file survives when the command " +
+			"itself is killed",
 		suites: "verify",
 		tests:  "TestVerifyFindsNothingLost TestVerifyKilledLeavesItsFile TestVerifySurvivesCompaction",
 	},
 	{
-		text:   "`holdfast verify` catches each planted fault that loses or doubles records, and names the offsets",
+		text: "`holdfast verify` catches each deliberately injected bug that loses or duplicates records, and names the affected " +
+			"offsets",
 		suites: "verify",
 		tests:  "TestVerifyCatchesPlantedFaults",
 		core:   true,
 	},
 	{
-		text:    "For comparison: what `holdfast verify` says of Apache Kafka with its defaults, in the same accidents",
+		text: "For comparison: what `holdfast verify` reports for Apache Kafka with its default settings, during `kill -9` and " +
+			"power cuts",
 		suites:  "verify",
 		tests:   "TestVerifyNamesWhatApacheKafkaLoses",
 		figures: true,
 	},
 	{
-		text:   "Unit tests: rules, models, formats, crashes at every write",
+		text: "The unit tests pass, including tests against models, tests of file formats, and simulated crashes at every disk " +
+			"write",
 		suites: unitSuite,
 	},
 	{
-		text:   "The tests of whole brokers notice planted faults",
+		text:   "The integration tests of whole brokers catch deliberately injected bugs",
 		suites: "planted",
 		plain:  true,
 	},
@@ -568,7 +606,7 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "The Helm chart and the Compose file start a cluster, and a release has its manual",
+		text:   "The Helm chart and the Compose file start a cluster, and a release includes the manual",
 		suites: "modules",
 		plain:  true,
 	},

@@ -59,28 +59,29 @@ type Part struct {
 var (
 	Clients = Part{
 		heading: "Clients, frameworks and tools",
-		text: "In *survive*, a broker is killed while the client writes. In *compacted*, it reads topics from which compaction has " +
-			"removed records, and in *mirrored*, copies of another cluster's topics. " +
-			"In *share*, two workers of a share group take jobs, also while brokers are killed. *app* runs a framework, " +
-			"*tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
-			"and *suite* runs a client's own tests.",
+		text: "The column *survive* tests a producer while a broker is killed. The column *compacted* tests reading topics from " +
+			"which compaction has removed records. The column *mirrored* tests reading topics that Holdfast has copied from another " +
+			"cluster. The column *share* tests two consumers of a share group, also while brokers are killed. The column *app* tests " +
+			"an application built on the framework. The column *tool* compares the output of Kafka's own tools on Holdfast and on " +
+			"Apache Kafka. The column *suite* counts the client library's own tests, run against Holdfast.",
 		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive",
 			"app", "tool", "suite"},
 	}
 	Programs = Part{
 		heading: "Transactions and KIP-848 groups",
-		text: "In *transactions* and *KIP-848*, one of three brokers is killed every 10 s. In *transactions*, the program copies a topic " +
-			"and is itself killed with a transaction open; a `read_committed` reader has to get every record once, in order, and none " +
-			"that was aborted. In *KIP-848*, a live group of `read_committed` consumers moves to the new protocol and back. " +
-			"*tool* runs `kafka-transactions.sh`, `kafka-consumer-groups.sh` and `kafka-configs.sh` on open transactions and a live group.",
+		text: "During the tests in the columns *transactions* and *KIP-848*, one of three brokers is killed every 10 s. In the " +
+			"*transactions* test, an application copies a topic, and is killed while a transaction is open. A `read_committed` " +
+			"consumer must then get every record once and in order, and no aborted record. In the *KIP-848* test, a running group of " +
+			"`read_committed` consumers switches to the new consumer protocol and back. The *tool* test runs `kafka-transactions.sh`, " +
+			"`kafka-consumer-groups.sh` and `kafka-configs.sh` against open transactions and a running consumer group.",
 		columns: []string{"transactions", "KIP-848", "tool"},
 	}
 )
 
-const pageHead = "# Compatibility\n\nClients and tools that are tested against Holdfast. " +
-	"`make prove` writes this page; never edit it by hand.\n\n" +
-	"Each cell has the number of checks that passed, and of those that ran. In the notes, *not in this client* is not counted, " +
-	"and *differs* is a check that did not pass, for a reason.\n"
+const pageHead = "# Compatibility\n\nThis page lists the Kafka clients and tools that are tested against Holdfast. `make prove` " +
+	"writes this page; never edit it by hand.\n\nEach cell shows how many checks passed out of how many ran, as in 16/16. The " +
+	"note *not in this client* marks a check that the client cannot run, and that is not counted. The note *differs* marks a " +
+	"check that did not pass, and gives the reason.\n"
 
 // Replace returns the page with this part made of the rows; header is what the run was made on.
 func (p Part) Replace(page string, rows []Row, header string) string {
