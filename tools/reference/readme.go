@@ -26,12 +26,13 @@ const (
 // its captures are substituted into the text.
 var headlines = []struct{ page, pattern, text string }{
 	{tablesPath, "`prod1k`\\) \\| records/s" + pair,
-		"- **It syncs every write**, and takes $1 records of 1 KiB a second in large batches. Kafka, which does not sync, takes $2."},
-	{tablesPath, "`prod16k100`\\) \\| records/s" + pair, " With small batches to 100 partitions it is $1 against $2.\n"},
+		"- **With fsync on every write, Holdfast stores $1 records of 1 KiB a second** in large batches; Kafka without fsync stores $2."},
+	{tablesPath, "`prod16k100`\\) \\| records/s" + pair,
+		" With small batches to 100 partitions, Holdfast stores $1 records a second and Kafka stores $2.\n"},
 	{tablesPath, "`prod1k`.*\n(?:\\|  \\|.*\n)*?\\|  \\| memory under load, MB" + pair,
-		"- **Three brokers use $1 MB of memory** under the first load, and Kafka's use $2 MB.\n"},
-	{proofPath, `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "- **When a leader is killed, writes pause for $1 $2** in the median."},
-	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When it freezes, they pause for $1 $2.\n"},
+		"- **Three Holdfast brokers use $1 MB of memory** while storing large batches; three Kafka brokers use $2 MB.\n"},
+	{proofPath, `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "- **When a leader is killed, writes pause for $1 $2** (median)."},
+	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When a leader freezes, writes pause for $1 $2.\n"},
 }
 
 // besideKafka reduces the benchmark tables in `page` to the label columns and the columns of Holdfast and Kafka. It
