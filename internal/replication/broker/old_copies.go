@@ -28,7 +28,10 @@ func (b *Broker) dropOldCopies() {
 	full := b.o.Dir.Full()
 	b.dropDamaged(func(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool {
 		mayGo := func() bool { return !b.isKeptPermanently(id, renewed) }
-		_, state, _ := b.stateOf(id)
+		_, state, exists := b.stateOf(id)
+		if !exists {
+			return false
+		}
 		isInTheWay := !state.HasReplica(b.o.Self) || full && len(state.ISR) > 1
 		// Call mayGo a second time, because the read check may have just finished and read past a loss that the
 		// first call did not know of.
@@ -56,8 +59,8 @@ func hasDeclaredLoss(image *meta.Image, id kafka.TopicIDPartition) bool {
 // isStray reports whether a set-aside log counts as a stray directory. That is so if the partition has no replica
 // on this broker, or if the log is kept permanently.
 func (b *Broker) isStray(c datadir.OldCopy) bool {
-	_, state, _ := b.stateOf(c.ID)
-	return !state.HasReplica(b.o.Self) || b.isKeptPermanently(c.ID, c.Renewed)
+	_, state, exists := b.stateOf(c.ID)
+	return !exists || !state.HasReplica(b.o.Self) || b.isKeptPermanently(c.ID, c.Renewed)
 }
 
 // OldCopies returns the set-aside log directories that the last scan of the data directory found.
