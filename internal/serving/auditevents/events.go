@@ -50,7 +50,8 @@ func ForCommand(command controller.Command, reply *controller.Reply, failed kafk
 				add(audit.Settings, "alter", x.Resource.String(), changedSettings(x, c.Replace), code)
 			}
 		}
-	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors, controller.AdvanceFailback:
+	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors,
+		controller.SettleRanges, controller.AdvanceFailback:
 		changedLinks(c, reply, add)
 	case controller.AlterACLs:
 		aclEvents(c, reply, add)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 )
@@ -34,5 +35,13 @@ func TestBy_WritesAQuotaAsItWasTyped(t *testing.T) {
 	got := ForCommand(controller.AlterQuotas{Entities: []controller.QuotaChange{change}}, &controller.Reply{}, kafka.ErrNone)
 	if len(got) != 1 || got[0].Detail != "producer_byte_rate=1048576" {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestForCommand_RecordsThatLossesOfMirrorsWereAccepted(t *testing.T) {
+	accept := controller.SettleRanges{Ranges: make([]controller.PartitionRange, 2), State: meta.RangeAccepted}
+	want := audit.Change{Kind: audit.Cluster, Action: "accept", Name: "losses of mirrors", Detail: "2 ranges"}
+	if got := ForCommand(accept, &controller.Reply{}, kafka.ErrNone); !slices.Equal(got, []audit.Change{want}) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
