@@ -8,12 +8,13 @@
 // What it is not: the shells of a broker do not run here; node, reconcile, serve, lives and
 // control do the same in a few lines, one event at a time. What they decide is the product's own:
 // what followers ask, and what they do with the answers, is fetcher's, and pushes are push's; how long a leader keeps
-// them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Pulse,
-// Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
-// Moves and purges are mover's Course. A disk hangs when stall's Watch says so, and slow's Judge demotes.
-// Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
-// Groups are coord's Coordinator, stepped, and a share group is served by dispatch's Dispatcher. Only what is done about damaged
-// replicas and left directories is a copy of what package broker does.
+// them waiting is session's Wait; heartbeats, sessions, deaths and leaving are lifecycle's Heartbeater,
+// Sessions, Witness and ControlledShutdown; roles and changes of ISRs are broker's LocalState and Proposals.
+// Moves and purges are reassignmentsvc's Scheduler. A disk hangs when diskstall's Detector says so, and slowbroker's
+// Detector demotes.
+// Transactions are decided by txn's Machine on coordruntime's shards, and their markers sent as txnmarker's Outbox says.
+// Groups are groupsvc's Coordinator, stepped, and a share group is served by sharepartitionsvc's Dispatcher. Only what is done about
+// damaged replicas and left directories is a copy of what package broker does.
 //
 // A seed draws each feature of feature.go by itself, so that any two can meet; Result.Happened says which have had an effect.
 // In some worlds a minority of the founders comes late; a second after the last one every
