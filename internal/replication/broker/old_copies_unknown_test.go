@@ -17,6 +17,8 @@ func TestOldCopy_OfAnUnknownTopicIsKept(t *testing.T) {
 		if err := r.ground.Env.FS.MkdirAll(dir); err != nil {
 			t.Fatal(err)
 		}
+		r.close()
+		r.open() // A start scans the data directory.
 		<-time.After(20 * time.Minute)
 		if _, err := r.ground.Env.FS.Stat(dir); err != nil {
 			t.Errorf("the old copy is gone: %v", err)
