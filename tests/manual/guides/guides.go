@@ -26,6 +26,8 @@ type Shell struct {
 	Path    string   // Path is an optional directory that is added to PATH.
 	// Quiet excludes the commands' standard error from the comparison.
 	Quiet bool
+	// Varying optionally matches text that differs from run to run, such as a time. Any two matches count as equal.
+	Varying *regexp.Regexp
 }
 
 var (
@@ -56,10 +58,19 @@ func (s Shell) Type(t *testing.T, name string) int {
 			}
 		}
 	}
-	if out, err := s.run(t, strings.Join(typed, "")+"wait"); err != nil || out != strings.Join(want, "") || len(typed) == 0 {
+	out, err := s.run(t, strings.Join(typed, "")+"wait")
+	if err != nil || s.masked(out) != s.masked(strings.Join(want, "")) || len(typed) == 0 {
 		t.Fatalf("%s prints (%v)\n%s\nand the page has\n%s", name, err, out, strings.Join(want, ""))
 	}
 	return len(typed)
+}
+
+// masked returns `text` with a fixed word in place of each match of Varying.
+func (s Shell) masked(text string) string {
+	if s.Varying == nil {
+		return text
+	}
+	return s.Varying.ReplaceAllString(text, "VARYING")
 }
 
 func (s Shell) run(t *testing.T, script string) (string, error) {
