@@ -25,6 +25,8 @@
 // TestWorkers gives jobs to the share consumers of Java, librdkafka and franz-go, also under those kills, and demands that each job is
 // accepted or in the dead letter topic. TestShareTools runs Kafka's tools for share groups.
 //
+// TestGuideClientsAreSafe runs the producers and consumers of docs/guide/clients.md.
+//
 // TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
 //
 // The tests called TestSigns run six clients in programs that ignore errors (careless_test.go). Brokers may not count more

@@ -310,7 +310,7 @@ var promises = []promise{
 		text:   "The [tested Kafka clients and tools](clients.md) work with Holdfast",
 		suites: "compat,compat3",
 		tests: "TestClients TestApps TestKcat TestQuota_OfLibrdkafka TestKgoSuite TestFranzMany TestFranzEveryCodec TestToldOfDeath " +
-			"TestCoordinatorsHeir TestTakenProducers TestKafkaTools TestKafkaDumpTool",
+			"TestCoordinatorsHeir TestTakenProducers TestKafkaTools TestKafkaDumpTool TestGuideClientsAreSafe",
 		plain: true,
 	},
 	{

@@ -54,7 +54,8 @@ const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 const hourLongTest = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker matches the tests of package compat that need only one broker.
-const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*)$"
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*|" +
+	"TestGuideClientsAreSafe)$"
 
 // exactlyOnce matches the tests of package compat for transactions and the new group protocol, which run as a
 // separate suite.
