@@ -206,7 +206,8 @@ var promises = []promise{
 			"rollback",
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
-			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost TestUpgradeToScaleNothingIsLost",
+			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost TestUpgradeToScaleNothingIsLost " +
+			"TestUpgradeFromSchemasNothingIsLost TestMixedVersionsForwardCommands",
 		core: true,
 	},
 	{

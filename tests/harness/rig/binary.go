@@ -105,6 +105,9 @@ var releases sync.Mutex
 // BeforeLinks is the last version whose newest feature level is 18.
 const BeforeLinks = "cd066f16d2ded83f7775fbd79e466134b64e8ffe"
 
+// SchemasRelease is release 0.3.0, whose newest feature level is 24.
+const SchemasRelease = "9338e7ac91b98e015617e10a5f1945b2eb308935"
+
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
 // its source never changes.
 func BinaryOf(tb testing.TB, commit string) string {
