@@ -35,10 +35,11 @@ var exactApps = []exactApp{
 	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
 		givesUp: `exception when trying to find a node to send a transactional request to`,
-		caveat:  "the client waits for ever when its coordinator refuses a connection, so the program has to end itself"},
+		caveat:  "the client hangs if its transaction coordinator refuses a connection, so the application must exit by itself"},
 	{app: copierOf("kafkajs", "node", "copier.js"), pin: `"kafkajs": "([^"]+)`,
 		givesUp: `(?m)^KafkaJS(Connection|BrokerNotFound|ProtocolError: .*coordinator)`,
-		caveat:  "send to one partition a call, because it can drop records when it retries a call for several"},
+		caveat: "write to only one partition in each send call, because kafkajs can drop records when it retries a call for " +
+			"several partitions"},
 	{app: messageCopier(), pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Kafka Streams", "ExactStreams")}, pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Spring Kafka", "ExactSpring")}, pin: `spring-kafka</artifactId><version>([0-9.]+)`},

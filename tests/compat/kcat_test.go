@@ -59,9 +59,9 @@ func TestKcat(t *testing.T) {
 		verdict("consume from "+from, read)
 	}
 	verdict("group rebalance and restart from the commit", t.Run("group", func(t *testing.T) { kcatGroup(t, b.addr) }))
-	report(t, "kcat (librdkafka)", version, "admin", "unsupported", "kcat changes no topics and no groups")
+	report(t, "kcat (librdkafka)", version, "admin", "unsupported", "kcat has no commands that change topics or consumer groups")
 	report(t, "kcat (librdkafka)", version, "survive", "unsupported",
-		"kcat tells how it ended, not which record was acknowledged; the rows of confluent-kafka test the same library")
+		"kcat does not report which records were acknowledged, but the confluent-kafka checks cover the same library")
 	rig.Record(t, rig.Result{
 		What:    "kcat (librdkafka) writes with 5 compressions, idempotent and not, and reads from start, offset and timestamp; a group of two, restarted" + onBrokers(),
 		Seconds: time.Since(began).Seconds(),

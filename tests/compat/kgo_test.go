@@ -176,7 +176,8 @@ func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 			passed++
 			report(t, s.name, s.version, "suite "+m[2], "passed", "")
 		case "SKIP":
-			report(t, s.name, s.version, "suite "+m[2], "differs", "the suite skips it: it needs other settings or features of the broker")
+			report(t, s.name, s.version, "suite "+m[2], "differs", "the client's test suite skips this test, which needs other "+
+				"broker settings or features")
 		default:
 			report(t, s.name, s.version, "suite "+m[2], "failed", "see the test's output")
 		}

@@ -67,7 +67,8 @@ func TestQueueOutlastsOutage(t *testing.T) {
 	if len(undone)+len(wronged)+len(unlettered) > 0 {
 		t.Errorf("good jobs that are not done: %v; that are dead letters: %v; poison without a letter: %v", undone, wronged, unlettered)
 	}
-	figures := fmt.Sprintf("%d dead letters after %.0f s; %d workers and %d brokers killed; %s", len(letters),
+	figures := fmt.Sprintf("%d jobs were in the dead letter topic after %.0f s of testing; %d workers and %d brokers killed; "+
+		"%s", len(letters),
 		time.Since(began).Seconds(), killedWorkers.count(), killedBrokers.count(), db.wantAllMet(programs))
 
 	for _, w := range workers {

@@ -73,13 +73,15 @@ var clients = []client{
 	librdkafka("2.0.2", "311", false),
 	librdkafka("2.3.0", "311", true),
 	{
-		name: "rskafka (Rust)", dir: "clients/rust", groups: "rskafka has no groups", needs: []string{"cargo"}, deps: []string{"Cargo.toml"},
+		name: "rskafka (Rust)", dir: "clients/rust", groups: "rskafka has no consumer groups", needs: []string{"cargo"},
+		deps:  []string{"Cargo.toml"},
 		fetch: []string{"cargo", "fetch", "-q"}, build: []string{"cargo", "build", "-q"}, run: []string{"target/debug/holdfast-test-client"},
 	},
 	{
 		name: "kafkajs", dir: "clients/node", needs: []string{"node", "npm"}, deps: []string{"package.json"},
 		fetch: []string{"npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--silent"}, run: []string{"node", "main.js"},
-		lacks: map[string]string{"zstd": "kafkajs has no codec of its own for it", laterTopics: "kafkajs looks for topics when it subscribes, and never again"},
+		lacks: map[string]string{"zstd": "kafkajs has no built-in zstd codec",
+			laterTopics: "kafkajs matches a topic pattern only once, when it subscribes"},
 	},
 }
 
@@ -91,7 +93,8 @@ func clientCalled(name string) client {
 // franz stops at a topic that has another id than before, at Apache Kafka too.
 func franz() client {
 	c := goClient("franz-go", "franz", true)
-	c.lacks = map[string]string{heirs: "it ends with UNKNOWN_TOPIC_ID, as at Apache Kafka"}
+	c.lacks = map[string]string{heirs: "the client fails with UNKNOWN_TOPIC_ID after a topic is deleted and created again, as " +
+		"it does with Apache Kafka"}
 	return c
 }
 
@@ -105,7 +108,8 @@ func goClient(name, sub string, ci bool) client {
 
 func kafkaGo() client {
 	c := goClient("kafka-go", "kafkago", false)
-	c.lacks = map[string]string{readHeirs: "it waits at its old place until the new topic has as many records"}
+	c.lacks = map[string]string{readHeirs: "after a topic is deleted and created again, the consumer waits at its old offset " +
+		"until the new topic reaches that offset"}
 	return c
 }
 

@@ -23,7 +23,7 @@ import (
 // Between starts, keys are written and deleted, the topic is compacted, and a broker is killed. In the last round,
 // all keys are deleted.
 func TestRegistryStarts(t *testing.T) {
-	a := app{client: inCI(javaApp("a reader like a schema registry", "Registry"))}
+	a := app{client: inCI(javaApp("an application that reads a compacted topic as a schema registry does", "Registry"))}
 	if !a.chosen() {
 		t.Skip("HOLDFAST_COMPAT_CLIENTS does not name it")
 	}

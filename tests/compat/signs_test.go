@@ -224,21 +224,22 @@ const evidencePage = `<!-- Written by tests/compat; never edit it by hand. -->
 
 In this test, an application that ignores producer errors sends 3 valid records, and then 7 records that run into a fault.
 In each cell, the **bold number** is how many records are really missing from the topic.
-The rest of the cell shows the [producer errors](signs.md) that the cluster reports.
+After the bold number, each cell shows the [producer errors](signs.md) that the cluster reports.
 
-- *unknown* means that brokers rejected records, but cannot tell whether the producer retried them.
-  The cluster does not report unknown records as dropped.
-- *nothing* means that brokers rejected no record, and that the client reported no failure.
+- In the tables, *unknown* means that brokers rejected records, but cannot tell whether the producer retried them.
+  The cluster does not count a rejected record as dropped if the producer may have retried it.
+- In the tables, *nothing* means that brokers rejected no record, and that the client reported no failure.
 - The cluster can report fewer records than are missing, because a client also drops records that it has never sent.
-- In the outage columns, the partition has too few in-sync replicas, and clients are set to stop retrying within about 8 seconds.
-  In the last column, the application sends 3 more records right after the outage.
-  During the outage, the leader still accepts records with acks=0.
+- In the outage tests, the partition has too few in-sync replicas, and clients are set to stop retrying within about 8 seconds.
+  In the test "outage, then the producer continues", the application sends 3 more records right after the outage.
+  While too few replicas are in sync, the partition leader still accepts records that are sent with acks=0.
 - *Reported failed* is the Java client's own count of failed records, which can be too high after timeouts.
-  The Java client sends its first report after 30 to 90 seconds.
-  A Java producer that is idle when it closes, as in this test, seldom sends a final report.
-- KafkaJS has no size limit of its own.
+  The Java client sends brokers its first telemetry report of failed records after 30 to 90 seconds.
+  A Java producer that is idle when it closes, as in this test, seldom sends brokers a final count of its failed records.
+- KafkaJS has no client-side limit on record size, so it sends oversized records to the broker.
 
-The counts vary with how a client batches its records. To repeat the test, run:
+The number of dropped records that brokers detect depends on how a client batches its records.
+To repeat the test of dropped records with all six clients, run:
 
     go run ./tests/prove -only signs
 `

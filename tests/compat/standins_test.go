@@ -209,8 +209,9 @@ func TestStandIns(t *testing.T) {
 		})
 	}
 	rig.Record(t, rig.Result{
-		What:    "the tools of the compat image have the output and the exit status of Apache Kafka's",
-		Figures: fmt.Sprintf("%d of %d command lines alike, the others with a reason", same, compared),
+		What: "the tools of the compat image have the output and the exit status of Apache Kafka's",
+		Figures: fmt.Sprintf("%d of %d tested commands behave like Apache Kafka's tools, and each remaining difference has a "+
+			"known reason", same, compared),
 		Seconds: time.Since(began).Seconds(),
 	})
 }

@@ -82,7 +82,7 @@ func survive(t *testing.T, c client, p program) {
 			return fmt.Errorf("%d of %d records that the client reported as written are lost", lost, len(f.acked))
 		}
 		if len(f.acked) == 0 { // nothing was promised, so nothing is shown
-			return unsupported(fmt.Sprintf("with its defaults it learns of no write (acks=0): all %d are unknown", len(f.failed)))
+			return unsupported(fmt.Sprintf("the client defaults to acks=0, so the outcome of all %d writes is unknown", len(f.failed)))
 		}
 		return nil
 	})

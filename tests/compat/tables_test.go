@@ -228,7 +228,7 @@ func (c *counting) compact(reaps bool) (int, error) {
 
 // measure checks how much the program read on its first restart to restore a changelog of `left` records.
 func (c *counting) measure(updates, left int) error {
-	c.figures = fmt.Sprintf("%d records are left of %d updates", left, updates)
+	c.figures = fmt.Sprintf("compaction left %d changelog records out of %d updates", left, updates)
 	if c.counter.restored == nil {
 		return nil
 	}
@@ -239,7 +239,7 @@ func (c *counting) measure(updates, left int) error {
 	}
 	records, _ := strconv.Atoi(told[len(told)-1][1])
 	bytes, _ := strconv.Atoi(told[len(told)-1][2])
-	c.figures += fmt.Sprintf(", and restoring them reads %d bytes", bytes)
+	c.figures += fmt.Sprintf(", and restoring the table reads %d bytes", bytes)
 	if records != left || bytes == 0 || bytes >= restoreMax {
 		return fmt.Errorf("it has restored %d records from %d bytes, want %d from less than %d", records, bytes, left, restoreMax)
 	}

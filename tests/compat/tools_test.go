@@ -42,13 +42,13 @@ var toolRuns = []toolRun{
 	{name: "topics create again",
 		args:    "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --create --topic t",
 		differs: "Error while executing topic command : topic t already exists",
-		reason:  "the error code is the same, its message is not"},
+		reason:  "Holdfast returns the same error code as Kafka, with a different message"},
 	{name: "topics list", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --list"},
 	{name: "topics describe",
 		args:    "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --describe --topic t",
 		differs: "Topic: t TopicId: ID PartitionCount: 3 ReplicationFactor: 1 Configs: retention.ms=3600000",
-		reason: "Kafka with ELR stores min.insync.replicas as a cluster-wide dynamic default, which its tool lists; Holdfast " +
-			"stores nothing"},
+		reason: "Kafka with eligible leader replicas (ELR) lists min.insync.replicas as a cluster-wide dynamic default, and " +
+			"Holdfast stores no such default"},
 	{name: "topics alter", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --alter --topic t --partitions 4"},
 	{name: "topics unknown", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --describe --topic nosuch"},
 	{name: "configs alter topic",
@@ -58,7 +58,7 @@ var toolRuns = []toolRun{
 			"retention.ms=abc",
 		differs: "java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: " +
 			"retention.ms=abc",
-		reason: "the error code is the same, its message is not"},
+		reason: "Holdfast returns the same error code as Kafka, with a different message"},
 	{name: "configs describe topic",
 		args: configs + "--describe --entity-type topics --entity-name t",
 		differs: " retention.ms=3600000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=3600000, " +
@@ -67,8 +67,8 @@ var toolRuns = []toolRun{
 	{name: "configs describe topic all",
 		args: configs + "--describe --all --entity-type topics --entity-name t", unordered: true,
 		differs: " acks.policy=upgrade",
-		reason: "acks.policy and durability are settings of Holdfast; flush.messages=1 and flush.ms=0 because everything is " +
-			"synced; defaults in other units (log.retention.hours, log.roll.hours) are listed as synonyms too"},
+		reason: "Holdfast adds the settings acks.policy and durability, and shows flush.messages=1 and flush.ms=0 because it " +
+			"fsyncs every write; defaults in other units (log.retention.hours, log.roll.hours) are listed as synonyms too"},
 	{name: "console-producer", args: "org.apache.kafka.tools.ConsoleProducer --bootstrap-server $B --topic t --sync --property parse.key=true --property key.separator=:", stdin: "a:one\nb:two\nc:three\nd:four\n"},
 	{name: "console-consumer", args: "org.apache.kafka.tools.consumer.ConsoleConsumer --bootstrap-server $B --topic t --from-beginning --max-messages 4 --group g --property print.key=true", unordered: true},
 	{name: "get-offsets", args: "org.apache.kafka.tools.GetOffsetShell --bootstrap-server $B --topic t"},
@@ -91,14 +91,16 @@ var toolRuns = []toolRun{
 	{name: "features describe",
 		args:    "org.apache.kafka.tools.FeatureCommand --bootstrap-server $B describe",
 		differs: "Feature: group.version",
-		reason: "Holdfast has features of its own: its format level, and metadata.version 4.0 as far as clients need it; no " +
-			"streams groups"},
-	{name: "metadata-quorum status", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --status", differs: `CurrentVoters: [{"id": 1, "directoryId": "ID", "endpoints": ["PLAINTEXT://BROKER"]}`, reason: "the voter has a directory id, and one listener serves as controller and broker"},
+		reason: "Holdfast lists its own data format level and, for clients that need it, metadata.version 4.0, but no feature " +
+			"for streams groups"},
+	{name: "metadata-quorum status", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe " +
+		"--status", differs: `CurrentVoters: [{"id": 1, "directoryId": "ID", "endpoints": ["PLAINTEXT://BROKER"]}`,
+		reason: "Holdfast shows a directory id for the quorum voter, and uses one listener for both controller and broker"},
 	{name: "metadata-quorum replication", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --replication"},
 	{name: "broker-api-versions", args: "org.apache.kafka.tools.BrokerApiVersionsCommand --bootstrap-server $B",
-		differs: " ListOffsets(2): 0 to 11", reason: "ListOffsets 0 is for clients of 2018; " +
-			"not offered: what Kafka's brokers ask each other about share groups (83-87), streams groups (88, 89), " +
-			"changing voters (80, 81)"},
+		differs: " ListOffsets(2): 0 to 11", reason: "Holdfast still offers ListOffsets version 0 for clients of 2018, and " +
+			"lacks the APIs for share group state between brokers (keys 83-87), streams groups (88, 89) and changing quorum " +
+			"voters (80, 81)"},
 	{name: "acls add", args: acls + "--add --allow-principal User:ann --operation Read --operation Write --topic t- " +
 		"--resource-pattern-type prefixed", unordered: true},
 	{name: "acls add consumer", args: acls + "--add --consumer --allow-principal User:CN=bob,O=b --topic t --group g", unordered: true},

@@ -26,7 +26,8 @@ func writeCompatibility(part table.Part, suite, cells string, began time.Time) e
 	if err != nil {
 		return err
 	}
-	header := fmt.Sprintf("- commit: %s\n- date: %s UTC\n- machine: %s\n- repeat: `go run ./tests/prove -only %s`\n",
+	header := fmt.Sprintf("- tested commit: %s\n- date: %s UTC\n- test machine: %s\n\n"+
+		"This command repeats the compatibility checks of this section:\n\n    go run ./tests/prove -only %s\n",
 		commit(), began.UTC().Format("2006-01-02 15:04"), machine(), suite)
 	clientsPage.Lock()
 	defer clientsPage.Unlock()

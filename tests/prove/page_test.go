@@ -39,7 +39,7 @@ func TestResultOfAPromise(t *testing.T) {
 		want    string
 	}{
 		{two, []outcome{ran("a", a, rig.Result{Test: "TestOther", Lost: 9}), ran("b", b)},
-			"235,567 writes acknowledged, 0 lost, 0 stored twice, 500 rounds"},
+			"of 235,567 acknowledged writes, 0 were lost and 0 were stored twice, in 500 test rounds"},
 		{two, []outcome{ran("a", a), ended(ran("b"), "TestB", "fail")}, "**failed**: b TestB"},
 		{two, []outcome{ran("a", a, b), ended(ran("b"), "TestB", "run")}, "**failed**: b TestB"},
 		{two, []outcome{ran("a", a, b), broken}, "**failed**: b"},
@@ -48,7 +48,7 @@ func TestResultOfAPromise(t *testing.T) {
 		{two, []outcome{ran("a", a), ran("b", rig.Result{Test: "TestB", NotShown: "no root"})}, "**not shown**: TestB: no root"},
 		{two, []outcome{ended(ran("a"), "TestA", passed), ended(ran("b"), "TestB", skipped)}, "holds<br>skipped: TestB"},
 		{promise{suites: "a", tests: "TestA"}, []outcome{ran("a", rig.Result{Test: "TestA/x", What: "planted fault x", Lost: 9})},
-			"1 faults caught"},
+			"1 deliberately injected bugs caught by the tests"},
 		{promise{suites: "a", figures: true}, []outcome{ran("a", rig.Result{Test: "TestGaps/leader_killed", Figures: "p50 45ms; more"})},
 			"leader killed: p50 45ms"},
 		{promise{suites: unitSuite}, []outcome{{passed: 6247, ends: map[string]string{"TestA": passed}}}, "6,247 tests pass"},
@@ -75,7 +75,8 @@ func allHold(run string) page {
 func TestAPartialRunUpdatesItsRows(t *testing.T) {
 	rows := allHold("old")
 	want := maps.Clone(rows)
-	want[promiseOf("TestCuts").text] = row{"7 writes acknowledged, 0 lost, 0 stored twice", "new, 1970-01-01, 2 CPUs, small counts"}
+	want[promiseOf("TestCuts").text] = row{"of 7 acknowledged writes, 0 were lost and 0 were stored twice",
+		"new, the Git commit tested on 1970-01-01 with 2 CPUs, in a shortened test run"}
 	cuts := ran("cuts", rig.Result{Test: "TestCuts", Acknowledged: 7})
 	cuts.small = true
 	// This test's promise also needs the suite "cluster", so its row is not updated.

@@ -93,15 +93,15 @@ var promises = []promise{
 		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising TestOperatorUpgradesBrokersWhoseFilesDiffer",
 	},
 	{
-		text:    "Writes survive random faults in simulated clusters",
+		text:    "Acknowledged writes survive random faults in simulated clusters",
 		suites:  "world",
 		tests:   "TestNothingIsLostInManyWorlds",
 		lasting: simWorlds,
 		core:    true,
 	},
 	{
-		text: "Real brokers lose no acknowledged write under randomly chosen features, faults and commands. Every report of " +
-			"\"complete\", \"equal\" or \"healthy\" is true",
+		text: "Real brokers lose no acknowledged write under randomly chosen features, faults and commands. Under random " +
+			"faults, no Holdfast command wrongly reports \"complete\", \"equal\" or \"healthy\"",
 		suites:  "worlds",
 		lasting: realWorlds,
 	},
@@ -554,7 +554,7 @@ var promises = []promise{
 		core:   true,
 	},
 	{
-		text:   "The fault tests detect a broker that breaks these promises: each deliberately injected bug is caught",
+		text:   "The fault tests detect a broker that breaks Holdfast's guarantees: each deliberately injected bug is caught",
 		suites: "cluster,groups,powercut,compat,compat3,world,kill9",
 		tests: "TestKillCatchesPlantedFaults TestKillCatchesACommitAnsweredTooEarly TestPowerCutCatchesPlantedFaults " +
 			"TestPowerCutCatchesStrawman TestPowerCutOfThreeCatchesPlantedFaults TestSurviveCatchesAPlantedFault " +

@@ -29,7 +29,7 @@ type proof struct {
 
 // stamp begins the last cell of the rows that the run writes.
 func (p proof) stamp() string {
-	stamp := fmt.Sprintf("%s, %s, %s", p.commit, p.began.UTC().Format("2006-01-02"), p.cpus)
+	stamp := fmt.Sprintf("%s, the Git commit tested on %s with %s", p.commit, p.began.UTC().Format("2006-01-02"), p.cpus)
 	if p.inTurn {
 		stamp += inTurn
 	}

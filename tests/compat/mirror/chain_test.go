@@ -194,7 +194,8 @@ func TestChainMovesOneAtATimeAndBack(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "three applications moved one at a time, and one back and forward again", Rounds: 5,
 		Acknowledged: filled.Load() * partitions, Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d inputs, each once and in order after every application; %d transactions aborted; %d invoices equal after "+
+		Figures: fmt.Sprintf("each of the migrated applications processed all %d input records exactly once and in order; %d "+
+			"transactions aborted; %d invoices equal after "+
 			"the way back", filled.Load()*partitions, billing.aborted.Load(), returned)})
 }
 

@@ -65,7 +65,8 @@ func TestStandbyKeepsItsWindow(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "sites were killed under a transactional copier, and then failed over", Seed: seed, Rounds: len(windows),
 		Acknowledged: int64(vouched), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("window %.1f s in the median, %.1f s at most; after %d kills the standby lacked records of the window",
+		Figures: fmt.Sprintf("the standby cluster's reported replication lag (RPO) was %.1f s (median) and %.1f s (worst case); "+
+			"after %d kills the standby lacked records of the window",
 			windows[len(windows)/2].Seconds(), windows[len(windows)-1].Seconds(), lacking)})
 }
 

@@ -86,7 +86,8 @@ func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 		t.Errorf("got %d results, want %d", results, want)
 	}
 	rig.Record(t, rig.Result{What: "a program of Kafka Streams with exactly-once moved from Apache Kafka 4.4", Acknowledged: int64(results),
-		Figures: fmt.Sprintf("%d exact counts, %d of them after the move", results, results-before), Seconds: time.Since(began).Seconds()})
+		Figures: fmt.Sprintf("all %d word counts from Kafka Streams were correct, including %d computed after the migration to "+
+			"Holdfast", results, results-before), Seconds: time.Since(began).Seconds()})
 }
 
 func compileCounter(t *testing.T) (classpath string) {

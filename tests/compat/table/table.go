@@ -59,10 +59,12 @@ type Part struct {
 var (
 	Clients = Part{
 		heading: "Clients, frameworks and tools",
-		text: "The column *survive* tests a producer while a broker is killed. The column *compacted* tests reading topics from " +
+		text: "The checks in the column *survive* verify that a producer loses no acknowledged record when a broker is killed. " +
+			"The column *compacted* tests reading topics from " +
 			"which compaction has removed records. The column *mirrored* tests reading topics that Holdfast has copied from another " +
-			"cluster. The column *share* tests two consumers of a share group, also while brokers are killed. The column *app* tests " +
-			"an application built on the framework. The column *tool* compares the output of Kafka's own tools on Holdfast and on " +
+			"cluster. The column *share* tests two consumers of a share group, also while brokers are killed. The checks in the " +
+			"column *app* run a sample application of a framework, such as Kafka Streams, against Holdfast. The column " +
+			"*tool* compares the output of Kafka's own tools on Holdfast and on " +
 			"Apache Kafka. The column *suite* counts the client library's own tests, run against Holdfast.",
 		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive",
 			"app", "tool", "suite"},
@@ -79,9 +81,9 @@ var (
 )
 
 const pageHead = "# Compatibility\n\nThis page lists the Kafka clients and tools that are tested against Holdfast. `make prove` " +
-	"writes this page; never edit it by hand.\n\nEach cell shows how many checks passed out of how many ran, as in 16/16. The " +
-	"note *not in this client* marks a check that the client cannot run, and that is not counted. The note *differs* marks a " +
-	"check that did not pass, and gives the reason.\n"
+	"writes this page; never edit it by hand.\n\nEach table cell shows how many of a client's compatibility checks passed out " +
+	"of how many ran, as in 16/16. Checks that a client skips, usually because it lacks the feature, are not counted. A " +
+	"note that begins with *Holdfast differs* explains why a check did not pass.\n"
 
 // Replace returns the page with this part made of the rows; header is what the run was made on.
 func (p Part) Replace(page string, rows []Row, header string) string {
@@ -142,15 +144,15 @@ func (s *summary) add(r Row) {
 		s.passed[c]++
 		s.total[c]++
 		if why != "" {
-			s.notes = append(s.notes, r.Feature+": "+why)
+			s.notes = append(s.notes, "Caveat from the check *"+r.Feature+"*: "+why)
 		}
 	case "unsupported":
-		s.notes = append(s.notes, "not in this client: "+r.Feature+": "+why)
+		s.notes = append(s.notes, "This client skips the check *"+r.Feature+"*: "+why)
 	case "not run":
-		s.notes = append(s.notes, "not run: "+r.Feature+": "+why)
+		s.notes = append(s.notes, "The test run left out the check *"+r.Feature+"*: "+why)
 	default:
 		s.total[c]++
-		s.notes = append(s.notes, r.Verdict+": "+r.Feature+": "+why)
+		s.notes = append(s.notes, "Holdfast "+r.Verdict+" in the check *"+r.Feature+"*: "+why)
 	}
 }
 
@@ -168,17 +170,18 @@ func fold(notes []string) []string {
 		out = append(out, n)
 	}
 	for at, names := range others {
-		out[at] += " (also " + strings.Join(names, ", ") + ")"
+		out[at] += " (the same applies to *" + strings.Join(names, "*, *") + "*)"
 	}
 	return out
 }
 
 // feature is what a note is about.
 func feature(note string) string {
-	for _, verdict := range []string{"not in this client: ", "not run: ", "differs: ", "failed: "} {
+	for _, verdict := range []string{"This client skips the check *", "The test run left out the check *",
+		"Holdfast differs in the check *", "Holdfast failed in the check *", "Caveat from the check *"} {
 		note = strings.TrimPrefix(note, verdict)
 	}
-	name, _, _ := strings.Cut(note, ": ")
+	name, _, _ := strings.Cut(note, "*: ")
 	return name
 }
 

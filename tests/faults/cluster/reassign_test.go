@@ -88,5 +88,6 @@ func TestKafkaReassignsWithAThrottle(t *testing.T) {
 		}
 	}
 	rig.Record(t, rig.Result{What: "Apache Kafka's kafka-reassign-partitions --throttle moves a partition, and --verify lifts the throttle", Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d MiB at %d MiB/s in %v", size>>20, rate>>20, took.Round(100*time.Millisecond))})
+		Figures: fmt.Sprintf("reassigning %d MiB with a replication throttle of %d MiB/s took %v", size>>20, rate>>20,
+			took.Round(100*time.Millisecond))})
 }

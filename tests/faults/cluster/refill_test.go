@@ -76,5 +76,7 @@ func TestRefillLeavesRoomForWrites(t *testing.T) {
 		t.Errorf("a write waited for %v", longest)
 	}
 	rig.Record(t, rig.Result{What: "single writes before and while a wiped broker fetches a gigabyte", Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("p50 %v and %v, p99 %v and %v, longest %v and %v; refilled in %v", at(before, .5), at(during, .5), at(before, .99), at(during, .99), at(before, 1), at(during, 1), took.Round(100*time.Millisecond))})
+		Figures: fmt.Sprintf("write latency before and while an emptied broker copies its replicas: p50 %v before and %v "+
+			"during, p99 %v before and %v during, longest %v before and %v during; refilled in %v", at(before, .5), at(during,
+			.5), at(before, .99), at(during, .99), at(before, 1), at(during, 1), took.Round(100*time.Millisecond))})
 }

@@ -100,7 +100,8 @@ func TestBytesOnDiskStayBounded(t *testing.T) {
 	must(t, s.audit())
 	s.found.mustHold(t)
 	r := s.found.result(fmt.Sprintf("constant updates and deletes for %v: the bytes of every replica stay bounded", lasts), seed, began)
-	r.Figures = fmt.Sprintf("%v, %d writes: at most %.2f times the live batches in %d looks; %d KiB at the end; %s",
+	r.Figures = fmt.Sprintf("during %v with %d writes, the compacted part of the log was at most %.2f times the size of the batches with "+
+		"current values, in %d measurements of disk use; %d KiB at the end; %s",
 		lasts, r.Acknowledged, worst.times(), looks, last.All>>10, r.Figures)
 	rig.Record(t, r)
 }

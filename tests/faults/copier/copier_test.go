@@ -79,7 +79,8 @@ func TestCopierCopiesOnce(t *testing.T) {
 	rig.Record(t, rig.Result{What: "copiers under kills, pauses, cut links, power cuts and late requests", Seed: seed, Rounds: rounds,
 		Lost: int64(len(found[copier.Lost])), Duplicated: int64(len(found[copier.Doubled])),
 		Other: int64(len(found[copier.Torn]) + len(found[copier.ReadAborted])), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d transactions committed, half in each version, and %d aborted, through %d accidents and %d late requests",
+		Figures: fmt.Sprintf("%d transactions were committed (half with each version of Kafka's transaction protocol) and %d "+
+			"aborted, during %d injected faults and %d delayed requests",
 			s.fed*copiers/copier.PerTransaction, s.ledger.Count(copier.Aborted), rounds, network.Delayed.Load())})
 }
 

@@ -120,7 +120,8 @@ func run(t *testing.T, name string, store stores.Store) {
 	s.userGoesOn(l, restored, pointBegan)
 	rig.Record(t, rig.Result{What: "a cluster was wiped and restored from " + name, Seed: seed, Rounds: rounds,
 		Acknowledged: int64(v.Kept + v.Superseded + v.Trimmed), Lost: int64(len(v.Lost)), Other: int64(len(v.Wrong)),
-		Seconds: time.Since(began).Seconds(), Figures: fmt.Sprintf("%s: %d records were back, %d compacted away, %d deleted; "+
+		Seconds: time.Since(began).Seconds(), Figures: fmt.Sprintf("%s as the backup store: %d records were restored, not "+
+			"counting %d that compaction had removed and %d that had been deleted on purpose; "+
 			"none of %d aborted ones; %d kills during the restore", name, v.Kept, v.Superseded, v.Trimmed, v.Aborted, interrupted)})
 }
 

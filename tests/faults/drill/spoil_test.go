@@ -51,7 +51,8 @@ func TestGarageWithEachKindOfObjectSpoilt(t *testing.T) {
 	}
 	restorable, named := s.judgePoints()
 	rig.Record(t, rig.Result{What: "one object of each kind was spoilt in Garage", Rounds: rounds, Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d complete points were read whole, and the damage of %d was named", restorable, named)})
+		Figures: fmt.Sprintf("after backup objects were corrupted, %d restore points were fully readable, and %d were reported "+
+			"as damaged", restorable, named)})
 }
 
 // spoiling is two brokers that back up to Garage, and a direct client of the bucket with which the test damages

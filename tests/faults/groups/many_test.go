@@ -49,7 +49,8 @@ func TestManyMembersConverge(t *testing.T) {
 		t.Errorf("%d members converged after %v, want within %v", many, took, limit)
 	}
 	rig.Record(t, rig.Result{What: fmt.Sprintf("%d members join one group", many), Seconds: took.Seconds(),
-		Figures: fmt.Sprintf("all assigned in one generation after %.1f s; at least 3 s of that are a deliberate wait for more members",
+		Figures: fmt.Sprintf("all group members got their assignments in a single rebalance, after %.1f s; at least 3 s of that "+
+			"are a deliberate wait for more members",
 			took.Seconds())})
 }
 

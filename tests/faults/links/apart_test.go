@@ -131,7 +131,8 @@ func (s *series) sum() (sum rig.Result) {
 		}
 	}
 	if slices.Sort(resumed); len(resumed) > 0 {
-		sum.Figures = fmt.Sprintf("%d faults, %d writes lost: a new client writes after %.1f s in the median, %.1f s at most",
+		sum.Figures = fmt.Sprintf("in %d network faults, %d writes were lost, and a new producer could write after %.1f s "+
+			"(median) and %.1f s (worst case)",
 			len(resumed), sum.Lost, resumed[len(resumed)/2].Seconds(), resumed[len(resumed)-1].Seconds())
 	}
 	return sum

@@ -77,7 +77,8 @@ func TestNoJobIsLost(t *testing.T) {
 	rig.Record(t, rig.Result{What: what + ": every job is accepted or in the dead letter topic, none comes again after its confirmation",
 		Seed: seed, Rounds: rounds, Sent: int64(len(h.Records)), Acknowledged: v.Confirmed, Lost: int64(len(v.Unaccounted)),
 		Duplicated: int64(len(v.Again)), Other: int64(len(v.Other)), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d deliveries, %d of accepted jobs by a deposed leader; %d dead letters; %d acceptances whose answer was "+
+		Figures: fmt.Sprintf("share consumers received %d deliveries, of which %d were already accepted jobs that a former "+
+			"leader delivered again; %d dead letters; %d acceptances whose answer was "+
 			"lost; %d workers killed, %d died of poison", v.Deliveries, v.ByDeposed, v.DeadLettered, v.Unconfirmed, s.crew.killed.Load(),
 			s.crew.poisoned.Load())})
 }

@@ -282,7 +282,8 @@ func (s *stage) recoverFromStaleDisk() string {
 	}
 	s.decodeRecords()
 	s.Do("archive", "claim", "--force", "--yes")
-	return fmt.Sprintf("a recovery lost %d ids, of which %d came from the backup and %d by registering again", lost, lost-revived, revived)
+	return fmt.Sprintf("a forced cluster recovery lost %d schema ids, of which %d were restored from the backup and %d by "+
+		"registering the schemas again", lost, lost-revived, revived)
 }
 
 // restoreElsewhere restores a point that was made under load into a new cluster, which has its own producers during

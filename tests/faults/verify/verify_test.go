@@ -142,6 +142,6 @@ func TestVerifyNamesWhatApacheKafkaLoses(t *testing.T) {
 	t.Logf("lost: %s", lost)
 	v.Offsets = v.Offsets[:min(3, len(v.Offsets))] // The lost ranges come first in the list.
 	s.record("for comparison: holdfast verify beside kill -9 and power cuts of three brokers of Apache Kafka in its default mode", v,
-		fmt.Sprintf("%d of %d acknowledged records lost, among them the offsets %s; all: %s",
+		fmt.Sprintf("Apache Kafka lost %d of %d acknowledged records, including the offsets %s; all: %s",
 			v.Lost, v.Acknowledged, named(v, "lost"), lost))
 }

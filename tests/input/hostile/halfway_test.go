@@ -113,10 +113,11 @@ func TestHalfwayIn(t *testing.T) {
 			}
 			compared := ""
 			if rig.Full() {
-				compared = fmt.Sprintf(", while they are at another broker %v", elsewhere.Round(10*time.Microsecond))
+				compared = fmt.Sprintf(", %v while they stall at another broker", elsewhere.Round(10*time.Microsecond))
 			}
 			rig.Record(t, rig.Result{What: fmt.Sprintf("a client that behaves among %d others that %s and stop", n, x.name),
-				Figures: fmt.Sprintf("p99 %v%s, alone %v; a new client writes after %v",
+				Figures: fmt.Sprintf("a normal client's p99 latency is %v while other clients stall at this step%s, and %v "+
+					"without them; a new client writes after %v",
 					here.Round(10*time.Microsecond), compared, alone.Round(10*time.Microsecond), entry.Round(time.Millisecond))})
 		})
 	}

@@ -187,7 +187,8 @@ func TestCrowds(t *testing.T) {
 				t.Fatalf("the broker ended: %s", proc.Tail(2000))
 			}
 			rig.Record(t, rig.Result{What: fmt.Sprintf("a client that behaves among %d others: %s", x.n, x.name),
-				Figures: fmt.Sprintf("p99 %v, without them %v", among.Round(10*time.Microsecond), alone.Round(10*time.Microsecond))})
+				Figures: fmt.Sprintf("a normal client's p99 latency is %v with such clients connected, and %v without them",
+					among.Round(10*time.Microsecond), alone.Round(10*time.Microsecond))})
 		})
 	}
 }
@@ -234,7 +235,7 @@ func TestIdleConnections(t *testing.T) {
 	among := g.p99(5 * time.Second)
 	t.Logf("%d idle connections: %d bytes of the broker each; p99 %v, alone %v", n, each, among, alone)
 	rig.Record(t, rig.Result{What: fmt.Sprintf("%d idle connections", n),
-		Figures: fmt.Sprintf("%.1f KiB of the broker's memory for each idle connection; a client that behaves has p99 %v, alone %v",
+		Figures: fmt.Sprintf("each idle connection uses %.1f KiB of the broker's memory; a client that behaves has p99 %v, alone %v",
 			float64(each)/1024, among.Round(10*time.Microsecond), alone.Round(10*time.Microsecond))})
 	if each > 24<<10 {
 		t.Errorf("an idle connection costs %d bytes", each)

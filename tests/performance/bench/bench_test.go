@@ -183,8 +183,8 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 		t.Errorf("the section is\n%s", text)
 	}
 	for _, line := range []string{
-		"- sync1: `go run ./tests/performance/bench -brokers 3 -rows prod1k,sync1 -blocks 7`, ",
-		"- prod1k, cold: `go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -blocks 9`, ",
+		"    sync1: go run ./tests/performance/bench -brokers 3 -rows prod1k,sync1 -blocks 7  # ",
+		"    prod1k, cold: go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -blocks 9  # ",
 	} {
 		if !strings.Contains(text, line) {
 			t.Errorf("%q is not in\n%s", line, text)

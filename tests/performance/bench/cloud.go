@@ -28,19 +28,20 @@ func cloudRows() []row {
 	rows := []row{
 		latency("cloudlat1k", "1,000", 6),
 		latency("cloudlat10k", "10,000", 100),
-		rate("cloud16k1", "batches of 16 KB", 1, likeJava),
-		rate("cloud16k6", "batches of 16 KB", 6, likeJava),
-		rate("cloud16k100", "batches of 16 KB", 100, likeJava),
-		rate("cloud1m", "batches of 1 MB", 6, []string{"prod", "-size", "1024", "-batch", "1000000", "-linger", "5ms"}),
+		rate("cloud16k1", "write throughput with producer batches of 16 KB", 1, likeJava),
+		rate("cloud16k6", "write throughput with producer batches of 16 KB", 6, likeJava),
+		rate("cloud16k100", "write throughput with producer batches of 16 KB", 100, likeJava),
+		rate("cloud1m", "write throughput with producer batches of 1 MB", 6, []string{"prod", "-size", "1024", "-batch",
+			"1000000", "-linger", "5ms"}),
 	}
 	for i := range rows {
 		rows[i].cloud, rows[i].brokers, rows[i].systems = true, []int{3}, []string{"holdfast", "cached", "kafka", "kafkaf"}
 	}
 	young := latency("cloudyoung", "10,000", 100)
-	young.title += ", a new cluster"
+	young.title += ", on a newly started cluster"
 	young.cloud, young.young, young.brokers, young.systems = true, true, []int{3}, []string{"holdfast", "cached"}
 	young.figures = []figure{{"produce p99", "produce.p99", "ms", floors{3: {most("", 100)}}},
-		{"that of the worst second", "worst", "ms", nil}}
+		{"p99 write latency in the slowest second of the run", "worst", "ms", nil}}
 	return append(rows, young)
 }
 

@@ -22,16 +22,21 @@ func everydayRows() []row {
 	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
 		{"end to end p99", "e2e.p99", "ms", nil}}
 	rows := []row{
-		{name: "second", title: "a second reader of 2 GB from the disk", rereads: true,
+		{name: "second", title: "read throughput of a second consumer, on 2 GB that a first consumer has just read from disk",
+			rereads: true,
 			args:    strings.Fields("cons -total " + rereadRecords),
-			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"the first, MB/s", "first", "", nil}}},
-		{name: "latafter", title: "10,000/s of 1 KiB just after a heavy load", figures: latency,
+			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"first consumer, MB/s", "first", "", nil}}},
+		{name: "latafter", title: "latency of writing 10,000 records of 1 KiB a second, right after a burst of writes at full " +
+			"speed", figures: latency,
 			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"),
 			args: strings.Fields("lat -rate 10000 -size 1024 -dur 5s")},
-		{name: "groups50", title: "200 producers and 50 groups, 1,000/s of 1 KiB", figures: latency,
-			args: strings.Fields("lat -rate 1000 -size 1024 -clients 200 -groups 50 -warm 3s")},
-		{name: "groups3", title: "produce 1 KiB while three groups follow", args: strings.Fields("prod -size 1024 -linger 5ms -groups 3"),
-			figures: []figure{{"MB/s", "MB/s", "", noLower}, {"read by all, MB/s", "read", "", noLower}}},
+		{name: "groups50", title: "latency with 200 producers and 50 consumer groups, at 1,000 records of 1 KiB a second",
+			figures: latency,
+			args:    strings.Fields("lat -rate 1000 -size 1024 -clients 200 -groups 50 -warm 3s")},
+		{name: "groups3", title: "write throughput with records of 1 KiB while three consumer groups read the topic",
+			args: strings.Fields("prod -size 1024 -linger 5ms -groups 3"),
+			figures: []figure{{"MB/s", "MB/s", "", noLower}, {"total read throughput of the three consumer groups, MB/s",
+				"read", "", noLower}}},
 	}
 	for i := range rows {
 		rows[i].brokers, rows[i].partitions, rows[i].systems = []int{3}, 6, withLimit

@@ -23,12 +23,13 @@ const (
 )
 
 func reassignRow() row {
-	return row{name: "move", title: "2,000/s of 1 KiB while a fourth broker is drained", brokers: []int{3}, moves: true, partitions: 12,
+	return row{name: "move", title: "latency of writing 2,000 records of 1 KiB a second while all replicas are reassigned off " +
+		"one of four brokers", brokers: []int{3}, moves: true, partitions: 12,
 		systems: []string{"holdfast"}, args: []string{"lat", "-rate", "2000", "-size", "1024", "-warm", "1s"},
 		figures: []figure{
 			{"produce p99", "produce.p99", "ms", nil},
-			{"ratio to the p99 without the move", "ratio", "", floors{3: {most("", 2)}}},
-			{"the drain takes", "seconds", "s", nil},
+			{"p99 write latency during the reassignment ÷ p99 without a reassignment", "ratio", "", floors{3: {most("", 2)}}},
+			{"reassignment time", "seconds", "s", nil},
 		}}
 }
 

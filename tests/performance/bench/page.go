@@ -52,11 +52,11 @@ type line struct {
 // section holds the generated part of a results page, keyed by benchmark name.
 type section map[string]*entry
 
-// titleCell matches the first cell of a benchmark's first table line. runLine matches the list item that says which
+// titleCell matches the first cell of a benchmark's first table line. runLine matches the code line that says which
 // run measured which benchmarks.
 var (
 	titleCell = regexp.MustCompile("^(.*) \\(`(\\w+)`\\)$")
-	runLine   = regexp.MustCompile("^- ([\\w, ]+): (`.*)")
+	runLine   = regexp.MustCompile("^    ([\\w, ]+): (go run .*)")
 )
 
 // readSection parses the Markdown that section.text has written.
@@ -114,9 +114,11 @@ func (s section) text(brokers int) string {
 			runs.add(e.run, row.name)
 		}
 	}
-	lines = append(lines, "### The runs behind these figures", "")
+	lines = append(lines, "### Commands that reproduce the figures", "",
+		"Each line below names the benchmarks of one run, and then gives the command that repeats the run. "+
+			"The comment after each command gives the Git commit, the time and the machine of the measurement.", "")
 	for _, run := range runs.keys {
-		lines = append(lines, fmt.Sprintf("- %s: %s", strings.Join(runs.of[run], ", "), run))
+		lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run))
 	}
 	return strings.Join(lines, "\n") + "\n\n"
 }
@@ -185,7 +187,7 @@ type heading string
 const (
 	defaultClients heading = "Clients with their default settings"
 	otherLoads     heading = "Large batches, single records and other loads"
-	cloudVolumes   heading = "Records of 1 KiB, three replicas"
+	cloudVolumes   heading = "Records of 1 KiB, replication factor 3"
 )
 
 func (r row) heading() heading {
@@ -226,7 +228,7 @@ func (r *report) isReliable(row row, s *system) bool {
 
 // entry returns this run's results for a benchmark, or nil if none of them is reliable.
 func (r *report) entry(row row) *entry {
-	e := &entry{title: row.title, run: fmt.Sprintf("`%s`, %s.", r.command(), r.where()) + r.f.warmed}
+	e := &entry{title: row.title, run: fmt.Sprintf("%s  # %s.", r.command(), r.where()) + r.f.warmed}
 	for _, n := range r.f.notShown {
 		e.run += " NOT SHOWN " + strings.Join(strings.Fields(n), " ")
 	}

@@ -128,30 +128,36 @@ func table() []row {
 		javaLatency.row(1), javaLatency.row(6), javaLatency.row(100),
 		kcatProducer.row(1), kcatProducer.row(6), kcatProducer.row(100),
 		smallBatches(1), smallBatches(6),
-		{name: "prod16k100", title: "batches of 16 KB, 100 partitions", leads: true, partitions: 100, systems: withLimit, args: likeJava,
+		{name: "prod16k100", title: "write throughput with producer batches of 16 KB, 100 partitions", leads: true,
+			partitions: 100, systems: withLimit, args: likeJava,
 			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
-		{name: "young", title: "batches of 16 KB, a new cluster", leads: true, young: true, partitions: 1, systems: []string{"holdfast"},
-			args:    likeJava,
-			figures: []figure{{"rate of the first 3 s to that later", "ratio", "", floors{1: {least("", 0.9)}, 3: {least("", 0.9)}}}}},
-		{name: "start", title: "start to open port, empty directory", brokers: []int{1}, starts: true, systems: []string{"holdfast", "kafka"},
+		{name: "young", title: "write throughput of a newly started cluster, producer batches of 16 KB", leads: true,
+			young: true, partitions: 1, systems: []string{"holdfast"},
+			args: likeJava,
+			figures: []figure{{"throughput in the cluster's first 3 s ÷ its later throughput", "ratio", "",
+				floors{1: {least("", 0.9)}, 3: {least("", 0.9)}}}}},
+		{name: "start", title: "time from starting a broker with no data until its port is open", brokers: []int{1},
+			starts: true, systems: []string{"holdfast", "kafka"},
 			figures: []figure{{"time", "seconds", "s", floors{1: {most("kafka", 0.05)}}}}},
-		{name: "first", title: "empty directories to first acknowledged record", brokers: []int{3}, starts: true, systems: []string{"holdfast", "kafka"},
+		{name: "first", title: "time from starting a new cluster until it acknowledges the first record", brokers: []int{3},
+			starts: true, systems: []string{"holdfast", "kafka"},
 			figures: []figure{{"time", "seconds", "s", floors{3: {most("kafka", 0.1)}}}}},
 		{name: "sustained", title: "produce 1 KiB with retention", brokers: []int{3}, lasts: true, once: true, partitions: 6, systems: []string{"holdfast"},
 			args:    []string{"prod", "-size", "1024", "-linger", "5ms"},
 			figures: []figure{{"MB/s", "MB/s", "", nil}, {"TB a day", "TB/day", "", nil}, {"largest data directory", "disk", "GB", nil}}},
-		{name: "idle", title: "%d idle partitions", brokers: []int{3}, idle: true, once: true, partitions: 6, systems: defaults,
+		{name: "idle", title: "performance of a cluster that also holds %d idle partitions", brokers: []int{3}, idle: true,
+			once: true, partitions: 6, systems: defaults,
 			args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
 				{"records/s of 100 B", "msgs/s", "", nil},
-				{"ratio to the rate without them", "msgs/s.ratio", "", floors{3: {least("", 0.95)}}},
+				{"throughput with idle partitions ÷ throughput without them", "msgs/s.ratio", "", floors{3: {least("", 0.95)}}},
 				{"1 synchronous producer, p50", "p50", "µs", nil},
-				{"ratio to the p50 without them", "p50.ratio", "", floors{3: {most("", 1.3)}}},
-				{"more CPUs at rest", "cores", "", floors{3: {most("", 0.02)}}},
+				{"p50 write latency with idle partitions ÷ p50 without them", "p50.ratio", "", floors{3: {most("", 1.3)}}},
+				{"extra CPU cores that the idle partitions use without any load", "cores", "", floors{3: {most("", 0.02)}}},
 				{"memory per replica", "KB", "KB", floors{3: {most("", 5)}}},
 			}},
 		consoleRow(),
-		{name: "prod100", title: "produce 100 B, sustained", lasting: true, partitions: 6,
+		{name: "prod100", title: "sustained write throughput with records of 100 B", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "100", "-linger", "5ms"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
@@ -159,7 +165,7 @@ func table() []row {
 					3: {least("kafkaf", 1.3), lastingRate, least("l3f", 0.7), more}}},
 				{"CPU seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
 			}},
-		{name: "prod1k", title: "produce 1 KiB, sustained", lasting: true, partitions: 6,
+		{name: "prod1k", title: "sustained write throughput with records of 1 KiB", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"},
 			plot: &plot{file: "throughput.svg", title: "Three brokers, records of 1 KiB: acknowledged in each second", unit: "MB/s",
 				key: "MB/s", before: "warm-up", after: "measured"},
@@ -172,13 +178,13 @@ func table() []row {
 					3: {most("kafkaf", 0.75), lastingCost, most("l3f", 1.6), less}}},
 				{"memory under load", "brokerRSS", "MB", floors{1: {most("kafka", 0.1)}, 3: {most("kafkaf", 0.1), most("kafka", 0.1)}}},
 			}},
-		{name: "tlsprod1k", title: "produce 1 KiB over TLS, sustained", tls: true, lasting: true, partitions: 6,
+		{name: "tlsprod1k", title: "sustained write throughput over TLS with records of 1 KiB", tls: true, lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"}, systems: []string{"holdfast", "cached", "kafka", "kafkaf"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{1: {least("kafkaf", 1.5), inTheClear}, 3: {least("kafkaf", 1.5), inTheClear}}},
 				{"CPU seconds per GB", "brokerCPUs/GB", "", nil},
 			}},
-		{name: "sync1", title: "1 synchronous producer, 100 B", partitions: 6, args: oneInTurn,
+		{name: "sync1", title: "1 producer writes records of 100 B, and waits for each acknowledgement", partitions: 6, args: oneInTurn,
 			figures: []figure{
 				{"p50", "p50", "µs", floors{
 					1: {most("kafkaf", 0.6), most("l1f", 1.1)},
@@ -187,7 +193,8 @@ func table() []row {
 				{"requests/s", "req/s", "", nil},
 				{"CPU µs per request", "brokerCPUus/req", "", nil},
 			}},
-		{name: "sync32", title: "32 synchronous producers on 6 partitions, 1 KiB", partitions: 6, args: []string{"sync", "-clients", "32", "-size", "1024"},
+		{name: "sync32", title: "32 producers write records of 1 KiB to 6 partitions, and wait for each acknowledgement",
+			partitions: 6, args: []string{"sync", "-clients", "32", "-size", "1024"},
 			figures: []figure{
 				{"requests/s", "req/s", "", floors{
 					1: {least("kafkaf", 2), least("kafka", 0.45), least("l1f", 1)},
@@ -195,7 +202,8 @@ func table() []row {
 				{"p99", "p99", "µs", nil},
 				{"CPU µs per request", "brokerCPUus/req", "", nil},
 			}},
-		{name: "sync200", title: "200 synchronous producers on 200 partitions, 100 B", brokers: []int{1}, partitions: 200, args: []string{"sync", "-clients", "200", "-size", "100"},
+		{name: "sync200", title: "200 producers write records of 100 B to 200 partitions, and wait for each acknowledgement",
+			brokers: []int{1}, partitions: 200, args: []string{"sync", "-clients", "200", "-size", "100"},
 			figures: []figure{
 				{"requests/s", "req/s", "", floors{1: {least("kafkaf", 2), least("l1j", 0.7)}}},
 				{"p50", "p50", "µs", nil},
@@ -205,10 +213,12 @@ func table() []row {
 		openLoop("lat10k", "10,000", floors{
 			1: {most("kafkaf", 0.35), most("kafka", 1.5), most("l1f", 1.5)},
 			3: {most("kafkaf", 0.25), most("kafka", 0.33), most("l3f", 2), less}}),
-		transactions{producers: 1}.row("txn1", "1 producer, transactions of 100 records"),
-		transactions{producers: 1, offsets: true}.row("txn1offsets", "1 producer, transactions of 100 records and an offset"),
-		transactions{producers: 32}.row("txn32", "32 producers, transactions of 100 records"),
-		transactions{producers: 32, offsets: true}.row("txn32offsets", "32 producers, transactions of 100 records and an offset"),
+		transactions{producers: 1}.row("txn1", "1 producer commits transactions of 100 records each"),
+		transactions{producers: 1, offsets: true}.row("txn1offsets", "1 producer commits transactions, each with 100 records "+
+			"and a consumer offset"),
+		transactions{producers: 32}.row("txn32", "32 producers commit transactions of 100 records each"),
+		transactions{producers: 32, offsets: true}.row("txn32offsets", "32 producers commit transactions, each with 100 records "+
+			"and a consumer offset"),
 		{name: "members", title: "1,000 members form a group, consumer protocol", brokers: []int{3}, once: true, systems: defaults,
 			coordinated: formGroup, figures: []figure{{"until each has its partition", "seconds", "s", floors{3: {most("kafka", 1)}}}}},
 		{name: "consumers", title: "1,000 consumers of 100 partitions, 200/s of 1 KiB", partitions: 100, systems: defaults,
@@ -237,9 +247,9 @@ func table() []row {
 			}},
 		{name: "compacted", title: "1,000 idle compacted partitions", brokers: []int{1}, rests: true, once: true, partitions: 1000,
 			systems: defaults, figures: []figure{{"of a CPU", "percent", "%", floors{1: {most("", 1)}}}}},
-		consume("cons100", "consume 100 B, hot", "100", 8_000_000),
-		consume("cons1k", "consume 1 KiB, hot", "1024", 1_500_000),
-		consume("tlscons1k", "consume 1 KiB over TLS, hot", "1024", 1_500_000).overTLS(),
+		consume("cons100", "read throughput with records of 100 B from the page cache", "100", 8_000_000),
+		consume("cons1k", "read throughput with records of 1 KiB from the page cache", "1024", 1_500_000),
+		consume("tlscons1k", "read throughput over TLS with records of 1 KiB from the page cache", "1024", 1_500_000).overTLS(),
 		{name: "commit1000", title: "1,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 1000, systems: []string{"holdfast"}, once: true, figures: commitFigures(15, 40)},
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
@@ -249,7 +259,8 @@ func table() []row {
 
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
 func smallBatches(partitions int) row {
-	return row{name: fmt.Sprint("prod16k", partitions), title: "batches of 16 KB, " + partitionWords(partitions), leads: true,
+	return row{name: fmt.Sprint("prod16k", partitions), title: "write throughput with producer batches of 16 " +
+		"KB, " + partitionWords(partitions), leads: true,
 		partitions: partitions, args: append(slices.Clone(likeJava), "-warm", "2s"), systems: []string{"holdfast", "kafka", "l1j", "l3j"},
 		figures: []figure{
 			{"records/s", "msgs/s", "", floors{3: {least("l3j", 0.9)}}},
@@ -259,7 +270,8 @@ func smallBatches(partitions int) row {
 
 // openLoop sends rate records a second, whatever becomes of them.
 func openLoop(name, rate string, p99 floors, brokers ...int) row {
-	return row{name: name, title: fmt.Sprintf("open loop, %s/s of 1 KiB", rate), brokers: brokers, partitions: 6,
+	return row{name: name, title: fmt.Sprintf("latency of writing a steady %s records of 1 KiB a second", rate),
+		brokers: brokers, partitions: 6,
 		args: []string{"lat", "-rate", strings.ReplaceAll(rate, ",", ""), "-size", "1024"},
 		figures: []figure{
 			{"produce p99", "produce.p99", "ms", p99},

@@ -103,7 +103,8 @@ func measure(t *testing.T, r row, rounds int) {
 		t.Errorf("p99 of the longest gap %v, want at most %v", p99, allowed(r.p99))
 	}
 	rig.Record(t, rig.Result{What: "longest gap without an acknowledgement, 1,000 records/s, " + r.name, Rounds: len(gaps), Acknowledged: acked, Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("p50 %v, p99 %v, worst %v; another leader is named after %v, worst %v", p50.Round(time.Millisecond), p99.Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond),
+		Figures: fmt.Sprintf("p50 %v pause in writes, p99 %v, longest pause %v; another leader is named after %v, worst %v",
+			p50.Round(time.Millisecond), p99.Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond),
 			elected[len(elected)/2].Round(time.Millisecond), elected[len(elected)-1].Round(time.Millisecond))})
 }
 

@@ -77,7 +77,8 @@ func TestRestartWithManyPartitions(t *testing.T) {
 			}
 		}
 	}
-	figures := fmt.Sprintf("first write after %v, in sync after %v, with %.1f s of processor time",
+	figures := fmt.Sprintf("after the broker's restart, the first write succeeded in %v and the broker's replicas were in sync "+
+		"in %v, using %.1f s of CPU time",
 		written.Round(time.Millisecond), inSync.Round(time.Millisecond), stat.CPUTime())
 	t.Log(figures)
 	rig.Record(t, rig.Result{What: fmt.Sprintf("start after kill -9 of one of three brokers with %d partitions, all written", partitions),

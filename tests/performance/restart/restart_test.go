@@ -66,7 +66,8 @@ func TestRestartTime(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{
 		What: fmt.Sprintf("start after kill -9 with %d partitions and %d MiB of log", partitions+4, total>>20),
-		Figures: fmt.Sprintf("slowest of three starts with %d MiB of log: %v; with %d MiB: %v",
+		Figures: fmt.Sprintf("time and disk reads of the slowest of three broker restarts with %d MiB of stored records: %v; "+
+			"with %d MiB: %v",
 			little>>20, short, total>>20, long),
 		Rounds: 6, Seconds: time.Since(began).Seconds(),
 	})

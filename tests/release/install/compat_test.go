@@ -233,7 +233,8 @@ func TestComposeFiles(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "Compose files for Kafka's images, with the compat image, on " + e.Version(t),
 		Rounds: len(files), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d of %d sampled ones with one broker work unchanged on %s", worked["one"], tried["one"], e.Version(t))})
+		Figures: fmt.Sprintf("%d of %d sampled Compose files for a single Kafka broker work unchanged with Holdfast's image on "+
+			"%s", worked["one"], tried["one"], e.Version(t))})
 }
 
 // Without the broker secret, a Compose file with three brokers starts at most one, and the others must print which

@@ -65,7 +65,7 @@ func upgradeCluster(t *testing.T, version, commit string) {
 	}
 	result := rig.Outcome{Rounds: 1, Report: report, Seconds: time.Since(began).Seconds()}.
 		Result("the .deb on a running cluster of three, one broker at a time, then finalised", seed)
-	result.Figures = version + " to " + cli.Version
+	result.Figures = "the cluster was upgraded from version " + version + " to " + cli.Version
 	rig.Record(t, result)
 }
 

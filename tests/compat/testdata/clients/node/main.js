@@ -93,7 +93,7 @@ const groupWithDefaults = async (r) => {
 
 const group = async (r) => {
   if (r.mode === 'defaults') return groupWithDefaults(r)
-  if (r.op === 'new-protocol') throw new Unsupported('it has only the classic one')
+  if (r.op === 'new-protocol') throw new Unsupported('the client supports only the classic consumer group protocol, not KIP-848')
   const c = connect(r).consumer({ groupId: r.group, sessionTimeout: 10000, heartbeatInterval: 500, metadataMaxAge: 1000, maxWaitTimeInMs: 100 })
   c.on(c.events.GROUP_JOIN, (e) => emit('assigned', { partitions: Object.values(e.payload.memberAssignment).flat() }))
   await c.connect()

@@ -30,7 +30,7 @@ func (client) Produce(r proto.Request, emit proto.Emit) error {
 	case "ordinary":
 		w.RequiredAcks = kafka.RequireAll
 	case "idempotent", "kept":
-		return proto.Unsupported("it has no idempotent producer")
+		return proto.Unsupported("the client has no idempotent producer")
 	}
 	defer w.Close()
 	var messages []kafka.Message
@@ -79,7 +79,7 @@ func (client) Consume(r proto.Request, emit proto.Emit) error {
 // it was assigned.
 func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
 	if r.Op != "" {
-		return proto.Unsupported("it has only the classic protocol, and subscribes to names")
+		return proto.Unsupported("the client supports only the classic consumer group protocol, and subscribes only by topic name")
 	}
 	g, err := kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
 		ID: r.Group, Brokers: []string{r.Addr}, Topics: []string{r.Topic}, StartOffset: kafka.FirstOffset,

@@ -163,7 +163,7 @@ func (m member) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consume
 
 func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
 	if r.Op != "" {
-		return proto.Unsupported("it has only the classic protocol, and subscribes to names")
+		return proto.Unsupported("the client supports only the classic consumer group protocol, and subscribes only by topic name")
 	}
 	c, err := config(r)
 	if err != nil {

@@ -30,7 +30,7 @@ func config(r proto.Request) (*sarama.Config, error) {
 	c.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	c.Consumer.MaxWaitTime = 100 * time.Millisecond
 	if r.Compression == "zstd" {
-		return nil, proto.Unsupported("zstd: brokers refuse it in the produce requests of 2018")
+		return nil, proto.Unsupported("brokers reject zstd in the old Produce request version that this client sends")
 	}
 	if r.Compression != "" {
 		c.Producer.Compression = codecs[r.Compression]
@@ -151,7 +151,7 @@ func (m member) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consume
 
 func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
 	if r.Op != "" {
-		return proto.Unsupported("it has only the classic protocol, and subscribes to names")
+		return proto.Unsupported("the client supports only the classic consumer group protocol, and subscribes only by topic name")
 	}
 	c, err := config(r)
 	if err != nil {
@@ -228,7 +228,7 @@ func admin(cl sarama.Client, c *sarama.Config, r proto.Request) (string, error) 
 	case "delete-topic":
 		return "", adm.DeleteTopic(r.Topic)
 	}
-	return "", proto.Unsupported("the client had no such call in 2018")
+	return "", proto.Unsupported("this client version of 2018 lacks the admin operation")
 }
 
 func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {

@@ -64,7 +64,7 @@ class Listener(aiokafka.ConsumerRebalanceListener):
 async def group(r):
     async with consumer(r) as c:
         if r.get("op") == "new-protocol":
-            raise proto.Unsupported("it has only the classic one")
+            raise proto.Unsupported("the client supports only the classic consumer group protocol, not KIP-848")
         if r.get("op") == "pattern":
             c.subscribe(pattern=r["topic"], listener=Listener())
         else:
@@ -122,7 +122,7 @@ async def admin_value(a, r):
         tp = TopicPartition(topic, r["partition"])
         return (await a.list_consumer_group_offsets(name, partitions=[tp]))[tp].offset
     else:
-        raise proto.Unsupported("the admin client has no such call")
+        raise proto.Unsupported("the admin client lacks this operation")
     return ""
 
 

@@ -194,7 +194,7 @@ def outcome(m: ck.Message) -> ck.AcknowledgeType:
 
 def share(r: dict[str, Any]) -> None:
     if r["time"]:
-        raise proto.Unsupported("its share consumer cannot renew a lock")
+        raise proto.Unsupported("the client's share consumer cannot renew the lock on a record")
     with ck.ShareConsumer({**reach(r), "group.id": r["group"], "share.acknowledgement.mode": r["mode"]}) as c:
         c.subscribe([r["topic"]])
         while not stopped.is_set():

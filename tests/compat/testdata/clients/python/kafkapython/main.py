@@ -16,14 +16,14 @@ NEW_CALLS = ("describe-topic", "describe-config", "list-groups", "describe-group
 def missing(r):
     """What the versions of 2019 had not got."""
     if OLD and (r["verb"] == "produce" and (r["mode"] in ("idempotent", "kept") or r["compression"] == "zstd") or r.get("op") in NEW_CALLS):
-        raise proto.Unsupported("not in 2019")
+        raise proto.Unsupported("this client version of 2019 lacks the feature")
 
 
 def reach(r):
     conf = {"bootstrap_servers": r["addr"]}
     if login := r.get("login"):
         if OLD and login["mechanism"] != "PLAIN":
-            raise proto.Unsupported("not in 2019")
+            raise proto.Unsupported("this client version of 2019 lacks the feature")
         conf.update(security_protocol="SASL_SSL", ssl_cafile=login["ca"], sasl_mechanism=login["mechanism"],
                     sasl_plain_username=login["user"], sasl_plain_password=login["password"])
         if login["mechanism"] == "OAUTHBEARER":
@@ -98,7 +98,7 @@ class Listener(kafka.ConsumerRebalanceListener):
 def group(r):
     c = consumer(r)
     if r.get("op") == "new-protocol":
-        raise proto.Unsupported("it has only the classic one")
+        raise proto.Unsupported("the client supports only the classic consumer group protocol, not KIP-848")
     if r.get("op") == "pattern":
         c.subscribe(pattern=r["topic"], listener=Listener(c))
     else:

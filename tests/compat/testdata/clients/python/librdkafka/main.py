@@ -186,7 +186,7 @@ def consume(r):
 
 def group(r):
     if r.get("op") == "new-protocol":
-        raise proto.Unsupported("it has only the classic one")
+        raise proto.Unsupported("the client supports only the classic consumer group protocol, not KIP-848")
     rk, held = consumer(r), None
     check(lib.rd_kafka_subscribe(rk, places(r["topic"], -1, 0)))
     while not stopped.is_set():
@@ -216,7 +216,7 @@ def admin(r):
         check(once_known(lambda: lib.rd_kafka_query_watermark_offsets(rk, r["topic"].encode(), r["partition"], c.byref(low), c.byref(high), 20000)))
         out = high.value
     else:
-        raise proto.Unsupported("the test of old versions only lists topics and offsets")
+        raise proto.Unsupported("for old librdkafka versions, the admin test only lists topics and offsets")
     emit("value", value=str(out))
 
 

@@ -58,7 +58,7 @@ async fn partition(r: &Value) -> Result<PartitionClient, Failure> {
 
 async fn produce(r: &Value) -> Result<(), Failure> {
     if matches!(text(r, "mode"), "idempotent" | "kept") {
-        return unsupported("it has no idempotent producer");
+        return unsupported("the client has no idempotent producer");
     }
     let compression = match text(r, "compression") {
         "none" => Compression::NoCompression,
@@ -125,7 +125,7 @@ async fn admin(r: &Value) -> Result<(), Failure> {
             topics.iter().find(|t| t.name == topic).map_or(0, |t| t.partitions.len()).to_string()
         }
         "list-offsets" => partition(r).await?.get_offset(OffsetAt::Latest).await?.to_string(),
-        _ => return unsupported("the client has no such call"),
+        _ => return unsupported("the client lacks this admin operation"),
     };
     emit(json!({"event": "value", "value": value}));
     Ok(())
@@ -156,7 +156,7 @@ async fn answer(r: &Value) -> Result<(), Failure> {
         "consume" => consume(r).await,
         "admin" => admin(r).await,
         "survive" => survive(r).await,
-        "group" => unsupported("the client has no groups"),
+        "group" => unsupported("the client has no consumer groups"),
         _ => unsupported("the client has no such thing"),
     }
 }
