@@ -25,6 +25,7 @@ func ForCommand(command controller.Command, reply *controller.Reply, failed kafk
 		}
 		list = append(list, audit.Change{Kind: kind, Action: action, Name: name, Detail: detail, Result: code})
 	}
+	changedLinks(command, reply, add)
 	switch c := command.(type) {
 	case controller.CreateTopics:
 		for i, t := range c.Topics {
@@ -50,9 +51,6 @@ func ForCommand(command controller.Command, reply *controller.Reply, failed kafk
 				add(audit.Settings, "alter", x.Resource.String(), changedSettings(x, c.Replace), code)
 			}
 		}
-	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors,
-		controller.SettleRanges, controller.AdvanceFailback:
-		changedLinks(c, reply, add)
 	case controller.AlterACLs:
 		aclEvents(c, reply, add)
 	case controller.AlterCredentials:
