@@ -77,7 +77,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A topic on {{ $labels.job }} refuses writes until a group reads: see holdfast cluster health"
+          summary: "A topic on {{ $labels.job }} refuses writes, because it keeps unread records for a group on a nearly full disk: see holdfast cluster health"
 
       - alert: HoldfastMirrorDiverged
         expr: sum by (job, link) (holdfast_mirror_partitions{state="diverged"}) > 0
@@ -89,28 +89,28 @@ groups:
         expr: max by (job, link) (holdfast_mirror_late_offsets) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The source of link {{ $labels.link }} of {{ $labels.job }} has records beyond the promotion: see holdfast cluster health"
+          summary: "The source of link {{ $labels.link }} of {{ $labels.job }} was written to after the mirror was promoted: see holdfast cluster health"
 
       - alert: HoldfastTransactionInDoubt
         expr: max by (job) (holdfast_transactions_in_doubt) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A transaction on {{ $labels.job }} holds readers back until an operator ends it: see holdfast txn list"
+          summary: "A transaction on {{ $labels.job }} blocks read_committed consumers until an operator ends it: see holdfast txn list"
 
       - alert: HoldfastTransactionStuck
         expr: max by (job) (holdfast_transactions_stuck) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "A transaction on {{ $labels.job }} does not end, and holds readers back: see holdfast txn list"
+          summary: "A transaction on {{ $labels.job }} is hanging, and blocks read_committed consumers: see holdfast txn list"
 
       - alert: HoldfastTransactionsRefused
         expr: holdfast_transaction_coordinators_refusing > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} coordinators of transactions on {{ $labels.instance }} are {{ $labels.reason }}"
+          summary: "{{ $value }} transaction coordinators on {{ $labels.instance }} are {{ $labels.reason }}"
 
   # Clients work, but the next failure may stop them.
   - name: holdfast-warning
@@ -126,7 +126,7 @@ groups:
         expr: max by (job) (holdfast_tails_unaccepted) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has set records aside: see holdfast loss list"
+          summary: "{{ $labels.job }} has a follower that saved records which its leader lacks: see holdfast loss list"
 
       - alert: HoldfastBrokerVanished
         # Counts, because a pod comes back under another address. Older brokers have only the second metric.
@@ -134,7 +134,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Prometheus does not find {{ $value }} of the members of {{ $labels.job }}"
+          summary: "Prometheus does not find {{ $value }} of the brokers and controllers of {{ $labels.job }}"
 
       - alert: HoldfastBrokerNotReady
         # Longer than the ten minutes for which a broker that catches up is not ready by default.
@@ -193,28 +193,28 @@ groups:
         expr: increase(holdfast_cleaner_failed_receipts_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has discarded a compacted copy that did not match its log"
+          summary: "{{ $labels.instance }} has discarded compaction output that did not match the log"
 
       - alert: HoldfastCompactionLate
         expr: holdfast_cleaner_late_partitions > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} wait for compaction, and grow"
+          summary: "{{ $value }} partitions on {{ $labels.instance }} are growing, because compaction is late or has failed"
 
       - alert: HoldfastTransactionLong
         # Flink keeps a transaction open from one checkpoint to the next.
         expr: max by (job) (holdfast_transaction_oldest_seconds) > 600
         labels: {severity: warning}
         annotations:
-          summary: "A transaction on {{ $labels.job }} has held readers back for {{ $value | humanizeDuration }}"
+          summary: "A transaction on {{ $labels.job }} has blocked read_committed consumers for {{ $value | humanizeDuration }}"
 
       - alert: HoldfastTransactionalIDsRunOut
         expr: max by (job) (holdfast_transactional_id_room_used_ratio) >= 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Transactional ids on {{ $labels.job }} take {{ $value | humanizePercentage }} of their room"
+          summary: "Transactional ids on {{ $labels.job }} take {{ $value | humanizePercentage }} of their memory limit"
 
       - alert: HoldfastProducerDropsRecords
         # Anybody who can connect can make the signs that are not authorized. Several brokers may count the same records.
@@ -235,13 +235,13 @@ groups:
         expr: max by (job, consumergroup, topic) (holdfast_queue_given_up_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_given_up_total[30m]))
         labels: {severity: warning}
         annotations:
-          summary: "Share group {{ $labels.consumergroup }} has given up records of {{ $labels.topic }}: it needs a dead letter topic"
+          summary: "Share group {{ $labels.consumergroup }} has dropped failed records of {{ $labels.topic }}: it needs a dead letter topic"
 
       - alert: HoldfastQueueExpires
         expr: max by (job, consumergroup, topic) (holdfast_queue_expired_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_expired_total[30m]))
         labels: {severity: warning}
         annotations:
-          summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them; with holdfast_queue_upper_bound at 1, they may have been no jobs"
+          summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them. If holdfast_queue_upper_bound is 1, the deleted offsets may have held no jobs, such as transaction markers"
 
       # A worker that hangs once does not fire this: locks have to go on expiring.
       - alert: HoldfastQueueLocksExpire
@@ -277,7 +277,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The loss window of link {{ $labels.link }} of {{ $labels.job }} is too long: see holdfast mirror status"
+          summary: "The replication lag (RPO) of link {{ $labels.link }} of {{ $labels.job }} is too high: see holdfast mirror status"
 
       - alert: HoldfastMirrorPaused
         expr: sum by (job, link) (holdfast_mirror_partitions{state=~"paused|checking"}) > 0
@@ -291,40 +291,40 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Link {{ $labels.link }} of {{ $labels.job }} leaves topics or groups out: see holdfast mirror status"
+          summary: "Link {{ $labels.link }} of {{ $labels.job }} cannot mirror some topics or groups: see holdfast mirror status"
 
       - alert: HoldfastBackupStale
         expr: max by (job) (holdfast_archive_point_age_seconds - holdfast_archive_point_age_max_seconds) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The newest complete backup of {{ $labels.job }} is too old: see holdfast archive status"
+          summary: "The newest complete restore point of {{ $labels.job }} is too old: see holdfast archive status"
 
       - alert: HoldfastBackupUnsound
         expr: max by (job) (holdfast_archive_sound_point_age_seconds - holdfast_archive_sound_point_age_max_seconds) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The newest backup of {{ $labels.job }} that was read back is too old: see holdfast archive status"
+          summary: "The newest verified restore point of {{ $labels.job }} is too old: see holdfast archive status"
 
       - alert: HoldfastBackupDamaged
         expr: max by (job) (holdfast_archive_damaged_objects - min_over_time(holdfast_archive_damaged_objects[1h])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The store of {{ $labels.job }} has damaged objects of its backups: see holdfast archive list"
+          summary: "The backup storage of {{ $labels.job }} has damaged objects: see holdfast archive list"
 
       - alert: HoldfastBackupStoreFails
         expr: holdfast_archive_store_failing_seconds > 600
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the store of its backups: see holdfast archive check"
+          summary: "{{ $labels.instance }} cannot use the backup storage: see holdfast archive check"
 
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "A certificate or authority of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
+          summary: "A certificate or CA of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
 
       - alert: HoldfastOpenFiles
         expr: process_open_fds{job=~"holdfast.*"} / process_max_fds > 0.8
@@ -344,7 +344,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Producers take more than half of their memory on {{ $labels.instance }}: see holdfast cluster health"
+          summary: "Producer state uses more than half of producer.state.max.bytes on {{ $labels.instance }}: see holdfast cluster health"
 
       - alert: HoldfastAuditEventsLost
         expr: increase(holdfast_audit_lost_events_total[10m]) > 0

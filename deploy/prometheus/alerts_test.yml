@@ -24,7 +24,7 @@ tests:
         alertname: HoldfastTailSetAside
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
-            exp_annotations: {summary: "holdfast has set records aside: see holdfast loss list"}
+            exp_annotations: {summary: "holdfast has a follower that saved records which its leader lacks: see holdfast loss list"}
       - {eval_time: 1m, alertname: HoldfastTailSetAside}
 
   - name: a restart is no alert, a broker that stays away is a warning, and other jobs do not count
@@ -110,7 +110,7 @@ tests:
         alertname: HoldfastBrokerVanished
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
-            exp_annotations: {summary: Prometheus does not find 1 of the members of holdfast}
+            exp_annotations: {summary: Prometheus does not find 1 of the brokers and controllers of holdfast}
       - {eval_time: 22m, alertname: HoldfastBrokerVanished}
 
   - name: a job with the wrong name does not pass for a healthy cluster
@@ -135,7 +135,7 @@ tests:
         alertname: HoldfastTransactionInDoubt
         exp_alerts:
           - exp_labels: {job: holdfast, severity: critical}
-            exp_annotations: {summary: "A transaction on holdfast holds readers back until an operator ends it: see holdfast txn list"}
+            exp_annotations: {summary: "A transaction on holdfast blocks read_committed consumers until an operator ends it: see holdfast txn list"}
       - {eval_time: 2m, alertname: HoldfastTransactionStuck}
       - {eval_time: 3m, alertname: HoldfastTransactionInDoubt}
 
@@ -181,14 +181,14 @@ tests:
         alertname: HoldfastQueueGivesUp
         exp_alerts:
           - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
-            exp_annotations: {summary: "Share group workers has given up records of jobs: it needs a dead letter topic"}
+            exp_annotations: {summary: "Share group workers has dropped failed records of jobs: it needs a dead letter topic"}
       - {eval_time: 55m, alertname: HoldfastQueueGivesUp}
       - {eval_time: 5m, alertname: HoldfastQueueExpires}
       - eval_time: 15m
         alertname: HoldfastQueueExpires
         exp_alerts:
           - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
-            exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them; with holdfast_queue_upper_bound at 1, they may have been no jobs"}
+            exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them. If holdfast_queue_upper_bound is 1, the deleted offsets may have held no jobs, such as transaction markers"}
       - {eval_time: 45m, alertname: HoldfastQueueExpires}
 
   - name: locks that keep expiring warn, and a worker that hangs once does not
@@ -249,7 +249,7 @@ tests:
         alertname: HoldfastUnreadRefusesWrites
         exp_alerts:
           - exp_labels: {job: holdfast, severity: critical}
-            exp_annotations: {summary: "A topic on holdfast refuses writes until a group reads: see holdfast cluster health"}
+            exp_annotations: {summary: "A topic on holdfast refuses writes, because it keeps unread records for a group on a nearly full disk: see holdfast cluster health"}
 
   - name: many producers warn before new ones wait
     interval: 1m
@@ -262,7 +262,7 @@ tests:
         alertname: HoldfastManyProducers
         exp_alerts:
           - exp_labels: {job: holdfast, instance: a, severity: warning}
-            exp_annotations: {summary: "Producers take more than half of their memory on a: see holdfast cluster health"}
+            exp_annotations: {summary: "Producer state uses more than half of producer.state.max.bytes on a: see holdfast cluster health"}
 
   - name: a link is quiet through a restart of its source, and has one alert for each thing that lasts
     interval: 1m
@@ -287,13 +287,13 @@ tests:
         alertname: HoldfastMirrorLateWrites
         exp_alerts:
           - exp_labels: {job: holdfast, link: old, severity: critical}
-            exp_annotations: {summary: "The source of link old of holdfast has records beyond the promotion: see holdfast cluster health"}
+            exp_annotations: {summary: "The source of link old of holdfast was written to after the mirror was promoted: see holdfast cluster health"}
       - {eval_time: 2m, alertname: HoldfastStandbyBehind}
       - eval_time: 18m
         alertname: HoldfastStandbyBehind
         exp_alerts:
           - exp_labels: {job: holdfast, link: old, severity: warning}
-            exp_annotations: {summary: "The loss window of link old of holdfast is too long: see holdfast mirror status"}
+            exp_annotations: {summary: "The replication lag (RPO) of link old of holdfast is too high: see holdfast mirror status"}
       - {eval_time: 2m, alertname: HoldfastMirrorPaused}
       - eval_time: 18m
         alertname: HoldfastMirrorPaused
@@ -305,7 +305,7 @@ tests:
         alertname: HoldfastMirrorLeftOut
         exp_alerts:
           - exp_labels: {job: holdfast, link: old, severity: warning}
-            exp_annotations: {summary: "Link old of holdfast leaves topics or groups out: see holdfast mirror status"}
+            exp_annotations: {summary: "Link old of holdfast cannot mirror some topics or groups: see holdfast mirror status"}
 
   - name: a backup is quiet through one point that fails, and has one alert for each thing that lasts
     interval: 1m
@@ -322,23 +322,23 @@ tests:
         alertname: HoldfastBackupUnsound
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
-            exp_annotations: {summary: "The newest backup of holdfast that was read back is too old: see holdfast archive status"}
+            exp_annotations: {summary: "The newest verified restore point of holdfast is too old: see holdfast archive status"}
       - {eval_time: 5m, alertname: HoldfastBackupDamaged}
       - eval_time: 20m
         alertname: HoldfastBackupDamaged
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
-            exp_annotations: {summary: "The store of holdfast has damaged objects of its backups: see holdfast archive list"}
+            exp_annotations: {summary: "The backup storage of holdfast has damaged objects: see holdfast archive list"}
       - {eval_time: 80m, alertname: HoldfastBackupDamaged}
       - {eval_time: 31m, alertname: HoldfastBackupStale}
       - eval_time: 50m
         alertname: HoldfastBackupStale
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
-            exp_annotations: {summary: "The newest complete backup of holdfast is too old: see holdfast archive status"}
+            exp_annotations: {summary: "The newest complete restore point of holdfast is too old: see holdfast archive status"}
       - {eval_time: 2m, alertname: HoldfastBackupStoreFails}
       - eval_time: 50m
         alertname: HoldfastBackupStoreFails
         exp_alerts:
           - exp_labels: {job: holdfast, instance: a, severity: warning}
-            exp_annotations: {summary: "a cannot use the store of its backups: see holdfast archive check"}
+            exp_annotations: {summary: "a cannot use the backup storage: see holdfast archive check"}

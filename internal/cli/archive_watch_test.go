@@ -43,7 +43,7 @@ func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
 	p.run("archive restore --topic orders --as copy --yes --no-wait").want(t, 0)
 	shown := []string{
 		browser.Await("/backups", "restore 1 has stopped in copy-0").Body,
-		browser.Await("/backups", "Newest complete point").Body,
+		browser.Await("/backups", "Newest complete restore point").Body,
 		browser.Get("/brokers/1").Body,
 		p.run("cluster health").want(t, command.ExitBad, "- archive: restore 1 has stopped in copy-0", "holdfast archive finish 1").out,
 		p.run("doctor -O json").want(t, command.ExitBad, `"backup-shares-disk"`).out,

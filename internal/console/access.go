@@ -41,10 +41,10 @@ func denialBySetting(local bool, setting string, e admin.Entry) string {
 	case setting == "auto" && e.Starting != "":
 		return "The broker is starting or stopping."
 	case setting == "auto" && e.Open:
-		return "Access rules are not enforced, so the console opens only by a link: `holdfast console` prints one. " +
+		return "ACLs are not enforced, so the console opens only by a link: `holdfast console` prints one. " +
 			"admin.console=all opens it to everybody who can reach this port."
 	case setting == "auto":
-		return "The console answers only on the broker's own machine, because access rules are not enforced. " +
+		return "The console answers only on the broker's own machine, because ACLs are not enforced. " +
 			"admin.console=all opens it to everybody who can reach this port."
 	case setting == "loopback":
 		return "The console answers only on the broker's own machine, and not through a proxy " +

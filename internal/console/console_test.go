@@ -250,11 +250,11 @@ func TestSecureCluster(t *testing.T) {
 	t.Run("a user without rights sees and changes nothing", func(t *testing.T) {
 		admin.Await("/", "User:admin sees [orders] and the cluster: true")
 		expect(t, alice.Get("/"), 200, "User:alice sees [] and the cluster: false")
-		expect(t, alice.Post("/create", url.Values{"topic": {"mine"}}), 403, "You lack the right")
-		expect(t, alice.Post("/write", orders), 403, "You lack the right")
+		expect(t, alice.Post("/create", url.Values{"topic": {"mine"}}), 403, "You lack the permission")
+		expect(t, alice.Post("/write", orders), 403, "You lack the permission")
 		expect(t, admin.Post("/write", orders), 200, "written")
 		expect(t, admin.Get("/read?topic=orders"), 200, "600000 bytes")
-		expect(t, alice.Get("/read?topic=orders"), 403, "You lack the right")
+		expect(t, alice.Get("/read?topic=orders"), 403, "You lack the permission")
 	})
 
 	t.Run("every broker goes by the browser's address", func(t *testing.T) {
@@ -270,8 +270,8 @@ func TestSecureCluster(t *testing.T) {
 		there.Client.Transport = &http.Transport{DisableKeepAlives: true,
 			DialContext: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(elsewhere)}}).DialContext}
 		c.Await("alice may write from there", func() bool { return there.Post("/write", orders).Status == 200 })
-		expect(t, alice.Post("/write", orders), 403, "You lack the right")
-		expect(t, there.Post("/create", url.Values{"topic": {"theirs"}}), 403, "You lack the right")
+		expect(t, alice.Post("/write", orders), 403, "You lack the permission")
+		expect(t, there.Post("/create", url.Values{"topic": {"theirs"}}), 403, "You lack the permission")
 		awaitAudit(t, c, -1, `"User:alice"`, `"listener":"console"`, elsewhere, "theirs")
 	})
 

@@ -56,7 +56,7 @@ var (
 		kerr.TransactionalIDAuthorizationFailed}
 	notFoundErrors = []error{kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound}
 	titles         = map[int]string{http.StatusBadRequest: "That does not work", http.StatusUnauthorized: "Logged out",
-		http.StatusForbidden: "You lack the right for this", http.StatusNotFound: "Not found", http.StatusTooManyRequests: "Too busy",
+		http.StatusForbidden: "You lack the permission for this", http.StatusNotFound: "Not found", http.StatusTooManyRequests: "Too busy",
 		http.StatusInternalServerError: "This page has failed", http.StatusBadGateway: "The cluster could not do this",
 		http.StatusServiceUnavailable: "This broker is not serving", http.StatusGatewayTimeout: "The cluster does not answer"}
 )
@@ -76,7 +76,7 @@ func Explain(err error) Problem {
 		p.Status = own.status
 	case denied, slices.ContainsFunc(authorizationErrors, is):
 		p.Status = http.StatusForbidden
-		p.Fix = "The console has the rights of whoever is logged in. Log in as another user, or ask an administrator for an access rule."
+		p.Fix = "The console has the permissions of the logged-in user. Log in as another user, or ask an administrator for an ACL."
 	case slices.ContainsFunc(notFoundErrors, is):
 		p.Status = http.StatusNotFound
 	case explained && known.Code == failure.Usage:
@@ -87,7 +87,7 @@ func Explain(err error) Problem {
 			"context deadline exceeded", "no answer came in time").Replace(p.Text)
 		fallthrough
 	case ops.IsUnavailable(err):
-		p.Fix = "A broker may be down or frozen: the overview says which."
+		p.Fix = "A broker may be down or frozen: the overview shows which broker."
 		p.noResponse = true
 	}
 	p.Title = titles[p.Status]
@@ -99,7 +99,7 @@ func Explain(err error) Problem {
 func explainForMethod(method string, err error) Problem {
 	p := Explain(err)
 	if p.noResponse && method == http.MethodPost {
-		p.Fix += " The change may have been made all the same."
+		p.Fix += " The change may have been made despite this error."
 	}
 	return p
 }

@@ -201,7 +201,8 @@ func (r *Request) MaySeeCluster() (bool, error) {
 func (r *Request) MustSeeCluster() error {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
-		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed,
+			Message: string(r.User) + " needs the Describe permission on the cluster"}
 	}
 	return err
 }

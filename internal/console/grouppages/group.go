@@ -84,7 +84,7 @@ func showGroup(r *console.Request) error {
 	v.Positions, v.Pager = console.Paginate(r, positions)
 	query := "?name=" + url.QueryEscape(name)
 	template := "group"
-	actions := []console.Link{{Title: "Move offsets", URL: "/change/move-group" + query},
+	actions := []console.Link{{Title: "Reset offsets", URL: "/change/move-group" + query},
 		{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}
 	if e.IsShare() {
 		template = "queue"

@@ -58,13 +58,13 @@ type label struct{ Name, Class string }
 
 var labels = map[lag.Reason]label{
 	lag.StuckSharePartition: {"stuck", "bad"},
-	lag.DroppedRecords:      {"given up", "bad"},
+	lag.DroppedRecords:      {"dropped", "bad"},
 	lag.SlowShareGroup:      {"old jobs", "warn"},
 	lag.NoShareState:        {"not begun", "info"},
 	lag.NoMembers:           {"no members", "warn"},
 	lag.OpenTransaction:     {"open transaction", "warn"},
 	lag.PendingOffsets:      {"pending offsets", "warn"},
-	lag.PendingRevocation:   {"move held up", "warn"},
+	lag.PendingRevocation:   {"revocation pending", "warn"},
 	lag.Rebalancing:         {"rebalancing", "info"},
 	lag.Unassigned:          {"not assigned", "warn"},
 	lag.SlowMember:          {"slow member", "warn"},

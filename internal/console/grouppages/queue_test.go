@@ -24,7 +24,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 		return err == nil
 	})
 	const page = "/group?name=workers"
-	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up", "Resend dead letters")
+	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are dropped", "Resend dead letters")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
 	// The third record is left in the client's buffer, because a poll that empties the buffer may start another
@@ -32,8 +32,8 @@ func TestPages_ShowAQueue(t *testing.T) {
 	records := cl.PollRecords(t.Context(), 2).Records()
 	records[0].Ack(kgo.AckReject)
 	d.must(cl.FlushAcks(t.Context()))
-	d.shows(page, "Waiting 7", "In flight 2", "Given up: 1 record", "The oldest of 9 unfinished records", "Workers")
-	d.shows("/groups?show=share", "workers", "2 in flight", "given up", "old jobs")
+	d.shows(page, "Waiting 7", "In flight 2", "Dropped: 1 record", "The oldest of 9 unfinished records", "Workers")
+	d.shows("/groups?show=share", "workers", "2 in flight", "dropped", "old jobs")
 
 	d.must(setLetters(d, "workers", "dlq.missing"))
 	records[1].Ack(kgo.AckReject)
@@ -76,7 +76,7 @@ func TestPages_NameTheLimitThatJobsWaitBehind(t *testing.T) {
 	}
 	d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(100), kgo.ShareMaxRecordsStrict()).
 		PollRecords(t.Context(), 1)
-	d.shows("/group?name=workers", "New jobs wait behind", config.ShareInFlightKey)
+	d.shows("/group?name=workers", "New jobs wait, because", config.ShareInFlightKey)
 }
 
 func setLetters(d fixture, group, topic string) error {

@@ -27,7 +27,8 @@ func Pages() console.PageSet {
 			"stateTone":    func(s mirrorstatus.State) string { return stateTones[s] },
 			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
-		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},
+		Nav: []console.Link{{Title: "Reassignments", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"},
+			{Title: "Backups", URL: "/backups"}},
 		Routes: map[string]func(*console.Request) error{"GET /moves": showReassignments, "GET /mirrors": showMirrors,
 			"GET /backups": showBackups, "GET /backups/points": showPoints, "GET /deleted": showDeleted},
 	}

@@ -75,7 +75,7 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024", "broker.rack=" + hostile}},
 		pages.All()...)
 	b := c.Browser()
-	want(t, b.Await("/moves", "No replica moves"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced")
+	want(t, b.Await("/moves", "No reassignments"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced")
 	create(t, c, "orders", 3)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	must(t, err)
@@ -86,18 +86,18 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	drain(t, c, 3)
 	want(t, b.Await("/moves", "under way"), http.StatusOK, "Under way 1 Planned 0", "up draining 1 → 0", "orders/0 3",
 		" drain ", "min an estimate")
-	want(t, b.Await("/moves?q=other", "No listed move matches"), http.StatusOK, "!orders/0")
-	want(t, b.Await("/", "1 move under way"), http.StatusOK, "to copy")
+	want(t, b.Await("/moves?q=other", "No listed reassignment matches"), http.StatusOK, "!orders/0")
+	want(t, b.Await("/", "1 reassignment under way"), http.StatusOK, "to copy")
 	b.Await("/brokers", "draining")
 	want(t, b.Await("/topics", "orders"), http.StatusOK, "Not in sync 0")
-	b.Await("/topics/orders", "moving here")
+	b.Await("/topics/orders", "being added")
 
 	create(t, c, "everywhere", 1, 2, 3)
-	want(t, b.Await("/moves", "Cannot move 1"), http.StatusOK, "everywhere/0 No other broker is left to take the replica of broker 3")
+	want(t, b.Await("/moves", "Stuck 1"), http.StatusOK, "everywhere/0 No other broker is left to take the replica of broker 3")
 
 	_, err = c.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "move.bytes.per.second", Value: new("1000000000")}})
 	must(t, err)
-	b.Await("/moves", "No replica moves")
+	b.Await("/moves", "No reassignments")
 	c.Await("the overview has no line on moves", func() bool { return !strings.Contains(b.Get("/").Text(), "under way") })
 }
 
@@ -116,7 +116,7 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	}
 	got := b.Await("/deleted", ids[1])
 	want(t, got, http.StatusOK, "pay 2 partitions", "by User:admin",
-		ids[0]+" Another topic has had its name", "!"+ids[1]+" Another")
+		ids[0]+" Another topic has used this name", "!"+ids[1]+" Another")
 	links := regexp.MustCompile(`href="([^"]*)">Undelete`).FindAllStringSubmatch(got.Body, -1)
 	want(t, b.Get(html.UnescapeString(links[0][1])), http.StatusOK, "This is the plan", "holdfast topic undelete pay --id="+ids[1])
 	want(t, b.Get(html.UnescapeString(links[1][1])+"&plan"), http.StatusOK, fmt.Sprintf("undelete pay --id=%s --as=pay-restored", ids[0]))
@@ -126,7 +126,7 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	c.AddUser("alice")
 	alice := c.Login("alice")
 	for _, path := range []string{"/deleted", "/moves"} {
-		want(t, alice.Get(path), http.StatusForbidden, "DESCRIBE on the cluster", "!pay")
+		want(t, alice.Get(path), http.StatusForbidden, "Describe permission on the cluster", "!pay")
 	}
 	want(t, alice.Get("/topics"), http.StatusOK, "!Deleted topics")
 }
@@ -168,7 +168,7 @@ func TestPages_BeforeAnUpgradeIsFinalised(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Level: meta.LevelMoves - 1}, pages.All()...)
 	create(t, c, "orders", 1)
 	b := c.Browser()
-	want(t, b.Await("/moves", "The cluster plans no moves yet"), http.StatusOK, "holdfast cluster upgrade", "!are replaced")
+	want(t, b.Await("/moves", "The cluster does not plan reassignments yet"), http.StatusOK, "holdfast cluster upgrade", "!are replaced")
 	b.Await("/deleted", "A topic that is deleted now is gone for good")
 	b.Await("/change/delete-topic?topic=orders", "It cannot be undone")
 }

@@ -56,6 +56,6 @@ func showReassignments(r *console.Request) error {
 		page.Stuck = s.Stuck[:min(len(s.Stuck), stuckShown)]
 		page.MoreStuck, page.IsMoving = s.StuckCount-len(page.Stuck), s.RunningCount+s.PlannedCount > 0
 	}
-	return r.Render(console.Page{Title: "Moves", Template: "moves", Data: page, Live: reassignmentsEvery,
-		Lead: "Replicas that are copied to other brokers. An old copy goes once the new one is in sync."})
+	return r.Render(console.Page{Title: "Reassignments", Template: "moves", Data: page, Live: reassignmentsEvery,
+		Lead: "Replicas that are being copied to other brokers. The old replica is deleted once the new replica is in sync."})
 }

@@ -71,5 +71,5 @@ func showPoints(r *console.Request) error {
 		page.Older = "/backups/points?" + url.Values{"before": {list.Points[0].Point}}.Encode()
 	}
 	return r.Render(console.Page{Title: "Restore points", Section: "/backups", Template: "points", Data: page,
-		Lead: "What the store has, the newest first."})
+		Lead: "The restore points in the backup storage, newest first."})
 }

@@ -64,7 +64,8 @@ func ledgerPage(r *console.Request) error {
 		return err
 	}
 	if !sees {
-		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed, Message: string(r.User) + " needs the right DESCRIBE on the cluster"}
+		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed,
+			Message: string(r.User) + " needs the Describe permission on the cluster"}
 	}
 	l, err := console.Cached(r, "", ledgerEvery, func(ctx context.Context) (ledger, error) { return readLedger(ctx, r) })
 	if err != nil {

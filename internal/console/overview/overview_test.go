@@ -52,7 +52,7 @@ func followsTheCluster(t *testing.T, large bool) {
 
 	c.AddUser("alice")
 	alice := c.Login("alice")
-	if text := alice.Get("/").Text(); !strings.Contains(text, "You may not see how the cluster is") || strings.Contains(text, "Healthy") {
+	if text := alice.Get("/").Text(); !strings.Contains(text, "You may not see the cluster's health") || strings.Contains(text, "Healthy") {
 		t.Errorf("a user without rights reads: %s", text)
 	}
 	if got := alice.Get("/ledger"); got.Status != 403 || strings.Contains(got.Body, "topic-deleted") {

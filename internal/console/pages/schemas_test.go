@@ -60,7 +60,7 @@ func TestSchemas_AreTextAndHaveTheRightsOfTheUser(t *testing.T) {
 		{reader, "/topics/pay/records/0/1", 200, "month", "needs the right"},
 		{reader, "/topics/pay/records/0/2", 200, "schema.registry.url", "salary"},
 		{reader, "/brokers/schemas", 200, "pay-value", "src=x"},
-		{reader, page, 403, "lack the right", "salary"},
+		{reader, page, 403, "lack the permission", "salary"},
 	} {
 		got := x.who.Get(x.path)
 		has := func(text string) bool { return strings.Contains(got.Body, text) }

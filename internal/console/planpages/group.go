@@ -93,7 +93,7 @@ func exportCommand(group string) string {
 }
 
 func resetOffsets(r *console.Request) (dialog, error) {
-	return groupDialog(r, "Move", "move", func(d *dialog, s plan.GroupOffsetState) {
+	return groupDialog(r, "Reset offsets of", "move", func(d *dialog, s plan.GroupOffsetState) {
 		q := r.URL.Query()
 		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
 		f := resetForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
@@ -123,7 +123,7 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (pro
 		return proposal{}, err
 	}
 	if len(m.Steps) == 0 {
-		return proposal{}, failure.Usagef("there is nothing to move: no partition with such an offset matches the topic and partitions")
+		return proposal{}, failure.Usagef("there is nothing to reset: no partition with such an offset matches the topic and partitions")
 	}
 	shown := resetPlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
 	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
@@ -136,8 +136,8 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (pro
 			shown.Open++
 		}
 	}
-	return proposal{plan: shown, lossKinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Move the group",
-		destructive: shown.Skipped > 0, next: console.GroupURL(s.Group), notice: "The group was moved.",
+	return proposal{plan: shown, lossKinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Reset the offsets",
+		destructive: shown.Skipped > 0, next: console.GroupURL(s.Group), notice: "The offsets were reset.",
 		apply: func() error { return applyReset(r, m) }}, nil
 }
 
@@ -161,7 +161,7 @@ func (f resetForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Off
 	}
 	to, known := map[string]string{"start": "start", "end": "end", "time": "@" + f.Time, "offset": f.Offset}[f.To]
 	if !known {
-		return nil, line, failure.Usagef("choose where the group is to go")
+		return nil, line, failure.Usagef("choose where to reset the offsets to")
 	}
 	place, err := position.ParseTarget(to, r.Conn.Clock.Now())
 	if err != nil {
@@ -191,7 +191,7 @@ func applyReset(r *console.Request, m plan.OffsetReset) error {
 	if len(failed) == len(m.Steps) {
 		return err
 	}
-	return failure.WithFix(err, "%d of the %d partitions were moved. The page of the group shows where each one is.",
+	return failure.WithFix(err, "%d of the %d partitions were reset. The group's page shows the offset of each.",
 		len(m.Steps)-len(failed), len(m.Steps))
 }
 

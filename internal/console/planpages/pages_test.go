@@ -142,7 +142,7 @@ func creation(d fixture) {
 		d.want(d.b.Get(form+"?plan&"+query), http.StatusUnprocessableEntity, says, "Show the plan")
 	}
 	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
-	shown := d.get(asked, "durability=page-cache is not safe", "single copy", "Partitions 2", "retention.ms 604800000 7 d",
+	shown := d.get(asked, "durability=page-cache is not safe", "single replica", "Partitions 2", "retention.ms 604800000 7 d",
 		"holdfast topic create new -p 2 --set durability=page-cache")
 	d.want(d.b.Post(asked, nil), http.StatusConflict, grown)
 	if got := d.setting("new", "durability"); got != "" {
@@ -163,7 +163,7 @@ func retention(d fixture) {
 	d.get(form+"&key=retention.ms", "Now: 604800000 7 d")
 	d.want(d.b.Get(form+"&key=nonsense"), http.StatusNotFound)
 	d.want(d.b.Get(form+"&key=retention.ms&plan=set&value=1h"), http.StatusUnprocessableEntity, "1h is 3600000 milliseconds")
-	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "lowers no limit")
+	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "does not lower a retention limit")
 	shown := d.get(hour, "Records older than 1 h are permanently deleted", "No record is due yet")
 
 	// Records become due for deletion, and then a group appears that has not read them. Each is a new kind of loss
@@ -203,7 +203,7 @@ func unevenSizes(d fixture) {
 		d.must(d.Client.ProduceSync(d.t.Context(), &kgo.Record{Topic: "uneven", Value: large}).FirstErr())
 	}
 	d.commit("far", "uneven", 1)
-	shown := d.get(form+"10000", "about 5 records", "up to 10 go", "far 4 or up to 9")
+	shown := d.get(form+"10000", "about 5 records", "up to 10 are deleted", "far 4 or up to 9")
 	d.commit("near", "uneven", 7)
 	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "near up to 3")
 	d.get(form+"20000", "about 1 record", "far up to 9") // in proportion to bytes, less than one record would be deleted
@@ -252,11 +252,11 @@ func move(d fixture) {
 	d.want(d.b.Get(form), http.StatusNotFound)
 	d.topic("moved", 3*time.Hour, 3*time.Hour, 0, 0)
 	d.commit(group, "moved", 4)
-	field := regexp.MustCompile(`name="escaped" value="([^"\r\n<]*)"`).FindStringSubmatch(d.get(form, "Read on from").Body)
+	field := regexp.MustCompile(`name="escaped" value="([^"\r\n<]*)"`).FindStringSubmatch(d.get(form, "Reset offsets to").Body)
 	form = "/change/move-group?plan&escaped=" + url.QueryEscape(html.UnescapeString(field[1])) + "&to="
 	for _, bad := range []string{"", "time&time=soon", "offset&offset=1:2", "shift&shift=x", "group&other=nobody", "end&partitions=9",
 		"end&partitions=,", "end&topic=gone"} {
-		d.want(d.b.Get(form+bad), http.StatusUnprocessableEntity, "Read on from")
+		d.want(d.b.Get(form+bad), http.StatusUnprocessableEntity, "Reset offsets to")
 	}
 	shown := d.get(form+"end", "No record is skipped")
 	d.write("moved", 0)

@@ -50,7 +50,7 @@ func proposeResend(r *console.Request, group string, words resend.Args) (proposa
 	line := words.Command(group)
 	p, err := resend.Prepare(r.Context(), r.Conn, order)
 	if errors.Is(err, resend.ErrTooMany) || r.Context().Err() != nil {
-		return proposal{}, failure.WithFix(errors.New("the letters are too many for a page, or take too long to read"), "Use `%s`.", line)
+		return proposal{}, failure.WithFix(errors.New("the dead letters are too many for a page, or too slow to read"), "Use `%s`.", line)
 	}
 	if err != nil {
 		return proposal{}, err
@@ -61,9 +61,9 @@ func proposeResend(r *console.Request, group string, words resend.Args) (proposa
 	return proposal{plan: shown, lossKinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group),
 		resultNotice: notice, apply: func() error {
 			done, err := p.Send(r.Context())
-			*notice = fmt.Sprintf("%d job(s) were sent, and %d letter(s) cannot go.", done.Jobs, done.Left)
+			*notice = fmt.Sprintf("%d job(s) were sent, and %d dead letter(s) cannot be resent.", done.Jobs, done.Left)
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
-				err = errors.New("some letters of the plan could not be sent")
+				err = errors.New("some dead letters of the plan could not be sent")
 			}
 			return failure.WithFix(err, "%s Repeat it to go on, or use `%s`, which has no time limit and names each cause.", *notice, line)
 		}}, nil

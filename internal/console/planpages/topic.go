@@ -73,7 +73,7 @@ func createTopic(r *console.Request) (dialog, error) {
 
 func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 	partitions, badPartitions := parseCount("partitions", f.Partitions, 32)
-	replicas, badReplicas := parseCount("copies", f.Replicas, 16)
+	replicas, badReplicas := parseCount("replication factor", f.Replicas, 16)
 	settings, badSettings := parseSettings(f.Settings)
 	if err := cmp.Or(badPartitions, badReplicas, badSettings); err != nil {
 		return proposal{}, err

@@ -51,7 +51,7 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	}
 	other := d.softDelete("pay")
 	d.want(d.b.Get(form), http.StatusUnprocessableEntity, "another topic has had the name pay since", "I have stopped")
-	forced := d.want(d.confirm(ticked, "pay"), http.StatusConflict, grown, "Stop its clients first", "--force")
+	forced := d.want(d.confirm(ticked, "pay"), http.StatusConflict, grown, "Stop the other topic's clients first", "--force")
 	d.want(d.confirm(forced, ""), http.StatusConflict, "is not pay")
 	d.done(forced, "pay", "/topics/pay")
 	d.Await("the group has its offset", func() bool { return d.committed("reader", "pay") == 2 })
@@ -68,7 +68,7 @@ func TestUndelete_TakesTheRightsOfTheUser(t *testing.T) {
 	d.b = d.Login("admin")
 	shown := d.get(form)
 	d.b = d.Login("alice")
-	d.want(d.b.Get(form), http.StatusForbidden, "DESCRIBE on the cluster")
+	d.want(d.b.Get(form), http.StatusForbidden, "Describe permission on the cluster")
 	allow := func(rules *kadm.ACLBuilder) {
 		_, err := d.Admin.CreateACLs(t.Context(), rules.Allow("User:alice").ResourcePatternType(kadm.ACLPatternLiteral))
 		d.must(err)

@@ -27,7 +27,7 @@ type undeleteWindow struct {
 func undeleteWindowOf(r *console.Request, d plan.TopicDeletion) undeleteWindow {
 	sees, err := r.MaySeeCluster()
 	if err == nil && !sees {
-		return undeleteWindow{Unknown: "that takes the right to describe the cluster"}
+		return undeleteWindow{Unknown: "you lack the Describe permission on the cluster"}
 	}
 	var kept reassignment.Deletions
 	if err == nil {
@@ -37,7 +37,7 @@ func undeleteWindowOf(r *console.Request, d plan.TopicDeletion) undeleteWindow {
 	case errors.Is(err, ops.ErrNoSuchReport), err == nil && kept.KeptForMs <= 0:
 		return undeleteWindow{}
 	case err != nil:
-		return undeleteWindow{Unknown: "the controller has not said it"}
+		return undeleteWindow{Unknown: "the controller has not reported it"}
 	}
 	return undeleteWindow{For: time.Duration(kept.KeptForMs) * time.Millisecond,
 		Crowded: slices.DeleteFunc(kept.Crowded, func(id kafka.BrokerID) bool { return !slices.Contains(d.Brokers, int32(id)) })}

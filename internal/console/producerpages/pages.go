@@ -83,5 +83,5 @@ func show(r *console.Request, title, name string) error {
 		return !r.Matches(p.ClientID) && !r.Matches(p.Topic) && !r.Matches(p.UserName())
 	}))
 	return r.Render(console.Page{Title: title, Section: listURL, Template: name, Data: data, Live: refreshInterval,
-		Lead: "Who writes where, and the signs of dropped records. " + dropadvice.Caveat})
+		Lead: "Which producers write to which topics, and the evidence of dropped records. " + dropadvice.Caveat})
 }

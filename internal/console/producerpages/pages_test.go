@@ -49,7 +49,7 @@ func TestPages_ShowSignsWithTheirCure_AndWhatIsMissing(t *testing.T) {
 	want(t, b.Get("/brokers/producers?q=nobody"), "No producer was found")
 	want(t, b.Get("/brokers/producers?topic=other"), "No producer was found")
 	c.Stop(2)
-	b.Await("/brokers/producers?topic=orders", "Signs may be missing")
+	b.Await("/brokers/producers?topic=orders", "Evidence of dropped records may be missing")
 }
 
 func TestPages_NeedTheRightToDescribeTheCluster(t *testing.T) {

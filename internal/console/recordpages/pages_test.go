@@ -392,10 +392,10 @@ func TestRights_AreThoseOfTheUser(t *testing.T) {
 		f.want(writer.Get("/topics/pay/records"+path), http.StatusForbidden, "!salary")
 	}
 	if got := writer.Get("/topics/pay/records/scan?cursor=" + cursor); strings.Contains(got.Body, "salary") ||
-		!strings.Contains(got.Body, "lack the right") {
+		!strings.Contains(got.Body, "lack the permission") {
 		t.Errorf("the stream of somebody who may not read: %s", got.Body)
 	}
-	f.want(reader.Post("/topics/pay/records/write", form), http.StatusUnprocessableEntity, "Nothing was written", "You lack the right")
+	f.want(reader.Post("/topics/pay/records/write", form), http.StatusUnprocessableEntity, "Nothing was written", "You lack the permission")
 	f.want(writer.Post("/topics/pay/records/write", form), http.StatusOK, "acknowledged: partition 0, offset 1")
 	f.want(reader.Get("/topics/pay/records"), http.StatusOK, "salary", "2 records.")
 }

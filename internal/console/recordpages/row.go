@@ -90,14 +90,14 @@ func (r row) Marks() (list []badge) {
 	}
 	switch {
 	case r.Outcome == scan.Aborted:
-		list = append(list, badge{"aborted", "bad", "Its transaction was aborted. Readers of committed records never get it."})
+		list = append(list, badge{"aborted", "bad", "Its transaction was aborted. Consumers with read_committed never get it."})
 	case r.Outcome == scan.Open:
 		list = append(list, badge{"open", "warn", "Its transaction was still open when this was read, and may be aborted."})
 	case r.Outcome == scan.Unstable:
 		list = append(list, badge{"maybe open", "warn",
-			"It lies behind the last stable offset, and no marker was found near it: its transaction may still be open, or aborted."})
+			"It is past the last stable offset, and no marker was found near it. Its transaction may be open or aborted."})
 	case r.Held:
-		list = append(list, badge{"held back", "warn", "Readers of committed records get it when an earlier transaction has ended."})
+		list = append(list, badge{"held back", "warn", "Consumers with read_committed get it when an earlier transaction has ended."})
 	}
 	return list
 }
@@ -115,7 +115,7 @@ func (r row) Note() string {
 	case r.Kind == scan.Marker:
 		return fmt.Sprintf("This is the marker that aborts a transaction of producer %d. Consumers never get it.", r.Batch.ProducerID)
 	case r.Kind == scan.Lost:
-		return fmt.Sprintf("The records at %s were lost and given up: %s", offsets, shell.Visible(string(r.Value.Bytes)))
+		return fmt.Sprintf("The records at %s were lost: %s", offsets, shell.Visible(string(r.Value.Bytes)))
 	case r.Kind == scan.TooLarge:
 		return fmt.Sprintf("The batch at %s unpacks to more than %d MiB, and is neither shown nor searched here.",
 			offsets, scan.UnpackedMax>>20)

@@ -126,7 +126,7 @@ func (m member) State() statusLabel {
 	case m.checkReason(healthcheck.DiskHangs) != "":
 		return statusLabel{bad, "disk hangs", m.checkReason(healthcheck.DiskHangs)}
 	case m.Fenced:
-		return statusLabel{bad, "down", "it has stopped, is cut off, or has not caught up: the controller does not count on it"}
+		return statusLabel{bad, "down", "the controller has fenced this broker: it has stopped, is unreachable, or has not caught up"}
 	case m.Silent != "":
 		return unresponsiveLabel(m.Silent)
 	case m.Status == nil:

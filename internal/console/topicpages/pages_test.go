@@ -130,9 +130,9 @@ func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
 	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
 
 	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size")
-	shows(t, c, ann, "/topics/orders", "Records 7", "DESCRIBE on the cluster", "!durable ends", "!acks.policy")
+	shows(t, c, ann, "/topics/orders", "Records 7", "Describe permission on the cluster", "!durable ends", "!acks.policy")
 	shows(t, c, ann, "/topics/orders/partitions/0", "High watermark 7", "!Durable end")
-	shows(t, c, ann, "/topics/orders/compaction", "DESCRIBE on the cluster")
+	shows(t, c, ann, "/topics/orders/compaction", "Describe permission on the cluster")
 	shows(t, c, ann, "/brokers", "Broker 1", "!free of")
 	shows(t, c, ann, "/brokers/1", "orders", "!salaries", "!"+c.Dir(0))
 	for _, path := range []string{"/topics/salaries", "/topics/salaries/partitions/0", "/topics/salaries/compaction", "/topics/none",

@@ -185,7 +185,7 @@ func (p *partition) awaited() []replica {
 func (x replica) State() statusLabel {
 	switch {
 	case x.Down:
-		return statusLabel{bad, "down", "the controller does not count on this broker"}
+		return statusLabel{bad, "down", "the cluster reports this broker as offline"}
 	case x.Silent != "":
 		return unresponsiveLabel(x.Silent)
 	case x.Fault != "":
@@ -193,7 +193,7 @@ func (x replica) State() statusLabel {
 	case x.diskFull:
 		return statusLabel{bad, "disk full", "the broker takes no records until it has more space"}
 	case x.Role == outOfSync && x.beingAdded:
-		return statusLabel{busy, "moving here", "it copies from the leader, and will replace another replica"}
+		return statusLabel{busy, "being added", "it copies from the leader, and will replace another replica"}
 	case x.Role == outOfSync && x.demoted:
 		return statusLabel{warning, "demoted", "it copies from the leader, and joins the ISR when it is needed or its broker is promoted"}
 	case x.Role == outOfSync:

@@ -69,7 +69,7 @@ func TestWrites(t *testing.T) {
 		{"no disk is waited for in page-cache mode", func(s *scene) { s.write(); s.own(1).Durable, s.own(1).PageCache = 0, true }, busy,
 			"offset 100 waits for broker 3 to copy it"},
 		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, healthcheck.Paused) }, warning,
-			"offset 100 waits for broker 3, from which"},
+			"offset 100 waits for broker 3, which did not"},
 		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.Paused) }, warning, "the next write waits for broker 3"},
 		{"an old follower is not gone", func(s *scene) { s.silence(3, "it runs an older version") }, good, "brokers 1, 2 and 3"},
 		{"nobody waits for who is out", func(s *scene) { s.follower(3).InSync = false }, good, "on disk at brokers 1 and 2"},

@@ -135,11 +135,11 @@ func showPartition(r *console.Request) error {
 // recorded as lost.
 func (p *partition) losses() (list []string) {
 	if f := p.Forced; f != nil {
-		list = append(list, fmt.Sprintf("a forced recovery began epoch %d, and gave up what stood from offset %d on%s",
+		list = append(list, fmt.Sprintf("a forced recovery began epoch %d, and discarded the records from offset %d on%s",
 			f.LeaderEpoch, f.Cut, circumstances(f.At, f.Reason)))
 	}
 	for _, g := range p.GivenUp {
-		list = append(list, fmt.Sprintf("offsets %d to %d were given up%s", g.From, g.To-1, circumstances(g.At, g.Reason)))
+		list = append(list, fmt.Sprintf("offsets %d to %d were discarded%s", g.From, g.To-1, circumstances(g.At, g.Reason)))
 	}
 	return list
 }

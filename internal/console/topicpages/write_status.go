@@ -24,7 +24,7 @@ func (p *partition) Writes() statusLabel {
 	case p.Lead.Refused != "" && leader.diskFull:
 		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
 	case p.Lead.Refused != "":
-		why := cmp.Or(leader.Fault, "the leader's page says how it is")
+		why := cmp.Or(leader.Fault, "see the leader's page for its status")
 		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): %s", p.Lead.Refused, why)}
 	case p.HighWatermark < p.End:
 		return p.pendingLabel()
@@ -78,8 +78,8 @@ func (p *partition) pendingLabel() statusLabel {
 	}
 	text := fmt.Sprintf("offset %d waits for ", p.HighWatermark)
 	if silent != nil {
-		return statusLabel{warning, "waiting", text + brokersText(silent) + ", from which no answer comes. " +
-			"Writes go on when it does, or when the in-sync set has shrunk"}
+		return statusLabel{warning, "waiting", text + brokersText(silent) + ", which did not answer. " +
+			"Writes continue after an answer arrives, or after the ISR has shrunk"}
 	}
 	var causes []string
 	if copying != nil {
@@ -106,12 +106,12 @@ func (p *partition) idleLabel() statusLabel {
 	slices.Sort(ids)
 	switch {
 	case silent != nil:
-		return statusLabel{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
+		return statusLabel{warning, "would wait", "the next write waits for " + brokersText(silent) + ", which did not answer"}
 	case unable != nil:
 		return statusLabel{warning, "would wait", brokersText(unable) +
-			" cannot store the next write, and must leave the in-sync set first"}
+			" cannot store the next write, and must leave the ISR first"}
 	case p.isMirror:
-		return statusLabel{good, "mirror", "producers are refused; what the link copies is stored at " + brokersText(ids)}
+		return statusLabel{good, "mirror", "producers are refused; mirrored records are stored on " + brokersText(ids)}
 	case p.PageCache:
 		return statusLabel{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
 	}

@@ -112,7 +112,7 @@ func list(r *console.Request) error {
 	data.caveats = what
 	data.List, data.Pager = console.Paginate(r, chosen)
 	return r.Render(console.Page{Title: "Transactions",
-		Lead:     "Readers of committed records wait at the first record of each that is unfinished.",
+		Lead:     "Consumers with read_committed wait at the first record of each unfinished transaction.",
 		Template: "transactions", Data: data, Live: refreshInterval})
 }
 

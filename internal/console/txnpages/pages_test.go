@@ -76,6 +76,6 @@ func TestPages_ShowWhatHoldsReadersBack_ToThoseWhoMaySeeIt(t *testing.T) {
 	want(t, b.Get("/transactions?all=1&q=IDL"), "idle CompleteCommit", "!Ongoing")
 	want(t, b.Get("/transactions?topic=other"), "No transaction matches")
 	want(t, b.Get("/transaction?producer=999999"), "No such transaction")
-	want(t, c.Login("owner").Await("/transactions?all=1", "idle CompleteCommit"), "right to describe the cluster", "!Ongoing", "!In doubt")
+	want(t, c.Login("owner").Await("/transactions?all=1", "idle CompleteCommit"), "Describe permission", "!Ongoing", "!In doubt")
 	want(t, c.Login("owner").Get("/transaction?id="+url.QueryEscape(hostile)), "No such transaction")
 }

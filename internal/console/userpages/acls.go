@@ -42,13 +42,13 @@ func rules(r *console.Request) error {
 		return accessadmin.ACLLines(ctx, r.Conn.Client, choice)
 	})
 	if err != nil {
-		return fmt.Errorf("list the access rules: %w", err)
+		return fmt.Errorf("list the ACLs: %w", err)
 	}
 	data := rulesPage{Mode: modeOf(r), Choice: words, Total: len(all)}
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.ACLLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
 	}))
-	return render(r, "Access rules", "rules", data)
+	return render(r, "ACLs", "rules", data)
 }
 
 // neededPermission is one row of the access report: a permission that a user lacks. The last row of each user also
@@ -89,5 +89,5 @@ func showDenied(r *console.Request) error {
 	}
 	data := refusedPage{Mode: aclMode{AccessReport: access}}
 	data.List, data.Pager = console.Paginate(r, all)
-	return render(r, "Access rules", "refused", data)
+	return render(r, "ACLs", "refused", data)
 }

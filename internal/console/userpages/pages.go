@@ -18,14 +18,14 @@ var templates embed.FS
 // without permission would add a line to the audit log.
 const cacheTTL = 2 * time.Second
 
-var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "Access rules", URL: "/rules"}, {Title: "Quotas", URL: "/quotas"}}
+var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "ACLs", URL: "/rules"}, {Title: "Quotas", URL: "/quotas"}}
 
 // Pages returns the page set for users, ACLs and quotas.
 func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
 		Funcs:     template.FuncMap{"join": func(list []string) string { return strings.Join(list, ", ") }},
-		Nav:       []console.Link{{Title: "Users and rules", URL: "/users"}},
+		Nav:       []console.Link{{Title: "Users and ACLs", URL: "/users"}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /users": users, "GET /rules": rules, "GET /rules/refused": showDenied, "GET /quotas": quotas,
 		},

@@ -55,7 +55,7 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 	must(t, set[0].Err)
 
 	b := c.Login("admin")
-	want(t, b.Get("/users"), http.StatusOK, "The rules are enforced", "ann SCRAM-SHA-256 1", "everybody none 1", "<img src=x")
+	want(t, b.Get("/users"), http.StatusOK, "ACLs are enforced", "ann SCRAM-SHA-256 1", "everybody none 1", "<img src=x")
 	want(t, b.Get("/users?q=AN"), http.StatusOK, "ann", "!everybody")
 	want(t, b.Get("/rules"), http.StatusOK, "ann read, write topic orders-* anywhere", "everybody not read topic pay 10.0.0.7")
 	want(t, b.Get("/rules?topic=orders-eu"), http.StatusOK, "orders-*", "!10.0.0.7")
@@ -70,7 +70,7 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {
 	t.Parallel()
 	open := consoletest.Start(t, consoletest.Options{}, userpages.Pages())
-	want(t, open.Browser().Get("/users"), http.StatusOK, "The rules are not enforced", "No users yet")
+	want(t, open.Browser().Get("/users"), http.StatusOK, "ACLs are not enforced", "No users yet")
 
 	c := consoletest.Start(t, consoletest.Options{Secure: true}, userpages.Pages())
 	c.AddUser("ann")
@@ -80,5 +80,5 @@ func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {
 	c.Login("ann").Await("/quotas", "No quotas") // ann has no ACL for this page
 	b := c.Login("admin")
 	want(t, b.Await("/rules/refused", "ann describe-configs cluster"), http.StatusOK, "holdfast acl create ann --allow")
-	want(t, b.Get("/rules"), http.StatusOK, "observed, and not enforced", "would have been refused", "No access rules yet")
+	want(t, b.Get("/rules"), http.StatusOK, "observed, and not enforced", "would have been refused", "No ACLs yet")
 }

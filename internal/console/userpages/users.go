@@ -44,7 +44,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 	}
 	lines, err := accessadmin.ACLLines(ctx, r.Conn.Client, accessadmin.ACLFilter{})
 	if err != nil {
-		return nil, fmt.Errorf("list the access rules: %w", err)
+		return nil, fmt.Errorf("list the ACLs: %w", err)
 	}
 	found := map[string]*user{}
 	for name, d := range described {

@@ -138,7 +138,7 @@ func (d *eventLog) compareBroker(now *labcluster.Snapshot, was, b labcluster.Bro
 		d.add(now, warning, "Broker %d has lost touch with the controller, which says who leads. It takes no more writes.", b.ID)
 	}
 	if gone := goneFrom(was, b); len(gone) > 0 {
-		d.add(now, warning, "Broker %d no longer has its copy of %s.", b.ID, recordsText(gone))
+		d.add(now, warning, "Broker %d no longer has its replica of %s.", b.ID, recordsText(gone))
 	}
 }
 

@@ -145,7 +145,7 @@ function drawBroker(b, from, room) {
     fill: [["Fill the disk", "fill", true], b.full && ["Free the disk", "free"]],
     slow: [["Slow disk", "slow-disk", true], b.disk === "slow" && ["Repair the disk", "repair-disk"]],
     hang: [["Hang the disk", "hang-disk", true], b.disk === "hanging" && ["Repair the disk", "repair-disk"]],
-    power: [["Take the power", "power-off", true], b.state === "off" && ["Switch on", "start"]],
+    power: [["Cut the power", "power-off", true], b.state === "off" && ["Switch on", "start"]],
   };
   const way = (to) =>
     [[`Cut → ${to}`, "cut-one-way", true], (isCut(b.id, to) || isCutOneWay(b.id, to)) && [`Connect → ${to}`, "connect-one-way"]];

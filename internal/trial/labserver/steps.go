@@ -116,8 +116,9 @@ func killOneAndWrite(s *labSession) (string, error) {
 		return "", err
 	}
 	err = writeAndRead(s, 1, normal)
-	return fmt.Sprintf("Broker %d no longer counts as in sync, so the leader does not wait for it. There are %d copies and %d are needed, "+
-		"so record %d is acknowledged.", id, len(s.now.Partition.InSync), s.now.Partition.MinInSync, s.now.Count.Acknowledged), err
+	return fmt.Sprintf("Broker %d no longer counts as in sync, so the leader does not wait for it. "+
+		"There are %d replicas and %d are needed, so record %d is acknowledged.",
+		id, len(s.now.Partition.InSync), s.now.Partition.MinInSync, s.now.Count.Acknowledged), err
 }
 
 func killOtherAndWrite(s *labSession) (string, error) {
@@ -131,10 +132,10 @@ func killOtherAndWrite(s *labSession) (string, error) {
 		return p.Writer.Idle || p.Writer.Attempts > failuresShown
 	})
 	if s.now.Writer.Idle {
-		return fmt.Sprintf("Record %d is acknowledged with a single copy.", s.now.Count.Acknowledged), err
+		return fmt.Sprintf("Record %d is acknowledged with a single replica.", s.now.Count.Acknowledged), err
 	}
 	w := s.now.Writer
-	return fmt.Sprintf("One broker cannot make a second copy, so it promises nothing. The writer has failed %d times with record %d, "+
+	return fmt.Sprintf("With only one replica in sync, the leader refuses writes. The writer has failed %d times with record %d, "+
 		"last because %s. It keeps the record, and tries again.", w.Attempts-1, w.Pending, w.Failure), err
 }
 

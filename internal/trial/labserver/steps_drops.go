@@ -43,7 +43,7 @@ func dropRecord(s *labSession) (string, error) {
 		return "", err
 	}
 	s.events.add(&s.now, bad, "The writer has given record %d up.", s.now.Writer.Dropped)
-	return fmt.Sprintf("The writer drops record %d, as Java's client does after two minutes. Its program ignores the error. "+
+	return fmt.Sprintf("The writer drops record %d, as Java's client does after two minutes. Its application ignores the error. "+
 		"The record was never acknowledged, so the counter does not call it lost.", s.now.Writer.Dropped), nil
 }
 
@@ -63,7 +63,7 @@ func bringBackForNobody(s *labSession) (string, error) {
 }
 
 func awaitDropReport(s *labSession) (string, error) {
-	err := s.await(fastPace, "the brokers have a sign", func(p *labcluster.Snapshot) bool {
+	err := s.await(fastPace, "the brokers have evidence", func(p *labcluster.Snapshot) bool {
 		return p.SeenWriter != nil && p.SeenWriter.Records(drop.NotRetried) > 0
 	})
 	if err != nil {

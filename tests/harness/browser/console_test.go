@@ -55,9 +55,9 @@ func TestConsole_AUserWithoutRights(t *testing.T) {
 	}
 	p := browser.Open(t, c.URL(0)+"/topics/salaries") // Open a deep link, as if another user had shared it.
 	consoleLogIn(p, "alice")
-	p.Await("h1", "You lack the right")
+	p.Await("h1", "You lack the permission")
 	p.Press("1")
-	p.Await("main", "You may not see how the cluster is")
+	p.Await("main", "You may not see the cluster's health")
 	p.Press("2")
 	p.Await("h1", "Topics")
 	if text := p.Text("main"); strings.Contains(text, "salaries") || browser.Eval[string](p, "document.cookie") != "" {

@@ -27,7 +27,7 @@ func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	p := browser.Open(t, c.URL(0)+"/change/create-topic")
 	p.Type("input[name=topic]", "orders")
 	p.Press(browser.Enter)
-	p.Await("main", "Each partition has a single copy")
+	p.Await("main", "Each partition has a single replica")
 	p.ClickText("button", "Create the topic")
 	p.Await("#notice", "was created")
 
@@ -41,11 +41,11 @@ func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	p.ClickText("#groups a", "<img src=x")
 	p.Await("#group", "nobody reads 2 records")
 
-	p.ClickText("a", "Move offsets")
+	p.ClickText("a", "Reset offsets")
 	p.Click("input[value=end]")
 	p.ClickText("button", "Show the plan")
 	p.Await("main", "will never read 2 records")
-	p.ClickText("button", "Move the group")
+	p.ClickText("button", "Reset the offsets")
 	p.Await("#group", "has consumed everything")
 
 	p.Go(c.URL(0) + "/change/delete-topic?topic=orders")
