@@ -65,8 +65,8 @@ var archiveTable = []Key{
 	{Name: ArchiveIntervalKey, Type: Long, Default: "900000", Rule: between(1000, 86_400_000), Importance: Medium, Dynamic: true,
 		Doc: "How often a restore point is made. The value on the controller applies."},
 	{Name: ArchiveHistoryKey, Type: Long, Default: "259200000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
-		Doc: "How long a restore point is kept after the next sound one was stored, for the whole cluster. Deleted records " +
-			"stay in the store so long."},
+		Doc: "How long a restore point is kept after the next verified restore point was stored, for the whole cluster. " +
+			"Deleted records stay in the store so long."},
 	{Name: ArchiveReadBytesKey, Type: Long, Default: "67108864", Rule: between(65_536, 1<<40), Importance: Medium, Dynamic: true,
 		Doc: "How many bytes each broker reads from the store in a second, at most, to read backups back and to scrub them."},
 	{Name: ArchiveReadRequestsKey, Type: Long, Default: "100", Rule: between(1, 100_000), Importance: Low, Dynamic: true,

@@ -42,7 +42,7 @@ var brokerTable = []Key{
 		Doc: "The node ids that vote on metadata, for the whole cluster. If unset, the cluster chooses one, three or five: first those that are only controllers, then brokers if there are fewer than three."},
 	{Name: SecurityModeKey, Type: String, Default: SecurityOff, Rule: oneOf(SecurityOff, SecurityObserve, SecurityEnforce),
 		Importance: High, Dynamic: true,
-		Doc: "Whether access rules count, for the whole cluster: off, observe (everything is allowed; `holdfast acl report` " +
+		Doc: "Whether ACLs apply, for the whole cluster: off, observe (everything is allowed; `holdfast acl report` " +
 			"lists what would be refused) or enforce."},
 	{Name: DeletionPausedKey, Type: Bool, Default: "false", Importance: Medium, Dynamic: true,
 		Doc: "Stops retention, compaction and the expiry of offsets, for the whole cluster."},
@@ -66,15 +66,15 @@ var brokerTable = []Key{
 		Doc: "Kafka's addresses of controllers. If it names several, bootstrap must be set, too: it lists the brokers of a cluster."},
 	{Name: "authorizer.class.name", Type: Class, Rule: Rule{Text: "empty or " + standardAuthorizer, Check: knownAuthorizer},
 		Importance: Low,
-		Doc: "Kafka's setting for access control. With its StandardAuthorizer, this broker always enforces the access rules, " +
+		Doc: "Kafka's setting for access control. With its StandardAuthorizer, this broker always enforces ACLs, " +
 			"whatever security.mode is. AclAuthorizer and SimpleAclAuthorizer count as that."},
 	{Name: providersKey, Type: List, NoDefault: true, Importance: Low,
 		Doc: "Names of providers that fill in placeholders such as ${file:PATH:KEY} at the start. config.providers.NAME.class is " +
 			"Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."},
 	{Name: "super.users", Type: String, Importance: Medium,
-		Doc: "Who may do everything without an access rule: User:alice;User:bob."},
+		Doc: "Who may do everything without an ACL: User:alice;User:bob."},
 	{Name: "allow.everyone.if.no.acl.found", Type: Bool, Default: "false", Importance: Medium,
-		Doc: "Whether everybody may use a resource that no access rule names."},
+		Doc: "Whether everybody may use a resource that no ACL names."},
 	{Name: "admin.listen", Type: String, Default: "127.0.0.1:9644", Importance: Medium,
 		Doc: "HOST:PORT for metrics, health and profiles; https://HOST:PORT encrypts them as listeners with TLS do. Empty disables them."},
 	{Name: "admin.console", Type: String, Default: "auto", Rule: oneOf("auto", "loopback", "all", "off"), Importance: Medium,
@@ -124,7 +124,7 @@ var brokerTable = []Key{
 		Doc: "Records that were refused for now count as probably given up when their partition has taken writes for so long " +
 			"without their retry."},
 	{Name: DropRetentionKey, Type: Long, Default: "604800000", Rule: atLeast(1000), Importance: Low,
-		Doc: "How long a sign of dropped records is kept after the last of them, unless it is accepted."},
+		Doc: "How long evidence of dropped records is kept after the last drop, unless an operator accepts it."},
 	{Name: TelemetryKey, Type: Bool, Default: "true", Importance: Low,
 		Doc: "Whether Java's producers are asked once a minute how many of their records have failed (KIP-714)."},
 	{Name: "producer.state.max.bytes", Type: Long, Default: "134217728", Rule: atLeast(1024), Importance: Low,
@@ -207,7 +207,8 @@ var brokerClusterTable = []Key{
 	{Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Rule: atLeast(100), Most: 600_000, Importance: Low,
 		Doc: "How long a broker may be silent before others take over. This is for a broker that is paused or cut off; one whose process has ended is replaced at once. The value on the controller applies."},
 	{Name: "ready.in.sync.wait.ms", Type: Long, Default: "600000", Rule: between(0, 86_400_000), Importance: Medium,
-		Doc: "How long after its start a broker stays not ready (/readyz) while its replicas are not in sync, so that a rolling restart never stops the second copy. After that it is ready anyway, and says what is missing. 0 disables this."},
+		Doc: "How long after its start a broker stays not ready (/readyz) while its replicas are not in sync, so that a " +
+			"rolling restart never stops a second replica. After that it is ready anyway, and says what is missing. 0 disables this."},
 	{Name: "auto.leader.rebalance.enable", Type: Bool, Default: "true", Importance: Medium,
 		Doc: "Whether leaders move back to the preferred replicas once all replicas of their partitions are in sync."},
 	{Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", Rule: atLeast(1), Most: 86_400, Importance: Medium,

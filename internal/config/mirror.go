@@ -38,7 +38,7 @@ func CheckLinkName(name string) error {
 
 var mirrorTable = []Key{
 	{Name: "mirror.window.max.ms", Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium,
-		Doc: "Health fails while the loss window of a standby is longer than this."},
+		Doc: "Health fails while the replication lag (RPO) of a standby is longer than this."},
 }
 
 // Links returns the sorted names of the mirror links that are configured on this broker.

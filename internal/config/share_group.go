@@ -66,7 +66,7 @@ var shareBrokerTable = []Key{
 	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "3600000", Rule: between(30_000, 3_600_000),
 		Importance: Medium, Doc: "The longest share.record.lock.duration.ms that a single group may be given."},
 	{Name: "group.share.delivery.count.limit", Type: Int, Default: "5", Rule: between(deliveryLimitMin, 10), Importance: Medium,
-		Doc: "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
+		Doc: "How often a share group is given a record before it goes to the dead letter topic, or is dropped."},
 	{Name: "group.share.min.delivery.count.limit", Type: Int, Default: "2", Rule: between(deliveryLimitMin, 5), Importance: Medium,
 		Doc: "The lowest share.delivery.count.limit that a single group may be given."},
 	{Name: "group.share.max.delivery.count.limit", Type: Int, Default: "10", Rule: between(5, 25), Importance: Medium,
@@ -94,7 +94,7 @@ var shareGroupTable = []Key{
 		Broker: one("group." + ShareLockKey), Doc: "How long a member of a share group may hold a record before it goes to another."},
 	{Name: ShareDeliveryLimitKey, Type: Int, Default: "5", Rule: atLeast(deliveryLimitMin), Importance: Medium, Dynamic: true,
 		Broker: one("group." + ShareDeliveryLimitKey),
-		Doc:    "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
+		Doc:    "How often a share group is given a record before it goes to the dead letter topic, or is dropped."},
 	{Name: ShareInFlightKey, Type: Int, Default: "2000", Rule: atLeast(100), Importance: Medium, Dynamic: true,
 		Broker: one("group." + ShareInFlightKey),
 		Doc:    "How many records of a partition may be delivered to a share group and not finished."},
@@ -111,7 +111,7 @@ var shareGroupTable = []Key{
 	{Name: ShareBackoffMaxKey, Type: Int, Default: "600000", Rule: between(0, shareBackoffMax.Max), Importance: Medium, Dynamic: true,
 		Doc: "Where the doubling of " + ShareBackoffKey + " ends."},
 	{Name: DeadLetterTopicKey, Type: String, Importance: Medium, Dynamic: true,
-		Doc: "The topic for records that a share group rejects, or fails on too often. Without one they are given up, and counted. " +
+		Doc: "The topic for records that a share group rejects, or fails on too often. Without one they are dropped, and counted. " +
 			"Changing it needs Alter on the cluster."},
 	{Name: DeadLetterCopyKey, Type: Bool, Default: "true", Importance: Medium, Dynamic: true,
 		Doc: "Whether a dead letter holds the record's key, value and headers, or only says where the record is."},

@@ -208,7 +208,7 @@ func (e emitter) replicaManager(v *View) {
 	e.gauge("kafka_server_replicamanager_leadercount", "Partitions led here.", leaders)
 	e.gauge("kafka_server_replicamanager_partitioncount", "Partitions hosted here.", float64(len(v.Partitions)))
 	e.gauge("kafka_server_replicamanager_underreplicatedpartitions",
-		"Partitions led here with a replica out of sync, other than the target of a move.", under)
+		"Partitions led here with a replica out of sync, other than the target of a reassignment.", under)
 	e.gauge("kafka_server_replicamanager_underminisrpartitioncount", "Partitions led here that refuse writes.", underMin)
 	e.gauge("kafka_server_replicamanager_atminisrpartitioncount", "Partitions led here at min.insync.replicas.", atMin)
 	e.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas on a stopped directory.", number(v.Storage.Failed)*float64(len(v.Partitions)))

@@ -30,15 +30,15 @@ func (e emitter) link(l *Link) {
 			float64(listed), "link", l.Name)
 	}
 	if l.Pattern != "" {
-		e.gauge("holdfast_mirror_loss_window_seconds", "The loss window of a standby. While that is not known, the longest time "+
-			"for which a topic or group has had no complete copy.", l.Exposure().Seconds(), "link", l.Name)
+		e.gauge("holdfast_mirror_loss_window_seconds", "The replication lag (RPO) of a standby. While that is not known, "+
+			"the longest time for which a topic or group has had no complete copy.", l.Exposure().Seconds(), "link", l.Name)
 		known := 1.0
 		if l.Window == mirrorcall.Never {
 			known = 0
 		}
-		e.gauge("holdfast_mirror_loss_window_known", "1 if the loss window holds for every topic and group of a standby; 0 if a "+
-			"fail-over may lose older records or offsets, too.", known, "link", l.Name)
-		e.gauge("holdfast_mirror_loss_window_max_seconds", "The longest loss window that is healthy: mirror.window.max.ms.",
+		e.gauge("holdfast_mirror_loss_window_known", "1 if the replication lag (RPO) holds for every topic and group of a standby; "+
+			"0 if a fail-over may lose older records or offsets, too.", known, "link", l.Name)
+		e.gauge("holdfast_mirror_loss_window_max_seconds", "The highest healthy replication lag (RPO): mirror.window.max.ms.",
 			l.WindowMax.Seconds(), "link", l.Name)
 	}
 }

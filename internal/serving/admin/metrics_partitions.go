@@ -79,7 +79,7 @@ func partitionMetrics() []partitionMetric {
 		{name: "kafka_topic_partition_replicas", help: "Replicas.", kind: gauge, by: oneBroker,
 			value: func(p *Partition) float64 { return float64(p.Replicas) }},
 		{name: "kafka_topic_partition_under_replicated_partition",
-			help: "1 when a replica is not in sync, other than the target of a move.",
+			help: "1 when a replica is not in sync, other than the target of a reassignment.",
 			kind: gauge, by: oneBroker, value: func(p *Partition) float64 { return number(p.isUnderReplicated()) }},
 	}
 }

@@ -62,11 +62,12 @@ func (e emitter) reassignments(m *Reassignments) {
 	if m == nil {
 		return
 	}
-	const help = "Partitions of a drain, a balance or a replacement that are moving, wait for their turn, or cannot move. " +
+	const help = "Reassignments of a drain, a balance or a replacement that are running, planned or stuck. " +
 		"On the active controller."
 	e.gauge("holdfast_moves", help, float64(m.Running), "state", "running")
 	e.gauge("holdfast_moves", help, float64(m.Planned), "state", "planned")
 	e.gauge("holdfast_moves", help, float64(m.Stuck), "state", "stuck")
-	e.gauge("holdfast_moves_left_bytes", "Bytes that these moves have still to copy. On the active controller.", float64(m.BytesLeft))
+	e.gauge("holdfast_moves_left_bytes", "Bytes that these reassignments have still to copy. On the active controller.",
+		float64(m.BytesLeft))
 	e.gauge("holdfast_deleted_topics", "Deleted topics that can come back. On the active controller.", float64(m.DeletedTopics))
 }
