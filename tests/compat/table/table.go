@@ -82,7 +82,9 @@ var (
 
 const pageHead = "# Compatibility\n\nThis page lists the Kafka clients and tools that are tested against Holdfast. `make prove` " +
 	"writes this page; never edit it by hand.\n\nEach table cell shows how many of a client's compatibility checks passed out " +
-	"of how many ran, as in 16/16. Checks that a client skips, usually because it lacks the feature, are not counted. A " +
+	"of how many ran, as in 16/16. " +
+	"A check with the note *This client skips*, usually for a feature that the client lacks, is not counted. " +
+	"A test that a client's own test suite skips counts as not passed if its note begins with *Holdfast differs*. A " +
 	"note that begins with *Holdfast differs* explains why a check did not pass.\n"
 
 // Replace returns the page with this part made of the rows; header is what the run was made on.
