@@ -56,7 +56,7 @@ type section map[string]*entry
 // run measured which benchmarks.
 var (
 	titleCell = regexp.MustCompile("^(.*) \\(`(\\w+)`\\)$")
-	runLine   = regexp.MustCompile("^    ([\\w, ]+): (go run .*)")
+	runLine   = regexp.MustCompile(`^    ([\w, ]+): (go run .*)`)
 )
 
 // readSection parses the Markdown that section.text has written.
