@@ -41,7 +41,7 @@ func TestACL_FromGrantToRevoke(t *testing.T) {
 		t.Errorf("left: %s", r.out)
 	}
 	acl(0, "delete --all --yes", "deleted")
-	acl(0, "delete --all", "no rule")
+	acl(0, "delete --all", "no ACL matches")
 }
 
 // On a terminal, the ACLs are shown on stderr with the confirmation prompt, and stdout has only results.

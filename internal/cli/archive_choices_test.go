@@ -64,7 +64,7 @@ func TestArchive_AShorterHistorySaysWhatItDeletes(t *testing.T) {
 	putBack := hide(t, a.store)
 	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "permanently deletes the restore points that are older than about 14ms")
 	putBack()
-	a.run("archive list").want(t, 1, "needs the right ALTER on the cluster")
+	a.run("archive list").want(t, 1, "needs the ALTER permission on the cluster")
 
 	c := newCall("no\n")
 	c.inTTY = true

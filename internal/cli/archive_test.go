@@ -137,7 +137,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 	a.run("consume orders -g billing -o start -n 4").want(t, 0)
 
 	a.run("archive status").want(t, 0, "no backups are made yet", "`holdfast archive init -b "+a.Addresses[0]+"`")
-	a.run("archive init").want(t, 1, "needs the right ALTER on the cluster", "broker's secret")
+	a.run("archive init").want(t, 1, "needs the ALTER permission on the cluster", "broker's secret")
 	a.archive("point").want(t, 1, "the cluster has no archive")
 	a.archive("init --dry-run").want(t, 0, a.store+"  ok", "nothing was changed")
 	a.archive("list").want(t, 0, "The store has no archive")

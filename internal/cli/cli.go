@@ -139,6 +139,7 @@ func (a *app) root() *cobra.Command {
 		}
 	}
 	command.AddFlagAliases(root)
+	command.PutExamplesFirst(root)
 	return root
 }
 

@@ -60,15 +60,15 @@ func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 	}{
 		{says(7, serves), 0, "healthy"},
 		{says(7, admin.CheckStatus{Name: "storage", Reason: "EIO"}), 10, "- controller 7, storage: EIO"},
-		{says(0, serves), 10, "- controller 7 has not said how it is: broker 0 answers in its place"},
-		{struct{}{}, 10, "- controller 7 has not said how it is"},
-		{kerr.RequestTimedOut, 10, "- controller 7 has not said how it is: its report failed"},
+		{says(0, serves), 10, "- controller 7 has not reported its state: broker 0 answers in its place"},
+		{struct{}{}, 10, "- controller 7 has not reported its state"},
+		{kerr.RequestTimedOut, 10, "- controller 7 has not reported its state: its report failed"},
 		{kerr.UnsupportedVersion, 0, "! the state of controller 7 is unknown: it runs an older version"},
 	} {
 		hf(t, "", "cluster", "health", "-b", reporting(x.other).start(t)).want(t, x.code, x.want)
 	}
 	silent := reporting(kerr.RequestTimedOut).start(t)
-	hf(t, "", "upgrade-check", "-b", silent).want(t, 10, "broker 0, not now: controller 7 has not said how it is")
+	hf(t, "", "upgrade-check", "-b", silent).want(t, 10, "broker 0, not now: controller 7 has not reported its state")
 	hf(t, "", "acl", "report", "-b", silent).want(t, 1, "the report is incomplete: broker 7")
 }
 

@@ -129,7 +129,7 @@ func TestGroup_LifeOfOne(t *testing.T) {
 	hf(t, "", b("group", "offset-delete", "g1", "-t", "t", "--dry-run")...).want(t, 0, "g1 t/0: would-delete (committed 7) on "+addr+"\n")
 	hf(t, "", b("group", "offset-delete", "g1", "-t", "t", "--yes")...).want(t, 0, "g1 t/0: deleted on "+addr+"\n")
 	hf(t, "", b("group", "offset-delete", "g1", "-t", "t", "--yes")...).want(t, 1, "has committed nothing")
-	hf(t, "", b("group", "seek", "g1", "--to", "end", "-t", "t", "--execute")...).want(t, 0, "moved")
+	hf(t, "", b("group", "seek", "g1", "--to", "end", "-t", "t", "--execute")...).want(t, 0, "offsets reset")
 	hf(t, "", b("group", "delete", "g1", "--dry-run")...).want(t, 0, "g1: would-delete (empty, 0 members, 2 committed offsets)")
 	hf(t, "", b("group", "delete", "g1", "--dry-run", "-O", "json")...).want(t, 0, `"result": "would-delete"`, `"detail": "empty, 0 members, 2 committed offsets"`)
 	hf(t, "", b("group", "delete", "g1")...).want(t, 2, "cannot be undone")
@@ -199,12 +199,12 @@ func seekAll(t *testing.T, b func(...string) []string) {
 			t.Errorf("seek %s went to %s, want %s", c.flags, got, c.want)
 		}
 	}
-	hf(t, "", b("group", "seek", "other", "--to-group", "g1", "--execute")...).want(t, 0, "moved")
+	hf(t, "", b("group", "seek", "other", "--to-group", "g1", "--execute")...).want(t, 0, "offsets reset")
 	hf(t, "", b("group", "describe", "other", "-O", "json")...).want(t, 0, `"committed": 7`)
 	hf(t, "t,0\n", b("group", "seek", "g1", "--from-file", "-")...).want(t, 2, "line 1")
 	hf(t, "", b("group", "seek", "g1")...).want(t, 2, "the target is missing: use --to, --shift")
 	hf(t, "", b("group", "seek", "nobody", "--to", "start")...).want(t, 1, "there is no group nobody", "group list", "--topic")
-	hf(t, "", b("group", "seek", "g1", "--to", "start", "-p", "9")...).want(t, 1, "group g1 has nothing to move")
+	hf(t, "", b("group", "seek", "g1", "--to", "start", "-p", "9")...).want(t, 1, "group g1 has no offsets to reset")
 	hf(t, "", b("group", "seek", "g1", "--to-group", "nobody")...).want(t, 1, "--to-group nobody: that group has no committed offsets")
 	hf(t, "", b("group", "seek", "g1", "--to", "start", "-t", "gone")...).want(t, 1, "topic gone: UNKNOWN_TOPIC")
 	hf(t, "", b("group", "seek", "nobody", "--to", "start", "-t", "t")...).want(t, 0, "would-seek",

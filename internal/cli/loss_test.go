@@ -90,7 +90,7 @@ func TestLoss_HealthFailsUntilItIsAccepted(t *testing.T) {
 		run("", "loss", "list").want(t, 1, "no broker")
 		run("", "acl", "create", "ANONYMOUS", "--allow", "describe", "--cluster", "-X", "broker.secret.file="+secret).want(t, 0)
 		run("", "loss", "list").want(t, 0, "records-lost")
-		run("", "loss", "accept", "2").want(t, 1, "needs the right ALTER on the cluster")
+		run("", "loss", "accept", "2").want(t, 1, "needs the ALTER permission on the cluster")
 		mode("off")
 
 		run("", "cluster", "health").want(t, 10)

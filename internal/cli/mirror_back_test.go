@@ -42,8 +42,8 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	work(s.old, "billing", "orders", "invoices", "30")
 
 	closeOnly(t, s.new, "letters")
-	s.new.run("cluster health").want(t, 0, "letters: closed for a way back")
-	s.new.run("topic delete letters -y").want(t, 1, "letters is on its way back")
+	s.new.run("cluster health").want(t, 0, "letters: closed for a failback")
+	s.new.run("topic delete letters -y").want(t, 1, "letters is in a failback")
 	g.run(1)
 
 	page, err := os.ReadFile("../../docs/guide/move-back.md")
@@ -99,7 +99,7 @@ func TestMirror_MoveBackTakesOnlyItsOwnFlagsForTheSource(t *testing.T) {
 	s.old.run("topic create orders more -p 1").want(t, 0)
 	s.new.mirror("create old --topics .* -y").want(t, 0)
 	there := " --source-brokers " + s.old.Addresses[0]
-	s.new.mirror("move-back old"+there).want(t, 1, "no promoted topic", "A mirror needs no way back")
+	s.new.mirror("move-back old"+there).want(t, 1, "no promoted topic", "A mirror needs no failback")
 	s.new.mirror("promote old --topics orders --idle 0s -y").want(t, 0)
 	s.new.produce("orders", numbered(0, 3)).want(t, 0)
 

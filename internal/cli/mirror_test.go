@@ -75,7 +75,7 @@ func TestMirror_LifeOfALink(t *testing.T) {
 	s.old.produce("orders", numbered(0, 10)).want(t, 0)
 	s.old.run("consume orders -g billing -o start -n 4").want(t, 0)
 
-	s.new.run("mirror create old --topics .* -y").want(t, 1, "needs the right ALTER on the cluster", "broker's secret")
+	s.new.run("mirror create old --topics .* -y").want(t, 1, "needs the ALTER permission on the cluster", "broker's secret")
 	s.new.mirror("status").want(t, 0, "Link old copies nothing")
 	s.new.mirror("check old").want(t, 10, "problem  topics: these names are taken here: taken", "1 problem")
 	s.new.mirror("check other").want(t, 10, "mirror.link.other.bootstrap.servers")

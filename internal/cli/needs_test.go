@@ -46,7 +46,7 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		{"cluster config get", "DESCRIBE_CONFIGS on the cluster"},
 		{"user list", "DESCRIBE on the cluster"},
 	} {
-		r := at(c[0]).want(t, 1, c[1], "A rule that denies")
+		r := at(c[0]).want(t, 1, c[1], "A deny ACL")
 		for range 2 { // a command may need both a topic ACL and a group ACL
 			if rule := advised.FindStringSubmatch(r.err); rule != nil {
 				operate(strings.NewReplacer("USER", "ANONYMOUS", "NAME", "applied").Replace(rule[1]))

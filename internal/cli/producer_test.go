@@ -45,7 +45,7 @@ func TestProducer_TheGuide_AndABrokerThatIsDown(t *testing.T) {
 		t.Errorf("after the accept: %s", r.out)
 	}
 	p.run("producer list --dropped -O json").want(t, 0, `"producers": []`, `"complete": true`,
-		"Brokers have no unaccepted sign of dropped records")
+		"Brokers have no unaccepted evidence of dropped records")
 
 	p.Stop(2)
 	p.Await("the doctor sees it", func() bool { return strings.Contains(p.run("doctor -O json").out, "out-of-sync") })
@@ -108,7 +108,7 @@ func TestProducer_AMissingRight(t *testing.T) {
 	p.sendHeedless("guest", 10, kgo.DisableIdempotentWrite())
 	p.run("producer list").want(t, 1, "DESCRIBE")
 	p.operate("acl create ANONYMOUS --allow describe --cluster").want(t, 0)
-	p.run("producer list").want(t, 0, "1 record refused (no right to write)")
+	p.run("producer list").want(t, 0, "1 record refused (no permission to write)")
 	p.run("producer describe guest").want(t, 0, "acl grant producer")
 	p.run("doctor").want(t, 10, "ADVICE: topic orders\n  what: client \"guest\"")
 	p.run("producer accept guest").want(t, 1, "ALTER")

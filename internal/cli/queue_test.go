@@ -111,7 +111,7 @@ func (q queue) wantFigures(want lag.ShareStats) {
 // stays until the returned client is closed.
 func (q queue) answer(answers ...kgo.AckStatus) *kgo.Client {
 	q.t.Helper()
-	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "start", "--execute").want(q.t, 0, "moved")
+	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "start", "--execute").want(q.t, 0, "offsets reset")
 	cl, err := kgo.NewClient(kgo.SeedBrokers(q.addr), kgo.ShareGroup(q.name), kgo.ConsumeTopics(q.name),
 		kgo.ShareMaxRecords(int32(len(answers))), kgo.ShareMaxRecordsStrict())
 	if err != nil {
@@ -229,7 +229,7 @@ func seekAndDelete(q queue) {
 	q.run("group", "seek", q.name, "--to", "start", "-O", "jsonl").want(q.t, 0, `"again":2,"skipped":0,"result":"would-seek"`)
 	q.run("group", "seek", q.name, "--to", "end", "-O", "jsonl").want(q.t, 0, `"again":0,"skipped":3`)
 	q.run("group", "seek", "copy", "--to-group", q.name, "--export").want(q.t, 0, "seek,0,0")
-	q.run("group", "seek", q.name, "--to", "4", "--execute").want(q.t, 0, "moved")
+	q.run("group", "seek", q.name, "--to", "4", "--execute").want(q.t, 0, "offsets reset")
 	q.wantFigures(lag.ShareStats{Waiting: 1, Accepted: 2})
 	q.run("group", "delete", q.name, "--dry-run").want(q.t, 0, "share group", "unfinished: 1 record(s)")
 	q.run("group", "offset-delete", q.name, "--topic", q.name, "--yes").want(q.t, 0, "seek/0: deleted")
@@ -363,7 +363,7 @@ func TestQueue_OfAClusterWithoutShareGroups(t *testing.T) {
 		q := queue{t, addr, "old"}
 		q.run(q.worker()...).want(t, 1, "no share groups yet", "cluster upgrade")
 		q.run("group", "describe", q.name).want(t, 1, "GROUP_ID_NOT_FOUND")
-		q.run("group", "seek", q.name, "--topic", q.name, "--to", "start", "--execute").want(t, 0, "moved")
+		q.run("group", "seek", q.name, "--topic", q.name, "--to", "start", "--execute").want(t, 0, "offsets reset")
 	}
 }
 

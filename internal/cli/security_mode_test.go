@@ -29,7 +29,7 @@ func TestSecurityMode_LoweringIsSaid(t *testing.T) {
 		c := newCall(step.typed)
 		c.inTTY = step.typed != ""
 		code := c.run(t, append([]string{"cluster", "config", "set", "-b", addr}, strings.Fields(step.args)...)...)
-		if code != step.code || strings.Contains(c.err.String(), "access rules do not count") != step.said {
+		if code != step.code || strings.Contains(c.err.String(), "ACLs are not enforced") != step.said {
 			t.Errorf("%+v: status %d: %s", step, code, c.err)
 		}
 		hf(t, "", "cluster", "config", "get", "security.mode", "-b", addr).want(t, 0, step.after)

@@ -63,7 +63,7 @@ func TestTopicAccount_BelievesOnlyAStandbyOfThisTopic(t *testing.T) {
 	s.new.mirror("standby old --topics orders -y").want(t, 0)
 	s.new.awaitWindow("old")
 	named := " --standby-brokers " + s.new.Addresses[0]
-	s.old.run("topic account orders"+named).unaligned().want(t, 0, "standby copied 10 offsets", "not copied 0 offsets", "loss window")
+	s.old.run("topic account orders"+named).unaligned().want(t, 0, "standby copied 10 offsets", "not copied 0 offsets", "replication lag")
 	s.new.run("topic account orders").unaligned().want(t, 0, "by link old copied 10 offsets", "not copied 0 offsets")
 	s.old.run("topic account other"+named).unaligned().want(t, 11, "standby copied unknown", "no mirror of this topic")
 	stranger.run("topic account orders"+named).unaligned().want(t, 11, "standby copied unknown", "another cluster")
@@ -95,7 +95,7 @@ func TestTopicAccount_TheGuide(t *testing.T) {
 	a.produce("orders", numbered(10, 16)).want(t, 0)
 	a.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
 	a.run("topic trim orders --offset 5 --yes").want(t, 0)
-	a.Await("the point is read back", func() bool { return strings.Contains(a.operate("topic account orders").out, "is sound") })
+	a.Await("the point is read back", func() bool { return strings.Contains(a.operate("topic account orders").out, "is verified") })
 	g := readGuide(a.cliCluster, "producers.md#the-account-of-a-topic")
 	alike, point := g.alike, regexp.MustCompile(`point \S+ of`)
 	g.alike = func(text string) string { return alike(point.ReplaceAllString(text, "")) }

@@ -107,7 +107,7 @@ func TestTopicDelete_WithoutRightsToTheCluster(t *testing.T) {
 	at("topic delete orders --yes").want(t, 0, "orders: deleted on")
 	at("topic undelete orders").want(t, 1, "CLUSTER_AUTHORIZATION_FAILED")
 	at("acl create ANONYMOUS --allow alter --cluster -X broker.secret.file="+secret).want(t, 0)
-	at("topic undelete orders").want(t, 1, "CREATE on")
+	at("topic undelete orders").want(t, 1, "CREATE permission on")
 	at("acl create ANONYMOUS --allow create,read --topic orders -X broker.secret.file="+secret).want(t, 0)
 	at("topic undelete orders").want(t, 0)
 }

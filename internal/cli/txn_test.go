@@ -240,7 +240,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 		}))
 	await(t, "the first member has both partitions", func() bool { return reads.Load() >= 2 })
 	quick := join("quick")
-	shows("Move held up by: ")
+	shows("Rebalance held up by: ")
 	r := b.run("", "group describe g").want(t, 0, "Reconciling", "(slow at /127.0.0.1), which has yet to give up t:", "CURRENT", "TARGET")
 	if owned := strings.Count(r.out, " slow "); owned != 3 {
 		t.Errorf("slow holds both partitions and is a member, but has %d rows:\n%s", owned, r.out)
@@ -253,7 +253,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 	slow.Close()
 	quick.Close()
 	shows("Empty")
-	b.run("", "group seek g --to start --execute").want(t, 0, "moved")
+	b.run("", "group seek g --to start --execute").want(t, 0, "offsets reset")
 	b.run("", "group offset-delete g --topic t --yes").want(t, 0, "deleted")
 }
 

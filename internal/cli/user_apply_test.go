@@ -89,7 +89,7 @@ func TestUserApply_TheFileOfTheGuide(t *testing.T) {
 		t.Fatal(err)
 	}
 	less := "{name: billing, password_file: " + password + ", mechanisms: SCRAM-SHA-512, acls: [{allow: read, group: billing}]}"
-	x.apply(less).want(t, 0, "unchanged", "have 6 rule(s)")
+	x.apply(less).want(t, 0, "unchanged", "have 6 ACL(s)")
 	x.apply(less, "--prune").want(t, 2, "deny read on topic orders-raw", "--yes")
 	x.apply(less, "--prune", "--dry-run", "-O", "json").want(t, 0, "would-delete")
 	if got := x.state(); got != full {
@@ -187,5 +187,5 @@ func TestUserApply_SaysThatItHasLockedItselfOut(t *testing.T) {
 		return answer, nil, true
 	})
 	x := applyRig{t, c.ListenAddrs()[0], filepath.Join(t.TempDir(), "none")}
-	x.apply("{name: '*', acls: [{deny: all, cluster: true}, {allow: read, topic: a}]}").want(t, 1, "taken this login's own rights")
+	x.apply("{name: '*', acls: [{deny: all, cluster: true}, {allow: read, topic: a}]}").want(t, 1, "removed this login's own permissions")
 }

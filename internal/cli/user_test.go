@@ -92,7 +92,7 @@ func TestUser_LifeOfOne(t *testing.T) {
 	user("", "delete", "alice", "--dry-run").want(t, 0, "would-delete")
 	user("", "delete", "alice", "bob", "--yes").want(t, 1, "no user bob", "Nobody was deleted")
 	hf(t, "", append([]string{"acl", "create", "alice", "--allow", "read", "--topic", "orders"}, login...)...).want(t, 0)
-	user("", "delete", "alice", "=,\"x y", "--yes").want(t, 0, "alice: deleted", "1 access rule(s)", "acl delete alice")
+	user("", "delete", "alice", "=,\"x y", "--yes").want(t, 0, "alice: deleted", "1 ACL(s)", "acl delete alice")
 	if got := user("", "list").want(t, 0); strings.Contains(got.out, "alice") {
 		t.Errorf("still there: %s", got.out)
 	}

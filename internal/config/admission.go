@@ -38,8 +38,8 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 	}
 	for _, on := range b.Listeners {
 		if class, key := l.forListener(on.Name, principalKey); !isBuiltInClass(class, "DefaultKafkaPrincipalBuilder") {
-			refuse(key, "classes of Java cannot be loaded, and without this one clients would have other names than the access rules "+
-				"expect; remove it, and use ssl.principal.mapping.rules or sasl.oauthbearer.sub.claim.name")
+			refuse(key, "classes of Java cannot be loaded, and without this one clients would have other names than the ACLs expect; "+
+				"remove it, and use ssl.principal.mapping.rules or sasl.oauthbearer.sub.claim.name")
 		}
 		key, class := l.forMechanism(on.Name, "OAUTHBEARER", validatorKey)
 		if b.logins[on.Name].Tokens.Keys != "" && !isBuiltInClass(class, "DefaultJwtValidator", "BrokerJwtValidator") {
@@ -63,8 +63,8 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 }
 
 // ZeroIPLimitReason is the error text for a setting that is rejected because HasZeroIPLimit is true.
-const ZeroIPLimitReason = "limits for single addresses have no effect, so an address with 0 would get in; " +
-	"deny it with an access rule (`holdfast acl create --help`) or a firewall"
+const ZeroIPLimitReason = "limits for single addresses have no effect, so an address with 0 would get in; deny it with an ACL " +
+	"(`holdfast acl create --help`) or a firewall"
 
 // HasZeroIPLimit reports whether the setting is max.connections.per.ip.overrides with a limit of 0 for some
 // address. Kafka would refuse every connection from that address.

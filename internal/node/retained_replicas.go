@@ -90,7 +90,8 @@ func (n *Node) joiningReplicas() []admin.Check {
 	reason := fmt.Sprintf("%d copy nothing until they have read and repaired the files that they had before: %s",
 		len(stuck)+len(reading), healthcheck.ListNames(slices.Concat(stuck, reading)))
 	if len(stuck) > 0 {
-		reason += ". Start the replicas that are down. If none is, cancel the move, and repeat it when this broker has deleted its files"
+		reason += ". Start the replicas that are down. If none is, cancel the reassignment, and repeat it when this broker has " +
+			"deleted its files"
 	}
 	return []admin.Check{{Name: "added replicas", OK: true, Reason: reason}}
 }

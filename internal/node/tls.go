@@ -109,7 +109,7 @@ func missingListeners(image *meta.Image, self kafka.BrokerID) string {
 func openListeners(list []config.Listener, bound []Bound, mode string) (open []string) {
 	means := "whoever reaches it can read, change and delete everything; docs/guide/security.md shows how to close it"
 	if mode == config.SecurityEnforce {
-		means = "they may do what access rules allow " + string(kafka.Anonymous) + "; once no client needs the listener, remove it from " +
+		means = "they may do what ACLs allow " + string(kafka.Anonymous) + "; once no client needs the listener, remove it from " +
 			"listeners and advertised.listeners"
 	}
 	for i, l := range list {

@@ -60,7 +60,7 @@ func (s *survey) Backups(ctx context.Context, a *Conn) ([]archivestatus.Finding,
 	defer cancel()
 	status, err := Archive(ctx, a)
 	if err != nil {
-		return nil, fmt.Errorf("the cluster has not said how its backups are: %w", err)
+		return nil, fmt.Errorf("the cluster has not reported the state of its backups: %w", err)
 	}
 	return archivestatus.Findings(status), nil
 }

@@ -58,7 +58,7 @@ func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrorstatus.Link, err
 		err = errors.New("the brokers do not agree on which links there are")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the cluster has not said how its mirrors are: %w", err)
+		return nil, fmt.Errorf("the cluster has not reported the state of its mirrors: %w", err)
 	}
 	return mirrorstatus.All(all), nil
 }

@@ -411,7 +411,7 @@ func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool
 	}
 	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced {
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its partitions are: %s", b.ID, why))
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its partitions: %s", b.ID, why))
 		}
 	}
 	for key, x := range said {

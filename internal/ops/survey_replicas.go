@@ -35,7 +35,7 @@ func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	replicas, silent := ReplicaStatuses(ctx, s.endpoints, nil)
 	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its replicas: %s", b.ID, why))
 		}
 	}
 	s.Partitions = withReplicas(s.Partitions, replicas)
@@ -58,7 +58,7 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 		case why == "":
 			b.Links = status.BrokerLinks
 		default:
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its links are: %s", b.ID, why))
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its links: %s", b.ID, why))
 		}
 	})
 }

@@ -370,8 +370,8 @@ func TestMirror_WaitsForNamedGroups(t *testing.T) {
 
 func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
 	for want, prepare := range map[string]func(*txnFlock){
-		"needs the right ALTER": func(f *txnFlock) { f.extra = f.extra[:len(f.extra)-1] },
-		"feature level":         func(f *txnFlock) { f.boxes[0].level = meta.LevelMirrors - 1 },
+		"needs the ALTER permission": func(f *txnFlock) { f.extra = f.extra[:len(f.extra)-1] },
+		"feature level":              func(f *txnFlock) { f.boxes[0].level = meta.LevelMirrors - 1 },
 	} {
 		bubble(t, func(t *testing.T) {
 			s := newSites(t, 1, 1)

@@ -239,7 +239,7 @@ func TestRestore_ThePlanWarnsOfKnownDamage(t *testing.T) {
 			call.DryRun = true
 			text := fmt.Sprint(v.call(call).Plan.Warnings)
 			if strings.Contains(text, "orders-0 will stop at") != isDamaged ||
-				strings.Contains(text, "sound point is "+sound) != isDamaged {
+				strings.Contains(text, "verified restore point is "+sound) != isDamaged {
 				t.Errorf("%s: %s", topic, text)
 			}
 		}

@@ -48,7 +48,7 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 			g.t.Fatal(err, r)
 		}
 		<-time.After(reassignment.IdleTimeout + 2*time.Second)
-		g.wantWarning("1 partition(s) cannot move, such as orders/0")
+		g.wantWarning("1 partition(s) cannot be reassigned, such as orders/0")
 	})
 }
 

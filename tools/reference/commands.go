@@ -35,8 +35,8 @@ func writeCommands(p *page) error {
 		common = append(common, flagRow(f))
 	}
 	p.add("# Commands\n\nEvery command and flag of `holdfast`. `--help` after a command prints its section.")
-	p.verbatim(root.Long)
 	p.verbatim(root.Example)
+	p.verbatim(root.Long)
 	writeFlags(p, root, common)
 	writeChildren(p, root)
 	p.add("## Common flags\n\nEach command says which of these it has.")
@@ -55,7 +55,7 @@ func writeCommand(p *page, c *cobra.Command, heading string, common [][]string) 
 		usage += " (also " + code(c.Aliases...) + ")"
 	}
 	p.add("%s: %s.", usage, prose(c.Short))
-	for _, text := range []string{c.Long, c.Example} {
+	for _, text := range []string{c.Example, c.Long} {
 		if text != "" {
 			p.verbatim(text)
 		}

@@ -124,13 +124,13 @@ external:
   # With LoadBalancer: the networks that may connect. Empty: all.
   sourceRanges: []
 
-# The schema registry, on port 8081 of the brokers' Services. It has their logins and access rules.
+# The schema registry, on port 8081 of the brokers' Services. It has their logins and ACLs.
 schemaRegistry:
   enabled: false
   # With tls.enabled it speaks HTTPS. Logins there need it.
   tls: true
 
-# A Service for the web console. It answers once access rules are enforced.
+# A Service for the web console. It answers once ACLs are enforced.
 console:
   enabled: false
   # The name that browsers use, if it is not that of the Service.

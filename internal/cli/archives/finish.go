@@ -13,8 +13,8 @@ import (
 )
 
 const finishLong = `End a restore that cannot complete, because an object is missing or corrupt, and open its topics for
-writes as they are. Each partition has its records up to where its copy has stopped: what the point has
-beyond that is missing, and new records come behind those offsets. "loss list" keeps a note of them.
+writes as they are. Each partition keeps the records that were restored so far. The point's later
+records are missing, and new records get offsets after them. "loss list" keeps a note of them.
 
 "archive status" shows the number of the restore, and why it does not go on.`
 

@@ -26,8 +26,9 @@ From then on the cluster makes a restore point every 15 minutes. Running the com
 the archive's marker or claim back, if the store has lost it. It refuses a store that has the archive of
 another cluster: "archive claim" goes on with that one, and --beside begins a second one.`
 
-const claimLong = `Make this cluster the one that writes to an archive: after "archive restore --all" into a new cluster,
-after "cluster recover", or when two clusters have written to it.
+const claimLong = `Make this cluster the owner of an archive, the only cluster that writes to it: after
+"archive restore --all" into a new cluster, after "cluster recover", or when two clusters
+have written to it.
 
 The points in the store are kept, and expire in time. Every partition is uploaded anew. The former
 owner, if it still runs, stops its backups, so never claim the archive of production in a drill.

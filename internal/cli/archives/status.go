@@ -21,7 +21,7 @@ import (
 )
 
 const statusLong = `Show how old the newest restore point is, what is not uploaded yet, and how far restores have come.
-The age of the newest complete point is what the loss of the whole cluster would cost.
+If the whole cluster is lost, the records written since the newest complete point are lost too.
 
 Exit status: 10 if there is a problem for which "cluster health" fails.`
 

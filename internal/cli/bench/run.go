@@ -87,8 +87,8 @@ func explainRefusal(err error) error {
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
 		return failure.WithFix(err, "Lower --record-size or --batch-size, or raise the topic's limit with --set max.message.bytes=BYTES.")
 	}
-	return failure.WithFix(err, "bench needs the right to write to its topic, which must take records without a key. "+
-		"For a cluster without idempotent producers, add --no-idempotence.")
+	return failure.WithFix(err, "bench needs permission to write to its topic, which must take records without a key. For a cluster "+
+		"without idempotent producers, add --no-idempotence.")
 }
 
 // watch shows the progress until the run's duration has passed, the user presses Ctrl-C, or the cluster rejects the

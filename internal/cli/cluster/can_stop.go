@@ -24,9 +24,10 @@ const canStopLong = `Say whether these brokers and controllers can be stopped to
 them, every partition that has a replica there takes writes and keeps a safe copy, and the
 controllers keep their majority. Deleted topics only get a warning. Nothing is changed.
 
-A yes comes with the headroom: how many more members may fail meanwhile, and what would halt
-first. A no names what stands in the way, and what to do. Unlike upgrade-check, it also says no
-for what halts whenever the broker stops, such as a topic with one replica.
+If the answer is yes, the command also shows how many more members may fail meanwhile, and what
+would become unavailable first. If it is no, the command shows why, and what to do. Unlike
+upgrade-check, it also says no for anything that is unavailable whenever the broker stops, such as a
+topic with one replica.
 
 Exit status: 0 yes, 10 no, 11 not known, because somebody has not answered; 1 if nobody could be
 asked, or no member has the id. --wait asks again until the answer is yes or the time is up.`

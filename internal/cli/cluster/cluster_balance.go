@@ -17,8 +17,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const balanceLong = `Give every broker its share of bytes and leaders, such as after you have added one. The command
-shows the plan, asks, and then shows the progress. Writes go on meanwhile.
+const balanceLong = `Reassign replicas so that the brokers have even shares of bytes and leaders, for example after you
+have added a broker. The command shows the plan, asks, and then shows the progress. Writes go on
+meanwhile.
 
 The cluster does the work: it goes on after Ctrl-C and under another controller, and waits while
 a broker is down. Each broker copies at most move.bytes.per.second, on top of new writes.`
@@ -85,7 +86,7 @@ func (o *balance) begin(ctx context.Context) (begun bool, err error) {
 	case now.Balancing:
 		return true, nil
 	case plan.PlannedCount == 0 && plan.Waits == "":
-		o.Talk("nothing to do: no move would make the brokers more even")
+		o.Talk("nothing to do: no reassignment would make the brokers more even")
 		o.warnOfFullDisks(plan)
 		return false, nil
 	}

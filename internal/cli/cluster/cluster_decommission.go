@@ -21,10 +21,10 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const decommissionLong = `Retire brokers, running or dead: move their replicas to the others, hand their votes over, and
-remove them. The command shows the plan, asks, and then shows the progress. Writes go on meanwhile.
-Nothing is changed if a partition would have fewer copies, if there is no room, or if fewer than
-three voters would stay.
+const decommissionLong = `Retire brokers, running or dead: reassign their replicas and their controller votes to other
+brokers, and remove them. The command shows the plan, asks, and then shows the progress. Writes go
+on meanwhile. Nothing is changed if a partition would have fewer replicas, if there is no room, or
+if fewer than three voters would stay.
 
 Exit status 0 without --no-wait, --dry-run and --cancel means that the brokers may be stopped
 together. The cluster removes each once it has stopped, and refuses its data directory from then
@@ -32,7 +32,7 @@ on, until --cancel. The work goes on after Ctrl-C and under another controller.
 
 Without a terminal the command does not ask; without --yes it then waits for at most 10 minutes.
 
-Below feature level 11 the command moves the replicas itself. Stop the brokers soon afterwards,
+Below feature level 11 the command reassigns the replicas itself. Stop the brokers soon afterwards,
 since new topics still get replicas on them, and run it again with --unregister.`
 
 // scriptWait is how long a decommission waits when it runs without a terminal and with neither --yes nor --wait.
@@ -49,7 +49,7 @@ type decommission struct {
 
 func decommissionCommand(a *app) *cobra.Command {
 	o := &decommission{operation: operation{app: a}}
-	cmd := &cobra.Command{Use: "decommission ID...", Short: "Retire brokers: move their replicas and votes to the others, and remove them",
+	cmd := &cobra.Command{Use: "decommission ID...", Short: "Retire brokers: reassign their replicas and votes, and remove them",
 		Long: decommissionLong, Args: command.ArgRange(1, command.Unlimited),
 		Example: "  holdfast cluster decommission 4 --dry-run\n  holdfast cluster decommission 4 5 --yes --wait 2h\n" +
 			"  holdfast cluster decommission 4 --cancel"}
@@ -198,7 +198,7 @@ func (o *decommission) runLegacy(ctx context.Context, adm *kadm.Client) error {
 	switch {
 	case o.cancel:
 		o.Talk("nothing to take back: below feature level %d the cluster does not remember a decommission. `holdfast topic move NAME "+
-			"--cancel` ends the moves of a topic", meta.LevelMoves)
+			"--cancel` cancels the reassignments of a topic", meta.LevelMoves)
 		return nil
 	case o.detach:
 		return failure.Usagef("--no-wait: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
@@ -233,5 +233,5 @@ func (o *decommission) runLegacy(ctx context.Context, adm *kadm.Client) error {
 		defer cancel()
 		return older.advance(fetchCtx, stepping, adm)
 	})
-	return connect.IfUnfinished(err, "Moves, if there are any, go on. Run the command again, or with a longer --wait.")
+	return connect.IfUnfinished(err, "Reassignments, if there are any, go on. Run the command again, or with a longer --wait.")
 }

@@ -15,9 +15,9 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-const demoteLong = `Stop writes from waiting for a slow broker. Other brokers lead its partitions, and it leaves each
-ISR that keeps min.insync.replicas, and at least two copies, without it. It goes on copying, and
-joins again wherever it is needed. No replica moves.
+const demoteLong = `Stop writes from waiting for a slow broker. Other brokers take over its leaderships. It leaves each
+ISR that still has min.insync.replicas, and at least two replicas, without it. It keeps replicating,
+and rejoins an ISR wherever it is needed. No replica is reassigned.
 
 The controller does this by itself for a slow disk or link (slow.broker.ms), and for a broker that
 most others cannot reach. A demotion by hand lasts through restarts until "cluster promote". Only

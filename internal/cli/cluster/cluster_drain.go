@@ -17,9 +17,10 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const drainLong = `Move all replicas off brokers, those of internal topics too, and keep new ones away. The command
-shows the plan, asks, and then shows the progress. Writes go on meanwhile. Nothing moves if a
-partition would have fewer copies or racks, or if there is no room.
+const drainLong = `Reassign all replicas of these brokers, including those of internal topics, and place no new
+replicas on them. The command shows the plan, asks, and then shows the progress. Writes go on
+meanwhile. Nothing is reassigned if a partition would have fewer replicas or racks, or if there is
+no room.
 
 The brokers stay members and keep their votes: "cluster decommission" retires one for good. A drain
 lasts through restarts until --cancel; then "cluster balance" fills the brokers again.
@@ -34,7 +35,7 @@ type drain struct {
 
 func drainCommand(a *app) *cobra.Command {
 	o := &drain{operation: operation{app: a}}
-	cmd := &cobra.Command{Use: "drain ID...", Short: "Move all replicas off brokers, which stay in the cluster", Long: drainLong,
+	cmd := &cobra.Command{Use: "drain ID...", Short: "Reassign all replicas of brokers, which stay in the cluster", Long: drainLong,
 		Args:    command.ArgRange(1, command.Unlimited),
 		Example: "  holdfast cluster drain 4 --dry-run\n  holdfast cluster drain 4 5 --yes --wait 2h\n  holdfast cluster drain 4 --cancel"}
 	o.bind(cmd, o.run)

@@ -24,7 +24,7 @@ is a problem (each is printed), and 1 if no broker could be asked.
 Status 0 guarantees that:
   - every registered broker and controller has answered for itself, and none has corrupt records
   - every partition has a leader, takes writes, and has all its replicas in sync (but for
-    those that a balance or a drain is still copying; a move by hand has to have ended)
+    those that a balance or a drain is still copying; a manual reassignment must have ended)
   - every voter is up (but for a removed one whose vote nobody can take), and any one broker
     may be stopped, apart from the pauses that upgrade-check lists
   - no disk hangs, and no broker is demoted
@@ -36,7 +36,7 @@ Status 0 guarantees that:
 Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
 all is well or the time is up.
 
-The command needs only the port for clients, and the right to describe the cluster.
+The command needs only the port for clients, and permission to describe the cluster.
 On a broker's machine, whoever can read the broker's secret needs no login.`
 
 func (a *app) clusterHealthCommand() *cobra.Command {

@@ -13,11 +13,11 @@ import (
 	"holdfast/internal/ops"
 )
 
-const movesLong = `Show what each broker holds now and will hold, the moves that are under way or planned, and the
-partitions that should move and cannot, with the reason. -O wide lists up to 1000 of each.
+const movesLong = `Show what each broker holds now and will hold, the running and planned reassignments, and the
+partitions that cannot be reassigned, with the reason. -O wide lists up to 1000 of each.
 
-The cause of a move is drain (a decommission too), balance, replace (a broker is dead), racks (a
-rack is back), operator ("topic move" or Kafka's tools) or cancel.`
+The cause of a reassignment is drain (a decommission too), balance, replace (a broker is dead),
+racks (a rack is back), operator ("topic move" or Kafka's tools) or cancel.`
 
 // electionMax is how long `cluster moves` waits for an active controller.
 const electionMax = 15 * time.Second
@@ -35,11 +35,11 @@ func movesCommand(a *app) *cobra.Command {
 			limit = 0
 		}
 		if err := connect.Retry(ctx, a.App.App, limit, ask); err != nil {
-			return connect.IfUnfinished(err, "Only the controller knows the moves; `holdfast cluster health` says what is wrong.")
+			return connect.IfUnfinished(err, "Only the controller knows the reassignments; `holdfast cluster health` says what is wrong.")
 		}
 		return printMoves(a, s, false)
 	}
-	cmd := &cobra.Command{Use: "moves", Short: "Show the moves of replicas: under way, planned and stuck", Long: movesLong,
+	cmd := &cobra.Command{Use: "moves", Short: "Show partition reassignments: running, planned and stuck", Long: movesLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster moves --watch\n  holdfast cluster moves -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

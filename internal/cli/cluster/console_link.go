@@ -21,7 +21,7 @@ import (
 
 const consoleLong = `Print a link that opens the web console of a broker.
 
-While access rules are not enforced, the link lets one browser in without a login. It works
+While ACLs are not enforced, the link lets one browser in without a login. It works
 once, within ten minutes; whoever opens it can read and delete everything. Where the console
 asks for a login, or for nothing, the link is only its address.
 
@@ -102,7 +102,7 @@ func (q *consoleRun) fetchLink(ctx context.Context) (link admin.ConsoleLink, err
 		}
 	}
 	return link, failure.WithFix(err,
-		"With enforced access rules, or on an older broker, no link is needed: open the address in admin.listen.")
+		"With enforced ACLs, or on an older broker, no link is needed: open the address in admin.listen.")
 }
 
 // originOf returns the scheme, host and port of the console. If the console listens on a wildcard address, the

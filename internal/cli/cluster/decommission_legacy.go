@@ -41,7 +41,7 @@ func (o *legacyDecommission) plan(d removalPlanner) (work bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	o.Talk("Below feature level %d this command moves the replicas itself, all at once and without a throttle: %d partition(s).",
+	o.Talk("Below feature level %d this command reassigns the replicas itself, all at once and without a throttle: %d partition(s).",
 		meta.LevelMoves, len(moves))
 	for _, p := range moves[:min(len(moves), display.SomeShown)] {
 		o.Talk("  %s/%d to brokers %s", display.Clean(p.topic), p.index, topics.IDs(p.replicas))

@@ -80,8 +80,8 @@ func (d removalPlanner) moves() (moves []placement, err error) {
 			}
 			free := slices.DeleteFunc(slices.Clone(staying), func(b clusterBroker) bool { return slices.Contains(p.replicas, b.ID) })
 			if len(free) == 0 {
-				return nil, fmt.Errorf("topic %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or keep fewer "+
-					"copies with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
+				return nil, fmt.Errorf("topic %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or lower the "+
+					"replication factor with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
 			}
 			best := slices.MinFunc(free, func(x, y clusterBroker) int {
 				return cmp.Or(countInRack(x.Rack, p.replicas, racks)-countInRack(y.Rack, p.replicas, racks),

@@ -99,7 +99,7 @@ func (a *app) lossAcceptCommand() *cobra.Command {
 	var o lossAccept
 	cmd := &cobra.Command{Use: "accept [NUMBER...]", Short: "Accept losses, so that the cluster counts as healthy again",
 		Long: "Accept losses by their numbers in `holdfast loss list`. No record changes, and the entries stay in the ledger,\n" +
-			"with who accepted them. This needs the right Alter on the cluster.",
+			"with who accepted them. This needs the Alter permission on the cluster.",
 		Args: command.ArgRange(0, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss accept 7 --reason 'replayed from the database'\n  holdfast loss accept --all",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

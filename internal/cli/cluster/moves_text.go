@@ -132,11 +132,11 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 		if !s.IsStalled() {
 			left += " at " + config.MoveRateKey
 		}
-		lines[0] = fmt.Sprintf("%d move(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
+		lines[0] = fmt.Sprintf("%d reassignment(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
 			display.BytesText(s.BytesLeft), left)
 	}
 	if s.StuckCount > 0 {
-		lines = append(lines, fmt.Sprintf("%d partition(s) cannot move.", s.StuckCount))
+		lines = append(lines, fmt.Sprintf("%d partition(s) cannot be reassigned.", s.StuckCount))
 	}
 	if s.Waits != "" {
 		lines = append(lines, "The balance waits: "+display.Clean(s.Waits)+".")
@@ -154,7 +154,8 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 func policyLines(s reassignment.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
 	case !s.Available:
-		lines = append(lines, fmt.Sprintf("No moves are planned below feature level %d: see `holdfast cluster upgrade`.", meta.LevelMoves))
+		lines = append(lines, fmt.Sprintf("No reassignments are planned below feature level %d: see `holdfast cluster upgrade`.",
+			meta.LevelMoves))
 	case after < 0:
 		lines = append(lines, fmt.Sprintf("The replicas of a dead broker are not replaced (%s=-1).", config.ReplaceAfterKey))
 	default:
@@ -169,14 +170,14 @@ func policyLines(s reassignment.Status) (lines []string) {
 // progressOf summarises the remaining reassignments under the heading `what`, with the first reason why any of them
 // is blocked.
 func progressOf(s reassignment.Status, what string) connect.Progress {
-	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d move(s) and %s left, %s", s.RunningCount+s.PlannedCount,
+	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d reassignment(s) and %s left, %s", s.RunningCount+s.PlannedCount,
 		display.BytesText(s.BytesLeft), ops.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}
 	switch at := slices.IndexFunc(s.Running, func(m reassignment.MoveStatus) bool { return m.Waits != "" }); {
 	case len(s.Stuck) > 0:
-		p.Waits += fmt.Sprintf("; %d partition(s) cannot move, such as %s: %s", s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason)
+		p.Waits += fmt.Sprintf("; %d partition(s) cannot be reassigned, such as %s: %s", s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason)
 	case s.Waits != "":
 		p.Waits += "; " + s.Waits
 	case at >= 0:

@@ -63,9 +63,9 @@ func (o *operation) bind(cmd *cobra.Command, run func(context.Context, *kadm.Cli
 	})
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
-	cmd.Flags().DurationVar(&o.wait, "wait", 0, "fail if it is not done after this time; the moves go on (default: no limit)")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "fail if it is not done after this time; the reassignments go on (default: no limit)")
 	cmd.Flags().BoolVar(&o.detach, "no-wait", false, "begin, and do not wait for the end")
-	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "take it back; replicas that have moved stay where they are")
+	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "cancel it; replicas that were already reassigned stay where they are")
 	o.OutputFlag(cmd)
 	o.ClientFlags(cmd)
 }
@@ -133,7 +133,7 @@ func (o *operation) requirePlanner(ctx context.Context) error {
 	return failure.WithFix(
 		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use, or it is not Holdfast",
 			o.name, meta.LevelMoves, o.Target),
-		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` moves replicas.")
+		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` reassigns replicas.")
 }
 
 // status fetches the current reassignments. With a query such as "?drain=4", it fetches the plan for that operation
@@ -229,7 +229,7 @@ func (o *operation) follow(ctx context.Context, poll func(context.Context) (conn
 		return nil
 	}
 	return connect.IfUnfinished(connect.Follow(ctx, o.App.App, o.wait, poll),
-		fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s --cancel` to end them.",
+		fmt.Sprintf("The reassignments go on. Run the command again to wait for them, or `%s --cancel` to end them.",
 			shell.Holdfast(o.commandText())))
 }
 

@@ -32,8 +32,8 @@ func (a *app) allowWeakerSecurity(ctx context.Context, adm *kadm.Client, changes
 			continue
 		}
 		if rank < slices.Index(securityModes, currentSecurityMode(ctx, adm)) {
-			return a.Allow(yes, fmt.Sprintf("With security.mode=%s access rules do not count: every client of %s may read, write "+
-				"and delete everything.", to, a.Target))
+			return a.Allow(yes, fmt.Sprintf("With security.mode=%s ACLs are not enforced: every client of %s may read, write and "+
+				"delete everything.", to, a.Target))
 		}
 	}
 	return nil

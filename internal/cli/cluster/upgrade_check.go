@@ -22,8 +22,8 @@ const upgradeCheckLong = `Say whether each broker and controller can be stopped 
 the others answer and, without it, every partition keeps its min.insync.replicas and the
 controllers keep their majority. Replace one at a time, and ask again before the next one.
 
-The rule is that of "holdfast cluster can-stop". What waiting cannot cure, such as a topic with
-one replica, is only listed.
+The check is the same as in "holdfast cluster can-stop". Problems that waiting cannot fix, such as a
+topic with one replica, are only listed.
 
 It also says whether a new feature level waits to be finalised with "holdfast cluster upgrade",
 what the level brings, and whether brokers can still go back to the older version.

@@ -9,6 +9,7 @@
 //	exit.go             exit statuses, and errors with a cause and a fix
 //	usage.go            error messages for a wrong flag or format
 //	flag_aliases.go     alternative names of flags
+//	help.go             the layout of --help, with the examples first
 //	unknown_command.go  suggestions for a command typed under the wrong parent
 //	output.go           -O, tables and confirmation
 //	visible.go          escaping of terminal control characters in output

@@ -36,7 +36,7 @@ var clientOptions = []clientOption{
 		c.Brokers, c.Profile = strings.Split(v, ","), ""
 		return nil
 	}},
-	{"broker.secret.file", "file with the broker's secret: a login on its machine, to manage users and rights, and to check the cluster",
+	{"broker.secret.file", "file with the broker's secret: a login on its machine, to manage users and ACLs, and to check the cluster",
 		(*ops.ClientConfig).SetSecretFile},
 	{"client.id", "name of this client, as brokers see it; default holdfast", func(c *ops.ClientConfig, v string) error {
 		c.ClientID = v

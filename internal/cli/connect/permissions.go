@@ -148,7 +148,7 @@ func (x requirement) advice(path, user string, names []string) string {
 	}
 	permissions := strings.NewReplacer(",", " and ", "-", "_").Replace(strings.ToUpper(x.operations))
 	text := fmt.Sprintf("`%s` needs %s on %s. An administrator allows that with\n`%s`.\n", path, permissions, on, allow) +
-		"A rule that denies outranks that; `holdfast acl list` shows the rules."
+		"A deny ACL takes precedence over that; `holdfast acl list` shows the ACLs."
 	if user == "" {
 		text += " To log in as a user, add -F FILE or --profile NAME."
 	}

@@ -29,7 +29,7 @@ command that fixes it. It also names producers with acks=0, and groups whose unr
 retention is about to delete. It changes nothing.
 
 Exit status: 0 nothing was found, 10 something was, 11 something could not be found out.
-It needs the right to describe the cluster, its groups, and its topics with their settings.`
+It needs permission to describe the cluster, its groups, and its topics with their settings.`
 
 const doctorExample = `  holdfast doctor
   holdfast doctor --topic orders          every failure that matters to one topic

@@ -24,7 +24,7 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return command.Parent("group", "List, describe, move and delete consumer groups and share groups", []string{"groups", "g"},
+	return command.Parent("group", "List, describe and delete consumer groups and share groups, and reset offsets", []string{"groups", "g"},
 		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
 		a.groupConfigCommand(), a.groupAcceptCommand(), a.groupResendCommand())
 }
@@ -35,14 +35,16 @@ LAG is the number of offsets between the committed one and the end. BEHIND is th
 age of the oldest record that was not consumed. Offsets that retention deleted before
 the group read them are counted as expired unread.
 
-What the group has missed is listed with its time and cause, also after later commits,
-until group accept. So is the command that goes back to what it may only have skipped.
+Records that the group has missed are listed with the time and the cause until you run
+"group accept", even after later commits. If the group may have skipped records that still exist,
+the output includes the command that resets its offsets to them.
 
-While a transaction is open, readers of committed records stop at STABLE, the last stable
+While a transaction is open, read_committed consumers stop at STABLE, the last stable
 offset. STABLE-LAG counts up to there, and the transaction is named with its age.
 
 For group.protocol=consumer, each member is shown with its CURRENT and its TARGET
-partitions. One that has yet to give a partition up holds up the move, and is named.
+partitions. A member that delays the rebalance, because it has not yet released a partition, is
+named.
 
 A share group shows its queue: WAITING for a worker, IN-FLIGHT with one, and the age of the
 OLDEST unfinished record. Since it began, records that have failed became DEAD-LETTERS, or were

@@ -40,7 +40,7 @@ func pendingRevocationsText(g lag.Group) string {
 		if m.Reconciling == nil || len(m.Releasing) == 0 {
 			continue
 		}
-		line := fmt.Sprintf("Move held up by: %s (%s at %s), which has yet to give up %s", display.Clean(m.Member),
+		line := fmt.Sprintf("Rebalance held up by: %s (%s at %s), which has yet to give up %s", display.Clean(m.Member),
 			display.Clean(display.Dash(m.Client)), display.Clean(display.Dash(m.Host)), assignmentText(m.Releasing))
 		if m.ReleasingMs >= 0 {
 			line += ", for " + txns.FormatMillis(m.ReleasingMs)
@@ -48,7 +48,7 @@ func pendingRevocationsText(g lag.Group) string {
 		lines = append(lines, line+"\n")
 	}
 	if more := len(lines) - display.SomeShown; more > 0 {
-		lines = append(lines[:display.SomeShown], fmt.Sprintf("Move held up by: %d more\n", more))
+		lines = append(lines[:display.SomeShown], fmt.Sprintf("Rebalance held up by: %d more\n", more))
 	}
 	return strings.Join(lines, "")
 }

@@ -20,15 +20,15 @@ import (
 const groupResendLong = `Send the dead letters of a share group back, each to its own topic and partition, as a new job
 with a new time. Every group that reads the topic gets the job again; the plan names them.
 
-The letters stay in the dead letter topic. Topic DEAD-LETTER-TOPIC.holdfast-resent notes which were
-sent, so the command can be interrupted, repeated, and run by several people at once. A letter that
-was written twice goes once. A job that fails again is a new letter.
+The dead letters stay in the dead letter topic. Topic DEAD-LETTER-TOPIC.holdfast-resent notes which
+were sent, so the command can be interrupted, repeated, and run by several people at once. A dead
+letter that was written twice is sent once. A job that fails again becomes a new dead letter.
 
-TIME is when the letter was written: RFC 3339, a date, milliseconds since 1970, or a duration
+TIME is when the dead letter was written: RFC 3339, a date, milliseconds since 1970, or a duration
 before now, such as -1h.
 
-A letter that cannot go is named and left for a later run, and stops no other. The exit status is
-11 if a letter is left, or a part of the dead letter topic cannot be read.`
+A dead letter that cannot be sent is listed and left for a later run; the others are still sent. The
+exit status is 11 if a dead letter is left, or a part of the dead letter topic cannot be read.`
 
 func (a *app) groupResendCommand() *cobra.Command {
 	var words resend.Args
@@ -48,8 +48,8 @@ func (a *app) groupResendCommand() *cobra.Command {
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.resend(ctx, order, yes, dryRun) })
 		})}
 	f := cmd.Flags()
-	f.StringVar(&words.Since, "since", "", "only letters from this TIME on")
-	f.StringVar(&words.Until, "until", "", "only letters before this TIME")
+	f.StringVar(&words.Since, "since", "", "only dead letters from this TIME on")
+	f.StringVar(&words.Until, "until", "", "only dead letters before this TIME")
 	f.StringVar(&words.Cause, "cause", "", "only jobs that were rejected, or have exhausted their attempts")
 	f.StringSliceVarP(&words.Topics, "topic", "t", nil, "only jobs of these topics")
 	f.StringVar(&words.From, "from", "", "the dead letter topic, if it is not the one that the group has now")
@@ -112,7 +112,7 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 	}
 	err = a.Show(result, func(page *connect.Page, wide bool) {
 		page.Line("")
-		page.Line("sent %d job(s) on %s; %d letter(s) were sent by other runs, %d not picked, and %d cannot go",
+		page.Line("sent %d job(s) on %s; %d dead letter(s) were sent by other runs, %d not picked, and %d cannot go",
 			done.Jobs, a.Target, done.SentBefore, done.NotPicked, done.Left)
 		if done.Left != p.Left || len(done.Unread) != len(p.Unread) {
 			writeUnsent(page, done, wide)
@@ -122,7 +122,7 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 		stopped = errors.New("interrupted")
 	}
 	if stopped != nil {
-		a.Talk("not all letters were sent: the same command goes on where this one has stopped")
+		a.Talk("not all dead letters were sent: the same command goes on where this one has stopped")
 	}
 	return display.CmpOr(stopped, display.CmpOr(err, statusOf(done)))
 }
@@ -176,13 +176,13 @@ func writeUnsent(page *connect.Page, r resend.Report, wide bool) {
 	}
 	if len(rows) > 0 {
 		page.Line("")
-		page.Line("These letters of %s are left:", r.DeadLetterTopic)
+		page.Line("These dead letters of %s are left:", r.DeadLetterTopic)
 		page.Grid([]any{"PARTITION", "OFFSET", "TOPIC", "REASON", "WHY"}, rows)
 	}
 	if more := r.Left - int64(len(shown)); more > 0 {
 		page.Line("and %d more; -O wide names the first %d", more, len(r.LeftLetters))
 	}
 	for _, u := range r.Unread {
-		page.Line("Partition %d of %s may have more letters: %s", u.Partition, r.DeadLetterTopic, u.Why)
+		page.Line("Partition %d of %s may have more dead letters: %s", u.Partition, r.DeadLetterTopic, u.Why)
 	}
 }

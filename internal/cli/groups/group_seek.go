@@ -31,10 +31,9 @@ type groupSeek struct {
 	share      bool
 }
 
-const groupSeekLong = `Move the committed offsets of a consumer group. Without --yes
-it only shows the plan. The group must have no members: stop its
-consumers first. Those that choose their partitions themselves (assign) are no members, so the
-command cannot see them. If they run on, they keep their positions and commit them again.
+const groupSeekLong = `Reset the committed offsets of a consumer group. Without --yes it only shows the plan. The group
+must have no members: stop its consumers first. Consumers that use assign() are not members, so the
+command cannot see them. If they keep running, they keep their positions and commit them again.
 
 Choose one of:
   --to start|end         the first record; after the last one
@@ -48,11 +47,12 @@ Choose one of:
   --to-group GROUP       the offsets that another group has committed
 
 An offset outside the partition becomes its first or last offset, as in Kafka. Without
---topic, all topics for which the group has committed offsets are moved.
+--topic, the offsets are reset in all topics for which the group has committed offsets.
 
-A share group is moved in the same way, from its first unfinished record. It forgets what it
-has finished behind that, and how often it has tried; AGAIN and SKIPPED are upper bounds. A
-group that does not exist yet becomes a consumer group, or with --share a share group.`
+A share group's offsets are reset in the same way; its current offset is that of its first
+unfinished record. The group forgets which later records it has finished, and their delivery counts.
+AGAIN and SKIPPED are upper bounds. A group that does not exist yet becomes a consumer group, or
+with --share a share group.`
 
 const groupSeekExample = `  holdfast group seek billing --to @-24h                   preview
   holdfast group seek billing --to @-24h --yes
@@ -64,7 +64,7 @@ const groupSeekExample = `  holdfast group seek billing --to @-24h              
 func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
 	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"},
-		Short: "Move a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
+		Short: "Reset a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
@@ -74,7 +74,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.StringVar(&o.to, "to", "", "start, end, N, +N, -N or @TIME")
-	f.Int64Var(&o.shift, "shift", 0, "move by this many records; a negative number moves back")
+	f.Int64Var(&o.shift, "shift", 0, "shift the offsets by this many records; a negative number shifts them back")
 	f.StringVar(&o.fromFile, "from-file", "", "read TOPIC,PARTITION,OFFSET lines")
 	f.StringVar(&o.toGroup, "to-group", "", "take the offsets of another group")
 	f.StringSliceVarP(&o.topics, "topic", "t", nil, "only these topics, even if the group has committed nothing for them")
@@ -140,7 +140,8 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	}
 	switch {
 	case len(move.Steps) == 0 && s.Exists:
-		return failure.WithFix(fmt.Errorf("group %s has nothing to move", group), "The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
+		return failure.WithFix(fmt.Errorf("group %s has no offsets to reset", group),
+			"The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
 	case len(move.Steps) == 0:
 		return failure.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
 	case !s.Exists && !o.yes:
@@ -283,7 +284,7 @@ func (a *app) printSeek(rows []seekRow, o groupSeek, firstErr error) error {
 		return display.CmpOr(err, firstErr)
 	}
 	if o.yes {
-		a.Talk("moved on %s", a.Target)
+		a.Talk("offsets reset on %s", a.Target)
 	} else {
 		a.Talk("nothing was changed on %s; use --yes to apply this", a.Target)
 	}

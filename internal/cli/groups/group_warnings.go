@@ -91,8 +91,8 @@ func (a *app) warnOfFailedLookups(gaps []lag.FailedLookup) (isPartial bool) {
 		case lag.LookupPendingOffsets:
 			a.Talk("warning: an open transaction has pending offsets, and it is unknown which: %v", g.Err)
 		case lag.LookupPendingOwner:
-			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, "+
-				"who may lack the right Describe on the cluster", display.Clean(g.Group), partitionsText(g.Partitions))
+			a.Talk("group %s has pending offsets for %s, of a transaction that has just ended or that no broker names to this user, who "+
+				"may lack the Describe permission on the cluster", display.Clean(g.Group), partitionsText(g.Partitions))
 		}
 	}
 	return isPartial

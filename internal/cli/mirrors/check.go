@@ -13,9 +13,10 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-const checkLong = `Say what would not work if the source of a link moved here: the connection and its rights, names
-that are taken, settings that do not come along, room on the disks, groups, the users, ACLs and quotas
-that are missing, and who may read on one side only. It changes nothing.
+const checkLong = `Check whether the source of a link can be migrated to this cluster. The command checks the
+connection and its permissions, topic names that are taken, settings that are not copied, disk space
+and groups. It also lists missing users, ACLs and quotas, and users who may read in only one of the
+clusters. It changes nothing.
 -O wide also lists the topics.
 
 --print-access prints the source's ACLs and quotas as a file for "holdfast user apply" instead.
@@ -25,7 +26,7 @@ Exit status: 0, or 10 if there is a problem, such as an ACL that denies and that
 
 func checkCommand(a *connect.App) *cobra.Command {
 	o, printAccess := &run{App: a}, false
-	cmd := &cobra.Command{Use: "check LINK", Short: "Say what would not work if the source moved here", Long: checkLong,
+	cmd := &cobra.Command{Use: "check LINK", Short: "Check whether the source can be migrated to this cluster", Long: checkLong,
 		Args: command.ArgRange(0, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().BoolVar(&printAccess, "print-access", false, "print the source's ACLs and quotas as a file for 'user apply'")

@@ -25,12 +25,12 @@ client's settings for TLS and SASL under the same prefix. The source is never ch
 to add topics, or to copy one anew that was deleted: its groups then keep their offsets.
 The cluster does the copying; "mirror status" shows how far it is.`
 
-const standbyLong = `Keep a copy of another cluster, for the day on which that is lost. Every topic that matches becomes
+const standbyLong = `Keep a standby copy of another cluster, for disaster recovery. Every topic that matches becomes
 a mirror, now or later, and the offsets of their groups are copied every 10 seconds. Those groups
 belong to the source, so consumers here need other names.
 
-"mirror status" shows the loss window, and "mirror promote --force" fails over. Run the command
-again to replace the pattern; mirrors that no longer match go on.`
+"mirror status" shows the replication lag (RPO), and "mirror promote --force" fails over. Run the
+command again to replace the pattern; mirrors that no longer match go on.`
 
 const topicsUsage = `a regular expression for whole names, such as orders,payments or 'shop\..*'`
 
@@ -119,7 +119,8 @@ func (o *createRun) standby(ctx context.Context, l cutover.Link) error {
 	}
 	return o.execute(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
 		plan.Pattern = o.topics.String()
-		return fmt.Sprintf("link %s is a standby of %s; `%s` shows the loss window", l.Name, pattern, cutover.StatusCommand(l.Name)),
+		return fmt.Sprintf("link %s is a standby of %s; `%s` shows the replication lag (RPO)",
+				l.Name, pattern, cutover.StatusCommand(l.Name)),
 			l.SetStandby(ctx, o.creation)
 	})
 }

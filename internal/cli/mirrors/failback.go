@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const failbackLong = `Return promoted topics to the source. First stop their producers and consumers.
+const failbackLong = `Fail back: return promoted topics to the source. First stop their producers and consumers.
 
 The command closes the topics here, waits for open transactions, writes the records that were committed
 since the promotion to the source, in order and once, and sets the groups there to the matching records.
@@ -28,7 +28,7 @@ Then start the clients with the source's address. It deletes nothing. After an i
 It is the only command that writes to a source, and never uses the link's login: name the source and a
 login with the --source flags.
 
---give-up opens the topics here again, if a way back was refused or is no longer wanted.`
+--give-up opens the topics here again, if a failback was refused or is no longer wanted.`
 
 // failbackRun holds the flags of one run of `mirror move-back`, which returns promoted topics to the source
 // cluster.
@@ -54,7 +54,8 @@ func failbackCommand(a *connect.App) *cobra.Command {
 	f.StringSliceVar(&o.groups, "groups", nil, "groups that must go back too, although they read only mirrors")
 	a.CompleteFlag(cmd, "groups", a.CompleteGroups)
 	f.BoolVar(&o.giveUp, "give-up", false, "open the topics here again")
-	f.BoolVar(&o.force, "force", false, "with --give-up, also open topics that have gone back; they lack what the source took since")
+	f.BoolVar(&o.force, "force", false, "with --give-up, also open topics that have gone back; they lack the records written to the "+
+		"source since")
 	o.waitFlag(cmd, "how long to wait for open transactions, and for a cluster that makes no progress")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("give-up", "groups")
@@ -65,7 +66,7 @@ func failbackCommand(a *connect.App) *cobra.Command {
 func (o *failbackRun) prepare([]string) error {
 	switch {
 	case o.force && !o.giveUp:
-		return failure.Usagef("--force goes only with --give-up: no check of a way back can be skipped")
+		return failure.Usagef("--force goes only with --give-up: no check of a failback can be skipped")
 	case slices.Contains(o.groups, ""):
 		return failure.Usagef("--groups: the name of a group is empty")
 	case o.giveUp && !o.source.IsGiven():
@@ -172,7 +173,7 @@ func (o *failbackRun) refuse(plan failbacksteps.Plan) error {
 	if len(plan.Lost) > 0 {
 		fix = "Keep the closed topics. If they cannot go back, open them with --give-up --force, and run `holdfast mirror save`."
 	}
-	refusal := fmt.Errorf("the way back is refused: %s", display.Clean(plan.Obstacles[0].String()))
+	refusal := fmt.Errorf("the failback is refused: %s", display.Clean(plan.Obstacles[0].String()))
 	return display.CmpOr(err, failure.WithFix(refusal, "%s", fix))
 }
 
@@ -347,7 +348,7 @@ func (o *failbackRun) reopen(ctx context.Context, way failbacksteps.Failback) er
 	}
 	return o.Show(plan, func(p *page, _ bool) {
 		if plan.Present > 0 {
-			p.Line("The source keeps the %s that it has got. A later way back goes on behind them.", count(plan.Present, "record"))
+			p.Line("The source keeps the %s that it has got. A later failback continues after them.", count(plan.Present, "record"))
 		}
 		p.Line("%s open for writes here.", count(len(plan.Topics), "topic"))
 	})

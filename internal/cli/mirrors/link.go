@@ -95,7 +95,7 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	question := fmt.Sprintf("This removes link %s of %s, and ends the watch on its source.", l.Name, r.Target)
 	if promoted := namesWhere(status, func(t mirrorcall.Topic) bool { return !t.IsCopying() }); len(promoted) > 0 {
 		r.Say("warning: without the link, there is no `mirror move-back` and no `mirror save` for %s", display.SomeNames(promoted))
-		question += " The way back and `mirror save` end with it."
+		question += " Failback and `mirror save` end with it."
 	}
 	if closed := namesWhere(status, func(t mirrorcall.Topic) bool { return t.Failback.IsClosed() }); len(closed) > 0 {
 		r.Say("warning: these topics have moved back, and can then never be opened for writes here: %s", display.SomeNames(closed))

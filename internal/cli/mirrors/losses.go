@@ -68,7 +68,8 @@ func writeLosses(p *page, list []mirrorcall.Loss) {
 	}
 }
 
-const acceptLong = `Say that you have seen the open ranges of "mirror losses". Their warnings end, and they stay listed.
+const acceptLong = `Accept the offset ranges that "mirror losses" lists as open. Their warnings end, and they stay
+listed.
 
 A mirror keeps records that it could not check, which may be the only copy. Once they are accepted, it
 deletes what its source has deleted, so first save what you need of them. Late records that are

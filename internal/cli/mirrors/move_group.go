@@ -18,17 +18,17 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const moveGroupLong = `Copy the offsets and settings of groups from the source, so that consumers can move before the
+const moveGroupLong = `Copy the offsets and settings of groups from the source, so that consumers can migrate before the
 producers do. Stop the consumers, run the command, and start them with the address of this cluster.
 They go on in the mirrors, and skip or repeat no record.
 
 A group must have no members in either cluster. Offsets are only raised, so the command cannot
-rewind a group that has moved already. "mirror promote" moves the groups that are left.`
+rewind a group that has migrated already. "mirror promote" migrates the remaining groups.`
 
 func moveGroupCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a, argsAfterLink: command.Unlimited}
 	var names []string
-	cmd := &cobra.Command{Use: "move-group GROUP... --link LINK", Short: "Copy the offsets of groups, so that consumers can move first",
+	cmd := &cobra.Command{Use: "move-group GROUP... --link LINK", Short: "Copy the offsets of groups, so that consumers can migrate first",
 		Long: moveGroupLong, Args: command.ArgRange(1, command.Unlimited), Example: "  holdfast mirror move-group billing --link old"}
 	o.waitFlag(cmd, "how long to wait until the mirrors have what the groups have read")
 	o.planFlags(cmd)
@@ -104,7 +104,7 @@ func writeMoves(p *page, moves []cutover.GroupMigration, wide bool) {
 		}
 		if len(higher) > 0 {
 			p.Line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
-			p.Line("  That is right if its consumers have moved. If it was set back at the source, do the same here with `group seek`.")
+			p.Line("  That is right if its consumers have migrated. If it was set back at the source, do the same here with `group seek`.")
 		}
 		if len(higher) > 0 && len(m.Offsets) > 0 && m.Offsets[0].Share {
 			p.Line("  If its workers began here without the source's offset, at \"latest\", they have skipped the jobs in between.")

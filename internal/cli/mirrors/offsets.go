@@ -14,15 +14,16 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const offsetsLong = `Show the groups that have read further in mirrors than they have at the source. If you give the move
-up, the source needs these offsets, or the groups repeat records there. It changes nothing.
+const offsetsLong = `Show the groups that have read further in mirrors than they have at the source. If you abandon the
+migration, the source needs these offsets, or the groups repeat records there. It changes nothing.
 
 It also reads mirrors that were deleted, for as long as the cluster keeps those. --export prints the
 offsets of one group for "holdfast group seek --from-file", which works with Kafka, too.`
 
 func offsetsCommand(a *connect.App) *cobra.Command {
 	o, group := &run{App: a}, ""
-	cmd := &cobra.Command{Use: "offsets LINK", Short: "Show the offsets that the source needs if the move is given up", Long: offsetsLong,
+	cmd := &cobra.Command{Use: "offsets LINK", Short: "Show the offsets that the source needs if the migration is abandoned",
+		Long:    offsetsLong,
 		Args:    command.ArgRange(0, 1),
 		Example: "  holdfast mirror offsets old\n  holdfast mirror offsets old --export billing > billing.csv"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")

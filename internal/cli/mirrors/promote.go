@@ -18,15 +18,18 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const promoteLong = `Make ordinary topics of mirrors. First stop their producers and consumers at the source. They never
-become mirrors again, but for a time "mirror move-back" can return their new records to the source.
+const promoteLong = `Turn mirrors into ordinary, writable topics. First stop their producers and consumers at the source.
+They never become mirrors again, but for a time "mirror move-back" can return their new records to
+the source.
 
-The command checks that the source is at rest, waits until the copies have reached its ends, compares
-compacted topics, and moves the groups. It returns when the topics take writes. Then start the clients
-with the address of this cluster. After an interruption, run it again.
+The command checks that the source is idle, waits until the mirrors have reached its end offsets,
+compares compacted topics, and copies the offsets of the groups. It returns when the topics take
+writes. Then start the clients with the address of this cluster. After an interruption, run it
+again.
 
-To move one application, give --topics all that it writes to, and --groups its groups. They get their
-offsets in the topics that stay mirrors, too. Without --groups, every group that is at rest does.
+To migrate one application, list all topics that it writes to in --topics, and its groups in
+--groups. These groups also get their offsets in the topics that stay mirrors. Without --groups,
+every idle group does.
 
 --force is for a source that is lost or has diverged. It asks the source nothing, and shows what is
 known to be missing. Only a standby has the offsets of groups then. Retention by age and compaction
@@ -46,20 +49,20 @@ type promoteRun struct {
 
 func promoteCommand(a *connect.App) *cobra.Command {
 	o := &promoteRun{run: run{App: a}}
-	cmd := &cobra.Command{Use: "promote LINK", Short: "Check the mirrors, move their groups, and open them for writes",
+	cmd := &cobra.Command{Use: "promote LINK", Short: "Check the mirrors, migrate their groups, and open them for writes",
 		Long: promoteLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror promote old --dry-run\n  holdfast mirror promote old --topics invoices --groups billing\n" +
 			"  holdfast mirror promote main --force     the source is lost"}
 	f := cmd.Flags()
 	o.topicsFlag(cmd, "only the mirrors that match this regular expression")
-	f.StringSliceVar(&o.promotion.Groups, "groups", nil, "refuse unless these groups move too, in all topics that they read")
+	f.StringSliceVar(&o.promotion.Groups, "groups", nil, "refuse unless these groups migrate too, in all topics that they read")
 	f.DurationVar(&o.promotion.Idle, "idle", idleDefault, "how long the source must have taken no write and no commit")
 	f.StringVar(&o.verified, "verified-at", "", "the time that 'mirror verify' printed; saves comparing compacted topics again")
 	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
 	f.Int64Var(&o.promotion.Skip, "skip-offsets", 0, "with --force, leave so many offsets unused behind each end")
 	f.StringVar(&o.skipIn, "skip-topics", "", "with --skip-offsets, only in the topics that match this regular expression")
 	f.BoolVar(&o.promotion.AllowsMissingSchemas, "allow-missing-schemas", false, "promote although not all schemas could be copied")
-	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
+	o.waitFlag(cmd, "how long to wait for the mirrors to catch up, and then for the leaders")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("force", "idle")
 	cmd.MarkFlagsMutuallyExclusive("force", "groups")
@@ -199,7 +202,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
 	if len(plan.Closed) > 0 {
-		p.Line("warning: these are closed here by a way back, and stay so: %s", display.SomeNames(plan.Closed))
+		p.Line("warning: these are closed here by a failback, and stay so: %s", display.SomeNames(plan.Closed))
 	}
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
@@ -248,17 +251,19 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 
 func (o *promoteRun) writeLoss(p *page, plan cutover.PromotionPlan) {
 	if plan.Standby != "" && plan.Window == mirrorcall.Never {
-		p.Line("Loss window: not known. Records and offsets of any age may be missing, and groups may repeat or skip work.")
+		p.Line("Replication lag (RPO): not known. Records and offsets of any age may be missing, and groups may repeat or skip work.")
 		if plan.PartialWindow > 0 {
 			p.Line("For what has a complete copy, it is %s.", windowText(plan.PartialWindow))
 		}
 	} else if plan.Standby != "" {
-		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
+		p.Line("Replication lag (RPO): %s. Records written to the source in that time may be missing, and groups may "+
+			"repeat work.", windowText(plan.Window))
 		p.Line(`A group that only began to read a topic in that time skips its copied records if it resets to "latest": seek it first.`)
 	} else {
-		p.Line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
-		p.Line("A group that was not moved before has no offsets here. With \"latest\" it skips what was copied: seek it first.")
-		p.Line("Of the source's retention.groups, these topics have only groups that were moved. Name the others with `topic alter` first.")
+		p.Line("Records written to the source since its last answer are missing. No group offsets are copied: this link is not a standby.")
+		p.Line("A group that was not migrated before has no offsets here. With \"latest\" it skips what was copied: seek it first.")
+		p.Line("Of the source's retention.groups, these topics have only groups that were migrated. " +
+			"Name the others with `topic alter` first.")
 	}
 	if len(plan.Missing) > 0 {
 		p.Line("Known to be missing:")

@@ -12,8 +12,8 @@ import (
 
 // readersFirst is advice on the order in which to migrate a chain of applications: consumers before the topics that
 // they read.
-const readersFirst = "A promoted topic gets no new records at the source, so its readers move first: promote the topics that they " +
-	"write to, or use `holdfast mirror move-group` for those that write nothing"
+const readersFirst = "A promoted topic gets no new records at the source, so its consumers must migrate first: promote the topics that " +
+	"they write to, or use `holdfast mirror move-group` for those that write nothing"
 
 func namesText(names []string) string { return display.Dash(display.SomeNames(names)) }
 

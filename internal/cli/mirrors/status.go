@@ -20,9 +20,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const statusLong = `Show how far the links have copied: the lag in offsets, the bytes and the time left, the loss window
-of a standby, and what is wrong. After a promotion it names the offsets that were still written
-at the source. -O wide has a row for each partition.
+const statusLong = `Show how far the links have copied: the lag in offsets, the bytes and the time left, the replication
+lag (RPO) of a standby, and what is wrong. After a promotion it names the offsets that were still
+written at the source. -O wide has a row for each partition.
 
 Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 
@@ -34,7 +34,8 @@ type statusResult struct {
 
 func statusCommand(a *connect.App) *cobra.Command {
 	o, watch := &run{App: a}, false
-	cmd := &cobra.Command{Use: "status [LINK]", Short: "Show the lag, the time left and the loss window of links", Long: statusLong,
+	cmd := &cobra.Command{Use: "status [LINK]", Short: "Show the progress of links, and the replication lag (RPO) of standbys",
+		Long:    statusLong,
 		Aliases: []string{"list"}, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror status\n  holdfast mirror status old --watch",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -107,7 +108,7 @@ func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 		p.Line("Throttle: %s", command.RateText(l.Throttle))
 	}
 	if l.Pattern != "" {
-		p.Line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
+		p.Line("Standby of %s. Replication lag (RPO): %s", cutover.Quoted(l.Pattern), windowText(l.Window))
 	}
 	if l.Pattern != "" && l.Window != mirrorcall.Never {
 		p.Line("It has everything up to %s that the source has kept, unless a line below says otherwise.",
@@ -117,7 +118,7 @@ func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 		p.Line("For what has a complete copy, it is %s.", windowText(l.PartialWindow))
 	}
 	if len(l.Outside) > 0 {
-		p.Line("The pattern does not match these mirrors, so they have no loss window: %s", display.SomeNames(l.Outside))
+		p.Line("The pattern does not match these mirrors, so their replication lag (RPO) is not measured: %s", display.SomeNames(l.Outside))
 	}
 	writeSchemas(p, l.Schemas)
 	var rows, late [][]any

@@ -15,18 +15,18 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const acceptLong = `End the signs of dropped records, and with them the warning and the alert. No record comes back.
-The command prints the signs, and the brokers forget them. With --topic, signs whose topic is
-unknown stay.
+const acceptLong = `Clear producer errors, which also ends the health warning and the alert. The dropped records do not
+come back. The command prints the errors, and the brokers forget them. With --topic, errors whose
+topic is unknown stay.
 
 It fails if a broker does not answer or cannot save the change; the other brokers have accepted
-their signs then. This needs the right Alter on the cluster.`
+their errors then. This needs the Alter permission on the cluster.`
 
 func (a *app) acceptCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "accept [CLIENT_ID]", Short: "Accept that records were dropped, so that health stops warning",
 		Long: acceptLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast producer accept checkout --topic orders\n  holdfast producer accept --all"}
-	all := cmd.Flags().Bool("all", false, "the signs of every producer")
+	all := cmd.Flags().Bool("all", false, "the errors of every producer")
 	return a.withFilter(cmd, func(f drop.Filter) error {
 		if *all != (f == drop.Filter{}) {
 			return failure.Usagef("choose the producers with a client id, --topic or --user, or give only --all")
@@ -53,10 +53,10 @@ func (a *app) accept(ctx context.Context, f drop.Filter) error {
 	case err != nil:
 		return err
 	case slices.ContainsFunc(r.Gaps, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }):
-		return failure.WithFix(errors.New("not every broker has accepted and saved this, so signs may come back"),
+		return failure.WithFix(errors.New("not every broker has accepted and saved this, so the producer errors may come back"),
 			"Start or repair the brokers that are named above, and run the command again.")
 	case len(r.Producers) == 0:
-		a.Talk("nothing to accept: no such sign was seen on %s", a.Target)
+		a.Talk("nothing to accept: no such producer error was seen on %s", a.Target)
 	}
 	return nil
 }

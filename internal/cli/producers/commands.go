@@ -13,16 +13,16 @@ import (
 // app runs the commands of this package.
 type app struct{ *connect.App }
 
-const producerLong = `Show who writes where, and the signs of records that producers have dropped. To write records,
-use "holdfast produce".
+const producerLong = `Show which producers write to which topics, and which have dropped records. To write records, use
+"holdfast produce". Brokers report four kinds of producer error:
 
   lost       sent with acks=0, and refused
-  refused    refused for good; the program was told, and may have sent them in another form
-  given-up   probably: refused for now, and never sent again
+  refused    refused for good; the application was told, and may have sent them in another form
+  given-up   probably dropped: refused with a retriable error, and never sent again
   reported   the client counts them as failed; one that timed out may be stored
 
-One record can be of two kinds, so never add them up. A client that is killed takes its buffer
-along, and no broker can know.`
+One record can count under two kinds, so never add the counts up. No broker can see the records that
+were still in the buffer of a killed client.`
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
@@ -36,7 +36,7 @@ func Commands(with *connect.App) []*cobra.Command {
 // withFilter adds the flags shared by list, describe and accept to cmd. It makes cmd call `run` with the filter
 // built from --topic, --user and the client id argument.
 func (a *app) withFilter(cmd *cobra.Command, run func(drop.Filter) error) *cobra.Command {
-	topic := cmd.Flags().StringP("topic", "t", "", "only the producers of this topic; '' is for signs whose topic is unknown")
+	topic := cmd.Flags().StringP("topic", "t", "", "only the producers of this topic; '' is for errors whose topic is unknown")
 	user := cmd.Flags().String("user", "", "only the producers of this user")
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	cmd.ValidArgsFunction = cobra.NoFileCompletions

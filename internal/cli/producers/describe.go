@@ -18,14 +18,14 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const describeLong = `Show the signs and risks of a client id in each topic, with the settings of its client library
-that cure them. '' is a client without an id.
+const describeLong = `Show the producer errors and risks of a client id in each topic, with the settings of its client
+library that fix them. '' is a client without an id.
 
-The exit status is 11 if signs may be missing, as when a broker is down. This needs the right
-Describe on the cluster.`
+The exit status is 11 if producer errors may be missing, as when a broker is down. This needs the
+Describe permission on the cluster.`
 
 func (a *app) describeCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show what a producer has dropped or may drop, and the cure",
+	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show what a producer has dropped or may drop, and the fix",
 		Long: describeLong, Args: command.ArgRange(1, 1), Example: "  holdfast producer describe checkout"}
 	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
@@ -62,10 +62,10 @@ func description(p dropadvice.Producer) string {
 	for i, t := range p.Problems {
 		label := "Risk:"
 		if i < len(p.Evidence) {
-			label = "Sign:"
+			label = "Evidence:"
 		}
 		say(label, t.Text)
-		label = "  cure:"
+		label = "  fix:"
 		for sentence := range strings.SplitAfterSeq(t.Fix, ". ") {
 			say(label, strings.TrimSpace(sentence))
 			label = ""

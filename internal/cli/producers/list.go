@@ -14,16 +14,16 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const listLong = `List the producers of the last day, and all that have signs of dropped records: one row for each
-topic, user and client id. Signs whose topic is unknown are listed with every --topic.
+const listLong = `List the producers of the last day, and all that have evidence of dropped records: one row for each
+topic, user and client id. Errors whose topic is unknown are listed with every --topic.
 
-WRITTEN counts records since the start of each broker. The exit status is 11 if signs may be
-missing, as when a broker is down. This needs the right Describe on the cluster.`
+WRITTEN counts records since the start of each broker. The exit status is 11 if producer errors may
+be missing, as when a broker is down. This needs the Describe permission on the cluster.`
 
 func (a *app) listCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List producers, and what they have dropped", Long: listLong,
 		Args: command.ArgRange(0, 0), Example: "  holdfast producer list --dropped\n  holdfast producer list --topic orders -O wide"}
-	onlyDropped := cmd.Flags().Bool("dropped", false, "only the producers with signs of dropped records")
+	onlyDropped := cmd.Flags().Bool("dropped", false, "only the producers with evidence of dropped records")
 	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			seen, err := ops.Producers(ctx, a.Conn, f)
@@ -48,7 +48,7 @@ func (a *app) printTable(all []dropadvice.Producer, wide bool) error {
 	for _, p := range all {
 		dropped := p.Dropped()
 		if dropped != "" && !p.HasAuthorizedEvidence() {
-			dropped += " (no right to write)"
+			dropped += " (no permission to write)"
 		}
 		row := []any{p.TopicName(), p.UserName(), p.Name(), p.Library(), display.Dash(string(p.Delivery)), p.Written, display.Dash(dropped),
 			p.Retried, p.Waiting, p.Unknown, display.Dash(p.Host), p.LastSeen.UTC().Format(time.RFC3339)}

@@ -48,7 +48,7 @@ func (a *app) printListing(r report, text func(wide bool) error) error {
 		return command.Exit(command.ExitUnknown)
 	}
 	if len(dropadvice.WithEvidence(r.Producers)) == 0 {
-		a.Talk("Brokers have no unaccepted sign of dropped records. %s", dropadvice.Caveat)
+		a.Talk("Brokers have no unaccepted evidence of dropped records. %s", dropadvice.Caveat)
 	}
 	return nil
 }

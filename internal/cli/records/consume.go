@@ -68,9 +68,9 @@ Offsets are committed only after the records were written to stdout: killing thi
 program loses nothing, and at most repeats the last records.
 
 --share-group makes it a worker of a queue: each record goes to one worker of the group, and is
-accepted only after it was written to stdout. What lies in a pipe counts as written, so use --exec
-to have jobs done. A topic that is new to the group begins at -o, which is start or end, unless
--o is left out and the group has a share.auto.offset.reset.
+accepted only after it was written to stdout. A record in a pipe counts as written, so use --exec to
+accept a job only after it was processed. A topic that is new to the group begins at -o, which is
+start or end, unless -o is left out and the group has a share.auto.offset.reset.
 
 --exec runs a line of /bin/sh for each job, one at a time. Exit status 0 accepts the job, and any
 other releases it. Its value is on stdin, or what -f makes of it. The environment has JOB_TOPIC,
@@ -150,7 +150,8 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 		return failure.Usagef("-p cannot be combined with --group: the group decides who reads which partition")
 	}
 	if !isStartOrEnd(span) {
-		return failure.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed nothing; `holdfast group seek` moves a group", o.offset)
+		return failure.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed "+
+			"nothing; `holdfast group seek` resets a group's offsets", o.offset)
 	}
 	return nil
 }

@@ -24,8 +24,8 @@ func (o *consumeOptions) checkShare(span position.OffsetRange) error {
 		return failure.Usagef("-p cannot be combined with --share-group: every worker takes records from all partitions")
 	}
 	if !isStartOrEnd(span) {
-		return failure.Usagef("-o %s cannot be combined with --share-group, where it can only be start or end, for a topic that is "+
-			"new to the group; `holdfast group seek` moves a group, and -n stops after some records", o.offset)
+		return failure.Usagef("-o %s cannot be combined with --share-group, where it can only be start or end, for a topic that is new "+
+			"to the group; `holdfast group seek` resets a group's offsets, and -n stops after some records", o.offset)
 	}
 	return nil
 }

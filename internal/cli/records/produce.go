@@ -35,7 +35,7 @@ type produceOptions struct {
 
 const produceLong = `Write records from stdin to a topic.
 
-Every record is sent until the broker has acknowledged it. Errors that may pass are retried
+Every record is sent until the broker has acknowledged it. Retriable errors are retried
 without limit, and stderr says what produce is waiting for. The exit status is 0 only if
 every record was acknowledged; the last line on stderr is always
 

@@ -134,7 +134,8 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	case errors.Is(err, kerr.UnsupportedVersion):
 		return failure.WithFix(err, "After an upgrade, transactions begin to work with `holdfast cluster upgrade`.")
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return failure.WithFix(err, "The user needs the right Write on this id: see `holdfast acl grant --help`, and --transactional-id.\n"+
+		return failure.WithFix(err, "The user needs the Write permission on this id: see `holdfast acl grant --help`, and "+
+			"--transactional-id.\n"+
 			"Brokers of a version without transactions give the same answer: `holdfast upgrade-check` shows their version.")
 	}
 	return err

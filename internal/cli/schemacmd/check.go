@@ -18,7 +18,8 @@ import (
 
 const checkLong = `Read a topic up to where it ends now, and ask the cluster's registry for each schema id in its keys,
 values and id headers, and for all that these schemas refer to. Run it after a forced recovery, a
-restore or a fail-over. It decodes no record, joins no group, and needs the right Read on the topic.
+restore or a fail-over. It decodes no record, joins no group, and needs the Read permission on the
+topic.
 
 The exit status is 10 if an id is missing, and else 11 if something could not be read or asked.
 At most 10,000 ids of keys and as many of values are checked.`

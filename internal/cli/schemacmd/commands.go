@@ -24,7 +24,8 @@ const schemaLong = `Use the schema registry that is built into the brokers. Thes
 own port with your login, so they also work where schema.registry.listen is not set.
 
 A subject holds the versions of one schema. Serializers use the subjects TOPIC-key and TOPIC-value,
-which have the rights of that topic. An id comes from the schema's content: ids do not count 1, 2, 3.`
+which have the permissions of that topic. An id comes from the schema's content: ids do not count 1,
+2, 3.`
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {

@@ -22,7 +22,7 @@ const eraseLong = `Remove the schema of an id, as when it holds a secret. Record
 decoded; "holdfast schema check TOPIC" counts them beforehand. The id never gets another meaning.
 
 First delete its versions with --permanent, and erase the schemas that refer to it. This needs the
-right Alter on the cluster, and "holdfast loss list" keeps the reason.`
+Alter permission on the cluster, and "holdfast loss list" keeps the reason.`
 
 type erasure struct {
 	ID      int64  `json:"id"`

@@ -20,9 +20,9 @@ const registerLong = `Register a schema as the next version of a subject. One th
 nothing. The file's ending gives the type: .avsc is Avro, .proto is Protobuf, and .json is JSON
 Schema. The file - is stdin.
 
---dry-run only compares the schema with the subject's versions, and needs only the right Describe.
-The exit status is 0 if the schema fits, 10 if it is incompatible or invalid, and 1 if the
-registry could not be asked.`
+--dry-run only compares the schema with the subject's versions, and needs only the Describe
+permission. The exit status is 0 if the schema fits, 10 if it is incompatible or invalid, and 1 if
+the registry could not be asked.`
 
 func (a *app) registerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "register SUBJECT FILE", Aliases: []string{"create"}, Short: "Register a schema, or test whether it fits",

@@ -14,7 +14,7 @@ import (
 )
 
 func (a *App) aclCommand() *cobra.Command {
-	return command.Parent("acl", "Manage access rules: who may do what", []string{"acls"},
+	return command.Parent("acl", "Manage ACLs: who may do what", []string{"acls"},
 		a.aclGrantCommand(), a.aclRevokeCommand(), a.aclListCommand(), a.aclCreateCommand(), a.aclDeleteCommand(), a.aclReportCommand())
 }
 
@@ -32,7 +32,7 @@ func (a *App) aclNameFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 
 func (a *App) aclResourceFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 	a.aclNameFlags(cmd, n)
-	cmd.Flags().BoolVar(&n.Cluster, "cluster", false, "the cluster itself: its settings, rules and brokers")
+	cmd.Flags().BoolVar(&n.Cluster, "cluster", false, "the cluster itself: its settings, ACLs and brokers")
 }
 
 // aclTable builds the table of ACLs. ACLs that differ only in their operation share one row.
@@ -84,12 +84,12 @@ func (a *App) printACLs(list []accessadmin.ACLRow) error {
 	return command.Exit(command.ExitFailed)
 }
 
-const aclListLong = `List access rules. With a topic or group: the rules that apply to it, including those for
-prefixes and for every name. With a user: the rules for that user and for everybody.`
+const aclListLong = `List ACLs. With a topic or group, list the ACLs that apply to it, including prefixed and wildcard
+ACLs. With a user, list the ACLs for that user and for all users.`
 
 func (a *App) aclListCommand() *cobra.Command {
 	var n accessadmin.ACLNames
-	cmd := &cobra.Command{Use: "list [USER...]", Aliases: []string{"ls"}, Short: "List access rules", Long: aclListLong,
+	cmd := &cobra.Command{Use: "list [USER...]", Aliases: []string{"ls"}, Short: "List ACLs", Long: aclListLong,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl list\n" +
 			"  holdfast acl list ann\n" +
@@ -118,7 +118,7 @@ func (a *App) listACLs(ctx context.Context, who []kafka.Principal, places []acce
 	}
 	for _, r := range rules {
 		if why := r.WhyUnmatchable(); why != "" {
-			a.Talk("warning: the rule that %s can match no request: %s", r, why)
+			a.Talk("warning: the ACL that %s can match no request: %s", r, why)
 		}
 	}
 	return a.printACLs(accessadmin.ACLRows(rules, ""))

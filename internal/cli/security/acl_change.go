@@ -32,9 +32,9 @@ func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclFlags) {
 	f := cmd.Flags()
 	f.StringSliceVar(&o.allow, "allow", nil,
 		"operations to allow: "+operationsHelp)
-	f.StringSliceVar(&o.deny, "deny", nil, "operations to forbid, whatever other rules allow")
+	f.StringSliceVar(&o.deny, "deny", nil, "operations to deny, whatever other ACLs allow")
 	f.StringArrayVar(&o.hosts, "host", nil, "only from this IP address or network (10.0.0.0/8); may be repeated")
-	f.BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
+	f.BoolVar(&o.dryRun, "dry-run", false, "show the ACLs, but change nothing")
 	for _, name := range []string{"allow", "deny"} {
 		a.CompleteFlag(cmd, name, completeOperations)
 	}
@@ -76,14 +76,14 @@ func (o aclFlags) actions() (list []aclAction, err error) {
 	return list, nil
 }
 
-const aclCreateLong = `Create access rules. A rule that forbids outranks every rule that allows. Who may read, write,
-delete or alter something may also describe it.
+const aclCreateLong = `Create ACLs. A deny ACL takes precedence over every allow ACL. The permission to read, write, delete
+or alter a resource includes the permission to describe it.
 
 ` + aclNamesHelp
 
 func (a *App) aclCreateCommand() *cobra.Command {
 	var o aclFlags
-	cmd := &cobra.Command{Use: "create USER...", Aliases: []string{"add"}, Short: "Create access rules one by one", Long: aclCreateLong,
+	cmd := &cobra.Command{Use: "create USER...", Aliases: []string{"add"}, Short: "Create ACLs one by one", Long: aclCreateLong,
 		Args:              command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl create ann --allow read,write --topic 'orders-*'\n" +
@@ -184,7 +184,7 @@ func createRules(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]er
 
 func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
 	if len(answers) != len(rules) {
-		return nil, fmt.Errorf("the broker answered for %d of %d rules", len(answers), len(rules))
+		return nil, fmt.Errorf("the broker answered for %d of %d ACLs", len(answers), len(rules))
 	}
 	for i := range answers {
 		list = append(list, refusal(&answers[i]))
@@ -201,15 +201,15 @@ func noteRefused(list []accessadmin.ACLRow, refusals []error) {
 	}
 }
 
-const aclDeleteLong = `Delete the access rules that the flags describe: of these users, for exactly these names,
-with these operations. A flag that is left out matches everything. The rules are shown first.
+const aclDeleteLong = `Delete the ACLs that match the given users, resource names and operations. Names must match exactly.
+A flag that is left out matches everything. The ACLs are shown first.
 
 ` + aclNamesHelp
 
 func (a *App) aclDeleteCommand() *cobra.Command {
 	var o aclFlags
 	var all bool
-	cmd := &cobra.Command{Use: "delete [USER...]", Aliases: []string{"rm", "remove"}, Short: "Delete access rules", Long: aclDeleteLong,
+	cmd := &cobra.Command{Use: "delete [USER...]", Aliases: []string{"rm", "remove"}, Short: "Delete ACLs", Long: aclDeleteLong,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl delete ann                       everything that was said about ann\n" +
 			"  holdfast acl delete --topic orders --allow write\n" +
@@ -224,7 +224,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return err
 			}
 			if choose == nil && !all {
-				return failure.Usagef("say which rules: a user, --topic, --group, --allow, --deny or --host; --all deletes every rule")
+				return failure.Usagef("say which ACLs: a user, --topic, --group, --allow, --deny or --host; --all deletes every ACL")
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 				rules, err := accessadmin.FindACLs(ctx, a.Client, filtersFor(who)...)
@@ -234,7 +234,7 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				return a.deleteACLs(ctx, slices.DeleteFunc(rules, func(r access.Rule) bool { return choose != nil && !choose(r) }), o)
 			})
 		})}
-	cmd.Flags().BoolVar(&all, "all", false, "delete every rule")
+	cmd.Flags().BoolVar(&all, "all", false, "delete every ACL")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	a.aclRuleFlags(cmd, &o)
 	return cmd
@@ -279,7 +279,7 @@ func (o aclFlags) matcher(who []kafka.Principal) (func(access.Rule) bool, error)
 func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) error {
 	if o.dryRun || len(rules) == 0 {
 		if len(rules) == 0 {
-			a.Talk("no rule is like that; `holdfast acl list` shows what exists")
+			a.Talk("no ACL matches; `holdfast acl list` shows what exists")
 		}
 		return a.printACLs(accessadmin.ACLRows(rules, "would-delete"))
 	}
@@ -288,7 +288,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) e
 			return err
 		}
 	}
-	if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
+	if err := a.Confirm(o.yes, fmt.Sprintf("%d ACL(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
 		return err
 	}
 	list := accessadmin.ACLRows(rules, "deleted")

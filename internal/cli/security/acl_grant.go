@@ -24,7 +24,7 @@ const aclRolesHelp = `  producer  writes to the topics, and in transactions unde
 
 func (a *App) aclGrantCommand() *cobra.Command {
 	return a.aclRoleCommand(&cobra.Command{Use: "grant ROLE USER", Short: "Allow a user what a kind of program needs",
-		Long: "Create the access rules that a kind of program needs. They are shown first.\n\n" + aclRolesHelp,
+		Long: "Create the ACLs that an application needs for its role. They are shown first.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl grant producer ann --topic orders\n" +
 			"  holdfast acl grant producer copier --topic copies --transactional-id 'copier-*'\n" +
 			"  holdfast acl grant consumer billing --topic 'orders-*' --group billing\n" +
@@ -47,7 +47,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 				return err
 			}
 		}
-		if err := a.Confirm(o.yes, fmt.Sprintf("%d access rule(s) on %s will be created.", len(missing), a.Target)); err != nil {
+		if err := a.Confirm(o.yes, fmt.Sprintf("%d ACL(s) on %s will be created.", len(missing), a.Target)); err != nil {
 			return err
 		}
 		return a.CreateACLs(ctx, missing)
@@ -55,8 +55,8 @@ func (a *App) aclGrantCommand() *cobra.Command {
 }
 
 func (a *App) aclRevokeCommand() *cobra.Command {
-	return a.aclRoleCommand(&cobra.Command{Use: "revoke ROLE USER", Short: "Delete the rules that grant created",
-		Long: "Delete the access rules that grant created with the same arguments. They are shown first.\n" +
+	return a.aclRoleCommand(&cobra.Command{Use: "revoke ROLE USER", Short: "Delete the ACLs that grant created",
+		Long: "Delete the ACLs that grant created with the same arguments. They are shown first.\n" +
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
@@ -87,7 +87,7 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 		return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return do(ctx, rules, o) })
 	})
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the ACLs, but change nothing")
 	a.aclNameFlags(cmd, &o.names)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)

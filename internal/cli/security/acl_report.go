@@ -19,12 +19,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const aclReportLong = `List who would be refused if access rules were enforced, and how to let them in. Each broker
+const aclReportLong = `List who would be refused if ACLs were enforced, and how to let them in. Each broker
 watches its own clients while security.mode is observe, and forgets what it saw when it stops.
-Once the rules are enforced, the audit log of each broker has who is refused.`
+Once ACLs are enforced, each broker records refused requests in its audit log.`
 
 func (a *App) aclReportCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "report", Short: "List who would be refused if the rules were enforced", Long: aclReportLong,
+	cmd := &cobra.Command{Use: "report", Short: "List who would be refused if ACLs were enforced", Long: aclReportLong,
 		Args:              command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl report\n" +
@@ -65,12 +65,12 @@ func (a *App) printAccessReport(r accessadmin.AccessReport) error {
 	}
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
 		if r.Mode == config.SecurityEnforce && len(r.Unasked) > 0 {
-			_, err := fmt.Fprintln(a.Streams.Out, "The brokers that answered enforce the rules. The others may be open.")
+			_, err := fmt.Fprintln(a.Streams.Out, "The brokers that answered enforce ACLs. The others may be open.")
 			return err
 		}
 		if r.Mode == config.SecurityEnforce {
-			fmt.Fprintln(a.Streams.Out, "The rules are enforced. Each broker writes whom it refuses to its audit log: "+
-				"audit.log in its data directory, or audit.log.file.")
+			fmt.Fprintln(a.Streams.Out, "ACLs are enforced. Each broker records refused requests in its audit log: audit.log in its "+
+				"data directory, or audit.log.file.")
 			return nil
 		}
 		if r.Mode != config.SecurityObserve {
@@ -80,10 +80,10 @@ func (a *App) printAccessReport(r accessadmin.AccessReport) error {
 		}
 		since := r.Since.UTC().Format(time.DateTime) + " UTC"
 		if len(r.Refused) == 0 {
-			fmt.Fprintf(a.Streams.Out, "Since %s nobody did what the access rules would refuse.\n", since)
+			fmt.Fprintf(a.Streams.Out, "Since %s nobody did what the ACLs would refuse.\n", since)
 			return nil
 		}
-		fmt.Fprintf(a.Streams.Out, "What the access rules would refuse, since %s:\n\n", since)
+		fmt.Fprintf(a.Streams.Out, "What the ACLs would refuse, since %s:\n\n", since)
 		var rows [][]any
 		for _, u := range r.Refused {
 			for _, n := range u.Needs {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cli/command"
 )
 
-const userApplyLong = `Create and change users, access rules and quotas to match a file:
+const userApplyLong = `Create and change users, ACLs and quotas to match a file:
 
   users:
     - name: billing
@@ -44,7 +44,7 @@ type applyOptions struct {
 
 func (a *App) userApplyCommand() *cobra.Command {
 	var o applyOptions
-	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change users, access rules and quotas to match a file",
+	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change users, ACLs and quotas to match a file",
 		Long: userApplyLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast user apply -f users.yaml --dry-run\n  holdfast user apply -f users.yaml --prune\n" +
 			"  holdfast user apply -f kafkausers.yaml -f secrets.yaml",
@@ -66,7 +66,8 @@ func (a *App) userApplyCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringArrayVarP(&o.files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the changes, but make none")
-	f.BoolVar(&o.prune, "prune", false, "for those whom the file lists, remove the rules, quotas and mechanisms that it does not")
+	f.BoolVar(&o.prune, "prune", false, "remove ACLs, quotas and SCRAM mechanisms that are not in the file, but only of users and "+
+		"clients that are in it")
 	f.BoolVar(&o.setPasswords, "set-passwords", false, "also set the passwords of users who have one")
 	f.StringVar(&o.secrets, "secrets", "", "directory with a file SECRET/KEY for each KafkaUser's password; random ones are written there")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation before --prune removes something")
@@ -94,7 +95,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 	notes := slices.Concat(w.notes, p.notes())
 	if w.rules > 0 {
 		if mode := cluster.laxMode(ctx); mode != "" {
-			notes = append(notes, "warning: access rules keep no client from its topics until security.mode is enforce; it is "+mode)
+			notes = append(notes, "warning: ACLs keep no client from its topics until security.mode is enforce; it is "+mode)
 		}
 	}
 	if !o.dryRun {
@@ -118,7 +119,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 func stopText(err error, changes []*change) string {
 	revokedAccess := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) && slices.ContainsFunc(changes, revokedAccess) {
-		return "stopped: the changes so far have taken this login's own rights. Correct the file, and apply it as another " +
+		return "stopped: the changes so far have removed this login's own permissions. Correct the file, and apply it as another " +
 			"administrator, or without a login on a broker's machine"
 	}
 	return "stopped at a change that failed; applying the file again makes the rest"
@@ -131,8 +132,8 @@ func (p *planner) notes() (list []string) {
 		list = append(list, fmt.Sprintf("%d user(s) keep their password unchecked; --set-passwords replaces it", p.unchecked))
 	}
 	if p.unpruned > 0 {
-		list = append(list, fmt.Sprintf("warning: those in the file have %d rule(s), quota(s) or mechanism(s) that it does not list; "+
-			"--prune --dry-run shows them", p.unpruned))
+		list = append(list, fmt.Sprintf("warning: users or clients in the file have %d ACL(s), quota(s) or mechanism(s) that it does "+
+			"not list; --prune --dry-run shows them", p.unpruned))
 	}
 	return list
 }
@@ -148,7 +149,7 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 		return nil
 	}
 	fmt.Fprint(a.Streams.Err, command.GridText([]any{"FOR", "TO BE DELETED"}, grid))
-	return a.Confirm(false, fmt.Sprintf("%d rule(s), quota(s) or mechanism(s) on %s will be deleted.", len(grid), a.Target))
+	return a.Confirm(false, fmt.Sprintf("%d ACL(s), quota(s) or mechanism(s) on %s will be deleted.", len(grid), a.Target))
 }
 
 // appliedRow is one output row of `user apply`: the result of a change, or a user or quota entity that needed none.

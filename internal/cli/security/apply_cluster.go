@@ -27,7 +27,7 @@ func (x applier) read(ctx context.Context) (currentState, error) {
 	has := currentState{map[kafka.Principal][]access.Rule{}, map[quota.Entity]quota.Values{}, map[string][]kadm.ScramMechanism{}}
 	rules, err := accessadmin.FindACLs(ctx, x.cl, access.Everything())
 	if err != nil {
-		return has, fmt.Errorf("read the access rules: %w", err)
+		return has, fmt.Errorf("read the ACLs: %w", err)
 	}
 	for _, r := range rules {
 		has.rules[r.Principal] = append(has.rules[r.Principal], r)

@@ -134,11 +134,11 @@ func (w *desiredState) addRule(s *subject, r access.Rule, at *command.Node) erro
 	w.rules++
 	switch {
 	case w.rules > rulesMax:
-		return at.Errorf("more than %d access rules: one for a prefix can replace many", rulesMax)
+		return at.Errorf("more than %d ACLs: one for a prefix can replace many", rulesMax)
 	case len(r.Name) > ruleBytesMax || len(r.Host) > ruleBytesMax:
 		return at.Errorf("a name or a host has more than %d bytes", ruleBytesMax)
 	case r.WhyUnmatchable() != "":
-		return at.Errorf("the rule that %s could match no request: %s", r, r.WhyUnmatchable())
+		return at.Errorf("the ACL that %s could match no request: %s", r, r.WhyUnmatchable())
 	}
 	s.rules = append(s.rules, r)
 	return nil

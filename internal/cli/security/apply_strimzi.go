@@ -171,7 +171,7 @@ func strimziRule(n *command.Node) (r access.Rule, operations []access.Operation,
 		return r, nil, err
 	}
 	if resource == nil || (n.Get("operations") == nil) == (n.Get("operation") == nil) {
-		return r, nil, n.Errorf("a rule needs resource, and either operations or operation")
+		return r, nil, n.Errorf("an ACL needs resource, and either operations or operation")
 	}
 	many, err1 := operationsAt(n, "operations")
 	one, err2 := operationsAt(n, "operation")

@@ -22,8 +22,10 @@ func (a *App) quotaCommand() *cobra.Command {
 	c := command.Parent("quota", "Limit how much clients may use", []string{"quotas"},
 		a.quotaListCommand(), a.quotaSetCommand(), a.quotaDeleteCommand())
 	c.Long = c.Short + ".\n\n" +
-		"A quota is for a user, a client id, both together, or an address. The most specific one counts.\n" +
-		"A default applies to each that has no quota of its own. A client that uses more has to wait.\n\n" +
+		"A quota is for a user, a client id, both together, or an address. If several quotas match a\n" +
+		"client, the most specific one applies: a quota for a user and a client id overrides one for the\n" +
+		"user alone. A default quota, such as --default-user, applies separately to each user, client id\n" +
+		"or address that has no quota of its own. Brokers throttle a client that exceeds its quota.\n\n" +
 		"  producer_byte_rate         bytes a second to the whole cluster\n" +
 		"  consumer_byte_rate         bytes a second from the whole cluster\n" +
 		"  controller_mutation_rate   partitions created and deleted a second\n" +

@@ -107,7 +107,7 @@ The schema registry is at 127.0.0.1:8081, unless that port is taken. With
 --set schema.registry.listen=HOST:PORT the brokers use that port and the next ones instead;
 an empty value leaves port 8081 to another registry.
 
---secure runs a cluster with TLS, logins and access rules, and with data of its own. It makes
+--secure runs a cluster with TLS, logins and ACLs, and with data of its own. It makes
 the certificates, an administrator and a user, and files for clients in Java, for librdkafka
 and for this program.
 

@@ -16,14 +16,15 @@ import (
 	"holdfast/internal/ops/account"
 )
 
-const topicAccountLong = `Follow the records of a topic: dropped by producers, acknowledged, in the backup, at the standby,
-and for each group read, missed or waiting. Each figure says what it rests on.
+const topicAccountLong = `Count a topic's records at each stage: dropped by producers, acknowledged, backed up, copied to the
+standby, and read, missed or waiting for each group. Each figure says how it was determined.
 
 A cluster does not know its standbys. Name one with --standby-profile or --standby-brokers, or run
 the command against the standby to see its side.
 
-What could not be asked is unknown, and the exit status is then 11. Otherwise it is 0, whatever the
-figures say. Most figures need DESCRIBE on the cluster, and those of the backup an administrator.`
+A figure that could not be fetched is shown as unknown, and the exit status is then 11. Otherwise it
+is 0, whatever the figures say. Most figures need DESCRIBE on the cluster, and the backup's figures
+need an administrator.`
 
 func (a *App) topicAccountCommand() *cobra.Command {
 	var standby connect.SecondCluster

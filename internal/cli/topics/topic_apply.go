@@ -22,9 +22,9 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add
-partitions, change the number of replicas. The file can be the output of "topic describe"
-with -O yaml or -O json, or written by hand:
+const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add partitions,
+change the replication factor. The file can be the output of "topic describe" with -O yaml or
+-O json, or written by hand:
 
   - name: orders
     partitions: 6
@@ -39,8 +39,8 @@ in the file are left to "user apply".
 Topics and settings that are not in the file stay as they are. No topic is deleted, and one
 with more partitions than in the file is an error. The broker checks everything first; if it
 refuses anything, nothing is changed. If a higher min.insync.replicas needs new replicas, run
-the command again once they are in sync. A partition that is moving counts with the replicas
-that it will keep, so an unchanged file changes nothing, also while a broker is down.
+the command again once they are in sync. A partition that is being reassigned counts with the
+replicas that it will keep, so an unchanged file changes nothing, also while a broker is down.
 
 A lower retention deletes records. On a terminal the command asks first; in a script it warns
 and goes on, so try --dry-run there.`

@@ -32,8 +32,9 @@ type TopicAlter struct {
 
 func (a *App) topicAlterCommand() *cobra.Command {
 	var o TopicAlter
-	cmd := &cobra.Command{Use: "alter NAME...", Aliases: []string{"alter-config"}, Short: "Change settings, partitions or replicas of topics",
-		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
+	cmd := &cobra.Command{Use: "alter NAME...", Aliases: []string{"alter-config"},
+		Short: "Change the settings, partition count or replication factor of topics",
+		Args:  command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic alter orders --set retention.ms=86400000\n  holdfast topic alter orders --delete retention.ms\n  holdfast topic alter orders -p 12 --dry-run\n  holdfast topic alter orders --replicas 3       copy it to more brokers",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("replicas") {
@@ -389,8 +390,8 @@ since 1970, or a duration before now such as @-24h.
 A partition is never trimmed beyond the start of an open transaction: end and @TIME stop
 there. A transaction that has ended may be cut in two, and readers then get its later part.
 
-A trim does not pass a group that the topic names in retention.groups. --force does, and works
-while the group's coordinator or the controller is down.`
+A trim never deletes records that a group in the topic's retention.groups has not committed. --force
+does, and works while the group's coordinator or the controller is down.`
 
 const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
 

@@ -28,7 +28,7 @@ import (
 const topicDeleteLong = `Delete topics. Their names are free at once.
 
 The cluster keeps a deleted topic for topic.delete.retention.ms, a day by default, and
-` + "`holdfast topic undelete`" + ` brings it back. It goes sooner if its room is needed. The
+` + "`holdfast topic undelete`" + ` brings it back. It is purged sooner if its disk space is needed. The
 command says beforehand if the deletion will be final.`
 
 // deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
@@ -195,9 +195,10 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 	return byName, nil
 }
 
-const groupsAfterPurge = "After the purge its groups may be forgotten, stopped ones too, and begin where auto.offset.reset says.\n" +
-	"Consumers that use assign always do. To have a group read a new topic of that name whole, stop its consumers,\n" +
-	"seek it to the start there, and start them again: a seek moves no consumer that runs."
+const groupsAfterPurge = "Once the topic is purged (removed for good), the brokers may forget the offsets of its consumer groups,\n" +
+	"even of stopped groups. Such a group begins a new topic of this name where auto.offset.reset says, and\n" +
+	"so does every consumer that uses assign(). To make a group read all of the new topic, stop its consumers,\n" +
+	"reset its offsets to the start, and start the consumers again. A reset does not affect running consumers."
 
 var errUnanswered = errors.New("the broker's answer leaves it out")
 

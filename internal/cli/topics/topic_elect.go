@@ -17,11 +17,11 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const topicElectLong = `Let the preferred leader of each partition lead: the first of its replicas. With --leader, that
-broker becomes the preferred leader first, so that it also leads again after a restart. No records
-are copied. On a terminal the command shows the plan and asks first.
+const topicElectLong = `Elect the preferred leader of each partition, which is the first of its replicas. With --leader,
+that broker becomes the preferred leader first, so that it also leads again after a restart. No
+records are copied. On a terminal the command shows the plan and asks first.
 
-Only a replica that is in sync is elected. If one of the partitions has none such, nothing is
+Only a replica that is in sync is elected. If one of the partitions has no such replica, nothing is
 changed. For a partition without a leader, see "topic recover".`
 
 // topicElect holds the flags of `topic elect`.
@@ -144,7 +144,7 @@ func mayLead(t topicAssignment, p kadm.PartitionDetail, id int32) error {
 		return refuse("its replica is not in sync",
 			"Start the broker, or wait until it has caught up; promote it if it is demoted;")
 	case isMoving && p.Replicas[0] != id: // Reordering the replicas would replace the reassignment in progress.
-		return refuse("the partition is moving", "Wait until `holdfast cluster moves` no longer shows it;")
+		return refuse("the partition is being reassigned", "Wait until `holdfast cluster moves` no longer shows it;")
 	}
 	return nil
 }

@@ -16,15 +16,15 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const topicMoveLong = `Put the replicas of partitions on the brokers that you name; the first is the preferred leader.
+const topicMoveLong = `Reassign partitions to the brokers that you name; the first is the preferred leader.
 On a terminal the command shows the plan and asks first.
 
 The brokers copy in the background, without the throttle of drains and balances, and writes go on.
 An old replica is deleted only when all new ones are in sync. --wait and "cluster moves" show the
 progress. "doctor" prints this command where replicas share a host or a rack.
 
---cancel takes moves that are under way back. The cluster begins those of a drain or a balance
-again: cancel these with their own command.`
+--cancel cancels the running reassignments. The cluster restarts those that belong to a drain or a
+balance: cancel these with "cluster drain --cancel" or "cluster balance --cancel".`
 
 // topicMove holds the flags of `topic move`, which reassigns partitions.
 type topicMove struct {
@@ -42,7 +42,7 @@ type topicAssignment struct {
 
 func topicMoveCommand(a *App) *cobra.Command {
 	var o topicMove
-	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Short: "Move the replicas of partitions to other brokers", Long: topicMoveLong,
+	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Short: "Reassign the replicas of partitions to other brokers", Long: topicMoveLong,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic move orders -p 0,3 --to 1,2,4 --wait 1h\n" +
 			"  holdfast topic move orders --to 1,2,4 --dry-run     all partitions\n  holdfast topic move orders --cancel",
@@ -57,10 +57,10 @@ func topicMoveCommand(a *App) *cobra.Command {
 		})}
 	cmd.Flags().Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	cmd.Flags().Int32SliceVar(&o.to, "to", nil, "the brokers that are to have the replicas")
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would move, but change nothing")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the reassignments, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
-	cmd.Flags().DurationVar(&o.wait, "wait", 0, "show the progress, and fail if it is not done after this time; the moves go on")
-	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "take back the moves that are under way")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "show the progress, and fail if it is not done after this time; the reassignments go on")
+	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "cancel the running reassignments")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "to")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "wait")
 	a.OutputFlag(cmd)
@@ -89,7 +89,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 	if o.dryRun {
 		return a.resultsHere(list, nil)
 	}
-	if err := confirmOnTerminal(a, o.yes || len(q) == 0, list, "This moves %d partition(s)", len(q[name])); err != nil {
+	if err := confirmOnTerminal(a, o.yes || len(q) == 0, list, "This reassigns %d partition(s)", len(q[name])); err != nil {
 		return err
 	}
 	refused, err := sendMoves(ctx, adm, q, list)
@@ -158,8 +158,8 @@ func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicR
 			return nil, nil, failure.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
 				away[0], t.running)
 		case len(o.to) < len(target):
-			return nil, nil, failure.Usagef("--to names %d broker(s), but partition %d has %d replicas; "+
-				"to keep fewer copies, use topic alter --replicas", len(o.to), index, len(target))
+			return nil, nil, failure.Usagef("--to names %d broker(s), but partition %d has %d replicas; to lower the replication "+
+				"factor, use topic alter --replicas", len(o.to), index, len(target))
 		case slices.Equal(target, o.to):
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("it is on brokers %v", o.to)
 		case o.dryRun:
@@ -216,7 +216,7 @@ func (o topicMove) cancelMoves(ctx context.Context, a *App, adm *kadm.Client, t 
 		list = append(list, r)
 	}
 	if len(list) == 0 {
-		return a.resultsHere([]topicResult{{Topic: t.Topic, Result: "nothing-to-do", Detail: "no move is under way"}}, nil)
+		return a.resultsHere([]topicResult{{Topic: t.Topic, Result: "nothing-to-do", Detail: "no reassignment is under way"}}, nil)
 	}
 	refused, err := sendMoves(ctx, adm, q, list)
 	if err != nil {

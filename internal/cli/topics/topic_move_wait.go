@@ -94,7 +94,7 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssig
 		if away := without(o.to, now.running); len(away) > 0 {
 			p.Waits += fmt.Sprintf("; broker %d is down: start it", away[0])
 		} else if len(now.moves) == 0 {
-			p.Waits += ", and none is moving"
+			p.Waits += ", and none is being reassigned"
 		}
 		sizes, left := replicaSizes(ctx, adm, now), int64(0)
 		for _, index := range open {
@@ -105,6 +105,6 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssig
 		p.Figures = fmt.Sprintf("%d partition(s) and %s", len(open), speed.text(a.Streams.Clock.Now(), left))
 		return p, nil
 	})
-	return connect.IfUnfinished(err, fmt.Sprintf("The moves go on. Run the command again to wait for them, or `%s` to end them.",
+	return connect.IfUnfinished(err, fmt.Sprintf("The reassignments go on. Run the command again to wait for them, or `%s` to end them.",
 		shell.Holdfast("topic move", before.Topic).With("--cancel")))
 }

@@ -41,7 +41,7 @@ func withTargetReplicas(ctx context.Context, a *App, all kadm.TopicDetails, want
 		}
 	}
 	if len(unresolved) > 0 {
-		return nil, fmt.Errorf("find out which partitions of %s are moving: %w", display.SomeNames(unresolved.Topics()), err)
+		return nil, fmt.Errorf("find out which partitions of %s are being reassigned: %w", display.SomeNames(unresolved.Topics()), err)
 	}
 	return all, nil
 }
@@ -109,7 +109,7 @@ func assumeMoves(a *App, unresolved kadm.TopicsSet, all kadm.TopicDetails, wante
 		}
 	})
 	if assumed > 0 {
-		a.Talk("warning: %d partition(s) have more replicas than asked for, and seem to be moving: they are left as they are. "+
-			"It takes Describe on the cluster to be sure", assumed)
+		a.Talk("warning: %d partition(s) have more replicas than asked for, and seem to be in a reassignment: they are left as they "+
+			"are. It takes Describe on the cluster to be sure", assumed)
 	}
 }

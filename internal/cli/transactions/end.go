@@ -40,7 +40,7 @@ it wrote, and go on. Its producer is fenced, and has to initialise again or rest
 
 A program that has counted on the commit loses these records: Flink does, between a checkpoint and
 its commit. The coordinator refuses once a commit is decided, and names the markers that are
-outstanding. The command needs the right to alter the cluster.`
+outstanding. The command needs permission to alter the cluster.`
 
 func (a *app) abortCommand() *cobra.Command {
 	var o endOptions
@@ -53,7 +53,8 @@ recover"), when no log says any more whether it was committed. It holds readers 
 
 --commit makes its surviving records visible: choose it if its producer was told that it committed,
 or, in version 2 only, if another of its partitions has the commit marker. --abort hides them for good.
-The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.
+The wrong choice leaves a transaction half committed. The command needs permission to alter the
+cluster.
 
 A choice that contradicts a stored decision is refused. So is, in version 2, one that contradicts a
 marker in a partition that its coordinator lists, and any unproven one while such a partition cannot

@@ -93,11 +93,11 @@ func createFile(name string) (*os.File, error) {
 
 func explainRefusal(err error) error {
 	if errors.Is(err, kerr.MessageTooLarge) {
-		return failure.WithFix(err, "Raise the topic's max.message.bytes, or lower --record-size. "+
-			"To keep its batches below that limit, verify needs the right to describe the topic's settings.")
+		return failure.WithFix(err, "Raise the topic's max.message.bytes, or lower --record-size. To keep its batches below that limit, "+
+			"verify needs permission to describe the topic's settings.")
 	}
-	return failure.WithFix(err, "verify needs the rights to write and read its topic. "+
-		"For a cluster without idempotent producers, add --no-idempotence.")
+	return failure.WithFix(err, "verify needs permission to write and read its topic. For a cluster without idempotent producers, add "+
+		"--no-idempotence.")
 }
 
 // start finds or creates the topic, and starts producing to it.

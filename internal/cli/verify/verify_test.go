@@ -131,7 +131,7 @@ func TestATopicOfOthersIsWrittenToOnlyWhenToldSo(t *testing.T) {
 func TestARunWithoutTheRightToWriteEndsAtOnce(t *testing.T) {
 	s := newVerifyCluster(t)
 	s.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed, Count: -1})
-	s.verify("--duration 0 --rate 100 --file FILE", 1, "TOPIC_AUTHORIZATION_FAILED", "needs the rights")
+	s.verify("--duration 0 --rate 100 --file FILE", 1, "TOPIC_AUTHORIZATION_FAILED", "needs permission")
 }
 
 func TestBatchesStayWithinTheLimitOfTheTopic(t *testing.T) {

@@ -44,7 +44,7 @@ func (c AlterACLs) check() error {
 	}
 	switch {
 	case len(c.Add) > ACLStep || len(c.Remove) > ACLStep:
-		return refuse(code, "%d access rules and %d filters at once, at most %d", len(c.Add), len(c.Remove), ACLStep)
+		return refuse(code, "%d ACLs and %d filters at once, at most %d", len(c.Add), len(c.Remove), ACLStep)
 	case broad > ACLBroadStep:
 		return refuse(code, "%d filters without a name and a principal at once, at most %d", broad, ACLBroadStep)
 	}
@@ -52,7 +52,7 @@ func (c AlterACLs) check() error {
 }
 
 func (c AlterACLs) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelSecurity, "an access rule"); err != nil {
+	if err := d.needLevel(meta.LevelSecurity, "an ACL"); err != nil {
 		return Reply{}, err
 	}
 	if err := c.check(); err != nil {
@@ -71,7 +71,7 @@ func (c AlterACLs) decide(d *decision) (Reply, error) {
 		case count >= ACLsMax:
 			rules.Remove(rule)
 			result.Code = kafka.ErrPolicyViolation
-			result.Message = fmt.Sprintf("the cluster has %d access rules, and cannot have more: one for a prefix can replace many", count)
+			result.Message = fmt.Sprintf("the cluster has %d ACLs, and cannot have more: one for a prefix can replace many", count)
 		default:
 			count++
 			d.emit(&meta.ACL{Rule: rule})
@@ -108,10 +108,10 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 		return err
 	}
 	if why := r.WhyUnmatchable(); why != "" {
-		return refuse(kafka.ErrInvalidRequest, "the access rule could match no request: %s", why)
+		return refuse(kafka.ErrInvalidRequest, "the ACL could match no request: %s", why)
 	}
 	if r.IsForNetwork() {
-		return d.needLevel(meta.LevelDeletion, "an access rule for a network")
+		return d.needLevel(meta.LevelDeletion, "an ACL for a network")
 	}
 	return nil
 }
@@ -122,20 +122,20 @@ func checkACL(r access.Rule) *Error {
 	for _, text := range []struct{ what, value string }{{"name", r.Name}, {"principal", string(r.Principal)}, {"host", r.Host}} {
 		switch {
 		case text.value == "":
-			return refuse(code, "the access rule has no %s; * stands for all names or hosts, and User:* for all users", text.what)
+			return refuse(code, "the ACL has no %s; * stands for all names or hosts, and User:* for all users", text.what)
 		case len(text.value) > ACLTextMax:
-			return refuse(code, "the access rule has a %s of %d bytes, at most %d", text.what, len(text.value), ACLTextMax)
+			return refuse(code, "the ACL has a %s of %d bytes, at most %d", text.what, len(text.value), ACLTextMax)
 		case !utf8.ValidString(text.value):
-			return refuse(code, "the access rule has a %s that is not valid UTF-8", text.what)
+			return refuse(code, "the ACL has a %s that is not valid UTF-8", text.what)
 		}
 	}
 	switch {
 	case !strings.Contains(string(r.Principal), ":"):
 		return refuse(code, "the principal %q has no type: a user's begins with User:", clip(string(r.Principal)))
 	case r.Resource == access.Cluster && r.Name != access.ClusterName:
-		return refuse(code, "the cluster's name in access rules is %s, not %q", access.ClusterName, clip(r.Name))
+		return refuse(code, "the cluster's name in ACLs is %s, not %q", access.ClusterName, clip(r.Name))
 	case !r.IsValid():
-		return refuse(code, "an access rule needs a kind of resource, a literal or prefixed name, an operation, and to allow or deny it")
+		return refuse(code, "an ACL needs a kind of resource, a literal or prefixed name, an operation, and to allow or deny it")
 	}
 	return nil
 }

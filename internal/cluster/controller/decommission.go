@@ -113,7 +113,8 @@ func (c MarkBrokers) alternativeHint(image *meta.Image, t *meta.Topic, staying i
 	if kafka.IsInternalTopic(t.Name) {
 		return ""
 	}
-	return ". Fewer copies would do, and are less safe: `" + shell.Holdfast("topic alter", t.Name).With("-r", staying).String() + "`"
+	return ". A lower replication factor would do, and is " +
+		"less safe: `" + shell.Holdfast("topic alter", t.Name).With("-r", staying).String() + "`"
 }
 
 // checkVotes rejects a decommission that would leave no node with the controller role.
@@ -135,10 +136,10 @@ func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 	switch {
 	case deleted > 0:
 		return refuse(kafka.ErrPolicyViolation,
-			"broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` moves them all",
+			"broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` reassigns them all",
 			id, all, deleted, shell.Holdfast("cluster decommission", fmt.Sprint(id)))
 	case all > 0:
-		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: move them first", id, all)
+		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: reassign them first", id, all)
 	}
 	return nil
 }

@@ -161,12 +161,12 @@ func TestStartMoves_Refusals(t *testing.T) {
 	stale := controller.PlannedReassignment{Of: kafka.TopicIDPartition{TopicID: id}, To: []kafka.BrokerID{1, 4, 5},
 		Cause: meta.ReassignReplace}
 	for want, why := range map[string]string{
-		"broker 3 is down":    w.plan("a", meta.ReassignReplace, 1, 4, 3), // the reassignment would never finish
-		"broker 6 is down, o": w.plan("a", meta.ReassignReplace, 1, 4, 6),
-		"keeps the number":    w.plan("a", meta.ReassignReplace, 1, 4),
-		"has a cause":         w.plan("a", meta.NotPlanned, 1, 4, 5),
-		"not being moved":     w.plan("a", meta.ReassignReplace),
-		"no leader":           w.plan("alone", meta.ReassignReplace, 4),
+		"broker 3 is down":             w.plan("a", meta.ReassignReplace, 1, 4, 3), // the reassignment would never finish
+		"broker 6 is down, o":          w.plan("a", meta.ReassignReplace, 1, 4, 6),
+		"keeps the replication factor": w.plan("a", meta.ReassignReplace, 1, 4),
+		"has a cause":                  w.plan("a", meta.NotPlanned, 1, 4, 5),
+		"not being reassigned":         w.plan("a", meta.ReassignReplace),
+		"no leader":                    w.plan("alone", meta.ReassignReplace, 4),
 		"has changed": w.mustDo(
 			controller.StartReassignments{Moves: []controller.PlannedReassignment{stale}}).Partitions[0].Message,
 	} {

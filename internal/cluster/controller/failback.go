@@ -56,11 +56,11 @@ type FailbackTopic struct {
 }
 
 func (c AdvanceFailback) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelCutover, "a way back"); err != nil {
+	if err := d.needLevel(meta.LevelCutover, "a failback"); err != nil {
 		return Reply{}, err
 	}
 	if c.To < meta.FailingBack || c.To > meta.Reopened || c.Producer < 0 {
-		return Reply{}, refuse(kafka.ErrInvalidRequest, "phase %d with producer id %d is no step of a way back", c.To, c.Producer)
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "phase %d with producer id %d is no step of a failback", c.To, c.Producer)
 	}
 	var reply Reply
 	seen := map[kafka.TopicID]bool{}
@@ -176,6 +176,6 @@ func refuseForFailback(t *meta.Topic) *Error {
 		return refuse(kafka.ErrPolicyViolation, "the source has lost records of topic %s since it went back, so this may be the only "+
 			"copy; return them again with `%s`, or open the topic with --give-up --force", t.Name, command)
 	}
-	return refuse(kafka.ErrPolicyViolation, "topic %s is on its way back, and the source may still lack records of it; finish that with "+
+	return refuse(kafka.ErrPolicyViolation, "topic %s is in a failback, and the source may still lack records of it; finish that with "+
 		"`%s`, or end it with --give-up", t.Name, command)
 }

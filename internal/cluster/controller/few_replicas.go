@@ -33,5 +33,5 @@ func (x *transition) checkDropped(stays []kafka.BrokerID) *Error {
 		return nil
 	}
 	return refuse(kafka.ErrEligibleLeadersNotAvailable, "of the brokers %v with every acknowledged record only %v would remain, and %s "+
-		"is %d: wait until more replicas are in sync, or move to a target that keeps them", complete, left, minISRKey, x.old.MinISR)
+		"is %d: wait until more replicas are in sync, or reassign to a target that keeps them", complete, left, minISRKey, x.old.MinISR)
 }

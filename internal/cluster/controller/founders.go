@@ -22,7 +22,7 @@ func (d *decision) giveUp(id kafka.BrokerID) *Error {
 		}
 		rest := without(p.Replicas, id)
 		if p.IsReassigning() || len(rest) == 0 {
-			refusal = refuse(kafka.ErrPolicyViolation, "%s-%d is being moved: wait until that is done, or cancel it", t.Name, p.Index)
+			refusal = refuse(kafka.ErrPolicyViolation, "%s-%d is being reassigned: wait until that is done, or cancel it", t.Name, p.Index)
 			return
 		}
 		settings, err := d.topicSettings(t)

@@ -27,7 +27,7 @@ type PlannedReassignment struct {
 }
 
 func (c StartReassignments) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMoves, "a planned move"); err != nil {
+	if err := d.needLevel(meta.LevelMoves, "a planned reassignment"); err != nil {
 		return Reply{}, err
 	}
 	var reply Reply
@@ -69,15 +69,15 @@ func (m PlannedReassignment) check(d *decision, t *meta.Topic, p meta.Partition)
 	// The planner may override an operator's reassignment of a deleted topic, because the operator can no longer
 	// cancel it.
 	case p.IsReassigning() && p.Move == meta.NotPlanned && t.Deleted == nil:
-		return refuse(code, "an operator is moving the partition")
+		return refuse(code, "an operator is reassigning the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")
 	case m.To == nil && !p.IsReassigning():
-		return refuse(kafka.ErrNoReassignmentInProgress, "the partition is not being moved")
+		return refuse(kafka.ErrNoReassignmentInProgress, "the partition is not being reassigned")
 	case m.To == nil:
 		return nil
 	case len(m.To) != len(p.Target()), m.Cause == meta.NotPlanned, m.Cause > meta.ReassignBalance:
-		return refuse(code, "a move keeps the number of replicas, %d, and has a cause", len(p.Target()))
+		return refuse(code, "a planned reassignment keeps the replication factor, %d, and has a cause", len(p.Target()))
 	}
 	for _, id := range m.To {
 		if !d.isLive(id) || !p.HasReplica(id) && d.image.DepartureOf(id).Stage != meta.Staying {

@@ -76,7 +76,8 @@ func (c RegisterBroker) checkRole(d *decision, level meta.FeatureLevel) error {
 		return nil
 	}
 	if held := d.image.LoadOf(c.ID).Replicas; held > 0 {
-		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %d partition(s) and registers with process.roles=controller: move them to others first, with process.roles=broker,controller",
+		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %d partition(s) and registers with "+
+			"process.roles=controller: reassign them to other brokers first, with process.roles=broker,controller",
 			c.ID, held)
 	}
 	return nil

@@ -22,7 +22,7 @@ func FewerReplicas(image *meta.Image) Check {
 		}
 	}
 	if short > 0 {
-		c.Reason = fmt.Sprintf("%d partitions have fewer copies than before the cluster was recovered, and get them back as new "+
+		c.Reason = fmt.Sprintf("%d partitions have fewer replicas than before the cluster was recovered, and get them back as new "+
 			"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says", short)
 	}
 	return c

@@ -129,7 +129,7 @@ func (h *Health) broker(b Broker) {
 	case b.Silent != "" && b.Older:
 		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
 	case b.Silent != "":
-		h.add(Unknown, "%s has not said how it is: %s", b.name(), b.Silent)
+		h.add(Unknown, "%s has not reported its state: %s", b.name(), b.Silent)
 	}
 	if b.LacksListener {
 		h.add(Problem, "broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+

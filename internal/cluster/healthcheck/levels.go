@@ -17,7 +17,7 @@ func LevelFeatures(level int) []string {
 			"`holdfast topic recover` can go on without records that no replica has",
 		}
 	case 5:
-		return []string{"users, access rules and security.mode"}
+		return []string{"users, ACLs and security.mode"}
 	case 6:
 		return []string{"closed segments of a log can be replaced"}
 	case 7:
@@ -28,7 +28,7 @@ func LevelFeatures(level int) []string {
 		return []string{
 			"all brokers delete by one policy, which the metadata holds",
 			"losses and destructive changes are recorded: `holdfast loss list`",
-			"access rules for networks, and an empty cleanup.policy",
+			"ACLs for networks, and an empty cleanup.policy",
 		}
 	case 10:
 		return []string{
@@ -62,7 +62,7 @@ func featuresFromLevel15(level int) []string {
 			"`holdfast group describe` shows what a group has missed",
 		}
 	case 16:
-		return []string{"mirrors of another cluster's topics, to move in or as a standby: `holdfast mirror`"}
+		return []string{"mirrors of another cluster's topics, for a migration or as a standby: `holdfast mirror`"}
 	case 17:
 		return []string{"continuous backups, and restores to a point in time: `holdfast archive`"}
 	case 18:
@@ -74,11 +74,12 @@ func featuresFromLevel15(level int) []string {
 			"a leader that reaches too few replicas is replaced, and a broker that most others cannot reach is demoted",
 		}
 	case 20:
-		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires",
+		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest verified restore point " +
+			"never expires",
 			"a restore takes a throttle, and one under another name gives groups offsets only with --group-offsets"}
 	case 21:
 		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`",
-			"a standby stores which topics and groups its loss window does not hold for, and since when",
+			"a standby stores which topics and groups its replication lag (RPO) does not hold for, and since when",
 			"a standby takes --exclude, and a fail-over can skip offsets in some topics only",
 			"promoted topics can go back to their source: `holdfast mirror move-back`"}
 	case 22:

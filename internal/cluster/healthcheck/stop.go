@@ -155,7 +155,7 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" {
 			k := unanswered
 			k.permanent = b.Older && !b.isUnavailable() // An older broker can report its state only after it has been upgraded.
-			j.add(k, "%s has not said how it is: %s", b.name(), b.Silent)
+			j.add(k, "%s has not reported its state: %s", b.name(), b.Silent)
 		}
 	}
 	for _, id := range j.ids {
@@ -223,8 +223,8 @@ func (j *stopChecker) recoveryAdvice(ids []kafka.BrokerID) string {
 		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
 	}
 	if demoted := filterIDs(ids, func(id kafka.BrokerID) bool { return j.members[id].Has(Demoted) }); len(demoted) > 0 {
-		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in. With a spare broker, "+
-			"`holdfast cluster drain %[1]d` moves its replicas", demoted[0])
+		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in. With a spare broker, `holdfast "+
+			"cluster drain %[1]d` reassigns its replicas", demoted[0])
 	}
 	return fmt.Sprintf("let broker %s catch up (--wait)", joined(ids, " and "))
 }
@@ -301,7 +301,7 @@ func (j *stopChecker) adviceFor(p Partition, left, others []kafka.BrokerID) stri
 		return "stop fewer of them at once"
 	}
 	const usual = 3
-	return fmt.Sprintf("add replicas (`%s`), or move it away (`holdfast cluster drain`)",
+	return fmt.Sprintf("add replicas (`%s`), or reassign it (`holdfast cluster drain`)",
 		shell.Holdfast("topic alter", p.Topic).With("-r", max(usual, p.MinISR+1)))
 }
 

@@ -89,7 +89,7 @@ func decodeRule(r *bin.Reader) access.Rule {
 		Operation: access.Operation(r.Int8()), Permission: access.Permission(r.Int8())}
 	rule.Name, rule.Principal, rule.Host = text(r, textMax), kafka.Principal(text(r, textMax)), text(r, textMax)
 	if r.OK() && !rule.IsValid() {
-		r.Fail(fmt.Errorf("access rule %v: %w", rule, errValue))
+		r.Fail(fmt.Errorf("ACL %v: %w", rule, errValue))
 	}
 	return rule
 }
@@ -140,14 +140,14 @@ func (a *applier) editRules() *access.Edit {
 
 func (a *applier) applyACL(r *ACL) error {
 	if !a.editRules().Add(r.Rule) {
-		return fmt.Errorf("access rule %v: %w", r.Rule, errDuplicate)
+		return fmt.Errorf("ACL %v: %w", r.Rule, errDuplicate)
 	}
 	return nil
 }
 
 func (a *applier) applyRemoveACL(r *RemoveACL) error {
 	if !a.editRules().Remove(r.Rule) {
-		return fmt.Errorf("access rule %v: %w", r.Rule, errUnknown)
+		return fmt.Errorf("ACL %v: %w", r.Rule, errUnknown)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 	}
 	if t.Mirror.IsFailingBack() {
 		// The invalid settings are the same as above.
-		settings, _ = b.WithDeletionPaused("the topic is on its way back to its source").TopicInForce(t.Configs)
+		settings, _ = b.WithDeletionPaused("the topic is in a failback to its source").TopicInForce(t.Configs)
 	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {

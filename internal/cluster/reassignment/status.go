@@ -227,10 +227,10 @@ func (s Stuck) obstacle() string {
 	case BrokerAway:
 		return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", s.Broker)
 	case OperatorMoves:
-		return "an operator's move is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
+		return "an operator's reassignment is under way: wait for it, or cancel it with `holdfast topic move --cancel`"
 	case DiskFull:
-		return fmt.Sprintf("the replica on broker %d cannot catch up, because its disk is full: unless another move makes room there, "+
-			"free space or start another broker", s.Broker)
+		return fmt.Sprintf("the replica on broker %d cannot catch up, because its disk is full: unless another reassignment makes room "+
+			"there, free space or start another broker", s.Broker)
 	case LacksFiles:
 		return fmt.Sprintf("broker %d cannot open more partitions: raise its limit of open files", s.Broker)
 	case LeaderCorrupt:
@@ -255,7 +255,8 @@ func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
 		return ""
 	}
 	first := lasting[0]
-	return fmt.Sprintf("%d partition(s) cannot move, such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
+	return fmt.Sprintf("%d partition(s) cannot be reassigned, "+
+		"such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
 }
 
 // Deletions describes the deleted topics that are kept for undeletion. It is the response to GET /v1/deleted.

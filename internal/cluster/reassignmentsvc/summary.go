@@ -26,7 +26,8 @@ func summaryOf(in reassignment.Input, plan *reassignment.Plan) *Summary {
 		s := plan.Status()
 		o.Running, o.Planned, o.Stuck, o.BytesLeft = s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft
 		if s.StuckCount > 0 {
-			o.Warnings = append(o.Warnings, fmt.Sprintf("%d partition(s) cannot move, such as %s: %s. `holdfast cluster moves` lists them",
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%d partition(s) cannot be reassigned, such as %s: %s. `holdfast cluster "+
+				"moves` lists them",
 				s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason))
 		}
 		if s.Waits != "" {

@@ -66,7 +66,7 @@ func addWithSupersets(sets map[brokerSet]bool, ids, hosts []kafka.BrokerID) {
 // String describes the probability in a sentence.
 func (c *Chance) String() string {
 	if c.Losing == 0 {
-		return "No three brokers hold all copies of a partition"
+		return "No three brokers hold all replicas of a partition"
 	}
 	return fmt.Sprintf("If three brokers lose their disks at once, the chance that records are lost is %.3g %% (%d of %d sets of three)",
 		100*float64(c.Losing)/float64(c.Sets), c.Losing, c.Sets)

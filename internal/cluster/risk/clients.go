@@ -187,7 +187,7 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 		list = append(list, Finding{Level: Warning, Cause: BehindRetention, Partitions: expired, Commands: []string{seek.String()},
 			What:   name + " has missed records, and can skip those that are left when it starts",
 			Why:    counted(int(missed), "offset was", "offsets were") + " deleted before it came to them",
-			Advice: "stop the group's consumers, and move it to the oldest record that is left"})
+			Advice: "stop the group's consumers, and reset its offsets to the oldest record that is left"})
 	}
 	return list
 }

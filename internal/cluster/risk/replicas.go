@@ -139,7 +139,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", factor, domainNoun(x.cause),
 			first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
-			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to move", domainNoun(x.cause))
+			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to reassign", domainNoun(x.cause))
 		}
 	}
 	return f

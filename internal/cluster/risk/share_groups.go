@@ -59,7 +59,7 @@ func (q *ShareGroup) noDeadLetterFinding(topic string) Finding {
 func (q *ShareGroup) missingTopicFinding() Finding {
 	return Finding{Level: Warning, Cause: DeadLetterTopicMissing, What: q.name() + " cannot finish the records that fail",
 		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
-		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its letters; otherwise create it",
+		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its dead letters; otherwise create it",
 			shell.Holdfast("topic undelete", q.MissingTopic)),
 		Commands: []string{createDeadLetterCommand(q.MissingTopic)}}
 }

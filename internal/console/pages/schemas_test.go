@@ -55,9 +55,9 @@ func TestSchemas_AreTextAndHaveTheRightsOfTheUser(t *testing.T) {
 		{admin, "/brokers/schema?subject=none", 404, "Not found", "salary"},
 		{admin, "/topics/pay/records/0/0", 200, "salary", "--schema-registry"},
 		// denied, although the console has just parsed the schema for admin
-		{reader, "/topics/pay/records/0/0", 200, "needs the right", "salary"},
-		{admin, "/topics/pay/records/0/0", 200, "salary", "needs the right"},
-		{reader, "/topics/pay/records/0/1", 200, "month", "needs the right"},
+		{reader, "/topics/pay/records/0/0", 200, "needs the DESCRIBE permission", "salary"},
+		{admin, "/topics/pay/records/0/0", 200, "salary", "needs the DESCRIBE permission"},
+		{reader, "/topics/pay/records/0/1", 200, "month", "needs the DESCRIBE permission"},
 		{reader, "/topics/pay/records/0/2", 200, "schema.registry.url", "salary"},
 		{reader, "/brokers/schemas", 200, "pay-value", "src=x"},
 		{reader, page, 403, "lack the permission", "salary"},

@@ -65,9 +65,9 @@ func whyExpiryWaits(image *meta.Image, settings *config.Broker, by kafka.Timesta
 	case controller.HorizonIfVerified(image, settings, by) <= controller.Horizon(image, settings, by):
 		return ""
 	case image.UnreadablePoint() != 0:
-		return "a kept point cannot be read, so records stay beyond the history until a sound point after it is as old as that"
+		return "a kept point cannot be read, so records stay beyond the history until a verified restore point after it is as old as that"
 	}
-	return "the points that are as old as the history are damaged or not read back, so the last sound one keeps its records beyond that"
+	return "the points that are as old as the history are damaged or not read back, so the last verified one keeps its records beyond that"
 }
 
 // addPointHealth adds the verification state to each restore point in the reply `a`.

@@ -55,8 +55,8 @@ func checkRegistries(listed, last *meta.Image) error {
 func (s *Service) checkSchemas(ctx context.Context, point *archivestore.ChosenPoint) error {
 	switch lacked, err := s.o.Restorer.MissingSchemas(ctx, point); {
 	case err != nil:
-		return objects.Errorf(objects.CauseOf(err), "whether this cluster has the schemas of the archive is not known: %v. Mend that, or "+
-			"give them up with --force", err)
+		return objects.Errorf(objects.CauseOf(err), "whether this cluster has the schemas of the archive is not known: %v. Repair that, "+
+			"or give them up with --force", err)
 	case lacked > 0:
 		return refuse("this cluster lacks %d of the schemas in point %s, and a claim would let their backup expire. Run `%s` first, or "+
 			"give them up with --force", lacked, point.ID, shell.Holdfast("archive restore").With("--schemas", "--point", point.ID))

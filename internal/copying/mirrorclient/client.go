@@ -165,7 +165,7 @@ func refusal(what string, code int16) *mirrorsource.Error {
 		return mirrorsource.Errorf(mirrorsource.LoginRefused,
 			"%s: the source refuses the link's login (%s); check its mechanism and credentials", what, err.Message)
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:
-		return mirrorsource.Errorf(mirrorsource.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source",
+		return mirrorsource.Errorf(mirrorsource.Forbidden, "%s: the link's user lacks the permission (%s); grant it at the source",
 			what, err.Message)
 	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
 		kerr.ReplicaNotAvailable, kerr.KafkaStorageError,

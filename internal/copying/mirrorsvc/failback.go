@@ -18,7 +18,7 @@ var failbackPhases = map[mirrorcall.FailbackPhase]meta.FailbackPhase{
 func storeFailbackStep(ctx context.Context, call mirrorcall.Call, submit Submit) error {
 	step := call.Step
 	if step == nil {
-		return errors.New("the call names no step of a way back")
+		return errors.New("the call names no step of a failback")
 	}
 	command := controller.AdvanceFailback{Link: call.Link, To: failbackPhases[step.To], Producer: step.Producer, Force: step.Force}
 	for _, t := range step.Topics {

@@ -278,7 +278,7 @@ func (x *groupSettingsCopier) enableDeadLetters(ctx context.Context, name string
 		}
 	}
 	if value != "true" {
-		return mirrorsource.Errorf(mirrorsource.Refused, "its dead letter topic %s takes no letters: set its %s=true",
+		return mirrorsource.Errorf(mirrorsource.Refused, "its dead letter topic %s takes no dead letters: set its %s=true",
 			name, config.DeadLettersKey)
 	}
 	return nil

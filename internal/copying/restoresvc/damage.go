@@ -78,9 +78,9 @@ func stopsText(isSure bool) string {
 func (p *restorePlanner) verifiedPointHint() string {
 	newest := p.verifiedBefore(math.MaxInt64)
 	if newest == nil {
-		return "No point is known to be sound; `holdfast archive verify --point POINT` tries one"
+		return "No restore point is verified; `holdfast archive verify --point POINT` tries one"
 	}
-	text := "The newest sound point is " + pointText(newest)
+	text := "The newest verified restore point is " + pointText(newest)
 	if earlier := p.verifiedBefore(p.point.ID.Number); earlier != nil && earlier != newest &&
 		earlier.ID.Generation == p.point.ID.Generation {
 		text += ", and the newest before this one is " + pointText(earlier)

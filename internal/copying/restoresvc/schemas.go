@@ -98,7 +98,7 @@ func (p *restorePlanner) restoreSchemas(ctx context.Context) error {
 func (p *restorePlanner) mergeSchemas(ctx context.Context, isDry bool) error {
 	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Mode: schema.MergeRestore, IsDryRun: isDry})
 	if err != nil {
-		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s",
+		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Repair that%s",
 			err, p.skipSchemasHint())
 	}
 	p.Schemas = &archivecall.PlannedSchemas{InPoint: len(p.schemas.Schemas), Added: merged.Schemas, Subjects: merged.Subjects}

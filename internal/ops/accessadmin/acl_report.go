@@ -39,11 +39,11 @@ type AccessReport struct {
 func (r AccessReport) Failure() error {
 	switch {
 	case len(r.Open) > 0:
-		return failure.WithFix(fmt.Errorf("only some brokers enforce the rules: %s open to every client", display.AreText(r.Open)),
+		return failure.WithFix(fmt.Errorf("only some brokers enforce ACLs: %s open to every client", display.AreText(r.Open)),
 			"A broker with authorizer.class.name in its file always enforces them. Set it in every file or in none.")
 	case len(r.Unasked) > 0:
 		return failure.WithFix(fmt.Errorf("the report is incomplete: %s", display.Clean(firstReason(r.Unasked))),
-			"Do not enforce the rules yet. `holdfast cluster health` says what is wrong with that broker.")
+			"Do not enforce ACLs yet. `holdfast cluster health` says what is wrong with that broker.")
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func grantCommands(u RefusedUser) (steps []string) {
 func ungrantableAdvice(what, name string) string {
 	switch {
 	case name == access.Wildcard:
-		return fmt.Sprintf("# rename the %s whose name is *: a rule for it would be one for every %s", what, what)
+		return fmt.Sprintf("# rename the %s whose name is *: an ACL for it would be one for every %s", what, what)
 	// JSON replaces invalid UTF-8 with RuneError.
 	case name == "", !shell.CanPass(name), strings.ContainsRune(name, utf8.RuneError):
 		return fmt.Sprintf("# rename each %s whose name is empty, has a NUL or is not UTF-8: no command can name it", what)

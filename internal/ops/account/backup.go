@@ -63,7 +63,7 @@ func (s Source) callArchive(ctx context.Context, call archivecall.Call) (archive
 	return cluster.Call(ctx, call)
 }
 
-var errNoAdministrator = errors.New("that needs a login with the right ALTER on the cluster")
+var errNoAdministrator = errors.New("that needs a login with the ALTER permission on the cluster")
 
 func backupStage(log []lag.PartitionLag, archive queryResult[backup]) Stage {
 	const restsOn = "the offsets that the newest restore point lists"
@@ -84,7 +84,7 @@ func backupStage(log []lag.PartitionLag, archive queryResult[backup]) Stage {
 	case b.proof == nil || b.proof.Verdict == archivecall.VerdictUnread:
 		s.note("it has not been read back in full")
 	case b.proof.Verdict == archivecall.VerdictVerified:
-		s.note("it was read back, and is sound")
+		s.note("it was read back, and is verified")
 	default:
 		s.noteUnknown("the point is %s; `holdfast archive verify` says what can be read", b.proof.Verdict)
 		s.addUnknownCopy(restsOn)

@@ -127,10 +127,10 @@ func consumerStage(group string, positions []lag.PartitionLag, gaps queryResult[
 			skipped.known, read.mayBeLess = skipped.known+gap.Skipped.Last+1-gap.Skipped.First, true
 		}
 	}
-	s.add(Read, read, Offsets, "below its commits, without its gaps; a commit is no proof of reading")
+	s.add(Read, read, Offsets, "committed by the group, minus missed records; a commit is no proof of reading")
 	s.addIfAny(PossiblySkipped, skipped, Offsets, "counted as read, but the group may have jumped over them after a gap")
 	s.add(Missed, missed, Offsets, "gone before the group committed them; accepted gaps are left out")
-	s.add(Waiting, waiting, Offsets, "kept beyond its commits")
+	s.add(Waiting, waiting, Offsets, "still stored, and not yet committed by the group")
 	return s
 }
 

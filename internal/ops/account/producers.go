@@ -22,7 +22,7 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 	if isPartial {
 		own.noteUnknown("what producers have dropped: %v", report.err)
 	}
-	own.note("signs go by the topic's name; accepted and expired ones, and the buffer of a killed client, are not counted")
+	own.note("producer errors are matched by topic name; not counted: accepted or expired errors, and records buffered in a killed client")
 	for _, problem := range report.value.BlindSpots {
 		own.noteUnknown("%s", problem.String())
 		isPartial = isPartial || problem.Cause != drop.Unsaved
@@ -32,7 +32,7 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 		own.note("telemetry is switched off on brokers %v, so clients report nothing there", off)
 	}
 	if report.value.Crowded {
-		own.noteUnknown("brokers had no room for some producers, whose signs without a topic are then left out")
+		own.noteUnknown("brokers had no room for some producers, whose errors without a topic are then left out")
 	}
 	rows := producersOfTopic(topic, report.value.Producers)
 	stages := []Stage{own, {Kind: AnyTopic}, {Kind: Unauthorized}}

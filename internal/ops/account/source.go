@@ -46,7 +46,7 @@ type topic struct {
 	seesCluster bool
 }
 
-var errNoPermission = errors.New("that needs the right DESCRIBE on the cluster")
+var errNoPermission = errors.New("that needs the DESCRIBE permission on the cluster")
 
 // queryResult holds the value or the error of one request.
 type queryResult[T any] struct {

@@ -90,9 +90,9 @@ func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) copyRange
 	case m.Phase != "standby":
 		s.note("link %s copies it as a plain mirror, without the offsets of groups", link.Name)
 	case link.Window == mirrorcall.Never:
-		s.note("the loss window of link %s is not known", link.Name)
+		s.note("the replication lag (RPO) of link %s is not known", link.Name)
 	default:
-		s.note("the loss window of link %s is %s", link.Name, link.Window.Round(time.Millisecond))
+		s.note("the replication lag (RPO) of link %s is %s", link.Name, link.Window.Round(time.Millisecond))
 	}
 	h := copyRanges{spans: map[int32]span{}, unknown: map[int32]bool{}, hasHoles: len(m.Losses) > 0}
 	for _, p := range m.Partitions {

@@ -12,8 +12,8 @@ import (
 const readFaster = "If the store works, raise archive.read.bytes.per.second or archive.read.requests.per.second with " +
 	"`holdfast cluster config set`."
 
-const endRestore = "While a restore runs, backups are read for only a fifth of the time. If `holdfast archive status` shows that " +
-	"the restore is stuck, mend or cancel it."
+const endRestore = "While a restore runs, backups are read for only a fifth of the time. If `holdfast archive status` shows that the " +
+	"restore is stuck, repair or cancel it."
 
 // readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
 // reads are falling behind.
@@ -34,9 +34,9 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 			Text: "reading back and scrubbing take turns with a restore"})
 	}
 	if age := s.VerifiedExposure(); age > s.VerifiedAgeMax() && r.Unread > 0 {
-		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
+		text := fmt.Sprintf("the newest verified restore point began %s ago", ageText(age))
 		if r.Verified == "" {
-			text = "no restore point is sound"
+			text = "no restore point is verified"
 		}
 		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: fix,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
@@ -55,7 +55,7 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 }
 
 func damageFinding(r *archivecall.ReadBackStatus) Finding {
-	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
+	text := "more objects of the archive were damaged than can be named, so no point counts as verified until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:
 		text = fmt.Sprintf("%s not restore whole: %s", plural(r.DamagedPoints, "restore point does", "restore points do"),
@@ -67,8 +67,9 @@ func damageFinding(r *archivecall.ReadBackStatus) Finding {
 		text += "; there are more than can be named"
 	}
 	return Finding{Severity: trouble.Warning, Cause: Damaged, Text: text,
-		Fix: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
-			"whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the store's disks."}
+		Fix: "What the logs still have is uploaded again by itself, and `holdfast archive list` marks the verified restore points as " +
+			"sound. The others are whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the " +
+			"store's disks."}
 }
 
 func plural(n int, one, many string) string {

@@ -290,7 +290,7 @@ func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here 
 		Fix: "Give the link's user DESCRIBE on all groups at the source"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Names: sharing,
 		Text: "of these share groups the start offsets and settings are copied, so jobs that were finished out of order come again",
-		Fix:  "Copy their dead letter topics too. Those take letters once they are promoted"})
+		Fix:  "Copy their dead letter topics too. Those take dead letters once they are promoted"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Fix: "Give offset.metadata.max.bytes here the value that it has at the source"})
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Fix: StreamsFix})

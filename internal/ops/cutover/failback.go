@@ -28,7 +28,7 @@ func isClosed(t mirrorcall.Topic) bool { return t.Failback.IsClosed() }
 // writes.
 func closedError(t mirrorcall.Topic) *mirrorsource.Error {
 	if t.Failback.Phase == mirrorcall.FailingBack {
-		return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)
+		return mirrorsource.Errorf(mirrorsource.Refused, "topic %s is closed here for a failback; finish that, or give it up", t.Name)
 	}
 	return mirrorsource.Errorf(mirrorsource.Refused,
 		"topic %s is closed here, and has gone back to the source; delete it, keep it under another "+

@@ -40,7 +40,8 @@ func (s promotionScope) outside() (list []Obstacle) {
 		return nil
 	}
 	for _, topic := range mirrorstatus.Outside(s.status) {
-		list = append(list, obstacle(mirrorstatus.LeftOut, topic, "it is outside the pattern: it has no window, and no group is moved"))
+		list = append(list, obstacle(mirrorstatus.LeftOut, topic,
+			"it is outside the pattern: its replication lag (RPO) is not measured, and no group offsets are copied"))
 	}
 	return list
 }

@@ -72,7 +72,7 @@ func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
 	}
 	if more := len(all) - len(list); more > 0 {
 		list = append(list, risk.Finding{Level: list[len(list)-1].Level, Cause: risk.DroppedRecords,
-			What: fmt.Sprintf("%d more producer(s) have signs of dropped records", more),
+			What: fmt.Sprintf("%d more producer(s) have evidence of dropped records", more),
 			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --dropped"}})
 	}
 	return list

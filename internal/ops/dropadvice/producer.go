@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const unauthorizedSuffix = "; its user had no right to write there"
+const unauthorizedSuffix = "; its user had no permission to write there"
 
 // Producer describes the writes of one client id and user to one topic, with explanations of any problems.
 type Producer struct {

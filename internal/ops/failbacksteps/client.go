@@ -119,7 +119,7 @@ func (s clusterClient) topicPermissions(ctx context.Context, topics []string) (m
 	q.IncludeTopicAuthorizedOperations = true
 	answer, err := s.request(ctx, s.client, q)
 	if err != nil {
-		return nil, s.failed("ask for the rights of the login", err)
+		return nil, s.failed("ask for the permissions of the login", err)
 	}
 	all := map[string]int32{}
 	for _, t := range answer.(*kmsg.MetadataResponse).Topics {
@@ -144,7 +144,7 @@ func (s clusterClient) unwritable(ctx context.Context, groups []string) (list []
 			continue
 		}
 		if shard.Err != nil {
-			return nil, s.failed("ask for the rights of the login", shard.Err)
+			return nil, s.failed("ask for the permissions of the login", shard.Err)
 		}
 		for _, g := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
 			isTold := g.ErrorCode == 0 && g.AuthorizedOperations != math.MinInt32

@@ -99,7 +99,7 @@ var fixes = map[mirrorsource.Cause]string{
 	failback.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
 		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
 	failback.Diverged:   "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",
-	failback.Removed:    "The time for a way back is over. Keep the topic here, or copy it to a new topic there with consume and produce",
+	failback.Removed:    "The time for a failback is over. Keep the topic here, or copy it to a new topic there with consume and produce",
 	failback.Expires:    "Raise that setting of the topic at the source",
 	failback.Trimmed:    "This cluster still has them. Keep the topic here",
 	failback.Unfit:      "Change that at the source",
@@ -108,7 +108,7 @@ var fixes = map[mirrorsource.Cause]string{
 	failback.GroupUnfit: "Put that right, or delete the group here if nobody needs it",
 
 	mirrorsource.HasMembers:   "Stop these consumers. One that was killed stays a member until its session.timeout.ms is over",
-	mirrorsource.Forbidden:    "Grant that right, or use another login; the page on moving back lists the rights",
+	mirrorsource.Forbidden:    "Grant that permission, or use another login; the page on failback lists the permissions",
 	mirrorsource.LoginRefused: "Correct the login",
 	mirrorsource.OtherCluster: "Correct --source-brokers",
 	mirrorsource.Missing:      "Keep the topic here, or copy it to a new topic there with consume and produce",
@@ -148,7 +148,7 @@ func (w Failback) retry(ctx context.Context, try func() error) (last error) {
 // transactions may add more.
 func (w Failback) Plan(ctx context.Context) (p Plan, _ error) {
 	if !w.Link.Conn.Secret.IsZero() {
-		return p, failure.WithFix(errors.New("a way back reads records and groups here, which the broker's secret may not"),
+		return p, failure.WithFix(errors.New("a failback reads records and groups here, which the broker's secret may not"),
 			"Log in (-F FILE or --profile) as a user with ALTER and DESCRIBE on the cluster, READ on the topics, and DESCRIBE on\n"+
 				"all groups and topics.")
 	}

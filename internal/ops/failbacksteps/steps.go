@@ -48,7 +48,7 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 			return err
 		}
 		if now.Failback.Attempt > t.Failback.Attempt || now.Failback.Attempt == t.Failback.Attempt && !now.Failback.IsClosed() {
-			return failure.WithFix(fmt.Errorf("somebody has given up the way back of topic %s meanwhile", t.Name),
+			return failure.WithFix(fmt.Errorf("somebody has cancelled the failback of topic %s meanwhile", t.Name),
 				"Start no client at the source. `%s` shows the state of the topics.", cutover.StatusCommand(status.Name))
 		}
 	}

@@ -72,8 +72,8 @@ func (g Group) AtLimit() (list []TopicPartition) {
 }
 
 // LimitAdvice tells an operator what to do about partitions that have reached their limit of unfinished records.
-const LimitAdvice = "New jobs go on as the unfinished ones end. If those are paused, mend what makes them fail; " +
-	"or raise the group's share.partition.max.record.locks"
+const LimitAdvice = "New jobs go on as the unfinished ones end. If those are paused, fix what makes them fail; or raise the group's " +
+	"share.partition.max.record.locks"
 
 // LocksExpire reports whether acquisition locks expire regularly, which means at least once per hundred finished
 // records.

@@ -18,12 +18,12 @@ func failbackFindings(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		if t.Failback.Phase == mirrorcall.FailingBack {
 			found = append(found, finding{severity: trouble.Warning, cause: Closed, topic: t.Name, resource: t.Name,
-				predicate: "closed for a way back that has not ended, so writes are refused and retention waits",
+				predicate: "closed for a failback that has not ended, so writes are refused and retention waits",
 				fix:       "If `holdfast mirror move-back LINK` is no longer running, run it again, or add --give-up"})
 		}
 		if t.Failback.Phase == mirrorcall.FailedBack && t.Failback.HasLoss() {
 			found = append(found, finding{severity: trouble.Problem, cause: LostAtSource, topic: t.Name, resource: t.Name,
-				predicate: "the source has lost records since the way back, so this cluster may have the only copy",
+				predicate: "the source has lost records since the failback, so this cluster may have the only copy",
 				fix: "Stop the clients there, and run `holdfast mirror move-back LINK` again. If the source has taken other records, " +
 					"open the topic here with --give-up --force, and run `holdfast mirror save LINK`"})
 		}

@@ -58,7 +58,7 @@ var fixes = map[mirrorsource.Cause]string{
 	WideWindow:      "A fail-over now loses that much. `holdfast mirror status LINK` shows what is behind",
 	UnknownWindow:   "A fail-over now may lose older records and offsets of these. `holdfast mirror status LINK` names them all",
 	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
-	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",
+	LeftOut:         "The replication lag (RPO) does not hold for them. `holdfast mirror status LINK` names the first after the next round",
 	Tombstones: "When the link has caught up, run `holdfast mirror verify --link LINK`, and copy the topics anew that differ. " +
 		acceptThem,
 	LateWrites:     saveLate,

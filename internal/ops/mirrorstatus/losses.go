@@ -134,7 +134,8 @@ func tombstoneFindings(s mirrorcall.Status) (found []finding) {
 		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {
 			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, resource: t.Name,
 				predicate: "deleted keys may still be here",
-				detail:    fmt.Sprintf("the loss window has reached %s, and delete.retention.ms is less or unknown", rounded(window))})
+				detail: fmt.Sprintf("the replication lag (RPO) has reached %s, and delete.retention.ms is "+
+					"less or unknown", rounded(window))})
 		}
 	}
 	return found

@@ -20,12 +20,12 @@ func lagFindings(s mirrorcall.Status) []finding {
 		return nil
 	case s.Stale:
 		return []finding{{severity: trouble.Problem, cause: Unanswered,
-			predicate: "the loss window is not known: the controller has not said whether this broker's metadata is current"}}
+			predicate: "the replication lag (RPO) is not known: the controller has not said whether this broker's metadata is current"}}
 	case s.Window != mirrorcall.Never:
 		f = finding{cause: WideWindow,
-			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
+			predicate: fmt.Sprintf("the replication lag (RPO) is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	case s.PartialWindow > 0:
-		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " +
+		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the replication lag (RPO) is not known: " +
 			describeOmitted(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}

@@ -26,7 +26,7 @@ func (w Args) Parse(group string, now time.Time) (Request, error) {
 	case o.Cause != "" && o.Cause != Rejected && o.Cause != Exhausted:
 		return o, failure.Usagef("cause %q: expected %s or %s", w.Cause, Rejected, Exhausted)
 	case !until.IsZero() && !since.Before(until):
-		return o, failure.Usagef("since %s is not before until %s, so no letter would be picked", w.Since, w.Until)
+		return o, failure.Usagef("since %s is not before until %s, so no dead letter would be picked", w.Since, w.Until)
 	}
 	return o, nil
 }

@@ -28,7 +28,7 @@ func (r *run) openLedger(ctx context.Context) error {
 		return nil
 	}
 	if err = errors.Join(err, silent[0]); err != nil {
-		return fmt.Errorf("find out which letters were sent before: %w", err)
+		return fmt.Errorf("find out which dead letters were sent before: %w", err)
 	}
 	r.ledgerTopic, r.ledger.next = &topicRef{name, x.id}, x.starts[0]
 	return r.readLedger(ctx, x.ends[0])
@@ -49,7 +49,7 @@ func (r *run) createLedger(ctx context.Context) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("create topic %s, which notes the letters that were sent: %w", name, err)
+		return fmt.Errorf("create topic %s, which notes the dead letters that were sent: %w", name, err)
 	}
 	if err := r.openLedger(ctx); err != nil || r.ledgerTopic != nil {
 		return err
@@ -78,7 +78,7 @@ func (r *run) apply(at int64, value []byte) error {
 	switch {
 	case err != nil:
 		return failure.WithFix(fmt.Errorf("offset %d is no note of `group resend`: %w", at, err),
-			"Use the newest holdfast. If the topic is deleted, every letter counts as not sent.")
+			"Use the newest holdfast. If the topic is deleted, every dead letter counts as not sent.")
 	case e.Outcome != nil:
 		r.ledger.applyOutcome(e.Outcome)
 	case r.ledger.applyClaim(at, e.Claim) && r.claiming != nil && e.Claim.Producer == r.claiming.Producer:
@@ -97,7 +97,7 @@ func (r *run) appendEntry(ctx context.Context, e entry) error {
 	}
 	written := &kgo.Record{Topic: r.ledgerTopic.name, Key: []byte(r.plan.Group), Value: value, Timestamp: r.Clock.Now()}
 	if err := r.retry(ctx, func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written) }); err != nil {
-		return fmt.Errorf("write to topic %s, which notes the letters that were sent: %w", written.Topic, err)
+		return fmt.Errorf("write to topic %s, which notes the dead letters that were sent: %w", written.Topic, err)
 	}
 	if written.Offset < r.ledger.next {
 		return fmt.Errorf("topic %s has lost records meanwhile, or was made anew", written.Topic)

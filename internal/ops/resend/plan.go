@@ -95,7 +95,7 @@ func (p *Plan) findDeadLetterTopic(ctx context.Context) (err error) {
 	// The dead letter topic is a copy from another cluster. A ledger topic created here would collide with the name
 	// of the source's ledger.
 	if why := p.unwritable[p.DeadLetterTopic]; why != "" {
-		return failure.WithFix(fmt.Errorf("no letter of topic %s is sent from here: %s", display.Clean(p.DeadLetterTopic), why),
+		return failure.WithFix(fmt.Errorf("no dead letter of topic %s is sent from here: %s", display.Clean(p.DeadLetterTopic), why),
 			"Run this against the cluster where the workers run.")
 	}
 	if p.offsets, p.partitionErrs, err = c.offsetsOf(ctx, p.DeadLetterTopic); err != nil {
@@ -161,12 +161,12 @@ func (p *Plan) newRun() *run {
 }
 
 // ErrTooMany is returned if a run would have to track more dead letters than Limits.DeadLetters allows.
-var ErrTooMany = errors.New("there are too many letters")
+var ErrTooMany = errors.New("there are too many dead letters")
 
 func (r *run) checkMemory() error {
 	if most := r.plan.limits.DeadLetters; len(r.ledger.batchOf)+len(r.planned) > most {
 		return failure.WithFix(fmt.Errorf("%w: more than %d were sent or are to go", ErrTooMany, most),
-			"Pick fewer, or trim topic %s of the letters that were sent.", r.deadLetterTopic.name)
+			"Pick fewer, or trim topic %s of the dead letters that were sent.", r.deadLetterTopic.name)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (a *API) deleteACLs(r *Request) (*Reply, Pending) {
 		})
 		if err != nil {
 			for _, i := range asked {
-				refuseACLs(&out.Results[i], codeOf(err), "perhaps not every rule was removed: "+err.Error())
+				refuseACLs(&out.Results[i], codeOf(err), "perhaps not every ACL was removed: "+err.Error())
 			}
 		}
 		return &out

@@ -65,5 +65,5 @@ func (a *API) describable(c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wi
 }
 
 func needsEveryTopic(c *Conn) string {
-	return string(c.Principal) + " needs the right Describe on every topic that the group reads"
+	return string(c.Principal) + " needs the Describe permission on every topic that the group reads"
 }

@@ -16,8 +16,7 @@ func (a *API) aclRefusal(c *Conn, key kafka.APIKey) (code kafka.ErrorCode, why s
 	case !a.may(c, key, "", ""):
 		return kafka.ErrClusterAuthorizationFailed, needs(c, key, "", "")
 	case a.o.Quorum.Image().FeatureLevel() < meta.LevelSecurity:
-		return kafka.ErrSecurityDisabled, "the cluster has no access rules yet: when every broker runs this version, " +
-			"run `holdfast cluster upgrade`"
+		return kafka.ErrSecurityDisabled, "the cluster has no ACLs yet: when every broker runs this version, run `holdfast cluster upgrade`"
 	}
 	return kafka.ErrNone, ""
 }

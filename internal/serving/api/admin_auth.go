@@ -58,7 +58,7 @@ func (a *API) AuthorizeAdmin(ctx context.Context, v HTTPCaller) (code kafka.Erro
 	case c.Principal == kafka.Anonymous:
 		code, why = kafka.ErrSaslAuthenticationFailed, "log in with a user of the cluster and its password (HTTP Basic)"
 	default:
-		code, why = kafka.ErrClusterAuthorizationFailed, string(c.Principal)+" needs the right DESCRIBE on the cluster"
+		code, why = kafka.ErrClusterAuthorizationFailed, string(c.Principal)+" needs the DESCRIBE permission on the cluster"
 	}
 	if code == kafka.ErrNone {
 		return code, why

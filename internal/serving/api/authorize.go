@@ -49,13 +49,13 @@ func (x *permission) administers() bool { return x.extra == security && x.op == 
 func needs(c *Conn, key kafka.APIKey, field, name string) string {
 	x := permissionFor(key, field)
 	if x.administers() && c.Principal == kafka.Anonymous {
-		return fmt.Sprintf("%s needs the right %s on the cluster, whatever security.mode is: log in, or run the holdfast command on a "+
-			"broker's machine or in its container. super.users=%[1]s would give every right to everybody", c.Principal, x.op)
+		return fmt.Sprintf("%s needs the %s permission on the cluster, whatever security.mode is: log in, or run the holdfast command "+
+			"on a broker's machine or in its container. super.users=%[1]s would give every permission to everybody", c.Principal, x.op)
 	}
 	if x.resource == access.Cluster {
-		return fmt.Sprintf("%s needs the right %s on the cluster", c.Principal, x.op)
+		return fmt.Sprintf("%s needs the %s permission on the cluster", c.Principal, x.op)
 	}
-	return fmt.Sprintf("%s needs the right %s on %s %q", c.Principal, x.op, x.resource, clipName(name))
+	return fmt.Sprintf("%s needs the %s permission on %s %q", c.Principal, x.op, x.resource, clipName(name))
 }
 
 // has reports whether the client has a right, or needs none.

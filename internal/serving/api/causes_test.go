@@ -53,7 +53,7 @@ func TestLog_ARefusalNamesTopicAndRight(t *testing.T) {
 		ask[*kmsg.ProduceResponse](c, produceTo(9, -1, "t", one("a")))
 		ask[*kmsg.FetchResponse](c, fetchFrom(0, func(*kmsg.FetchRequest) {}))
 		for _, right := range []string{"WRITE", "READ"} {
-			if want := "needs the right " + right + ` on TOPIC \"t\"`; !strings.Contains(said.String(), want) {
+			if want := "needs the " + right + ` permission on TOPIC \"t\"`; !strings.Contains(said.String(), want) {
 				t.Errorf("the log lacks %s: %s", want, said)
 			}
 		}

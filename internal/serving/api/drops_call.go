@@ -35,7 +35,7 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 	case isBroker(r.Conn):
 		return answer(func(context.Context) any { return a.o.Signs.Part(call) })
 	case call.Accept == nil || call.List != nil || call.Streams != nil:
-		return refuse(kafka.ErrInvalidRequest, "a client may only accept signs here; /v1/producers lists them")
+		return refuse(kafka.ErrInvalidRequest, "a client may only accept producer errors here; /v1/producers lists them")
 	// This needs the same permission as accepting an entry of the loss ledger.
 	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))

@@ -57,16 +57,16 @@ const (
 func (f ReportProblem) String() string {
 	switch f.Cause {
 	case Silent:
-		return fmt.Sprintf("broker %d has not answered, so its signs are unknown (%s)", f.Broker, f.Detail)
+		return fmt.Sprintf("broker %d has not answered, so its producer errors are unknown (%s)", f.Broker, f.Detail)
 	case Older:
-		return fmt.Sprintf("broker %d runs an older version, which keeps no signs", f.Broker)
+		return fmt.Sprintf("broker %d runs an older version, which records no producer errors", f.Broker)
 	case Unsaved:
-		return fmt.Sprintf("broker %d %s. A restart would undo the last changes of its signs: check its disk", f.Broker, f.Detail)
+		return fmt.Sprintf("broker %d %s. A restart would undo the last changes of its producer errors: check its disk", f.Broker, f.Detail)
 	case Unreadable:
-		return fmt.Sprintf("broker %d may lack signs from before %s, which it could not write or read; "+
-			"`holdfast producer accept --all` ends this", f.Broker, f.Detail)
+		return fmt.Sprintf("broker %d may lack producer errors from before %s, which it could not write or read; `holdfast producer "+
+			"accept --all` ends this", f.Broker, f.Detail)
 	case CutShort:
-		return fmt.Sprintf("broker %d has more signs than an answer holds: ask for one topic or user", f.Broker)
+		return fmt.Sprintf("broker %d has more producer errors than an answer holds: ask for one topic or user", f.Broker)
 	default:
 		return fmt.Sprintf("broker %d: %s %s", f.Broker, f.Cause, f.Detail)
 	}

@@ -93,7 +93,7 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, 
 		subject, isSeen = r.readableSubject(id)
 	}
 	if r.require(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
-		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
+		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the DESCRIBE permission on the topic of a subject that has this schema",
 			r.By.Principal)
 	}
 	return r.Schema(id), subject, nil

@@ -237,7 +237,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 	}
 	gap, healed := holdsGap(fits), fits
 	if gap && s == l.active() {
-		return fmt.Errorf("mend segment %s: %w", s.name, ErrOpen)
+		return fmt.Errorf("repair segment %s: %w", s.name, ErrOpen)
 	}
 	if gap {
 		if _, err := l.grant(permit.RecordedLost, w.From, next); err != nil {
@@ -249,7 +249,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		fits, position = append(make([]byte, position-whole), fits...), whole
 	}
 	if err := s.WriteOut(); err != nil { // what waits in memory would come on top
-		return fmt.Errorf("mend segment %s: %w", s.name, err)
+		return fmt.Errorf("repair segment %s: %w", s.name, err)
 	}
 	l.mu.Lock()
 	s.half = w
@@ -267,7 +267,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		err = l.transactions.remove(s)
 	}
 	if err != nil {
-		return fmt.Errorf("mend segment %s: %w", s.name, err)
+		return fmt.Errorf("repair segment %s: %w", s.name, err)
 	}
 	l.mu.Lock()
 	s.half = nil

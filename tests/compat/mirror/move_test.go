@@ -84,7 +84,7 @@ func TestMoveOverSASLWithACLs(t *testing.T) {
 	m.here.KillAll()
 	m.here.Set(settings(password)...)
 	m.here.Start()
-	m.here.AwaitOutput("its users: the link's user lacks the right", "mirror", "check", old)
+	m.here.AwaitOutput("its users: the link's user lacks the permission", "mirror", "check", old)
 	m.run(1)
 
 	// With permissions on the cluster resource, `mirror check` also lists the source's users that the target lacks.
