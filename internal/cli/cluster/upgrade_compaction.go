@@ -30,8 +30,9 @@ type pendingCompaction struct {
 	Unknown string `json:"compacted_topics_unknown,omitempty"`
 }
 
-// findPendingCompaction finds the topics that finalising the newest feature level begins to compact. Internal
-// topics are left out, because compaction removes nothing from them that is still read.
+// findPendingCompaction returns the topics whose cleanup.policy includes compact, if finalising the upgrade would raise
+// the cluster to a feature level that turns log compaction on. Otherwise the result is empty. Internal topics are left
+// out, because compaction removes only records that are never read again from those topics.
 func (a *app) findPendingCompaction(ctx context.Context, adm *kadm.Client, l featureLevels) (s pendingCompaction) {
 	if !healthcheck.EnablesCompaction(l.finalized, l.newest) {
 		return s

@@ -197,8 +197,10 @@ func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) e
 	return a.groupResults(x.results, x.firstErr)
 }
 
-// acceptGroup accepts the missed offset ranges of one group and records the results in x. It fetches the ranges
-// again afterwards, because the coordinator keeps the ranges of a topic if they have grown since the plan was made.
+// acceptGroup asks the coordinator to forget the offset ranges that the group `g` has missed (for example, records
+// deleted before the group consumed them), and adds the results to `x`. The coordinator keeps a topic's ranges if the
+// group has missed more of that topic since `g` was fetched. So acceptGroup fetches the ranges again, and reports a
+// failure for each requested topic that still has ranges.
 func (a *app) acceptGroup(ctx context.Context, x *acceptRun, g *lag.Group) {
 	source, after := a.source(describeMax), []lag.Group{{Group: g.Group}}
 	if err := source.Accept(ctx, g); err != nil {

@@ -21,8 +21,9 @@ import (
 const (
 	// askTimeout limits one attempt to query an address.
 	askTimeout = 5 * time.Second
-	// askerID is the broker id that the recovery tool uses for its queries. The data directory may be a copy, and
-	// the original broker would not reply to a peer that has its own id.
+	// askerID is the broker id under which the recovery tool connects to brokers. The tool cannot use the id stored in
+	// the data directory: the directory may be a copy from a broker that is still running, and a broker refuses
+	// connections from a peer with the same broker id.
 	askerID = kafka.BrokerID(math.MaxInt32)
 )
 

@@ -156,8 +156,9 @@ func (t Task) TargetEnd(chunks int, state compaction.PeerState, logEnd kafka.Off
 	return goal
 }
 
-// Manifest returns the metadata record that will follow the manifest `m`. The upload fills in the object, offsets
-// and size later.
+// Manifest prepares the metadata record for the next version of a partition's manifest (the list of the partition's
+// archived data). `m` is the current record, or nil if there is none. The fields that depend on the uploaded data, such
+// as the offsets, size and checksum, are left for the upload to fill in.
 func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifest, now kafka.Timestamp) meta.Manifest {
 	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
 		Whole: version, WholeAt: now, Used: t.Log.used()}

@@ -60,8 +60,9 @@ type topicMatch struct {
 	index int
 }
 
-// liveTopicsDigest summarizes which undeleted topics have the searched names in one restore point, so that two
-// points can be compared.
+// liveTopicsDigest is a fingerprint of the topics in one restore point whose names the search is looking for. Topics
+// marked as deleted are left out. The search takes equal digests to mean that those names belong to the same topic ids
+// in both restore points.
 type liveTopicsDigest struct {
 	count int
 	ids   archive.TopicID // ids is the XOR of all the topic ids.

@@ -61,8 +61,9 @@ func (e *expirer) poll(ctx context.Context) {
 	}
 }
 
-// try runs `do` and records the result in `c`. If the deletion was postponed, try checks whether another cluster
-// writes to the archive, and if so gives up ownership.
+// try calls `do`, which expires or deletes old restore points, and updates the retry backoff `c` with the result. If
+// `do` returns errNotNow, the cause may be that another cluster writes to the same archive. try then calls checkOwner,
+// which in that case makes this cluster give up ownership of the archive.
 func (e *expirer) try(ctx context.Context, c *deletionRetry, do func(context.Context) error) {
 	err := do(ctx)
 	if errors.Is(err, errNotNow) {

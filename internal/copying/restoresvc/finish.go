@@ -146,8 +146,9 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	return a, s.end(ctx, point, x, command, submit)
 }
 
-// describeMissing says which offsets a partition lacks, and why. A partition without an error would become complete
-// if the operator waited.
+// describeMissing builds the message that tells the operator that the offsets in `r` have not been restored to a
+// partition. The message includes the error that blocks the copying, if one is known. If `r` is empty, the message says
+// that the offsets from r.From onward may be missing.
 func (x restoreProgress) describeMissing(r meta.Range) archivecall.PartitionError {
 	text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
 	if r.To <= r.From {

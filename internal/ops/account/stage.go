@@ -162,10 +162,10 @@ const (
 	AtMost  Bound = "at-most"
 )
 
-// Unit is the unit in which a Figure is counted.
+// Unit says what kind of item Figure.Count counts.
 type Unit string
 
-// These are the units in which figures are counted.
+// These are the possible units of Figure.Count: records, offsets, or entries in the ledger of data losses.
 const (
 	Records Unit = "record"
 	Offsets Unit = "offset"

@@ -272,8 +272,9 @@ func (r *run) finish(ctx context.Context, p *claimedBatch) error {
 	if p.err = errors.Join(err, unreadable); p.err != nil {
 		return ctx.Err()
 	}
-	// Some dead letters of the batch have been deleted. A leader could not distinguish the remainder from the whole
-	// batch under the same producer id, so abandon the batch and let the remainder be claimed again.
+	// Some records of this batch have been deleted from the dead letter topic, so the batch cannot be rebuilt. If the
+	// remaining records were sent with the batch's producer id, the leader could not tell them from the whole batch. So
+	// record the batch as abandoned, which lets a run send the remaining records with a new producer id.
 	return r.appendEntry(ctx, entry{Outcome: &outcome{Claim: p.claim.at, Returned: []int{index}}})
 }
 

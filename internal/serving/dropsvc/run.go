@@ -11,11 +11,13 @@ import (
 )
 
 const (
-	// savePause is the minimum time between two writes of the evidence file. The pause grows with the file's size,
-	// so that writes average at most saveRate bytes per second.
+	// savePause is the minimum time between two writes of the file in which the broker saves its evidence that
+	// producers have dropped records (see FileName). The pause grows with the file's size, so that writes average at
+	// most saveRate bytes per second.
 	savePause = time.Second
 	saveRate  = 1 << 20
-	// expireEvery is how often old evidence is expired. No other timer runs while there are no pending retries.
+	// expireEvery is how often evidence of dropped records is checked for expiry. No other timer runs unless the broker
+	// is waiting to see whether a producer retries a batch.
 	expireEvery = time.Minute
 	// Leaders are asked about pending retries every retryCheckInterval. Retries that have already timed out are
 	// included only once every timedOutCheckRounds rounds.

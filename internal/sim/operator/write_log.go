@@ -62,6 +62,7 @@ func (b *WriteLog) MayBeGone(index int) bool {
 // WrittenAt returns the write time that was passed to Add for the entry.
 func (b *WriteLog) WrittenAt(index int) int64 { return b.entries[index].at }
 
-// IsExpired reports whether the entry itself has exceeded the retention time. This can differ from MayBeGone,
-// because after an outage a retried write can follow younger entries.
+// IsExpired reports whether the write at `index` has exceeded the retention time, judged by its own timestamp alone.
+// MayBeGone can still be false for an expired write, because retention deletes in log order, and a write that was
+// retried after an outage can be stored after writes with newer timestamps.
 func (b *WriteLog) IsExpired(index int) bool { return b.entries[index].at <= b.expired }

@@ -16,9 +16,11 @@ type Secret struct {
 	ForceCollisions bool
 }
 
-// KeyBytes is the maximum memory that a compaction round and its Verifier need per record key. Each of the two has
-// a key table, and the Verifier has a smaller table for tombstones. A growing table also still holds its old slots.
-// Three offset sets add 2 bytes each.
+// KeyBytes is the memory, in bytes, that compaction budgets for each distinct record key. It is the sum of:
+//   - 1 hash table slot for the compaction round, and 1 for the Verifier that checks the round's output;
+//   - 1/4 slot for the Verifier's table of tombstones;
+//   - 1/2 slot for the old array that a table still holds while the table doubles in size;
+//   - 2 bytes in each of three offset bitmaps (offsetSet).
 const KeyBytes = slotBytes*11/4 + 3*2
 
 const slotBytes = 24

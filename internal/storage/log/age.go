@@ -102,8 +102,9 @@ func (a Ages) Of(r Range) Dates {
 	return Dates{Base: s.base, End: s.end, Epoch: epoch, First: s.firstAppend, Last: s.lastAppend}
 }
 
-// justWritten is the time in milliseconds after an append during which the time of a crash recovery is an
-// acceptable substitute for the append time.
+// justWritten is the age, in milliseconds, below which a follower does not save the leader's append time of fetched
+// records to disk first. After a crash, the follower dates such records as if they were appended during recovery, which
+// is accurate enough for retention when the records are this recent.
 const justWritten = 10_000
 
 // MustStore reports whether the leader's append times d must be stored before the fetched records are appended.

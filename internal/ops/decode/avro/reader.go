@@ -34,7 +34,8 @@ func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
 	}
 }
 
-// reader decodes one Avro value. Errors are recorded in the writer, and a failed read returns a zero value.
+// reader decodes one Avro value from the bytes in `rest` and writes the value as JSON to `w`. The methods return no
+// errors: a read that fails reports the error through w.Fail and returns a zero value.
 type reader struct {
 	w    *jsonout.Writer
 	rest []byte
