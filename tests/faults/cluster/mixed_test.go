@@ -50,12 +50,12 @@ func administer(t *testing.T, n *cluster.Node, binary, name string) error {
 		{"topic alter NAME --set retention.ms=1234567890", name},
 		{"topic add-partitions NAME -n 1", name},
 		{"topic describe NAME", "1234567890"},
-		{"acl grant producer NAME --topic NAME", name},
-		{"acl list", "User:" + name},
+		{"acl grant producer NAME --topic NAME --yes", name},
+		{"acl list", name},
 		{"quota set --user NAME producer_byte_rate=1048576", name},
 		{"topic delete NAME --yes", name},
 		{"topic undelete NAME", name},
-		{"cluster moves", ""},
+		{"cluster moves", "BROKER"},
 		{"cluster health --wait 60s", "healthy"},
 	} {
 		args := strings.Fields(strings.ReplaceAll(step.command, "NAME", name))
