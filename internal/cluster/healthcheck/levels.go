@@ -89,6 +89,11 @@ func featuresFromLevel15(level int) []string {
 		return []string{"a cluster may have a million partitions"}
 	case 24:
 		return []string{"the brokers have a schema registry"}
+	case 25:
+		return []string{
+			"consumer groups begin at the start of a partition that is added to their topic",
+			"the cluster can refuse topics with too few replicas or weak durability",
+		}
 	}
 	return nil
 }

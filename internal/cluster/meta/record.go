@@ -112,7 +112,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelSchemas
+	FeatureLevelMax FeatureLevel = LevelGuards
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -191,6 +191,9 @@ const LevelScale FeatureLevel = 23
 
 // LevelSchemas allows the topic __schemas, and SchemaErased in the loss ledger. An older broker would let clients write there.
 const LevelSchemas FeatureLevel = 24
+
+// LevelGuards allows the guards against everyday mistakes, which an older broker would not enforce.
+const LevelGuards FeatureLevel = 25
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
