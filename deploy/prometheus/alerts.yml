@@ -218,10 +218,14 @@ groups:
 
       - alert: HoldfastProducerDropsRecords
         # Anybody who can connect can make the signs that are not authorized. Several brokers may count the same records.
+        # The metric leaves out errors in transactions.
         expr: max by (job, kind, topic, user) (holdfast_producer_dropped_records{authorized="true"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A producer on {{ $labels.job }} has dropped records ({{ $labels.kind }}): see holdfast producer list --dropped"
+          summary: >-
+            A producer on {{ $labels.job }} has
+            {{ if eq $labels.kind "lost" }}dropped records{{ else }}failed sends, which it may have repeated{{ end }}
+            ({{ $labels.kind }}): see holdfast producer list --errors
 
       - alert: HoldfastGroupMissedRecords
         # The counter also has the gaps for which a coordinator had no room.

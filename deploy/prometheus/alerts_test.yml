@@ -139,19 +139,22 @@ tests:
       - {eval_time: 2m, alertname: HoldfastTransactionStuck}
       - {eval_time: 3m, alertname: HoldfastTransactionInDoubt}
 
-  - name: dropped records warn once until they are accepted, and only for users who may write
+  - name: producer errors warn once until they are accepted, and only for users who may write
     interval: 1m
     input_series:
       - {series: 'holdfast_producer_dropped_records{job="holdfast",instance="a",kind="refused",topic="orders",user="User:shop",authorized="true"}', values: 2x5 stale}
       - {series: 'holdfast_producer_dropped_records{job="holdfast",instance="b",kind="refused",topic="orders",user="User:shop",authorized="true"}', values: 1x5 stale}
       - {series: 'holdfast_producer_dropped_records{job="holdfast",instance="a",kind="refused",topic="orders",user="User:guest",authorized="false"}', values: 9x10}
+      - {series: 'holdfast_producer_dropped_records{job="holdfast",instance="a",kind="lost",topic="logs",user="User:shop",authorized="true"}', values: 1x5 stale}
       - {series: 'holdfast_producer_dropped_records{job="holdfast",instance="a",kind="refused",topic="",user="",authorized="true"}', values: 0x10}
     alert_rule_test:
       - eval_time: 3m
         alertname: HoldfastProducerDropsRecords
         exp_alerts:
           - exp_labels: {job: holdfast, kind: refused, topic: orders, user: "User:shop", severity: warning}
-            exp_annotations: {summary: "A producer on holdfast has dropped records (refused): see holdfast producer list --dropped"}
+            exp_annotations: {summary: "A producer on holdfast has failed sends, which it may have repeated (refused): see holdfast producer list --errors"}
+          - exp_labels: {job: holdfast, kind: lost, topic: logs, user: "User:shop", severity: warning}
+            exp_annotations: {summary: "A producer on holdfast has dropped records (lost): see holdfast producer list --errors"}
       - {eval_time: 8m, alertname: HoldfastProducerDropsRecords}
 
   - name: missed records are one alert until they are accepted, also where only the counter has them

@@ -26,3 +26,11 @@ func TestConfigCheck_SeesTheEnvironmentWhenAsked(t *testing.T) {
 	check("SCRAM-SHA-512", "--env").want(t, 0, "(KAFKA_LOG_RETENTION_HOURS)")
 	check("SCRAM-SHA-512").want(t, command.ExitUsage, "missing argument")
 }
+
+func TestConfigCheck_MentionsThatTopicsAreNotCreatedOnDemand(t *testing.T) {
+	const note = "auto.create.topics.enable is not set"
+	hf(t, "node.id=1\n", "config", "check", "-").want(t, 0, note, "Kafka's default is true")
+	if r := hf(t, "auto.create.topics.enable=false\n", "config", "check", "-").want(t, 0); strings.Contains(r.err, note) {
+		t.Errorf("although the file sets it: %s", r.err)
+	}
+}

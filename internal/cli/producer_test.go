@@ -41,11 +41,11 @@ func TestProducer_TheGuide_AndABrokerThatIsDown(t *testing.T) {
 	ofTest := regexp.MustCompile(`(?m)^  ! broker \d, (file system|unsafe setting).*\n|kgo \S+`)
 	g.alike = func(text string) string { return byChance.ReplaceAllString(ofTest.ReplaceAllString(text, ""), " ") }
 	g.run(4)
-	if r := p.run("cluster health").want(t, 0); strings.Contains(r.out, "dropped") {
+	if r := p.run("cluster health").want(t, 0); strings.Contains(r.out, "failed sends") {
 		t.Errorf("after the accept: %s", r.out)
 	}
 	p.run("producer list --dropped -O json").want(t, 0, `"producers": []`, `"complete": true`,
-		"Brokers have no unaccepted evidence of dropped records")
+		"Brokers have no unaccepted producer errors")
 
 	p.Stop(2)
 	p.Await("the doctor sees it", func() bool { return strings.Contains(p.run("doctor -O json").out, "out-of-sync") })
@@ -55,7 +55,7 @@ func TestProducer_TheGuide_AndABrokerThatIsDown(t *testing.T) {
 		}
 	}
 	p.sendHeedless("checkout", 2000)
-	p.run("cluster health").want(t, 10, "! dropped records: broker 3")
+	p.run("cluster health").want(t, 10, "! producer errors: broker 3")
 	p.run("producer accept --all").want(t, 1, "accepted: client", "warning: broker 3", "may come back")
 }
 
@@ -66,7 +66,7 @@ func TestProducer_ChoosesAndBounds(t *testing.T) {
 		p.sendHeedless(fmt.Sprint("job-", i), 2000)
 	}
 	p.sendHeedless("a\nforged", 2000)
-	if r := p.run("cluster health").want(t, 0, "and 3 more"); strings.Count(r.out, "! dropped records") != 11 {
+	if r := p.run("cluster health").want(t, 0, "and 3 more"); strings.Count(r.out, "! failed sends") != 10 {
 		t.Errorf("health: %s", r.out)
 	}
 	p.run("doctor").want(t, 10, "8 more producer(s)")
@@ -83,7 +83,7 @@ func TestProducer_ChoosesAndBounds(t *testing.T) {
 	for _, choice := range []string{"nobody", "--topic other", "--topic=", "job-1 --user other"} {
 		p.run("producer accept "+choice).want(t, 0, "nothing to accept")
 	}
-	p.run("producer accept job-1 --user ANONYMOUS").want(t, 0, "1 record refused")
+	p.run("producer accept job-1 --user ANONYMOUS").want(t, 0, "1 send refused")
 	if out := p.run("producer list --dropped -O jsonl").out; strings.Count(out, "\n") != 12 || strings.Contains(out, `"job-1"`) {
 		t.Errorf("left are: %s", out)
 	}
@@ -100,6 +100,35 @@ func TestProducer_TheDoctorGivesTheCures(t *testing.T) {
 	p.fixAndVerify("orders", "no-acks", "dropped-records")
 }
 
+func TestProducer_AThrottledClientIsNamed(t *testing.T) {
+	t.Parallel()
+	p := startWithSmallOrders(t, 1)
+	p.run("quota set producer_byte_rate=1000 --default-client-id").want(t, 0)
+	p.run("quota set producer_byte_rate=1MiB --client-id calm").want(t, 0)
+	if out := p.run("quota list").want(t, 0).out; strings.Contains(out, "Throttled") {
+		t.Errorf("before any write: %s", out)
+	}
+	p.sendHeedless("calm", 500)
+	p.sendHeedless("bulk\x1b", 100_000)
+	_, throttled, _ := strings.Cut(p.run("quota list").want(t, 0).out, "Throttled in the last 5 minutes")
+	if !strings.Contains(throttled, `bulk\x1b`) || !strings.Contains(throttled, "1000 B/s  10s") || strings.Contains(throttled, "calm") {
+		t.Errorf("throttled are: %s", throttled)
+	}
+	p.run("quota list --default-client-id -O json").want(t, 0, `"throttled_seconds": 10`, `"client_id": "bulk`)
+	p.run("producer describe bulk\x1b").want(t, 0, "Throttled: the quota producer_byte_rate has delayed this client by 10s")
+	for _, line := range []string{"producer describe calm", "quota list --client-id calm"} {
+		if out := p.run(line).want(t, 0).out; strings.Contains(out, "Throttled") {
+			t.Errorf("%s: %s", line, out)
+		}
+	}
+
+	p.operate("acl create ANONYMOUS --allow describe-configs --cluster").want(t, 0)
+	p.operate("cluster config set security.mode=enforce").want(t, 0)
+	if r := p.run("quota list").want(t, 0, "1000 B/s", "the throttled clients are unknown", "DESCRIBE"); strings.Contains(r.out, "bulk") {
+		t.Errorf("without the permission to describe the cluster: %s", r.out)
+	}
+}
+
 func TestProducer_AMissingRight(t *testing.T) {
 	t.Parallel()
 	p := startWithSmallOrders(t, 1)
@@ -108,7 +137,7 @@ func TestProducer_AMissingRight(t *testing.T) {
 	p.sendHeedless("guest", 10, kgo.DisableIdempotentWrite())
 	p.run("producer list").want(t, 1, "DESCRIBE")
 	p.operate("acl create ANONYMOUS --allow describe --cluster").want(t, 0)
-	p.run("producer list").want(t, 0, "1 record refused (no permission to write)")
+	p.run("producer list").want(t, 0, "1 send refused (no permission to write)")
 	p.run("producer describe guest").want(t, 0, "acl grant producer")
 	p.run("doctor").want(t, 10, "ADVICE: topic orders\n  what: client \"guest\"")
 	p.run("producer accept guest").want(t, 1, "ALTER")

@@ -37,7 +37,7 @@ func TestTopicAccount_FollowsRecordsToTheGroups(t *testing.T) {
 		t.Fatal("an oversized record was stored")
 	}
 	a.run("topic trim orders --offset 5 --yes").want(t, 0)
-	a.operate("topic account orders").unaligned().want(t, 0, "lost 0 records", "refused 1 record", `client "shop\x1b"`,
+	a.operate("topic account orders").unaligned().want(t, 0, "lost 0 records", "refused 1 send", `client "shop\x1b"`,
 		"acknowledged 16 offsets", "deleted 5 offsets", "kept 11 offsets", "losses 0 entries",
 		"backup copied 10 offsets", "not copied 6 offsets", "restore point "+point.Point, "is complete",
 		"standby copied unknown", "--standby-profile",

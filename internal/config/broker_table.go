@@ -124,7 +124,7 @@ var brokerTable = []Key{
 		Doc: "Records that were refused for now count as probably given up when their partition has taken writes for so long " +
 			"without their retry."},
 	{Name: DropRetentionKey, Type: Long, Default: "604800000", Rule: atLeast(1000), Importance: Low,
-		Doc: "How long evidence of dropped records is kept after the last drop, unless an operator accepts it."},
+		Doc: "How long a producer error is kept after it last occurred, unless an operator accepts it."},
 	{Name: TelemetryKey, Type: Bool, Default: "true", Importance: Low,
 		Doc: "Whether Java's producers are asked once a minute how many of their records have failed (KIP-714)."},
 	{Name: "producer.state.max.bytes", Type: Long, Default: "134217728", Rule: atLeast(1024), Importance: Low,

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/drop"
 )
 
 // summary is a picture of the broker for the admin door, without its partitions, groups and transactions.
@@ -92,6 +93,7 @@ func (n *Node) view() admin.View {
 	n.fillUnread(&v)
 	v.Producers = admin.Producers(n.broker.ProducerMemory())
 	v.Signs.Totals, v.Signs.UnreadPushes = n.signs.Totals(), n.signs.UnreadPushes()
+	v.Signs.MissingTopics = len(n.signs.MissingTopics(drop.Filter{}))
 	v.Queues = n.shareGroupMetrics
 	n.fillLinks(image, &v)
 	v.ArchiveWork = n.archiver.BrokerStatus()

@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// Producers fetches the producers that match the filter, with any evidence that they dropped records. The error is
-// ErrNoSuchReport if no broker tracks such evidence.
+// Producers fetches the producers that match the filter, with their errors, and the clients that are throttled or ask
+// for a missing topic. The error is ErrNoSuchReport if no broker tracks producer errors.
 func Producers(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
 	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
 		return ReadReport(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
@@ -48,11 +48,11 @@ func trySupportingBroker(ctx context.Context, a *Conn, ask func(kmsg.Requestor) 
 			return err
 		}
 	}
-	return failure.WithFix(fmt.Errorf("no broker of the cluster at %s tells what producers drop: %w", a.Target, ErrNoSuchReport),
+	return failure.WithFix(fmt.Errorf("no broker of the cluster at %s reports producer errors: %w", a.Target, ErrNoSuchReport),
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
 }
 
-// HasDropEvidence reports whether any broker's status says that it may have evidence of dropped records.
+// HasDropEvidence reports whether any broker's status says that it may have producer errors or a missing topic to report.
 func (s *survey) HasDropEvidence() bool {
 	for _, status := range s.Statuses {
 		if status.Signs {
@@ -68,7 +68,7 @@ func ProducersWithTimeout(ctx context.Context, a *Conn, f drop.Filter) (drop.Rep
 	defer cancel()
 	r, err := Producers(ctx, a, f)
 	if err != nil {
-		return r, fmt.Errorf("the cluster has not said what producers have dropped: %w", err)
+		return r, fmt.Errorf("the cluster has not reported its producer errors: %w", err)
 	}
 	return r, nil
 }

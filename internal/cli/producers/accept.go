@@ -15,15 +15,15 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const acceptLong = `Clear producer errors, which also ends the health warning and the alert. The dropped records do not
-come back. The command prints the errors, and the brokers forget them. With --topic, errors whose
+const acceptLong = `Clear producer errors, which also ends the health warning and the alert. Accepting sends no record
+again. The command prints the errors, and the brokers forget them. With --topic, errors whose
 topic is unknown stay.
 
 It fails if a broker does not answer or cannot save the change; the other brokers have accepted
 their errors then. This needs the Alter permission on the cluster.`
 
 func (a *app) acceptCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "accept [CLIENT_ID]", Short: "Accept that records were dropped, so that health stops warning",
+	cmd := &cobra.Command{Use: "accept [CLIENT_ID]", Short: "Accept producer errors, so that health stops warning",
 		Long: acceptLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast producer accept checkout --topic orders\n  holdfast producer accept --all"}
 	all := cmd.Flags().Bool("all", false, "the errors of every producer")

@@ -13,21 +13,22 @@ import (
 // app runs the commands of this package.
 type app struct{ *connect.App }
 
-const producerLong = `Show which producers write to which topics, and which have dropped records. To write records, use
+const producerLong = `Show which producers write to which topics, and which have had errors. To write records, use
 "holdfast produce". Brokers report four kinds of producer error:
 
-  lost       sent with acks=0, and refused
-  refused    refused for good; the application was told, and may have sent them in another form
-  given-up   probably dropped: refused with a retriable error, and never sent again
-  reported   the client counts them as failed; one that timed out may be stored
+  lost       records that were sent with acks=0 and refused, and so were dropped
+  refused    sends that were refused for good; the program was told
+  given-up   sends that were refused with a retriable error, and that the client never retried
+  reported   sends that the client counts as failed; a record that timed out may be stored
 
-One record can count under two kinds, so never add the counts up. No broker can see the records that
-were still in the buffer of a killed client.`
+A send is one attempt to write one record. The program may have repeated a failed send, so only
+"lost" proves that records are missing. One send can count under two kinds, so never add the counts
+up. No broker can see the records that were still in the buffer of a killed client.`
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
-	c := command.Parent("producer", "Show who writes where, and who drops records", []string{"producers"},
+	c := command.Parent("producer", "Show who writes where, and whose sends fail", []string{"producers"},
 		a.listCommand(), a.describeCommand(), a.acceptCommand())
 	c.Long = producerLong
 	return []*cobra.Command{c}

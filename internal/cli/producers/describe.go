@@ -19,13 +19,14 @@ import (
 )
 
 const describeLong = `Show the producer errors and risks of a client id in each topic, with the settings of its client
-library that fix them. '' is a client without an id.
+library that fix them, and the quotas that have throttled the client in the last five minutes.
+'' is a client without an id.
 
 The exit status is 11 if producer errors may be missing, as when a broker is down. This needs the
 Describe permission on the cluster.`
 
 func (a *app) describeCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show what a producer has dropped or may drop, and the fix",
+	cmd := &cobra.Command{Use: "describe CLIENT_ID", Short: "Show a producer's errors and risks, and the fix",
 		Long: describeLong, Args: command.ArgRange(1, 1), Example: "  holdfast producer describe checkout"}
 	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
@@ -34,7 +35,7 @@ func (a *app) describeCommand() *cobra.Command {
 				return err
 			}
 			r := reportOf(seen)
-			if len(r.Producers) == 0 && r.Complete {
+			if len(r.Producers)+len(r.MissingTopics) == 0 && r.Complete {
 				return failure.WithFix(fmt.Errorf("no broker of %s remembers such a producer with client id %q", a.Target, *f.ClientID),
 					"`holdfast producer list` shows the producers that they know.")
 			}
@@ -58,11 +59,13 @@ func description(p dropadvice.Producer) string {
 	say("Software:", p.Library())
 	say("Delivery:", display.Dash(string(p.Delivery)))
 	say("Last seen:", p.LastSeen.UTC().Format(time.RFC3339))
-	say("Records:", fmt.Sprintf("%d written, %d retried, %d waiting for a retry, %d unknown", p.Written, p.Retried, p.Waiting, p.Unknown))
+	say("Records:", fmt.Sprintf("%d written, %d retried, %d waiting for a retry", p.Written, p.Retried, p.Waiting))
 	for i, t := range p.Problems {
 		label := "Risk:"
 		if i < len(p.Evidence) {
 			label = "Evidence:"
+		} else if t.Cause == dropadvice.Throttled {
+			label = "Throttled:"
 		}
 		say(label, t.Text)
 		label = "  fix:"

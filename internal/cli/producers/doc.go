@@ -1,5 +1,5 @@
-// Package producers implements `holdfast producer list`, `describe` and `accept`, which show the brokers' evidence
-// that producers have dropped records. Package cli adds them to the root command.
+// Package producers implements `holdfast producer list`, `describe` and `accept`, which show the producer errors
+// that the brokers have seen. Package cli adds them to the root command.
 //
 // # Invariants
 //

@@ -14,16 +14,17 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const listLong = `List the producers of the last day, and all that have evidence of dropped records: one row for each
-topic, user and client id. Errors whose topic is unknown are listed with every --topic.
+const listLong = `List the producers of the last day, and all that have errors: one row for each topic, user and client
+id. Errors whose topic is unknown are listed with every --topic.
 
 WRITTEN counts records since the start of each broker. The exit status is 11 if producer errors may
 be missing, as when a broker is down. This needs the Describe permission on the cluster.`
 
 func (a *app) listCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List producers, and what they have dropped", Long: listLong,
-		Args: command.ArgRange(0, 0), Example: "  holdfast producer list --dropped\n  holdfast producer list --topic orders -O wide"}
-	onlyDropped := cmd.Flags().Bool("dropped", false, "only the producers with evidence of dropped records")
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List producers and their errors", Long: listLong,
+		Args: command.ArgRange(0, 0), Example: "  holdfast producer list --errors\n  holdfast producer list --topic orders -O wide"}
+	onlyErrors := cmd.Flags().Bool("errors", false, "only the producers with dropped records or failed sends")
+	cmd.Flags().BoolVar(onlyErrors, "dropped", false, "the same as --errors")
 	return a.withFilter(cmd, func(f drop.Filter) error {
 		return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			seen, err := ops.Producers(ctx, a.Conn, f)
@@ -31,7 +32,7 @@ func (a *app) listCommand() *cobra.Command {
 				return err
 			}
 			r := reportOf(seen)
-			if *onlyDropped {
+			if *onlyErrors {
 				r.Producers = dropadvice.WithEvidence(r.Producers)
 			}
 			return a.printListing(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
@@ -40,17 +41,17 @@ func (a *app) listCommand() *cobra.Command {
 }
 
 func (a *app) printTable(all []dropadvice.Producer, wide bool) error {
-	header := []any{"TOPIC", "USER", "CLIENT-ID", "SOFTWARE", "DELIVERY", "WRITTEN", "DROPPED"}
+	header := []any{"TOPIC", "USER", "CLIENT-ID", "SOFTWARE", "DELIVERY", "WRITTEN", "ERRORS"}
 	if wide {
-		header = append(header, "RETRIED", "WAITING", "UNKNOWN", "HOST", "LAST-SEEN")
+		header = append(header, "RETRIED", "WAITING", "UNKNOWN-SENDS", "HOST", "LAST-SEEN")
 	}
 	var rows [][]any
 	for _, p := range all {
-		dropped := p.Dropped()
-		if dropped != "" && !p.HasAuthorizedEvidence() {
-			dropped += " (no permission to write)"
+		errors := p.Errors()
+		if errors != "" && !p.HasAuthorizedEvidence() {
+			errors += " (no permission to write)"
 		}
-		row := []any{p.TopicName(), p.UserName(), p.Name(), p.Library(), display.Dash(string(p.Delivery)), p.Written, display.Dash(dropped),
+		row := []any{p.TopicName(), p.UserName(), p.Name(), p.Library(), display.Dash(string(p.Delivery)), p.Written, display.Dash(errors),
 			p.Retried, p.Waiting, p.Unknown, display.Dash(p.Host), p.LastSeen.UTC().Format(time.RFC3339)}
 		rows = append(rows, row[:len(header)])
 	}

@@ -10,15 +10,17 @@ import (
 // report is the cluster's report on its producers, with a suggested fix for each problem.
 type report struct {
 	Producers []dropadvice.Producer `json:"producers"`
-	// Complete is true if every broker has reported all its evidence of dropped records.
+	// Complete is true if every broker has reported all its producer errors.
 	Complete bool                 `json:"complete"`
 	Gaps     []drop.ReportProblem `json:"flaws,omitempty"`
 	Limits   []string             `json:"limits,omitempty"`
+	// MissingTopics lists the clients that keep asking for a topic that does not exist. They need not be producers.
+	MissingTopics []drop.MissingTopic `json:"missing_topics,omitempty"`
 }
 
 func reportOf(r drop.Report) report {
 	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.BlindSpots) == 0, Gaps: r.BlindSpots,
-		Limits: dropadvice.Limits(r)}
+		Limits: dropadvice.Limits(r), MissingTopics: r.MissingTopics}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is
@@ -44,11 +46,15 @@ func (a *app) printListing(r report, text func(wide bool) error) error {
 	for _, limit := range r.Limits {
 		a.Talk("note: %s", limit)
 	}
+	missing, _ := dropadvice.MissingTopics(r.MissingTopics)
+	for _, m := range missing {
+		a.Talk("warning: %s. See `holdfast cluster health`", m.What)
+	}
 	if !r.Complete {
 		return command.Exit(command.ExitUnknown)
 	}
 	if len(dropadvice.WithEvidence(r.Producers)) == 0 {
-		a.Talk("Brokers have no unaccepted evidence of dropped records. %s", dropadvice.Caveat)
+		a.Talk("Brokers have no unaccepted producer errors. %s", dropadvice.Caveat)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/drop"
 )
 
 func (a *App) quotaCommand() *cobra.Command {
@@ -208,17 +209,21 @@ func matchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent
 }
 
 // listedQuota is one entry of `quota list` in JSON: an entity, in which null stands for a default, and its quota
-// values.
+// values, with the clients that these quotas have throttled recently.
 type listedQuota struct {
-	Entity map[string]*string `json:"entity"`
-	Quotas map[string]float64 `json:"quotas"`
+	Entity    map[string]*string `json:"entity"`
+	Quotas    map[string]float64 `json:"quotas"`
+	Throttled []drop.Throttling  `json:"throttled,omitempty"`
 }
 
 func (a *App) quotaListCommand() *cobra.Command {
 	var who quotaEntity
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas", Args: command.ArgRange(0, 0),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		Example:           "  holdfast quota list\n  holdfast quota list --user billing\n  holdfast quota ls -O json",
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas, and the clients that they throttle",
+		Long: "List quotas, and the clients that they have throttled in the last five minutes. DELAYED is the sum of\n" +
+			"the throttle times of all connections of a client. Naming the clients needs the Describe permission\n" +
+			"on the cluster.",
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast quota list\n  holdfast quota list --user billing\n  holdfast quota ls -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			e, err := who.parsed(cmd)
 			if err != nil {
@@ -237,9 +242,13 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	if err != nil {
 		return err
 	}
+	var throttled accessadmin.Throttled
+	if len(all) > 0 {
+		throttled = accessadmin.ReadThrottled(ctx, a.Conn)
+	}
 	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
 	for _, q := range all {
-		row := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}}
+		row := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}, Throttled: throttled.By(q)}
 		for _, c := range q.Entity {
 			row.Entity[c.Type] = c.Name
 		}
@@ -251,7 +260,26 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	for _, l := range accessadmin.QuotaLines(all) {
 		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), display.Dash(l.Address), l.Quota, l.Value})
 	}
-	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
-		return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid)
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
+		if err := a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid); err != nil {
+			return err
+		}
+		return a.printThrottled(throttled.Lines(all))
 	}})
+	for _, why := range throttled.Unknown {
+		a.Talk("note: %s", why)
+	}
+	return err
+}
+
+func (a *App) printThrottled(lines []accessadmin.ThrottledLine) error {
+	if len(lines) == 0 {
+		return nil
+	}
+	var grid [][]any
+	for _, l := range lines {
+		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), l.Address, l.Quota, l.Limit, display.Dash(l.Delay), l.Last})
+	}
+	fmt.Fprintf(a.Streams.Out, "\nThrottled in the last %.0f minutes:\n", drop.ThrottledFor.Minutes())
+	return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE", "DELAYED", "LAST"}, grid)
 }

@@ -109,6 +109,10 @@ func (a *app) checkConfig(files []string, withEnv bool) error {
 	if err != nil {
 		return err
 	}
+	if !slices.ContainsFunc(found, func(f config.Finding) bool { return f.Key == "auto.create.topics.enable" }) {
+		a.Talk("note: auto.create.topics.enable is not set, and is false by default, whereas Kafka's default is true. " +
+			"Create each topic before clients use it, or set auto.create.topics.enable=true.")
+	}
 	a.Talk("accepted %d, ignored %d, unknown %d, unsafe %d, refused %d", counts[config.VerdictAccepted], counts[config.VerdictIgnored],
 		counts[config.VerdictUnknown], counts[config.VerdictUnsafe], counts[config.VerdictRefused])
 	if misspelt || counts[config.VerdictUnsafe]+counts[config.VerdictRefused] > 0 {

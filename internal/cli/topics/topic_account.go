@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/ops/account"
 )
 
-const topicAccountLong = `Count a topic's records at each stage: dropped by producers, acknowledged, backed up, copied to the
+const topicAccountLong = `Count a topic's records at each stage: failed in producers, acknowledged, backed up, copied to the
 standby, and read, missed or waiting for each group. Each figure says how it was determined.
 
 A cluster does not know its standbys. Name one with --standby-profile or --standby-brokers, or run

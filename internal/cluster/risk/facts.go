@@ -24,8 +24,8 @@ type Cluster struct {
 	UnknownOfClients []string
 	// BackupFindings holds the findings about the backup archive, which apply to every topic.
 	BackupFindings []Finding
-	// ProducerFindings holds the findings about records that producers dropped, where the topic is unknown or
-	// deleted. They do not affect any topic's level.
+	// ProducerFindings holds the findings about clients whose topic is unknown, deleted or missing. They
+	// do not affect any topic's level.
 	ProducerFindings []Finding
 }
 

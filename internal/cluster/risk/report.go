@@ -50,6 +50,8 @@ const (
 	NoAcks                 Cause = "no-acks"
 	NoIdempotence          Cause = "no-idempotence"
 	DroppedRecords         Cause = "dropped-records"
+	FailedSends            Cause = "failed-sends"
+	MissingTopic           Cause = "missing-topic"
 	NearRetention          Cause = "near-retention"
 	BehindRetention        Cause = "behind-retention"
 	MissedRecords          Cause = "missed-records"

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// fills maps each record outcome that is drawn as part of a bar to its CSS fill class. The kinds of dropped records
+// fills maps each record outcome that is drawn as part of a bar to its CSS fill class. The kinds of producer errors
 // overlap, so they are not drawn.
 var fills = map[account.Outcome]string{
 	account.Deleted: "gone", account.Kept: "info", account.Copied: "ok", account.NotCopied: "warn",
@@ -59,8 +59,8 @@ func stageBarOf(stage account.Stage) stageBar {
 	s := stageBar{Stage: stage}
 	for _, f := range stage.Figures {
 		p := part{Figure: f, Fill: fills[f.Outcome]}
-		isDropped := stage.Kind == account.Producers && slices.Contains(drop.Kinds(), drop.Kind(f.Outcome))
-		p.IsAlarm = f.Count != nil && *f.Count > 0 && (isDropped || p.Fill == "bad" || f.Outcome == account.Losses)
+		isProducerError := stage.Kind == account.Producers && slices.Contains(drop.Kinds(), drop.Kind(f.Outcome))
+		p.IsAlarm = f.Count != nil && *f.Count > 0 && (isProducerError || p.Fill == "bad" || f.Outcome == account.Losses)
 		if p.Fill != "" {
 			s.HasBar, s.IsUnknown = true, s.IsUnknown || f.Count == nil || f.Bound == account.AtLeast
 		}

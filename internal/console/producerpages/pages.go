@@ -83,5 +83,6 @@ func show(r *console.Request, title, name string) error {
 		return !r.Matches(p.ClientID) && !r.Matches(p.Topic) && !r.Matches(p.UserName())
 	}))
 	return r.Render(console.Page{Title: title, Section: listURL, Template: name, Data: data, Live: refreshInterval,
-		Lead: "Which producers write to which topics, and the evidence of dropped records. " + dropadvice.Caveat})
+		Lead: "Which producers write to which topics, and their errors. The program may have repeated a failed send. " +
+			dropadvice.Caveat})
 }

@@ -42,14 +42,14 @@ func TestPages_ShowSignsWithTheirCure_AndWhatIsMissing(t *testing.T) {
 		t.Fatal("the record was taken")
 	}
 	b := c.Browser()
-	list := b.Await("/brokers/producers", "1 record refused")
+	list := b.Await("/brokers/producers", "1 send refused")
 	want(t, list, "orders", "acks=all", "Brokers cannot see")
 	link := html.UnescapeString(regexp.MustCompile(`/brokers/producer\?[^"]+`).FindString(list.Body))
 	want(t, b.Get(link), "MESSAGE_TOO_LARGE", "kgo.ProducerBatchMaxBytes", "kgo.DisableIdempotentWrite()", "holdfast producer accept")
 	want(t, b.Get("/brokers/producers?q=nobody"), "No producer was found")
 	want(t, b.Get("/brokers/producers?topic=other"), "No producer was found")
 	c.Stop(2)
-	b.Await("/brokers/producers?topic=orders", "Evidence of dropped records may be missing")
+	b.Await("/brokers/producers?topic=orders", "Producer errors may be missing")
 }
 
 func TestPages_NeedTheRightToDescribeTheCluster(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/userpages"
@@ -65,6 +66,23 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 	for _, path := range []string{"/users", "/rules", "/rules?user=ann", "/rules/refused", "/quotas"} {
 		want(t, ann.Get(path), http.StatusForbidden, "!orders-", "!SCRAM")
 	}
+}
+
+func TestQuotas_NameTheThrottledClients(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, userpages.Pages())
+	_, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
+	must(t, err)
+	set, err := c.Admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "client-id"}},
+		Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}}}})
+	must(t, err)
+	must(t, set[0].Err)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ClientID(hostile), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	must(t, err)
+	defer cl.Close()
+	must(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 100_000)}).FirstErr())
+	want(t, c.Browser().Get("/quotas"), http.StatusOK, "Throttled in the last 5 minutes", "<img src=x", "1000 B/s 10s")
+	want(t, c.Browser().Get("/quotas?q=nobody"), http.StatusOK, "!Throttled")
 }
 
 func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {

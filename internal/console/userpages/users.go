@@ -70,18 +70,34 @@ type quotasPage struct {
 	List  []accessadmin.QuotaLine
 	Pager console.Pager
 	Total int
+	// Throttled has the first throttledShown of the throttled clients that match the search, and More counts the rest.
+	Throttled []accessadmin.ThrottledLine
+	More      int
+	Unknown   []string // The reasons why throttled clients may be missing.
+}
+
+const throttledShown = 50
+
+// loadQuotas returns the page with all quotas and throttled clients, before the search and the paging are applied.
+func loadQuotas(ctx context.Context, r *console.Request) (quotasPage, error) {
+	described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
+	if err != nil || len(described) == 0 {
+		return quotasPage{}, err
+	}
+	throttled, lines := accessadmin.ReadThrottled(ctx, r.Conn), accessadmin.QuotaLines(described)
+	return quotasPage{List: lines, Total: len(lines), Throttled: throttled.Lines(described), Unknown: throttled.Unknown}, nil
 }
 
 func quotas(r *console.Request) error {
-	all, err := console.Cached(r, "quotas", cacheTTL, func(ctx context.Context) ([]accessadmin.QuotaLine, error) {
-		described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
-		return accessadmin.QuotaLines(described), err
-	})
+	data, err := console.Cached(r, "quotas", cacheTTL, func(ctx context.Context) (quotasPage, error) { return loadQuotas(ctx, r) })
 	if err != nil {
 		return fmt.Errorf("list the quotas: %w", err)
 	}
-	data := quotasPage{Total: len(all)}
-	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.QuotaLine) bool {
+	throttled := slices.DeleteFunc(slices.Clone(data.Throttled), func(l accessadmin.ThrottledLine) bool {
+		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
+	})
+	data.Throttled, data.More = throttled[:min(len(throttled), throttledShown)], max(0, len(throttled)-throttledShown)
+	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(data.List), func(l accessadmin.QuotaLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
 	}))
 	return render(r, "Quotas", "quotas", data)

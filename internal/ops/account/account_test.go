@@ -34,14 +34,17 @@ func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 		row(drop.Writer{User: "b", ClientID: "shop"}, drop.Reported, true, 4),
 		row(drop.Writer{User: "c", Others: true}, drop.Lost, true, 8),
 		row(drop.Writer{Topic: "t", User: "d"}, drop.Refused, false, 16),
+		row(drop.Writer{Topic: "t", User: "e"}, drop.Reported, true, 32),
 	}}
+	report.Producers[5].Evidence[0].InTransaction = true
 	stages := producerStages("t", queryResult[drop.Report]{value: report})
-	wantFigures(t, stages[0], "lost 0 records, refused 1 record, given-up 0 records, reported 0 records")
-	wantFigures(t, stages[1], "lost 8 records, reported 2 records")
-	wantFigures(t, stages[2], "refused 16 records")
+	wantFigures(t, stages[0], "lost 0 records, refused 1 send, given-up 0 sends, reported 0 sends")
+	wantFigures(t, stages[1], "lost 8 records, reported 2 sends")
+	wantFigures(t, stages[2], "refused 16 sends")
+	wantFigures(t, stages[3], "reported 32 sends")
 	report.BlindSpots = []drop.ReportProblem{{Broker: 2, Cause: drop.Silent}}
 	wantFigures(t, producerStages("t", queryResult[drop.Report]{value: report})[0],
-		"lost unknown, refused at least 1 record, given-up unknown, reported unknown")
+		"lost unknown, refused at least 1 send, given-up unknown, reported unknown")
 }
 
 func TestLog_ALossThatNamesTooFewPartitionsMayBeOfTheTopic(t *testing.T) {

@@ -10,17 +10,17 @@ import (
 
 var evidenceBasis = map[drop.Kind]string{
 	drop.Lost:       "sent with acks=0, and refused",
-	drop.Refused:    "refused for good; the program was told",
-	drop.NotRetried: "refused for now, and never sent again",
-	drop.Reported:   "the clients' own count; only Java's client reports",
+	drop.Refused:    "refused for good; the program may have repeated them",
+	drop.NotRetried: "refused for now, and not retried; the program may have repeated them",
+	drop.Reported:   "counted by Java clients; the program may have repeated them",
 }
 
-// producerStages returns the stages that count records dropped by producers. The first stage is for this topic. The
-// stages for an unknown topic and for unauthorized users are omitted if they are empty.
+// producerStages returns the stages that count producer errors. The first stage is for this topic. The stages for an
+// unknown topic, for unauthorized users and for transactions are omitted if they are empty.
 func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 	own, isPartial := Stage{Kind: Producers}, report.err != nil
 	if isPartial {
-		own.noteUnknown("what producers have dropped: %v", report.err)
+		own.noteUnknown("the producer errors: %v", report.err)
 	}
 	own.note("producer errors are matched by topic name; not counted: accepted or expired errors, and records buffered in a killed client")
 	for _, problem := range report.value.BlindSpots {
@@ -35,14 +35,14 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 		own.noteUnknown("brokers had no room for some producers, whose errors without a topic are then left out")
 	}
 	rows := producersOfTopic(topic, report.value.Producers)
-	stages := []Stage{own, {Kind: AnyTopic}, {Kind: Unauthorized}}
+	stages := []Stage{own, {Kind: AnyTopic}, {Kind: Unauthorized}, {Kind: Transactions}}
 	for i := range stages {
 		s := &stages[i]
 		totals := s.noteEvidence(rows)
 		for _, kind := range drop.Kinds() {
 			if s.Kind == Producers || totals[kind] > 0 {
 				n := sum{known: totals[kind], isPartial: isPartial || kind == drop.Reported && len(off) > 0}
-				s.add(Outcome(kind), n, Records, evidenceBasis[kind])
+				s.add(Outcome(kind), n, unitOf(kind), evidenceBasis[kind])
 			}
 		}
 	}
@@ -53,8 +53,15 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 		}
 	}
 	stages[0].addIfAny(AwaitingRetry, waiting, Records, "refused for now; the client may still send them again")
-	stages[0].addIfAny(NotFollowed, unknown, Records, "refused for now; a retry cannot be recognised, and may count again")
+	stages[0].addIfAny(NotFollowed, unknown, Sends, "refused for now; a retry cannot be recognised, so each attempt counts")
 	return slices.DeleteFunc(stages, func(s Stage) bool { return len(s.Figures) == 0 })
+}
+
+func unitOf(kind drop.Kind) Unit {
+	if kind.CountsRecords() {
+		return Records
+	}
+	return Sends
 }
 
 // producersOfTopic returns the producers of the topic. It includes a row whose topic is unknown only if the same
@@ -74,13 +81,15 @@ func stageOfEvidence(w drop.Writer, evidence drop.Evidence) Kind {
 	switch {
 	case !evidence.Authorized:
 		return Unauthorized
+	case evidence.InTransaction:
+		return Transactions
 	case w.Topic == "":
 		return AnyTopic
 	}
 	return Producers
 }
 
-// noteEvidence adds a note for each producer with dropped records that belong to this stage, and returns the totals
+// noteEvidence adds a note for each producer with errors that belong to this stage, and returns the totals
 // by kind.
 func (s *Stage) noteEvidence(rows []drop.Producer) map[drop.Kind]int64 {
 	totals := map[drop.Kind]int64{}

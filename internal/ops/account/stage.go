@@ -28,6 +28,7 @@ const (
 	Producers     Kind = "producers"
 	AnyTopic      Kind = "producers-any-topic"
 	Unauthorized  Kind = "producers-unauthorized"
+	Transactions  Kind = "producers-in-transactions"
 	Log           Kind = "log"
 	Backup        Kind = "backup"
 	Standby       Kind = "standby"
@@ -38,9 +39,10 @@ const (
 )
 
 var titles = map[Kind]string{
-	Producers:     "Dropped by producers",
-	AnyTopic:      "Dropped, and may be of this topic",
-	Unauthorized:  "Dropped by users who may not write here",
+	Producers:     "Producer errors",
+	AnyTopic:      "Producer errors that may be of this topic",
+	Unauthorized:  "Producer errors of users who may not write here",
+	Transactions:  "Producer errors in transactions",
 	Log:           "Acknowledged",
 	Backup:        "In the backup",
 	Standby:       "At the standby",
@@ -128,7 +130,7 @@ type Figure struct {
 	RestsOn string  `json:"rests_on"`
 }
 
-// Outcome names what happened to the records that a Figure counts. For dropped records, the values are those of
+// Outcome names what happened to the records that a Figure counts. For producer errors, the values are those of
 // drop.Kind.
 type Outcome string
 
@@ -165,9 +167,11 @@ const (
 // Unit says what kind of item Figure.Count counts.
 type Unit string
 
-// These are the possible units of Figure.Count: records, offsets, or entries in the ledger of data losses.
+// These are the possible units of Figure.Count: records, sends, offsets, or entries in the ledger of data
+// losses. A send is one attempt to write one record.
 const (
 	Records Unit = "record"
+	Sends   Unit = "send"
 	Offsets Unit = "offset"
 	Entries Unit = "entry"
 )
@@ -179,7 +183,7 @@ func (f Figure) Amount() string {
 	}
 	unit := string(f.Unit)
 	if *f.Count != 1 {
-		unit = map[Unit]string{Records: "records", Offsets: "offsets", Entries: "entries"}[f.Unit]
+		unit = map[Unit]string{Records: "records", Sends: "sends", Offsets: "offsets", Entries: "entries"}[f.Unit]
 	}
 	return fmt.Sprintf("%s%d %s", map[Bound]string{AtLeast: "at least ", AtMost: "at most "}[f.Bound], *f.Count, unit)
 }

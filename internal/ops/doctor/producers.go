@@ -14,10 +14,10 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// producersShown limits how many producers with dropped records get their own finding in one topic.
+// producersShown limits how many producers with errors get their own finding in one topic.
 const producersShown = 5
 
-// addProducers adds findings about records that producers have dropped, and fixes for risky producer settings. It
+// addProducers adds findings about producer errors and missing topics, and fixes for risky producer settings. It
 // must be called after addWriters.
 func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasEvidence bool) {
 	var filter drop.Filter
@@ -47,11 +47,14 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		switch {
 		case topics[p.Topic] != nil:
 			byTopic[p.Topic] = append(byTopic[p.Topic], p)
-		case p.HasAuthorizedEvidence() && (p.Topic == "" || len(chosen) == 0):
+		case p.NeedsAttention() && (p.Topic == "" || len(chosen) == 0):
 			elsewhere = append(elsewhere, p)
 		}
 	}
 	c.ProducerFindings = dropFindings(elsewhere)
+	if len(chosen) == 0 {
+		c.ProducerFindings = append(c.ProducerFindings, missingTopicFindings(r.MissingTopics)...)
+	}
 	for name, all := range byTopic {
 		t := topics[name]
 		t.ProducerFindings = append(dropFindings(dropadvice.WithEvidence(all)), adviceOnIdempotence(all)...)
@@ -59,21 +62,42 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 }
 
-// dropFindings returns findings for producers with evidence of dropped records. Evidence that any client could
-// create without authorization yields only advice, not a warning.
+func missingTopicFindings(all []drop.MissingTopic) (list []risk.Finding) {
+	missing, more := dropadvice.MissingTopics(all)
+	for _, m := range missing {
+		advice := "Correct the name in the client, or create the topic."
+		if m.Alternative != "" {
+			advice += " " + m.Alternative + "."
+		}
+		list = append(list, risk.Finding{Level: risk.Warning, Cause: risk.MissingTopic, What: m.What, Why: m.Why, Advice: advice,
+			Commands: []string{m.CreateCommand}})
+	}
+	if more > 0 {
+		list = append(list, risk.Finding{Level: risk.Warning, Cause: risk.MissingTopic,
+			What: fmt.Sprintf("clients keep asking for %d more topic(s) that do not exist", more),
+			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list -O json"}})
+	}
+	return list
+}
+
+// dropFindings returns findings for producers with errors. Errors in transactions, and errors that any client could
+// cause without authorization, yield only advice, not a warning.
 func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
 	for _, p := range dropadvice.SelectWorst(all, producersShown) {
-		f := risk.Finding{Level: risk.Safe, Cause: risk.DroppedRecords, What: p.Summary(), Why: p.Problems[0].Text,
+		f := risk.Finding{Level: risk.Safe, Cause: risk.FailedSends, What: p.Summary(), Why: p.Problems[0].Text,
 			Advice: p.Problems[0].Fix, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
-		if p.HasAuthorizedEvidence() {
+		if p.HasDropped() {
+			f.Cause = risk.DroppedRecords
+		}
+		if p.NeedsAttention() {
 			f.Level = risk.Warning
 		}
 		list = append(list, f)
 	}
 	if more := len(all) - len(list); more > 0 {
-		list = append(list, risk.Finding{Level: list[len(list)-1].Level, Cause: risk.DroppedRecords,
-			What: fmt.Sprintf("%d more producer(s) have evidence of dropped records", more),
-			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --dropped"}})
+		list = append(list, risk.Finding{Level: list[len(list)-1].Level, Cause: list[len(list)-1].Cause,
+			What: fmt.Sprintf("%d more producer(s) have errors", more),
+			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --errors"}})
 	}
 	return list
 }

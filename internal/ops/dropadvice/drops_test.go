@@ -43,11 +43,51 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 	}
 }
 
-func TestDropped_KeepsKindsApart(t *testing.T) {
+func TestErrors_KeepsKindsApart(t *testing.T) {
 	p := explained(producer("User:a", "x", evidenceOf(drop.Refused, 3, true), evidenceOf(drop.Refused, 4, true),
 		evidenceOf(drop.Reported, 7, true)))
-	if got := p.Dropped(); got != "7 records refused, 7 records reported failed" {
+	if got := p.Errors(); got != "7 sends refused, 7 sends reported failed" {
 		t.Error(got)
+	}
+}
+
+func TestExplain_NeverShowsAttemptsAsRecords(t *testing.T) {
+	for _, kind := range []drop.Kind{drop.Refused, drop.NotRetried, drop.Reported} {
+		seen := producer("User:a", "x", evidenceOf(kind, 6900, true))
+		seen.Unknown = 6900
+		p := explained(seen)
+		for _, text := range []string{p.Summary(), p.Problems[0].Text, p.Problems[1].Text} {
+			if !strings.Contains(text, "6900 sends") || strings.Contains(text, "dropped") || p.HasDropped() {
+				t.Errorf("%s: %s", kind, text)
+			}
+		}
+		if !strings.Contains(p.Summary(), "may have repeated") {
+			t.Errorf("%s: %s", kind, p.Summary())
+		}
+	}
+	if p := explained(producer("User:a", "x", evidenceOf(drop.Lost, 2, true))); !strings.HasSuffix(p.Summary(), ": 2 records lost") {
+		t.Error(p.Summary())
+	}
+}
+
+func TestMissingTopics_AreBoundedAndOfferOnlyFixesThatHelp(t *testing.T) {
+	var all []drop.MissingTopic
+	for i := range 5 {
+		all = append(all, drop.MissingTopic{Writer: drop.Writer{Topic: "logs", ClientID: fmt.Sprint("a\n", i)}, ExpectsCreation: i == 4})
+	}
+	for i := range 12 {
+		all = append(all, drop.MissingTopic{Writer: drop.Writer{Topic: fmt.Sprint("t", i)}})
+	}
+	got, more := dropadvice.MissingTopics(all)
+	if len(got) != 10 || more != 3 {
+		t.Fatalf("%d warnings and %d more", len(got), more)
+	}
+	if w := got[0]; !strings.Contains(w.What, "and 2 more keep asking for topic logs") || strings.Contains(w.What, "\n") ||
+		w.CreateCommand != "holdfast topic create logs" || !strings.Contains(w.Alternative, "auto.create.topics.enable=true") {
+		t.Errorf("%+v", w)
+	}
+	if got[1].Alternative != "" {
+		t.Errorf("a client that does not ask for creation is offered %q", got[1].Alternative)
 	}
 }
 

@@ -19,30 +19,39 @@ const (
 	WeakAcks       Cause = "weak-acks"
 	NoIdempotence  Cause = "no-idempotence"
 	UnknownOutcome Cause = "unknown-fate"
+	Throttled      Cause = "throttled"
 )
 
-// Finding explains either evidence of dropped records, which has the severity Warning, or a risk of a producer's
-// settings.
+// Finding explains a producer error or a risk of a producer's settings. Only errors outside transactions have the
+// severity Warning.
 type Finding = trouble.Issue[Cause]
+
+const transactionsAreRepeated = "If the program repeats its failed transactions, no record is missing"
 
 var meanings = map[drop.Kind]string{
 	drop.Lost:       "with acks=0 the program was not told",
-	drop.Refused:    "the program was told, and may have sent them in another form",
-	drop.NotRetried: "the client could have sent them again, and has not",
-	drop.Reported:   "the client counts them itself, and one that timed out may be stored",
+	drop.Refused:    "the program was told, and may have repeated the sends",
+	drop.NotRetried: "the client has not retried, but the program may have repeated the sends",
+	drop.Reported:   "the program may have repeated the sends, and a record that timed out may be stored",
 }
 
 func (d clientAdvice) explainEvidence(s drop.Evidence) Finding {
-	text := records(s.Records) + " " + s.Kind.Words()
+	text := Amount(s.Kind, s.InTransaction, s.Records)
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"
 	}
 	text += ", last at " + s.Last.UTC().Format(time.RFC3339)
-	if meaning := meanings[s.Kind]; meaning != "" {
+	if s.InTransaction {
+		text += ": a program normally aborts such a transaction and repeats it"
+	} else if meaning := meanings[s.Kind]; meaning != "" {
 		text += ": " + meaning
 	}
 	if !s.Authorized {
 		text += unauthorizedSuffix
+	}
+	if s.InTransaction {
+		steps := append(d.fixForError(s.Code), transactionsAreRepeated)
+		return Finding{Severity: trouble.Passing, Cause: Cause(s.Kind), Text: text, Fix: sentences(steps...)}
 	}
 	var steps []string
 	switch s.Kind {
@@ -100,17 +109,49 @@ func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
 	case drop.Idempotent, drop.Transactional:
 	}
 	if p.Unknown > 0 {
-		add(UnknownOutcome, "brokers have refused "+records(p.Unknown)+" for now, and cannot tell whether a retry came",
-			d.retries, d.errors)
+		steps := []string{d.retries, d.errors}
+		if p.Delivery == drop.Transactional {
+			steps = []string{transactionsAreRepeated}
+		}
+		add(UnknownOutcome, "brokers have rejected "+counted(p.Unknown, "send")+", and cannot tell whether the records were stored "+
+			"later; a record counts once for each attempt", steps...)
+	}
+	for _, t := range p.Throttled {
+		add(Throttled, fmt.Sprintf("the quota %s has delayed this client by %s, summed over its connections, from %s to %s", t.Quota,
+			ThrottleTime(t), t.First.UTC().Format(time.RFC3339), t.Last.UTC().Format(time.RFC3339)),
+			"Send less, or raise the quota with `holdfast quota set`", "`holdfast quota list` shows the limit",
+			"Records that wait too long in the client time out")
 	}
 	return all
 }
 
 func sentences(steps ...string) string { return strings.Join(steps, ". ") + "." }
 
-func records(n int64) string {
-	if n == 1 {
-		return "1 record"
+// ThrottleTime formats the time for which a quota has delayed a client, such as "1m5s" or "250ms".
+func ThrottleTime(t drop.Throttling) string {
+	d := time.Duration(t.Seconds * float64(time.Second))
+	if d < time.Second {
+		return max(d.Round(time.Millisecond), time.Millisecond).String()
 	}
-	return fmt.Sprintf("%d records", n)
+	return d.Round(time.Second).String()
+}
+
+// Amount formats a count of producer errors with its unit, such as "1 record lost" or "3 sends refused in transactions".
+func Amount(kind drop.Kind, inTransaction bool, n int64) string {
+	unit := "send"
+	if kind.CountsRecords() {
+		unit = "record"
+	}
+	text := counted(n, unit) + " " + kind.Words()
+	if inTransaction {
+		text += " in transactions"
+	}
+	return text
+}
+
+func counted(n int64, unit string) string {
+	if n == 1 {
+		return "1 " + unit
+	}
+	return fmt.Sprintf("%d %ss", n, unit)
 }

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// Caveat is printed with every statement that no dropped records were found.
+// Caveat is printed with every statement that no producer errors were found.
 const Caveat = "Brokers cannot see the buffer of a client that is killed, or what most clients drop before sending."
 
 // Limits returns notes on what the report omits even though all brokers have responded normally.

@@ -15,7 +15,7 @@ const unauthorizedSuffix = "; its user had no permission to write there"
 // Producer describes the writes of one client id and user to one topic, with explanations of any problems.
 type Producer struct {
 	drop.Producer
-	// Problems has one finding for each element of Signs (the evidence of dropped records), in the same order,
+	// Problems has one finding for each element of Evidence, in the same order,
 	// followed by the risks of the producer's settings.
 	Problems []Finding `json:"troubles,omitempty"`
 }
@@ -34,12 +34,27 @@ func Explain(seen []drop.Producer) []Producer {
 	return all
 }
 
-// WithEvidence returns the producers for which there is evidence of dropped records.
+// WithEvidence returns the producers that have errors.
 func WithEvidence(all []Producer) []Producer {
 	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool { return len(p.Evidence) == 0 })
 }
 
-// HasAuthorizedEvidence reports whether the producer dropped any records that its user was authorized to write.
+// OutsideTransactions returns the producers that have errors outside transactions.
+func OutsideTransactions(all []Producer) []Producer {
+	return slices.DeleteFunc(slices.Clone(all), func(p Producer) bool {
+		return !slices.ContainsFunc(p.Evidence, func(s drop.Evidence) bool { return !s.InTransaction })
+	})
+}
+
+// HasDropped reports whether the producer has certainly dropped records.
+func (p Producer) HasDropped() bool { return p.Records(drop.Lost) > 0 }
+
+// NeedsAttention reports whether the producer has an error outside a transaction, in a topic that its user may write to.
+func (p Producer) NeedsAttention() bool {
+	return slices.ContainsFunc(p.Evidence, drop.Evidence.NeedsAttention)
+}
+
+// HasAuthorizedEvidence reports whether the producer has an error in a topic that its user may write to.
 func (p Producer) HasAuthorizedEvidence() bool {
 	return slices.ContainsFunc(p.Evidence, func(s drop.Evidence) bool { return s.Authorized })
 }
@@ -56,8 +71,10 @@ func (p Producer) Name() string {
 func (p Producer) TopicName() string { return cmp.Or(shell.Visible(p.Topic), "(unknown)") }
 
 // UserName returns the producer's user name, formatted for a table cell.
-func (p Producer) UserName() string {
-	return cmp.Or(shell.Visible(strings.TrimPrefix(string(p.User), "User:")), "(others)")
+func (p Producer) UserName() string { return userName(p.Writer) }
+
+func userName(w drop.Writer) string {
+	return cmp.Or(shell.Visible(strings.TrimPrefix(string(w.User), "User:")), "(others)")
 }
 
 // Library returns the name and version of the producer's client library.
@@ -66,31 +83,44 @@ func (p Producer) Library() string {
 }
 
 // Who describes the producer by client id, user and host, for use in a sentence.
-func (p Producer) Who() string {
-	if p.Others {
-		return "further clients of user " + p.UserName()
+func (p Producer) Who() string { return describeClient(p.Writer, p.Host) }
+
+func describeClient(w drop.Writer, host string) string {
+	if w.Others {
+		return "further clients of user " + userName(w)
 	}
-	return "client " + strconv.QuoteToGraphic(p.ClientID) + " of user " + p.UserName() + " at " + shell.Visible(p.Host)
+	return "client " + strconv.QuoteToGraphic(w.ClientID) + " of user " + userName(w) + " at " + shell.Visible(host)
 }
 
-// Dropped summarizes the dropped records, for example "3 records lost, 1 record refused". It returns "" if there
-// are none.
-func (p Producer) Dropped() string {
+// Errors summarizes the producer's errors, for example "3 records lost, 1 send refused". It returns "" if there are
+// none.
+func (p Producer) Errors() string {
 	var parts []string
-	for _, kind := range drop.Kinds() {
-		if n := p.Records(kind); n > 0 {
-			parts = append(parts, records(n)+" "+kind.Words())
+	for _, inTransaction := range []bool{false, true} {
+		for _, kind := range drop.Kinds() {
+			var n int64
+			for _, s := range p.Evidence {
+				if s.Kind == kind && s.InTransaction == inTransaction {
+					n = drop.Sum(n, s.Records)
+				}
+			}
+			if n > 0 {
+				parts = append(parts, Amount(kind, inTransaction, n))
+			}
 		}
 	}
 	return strings.Join(parts, ", ")
 }
 
-// Summary returns one line with the client, the topic and the counts of dropped records. Call it only for a
-// producer that has dropped records.
+// Summary returns one line with the client, the topic and the counts of errors. Call it only for a producer that has
+// errors.
 func (p Producer) Summary() string {
-	text := p.Who() + ", topic " + p.TopicName() + ": " + p.Dropped()
-	if !p.HasAuthorizedEvidence() {
+	text := p.Who() + ", topic " + p.TopicName() + ": " + p.Errors()
+	switch {
+	case !p.HasAuthorizedEvidence():
 		text += unauthorizedSuffix
+	case slices.ContainsFunc(p.Evidence, func(s drop.Evidence) bool { return !s.Kind.CountsRecords() }):
+		text += "; the program may have repeated the sends"
 	}
 	return text
 }
@@ -98,12 +128,12 @@ func (p Producer) Summary() string {
 // DescribeCommand returns the CLI command that shows the details of this producer.
 func (p Producer) DescribeCommand() string {
 	if p.Others || !shell.CanPass(p.ClientID) {
-		return "holdfast producer list --dropped"
+		return "holdfast producer list --errors"
 	}
 	return shell.Holdfast("producer describe", p.ClientID).String()
 }
 
-// AcceptCommand returns the most specific CLI command that clears this producer's evidence of dropped records.
+// AcceptCommand returns the most specific CLI command that clears this producer's errors.
 func (p Producer) AcceptCommand() string {
 	if p.User == "" {
 		return "holdfast producer accept --all"

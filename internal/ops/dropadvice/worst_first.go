@@ -26,10 +26,10 @@ func SelectWorst(all []Producer, most int) []Producer {
 	return chosen
 }
 
-// WorstFirst compares producers by their dropped records. Producers that are authorized to write sort first, and
-// then those with more records of the most certain kind of evidence.
+// WorstFirst compares producers by their errors. Producers that need attention sort first, and then those with more
+// errors of the most certain kind.
 func WorstFirst(x, y Producer) int {
-	if first := x.HasAuthorizedEvidence(); first != y.HasAuthorizedEvidence() {
+	if first := x.NeedsAttention(); first != y.NeedsAttention() {
 		if first {
 			return -1
 		}

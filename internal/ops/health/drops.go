@@ -9,28 +9,43 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// droppersShown limits how many producers with dropped records are listed by name.
-const droppersShown = 10
+// producersShown limits how many producers with errors are listed by name.
+const producersShown = 10
 
-// producerWarnings returns the health messages about dropped records. All are warnings, because a client must not
-// be able to make the cluster unhealthy.
+// producerWarnings returns the health messages about producer errors outside transactions, and about missing topics.
+// All are warnings, because a client must not be able to make the cluster unhealthy.
 func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
 	warn := func(text string) {
-		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Warning, Text: "dropped records: " + text})
+		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Warning, Text: text})
 	}
 	if err != nil {
-		warn(display.Clean(err.Error()))
+		warn("producer errors: " + display.Clean(err.Error()))
 		return reasons
 	}
-	all := dropadvice.WithEvidence(dropadvice.Explain(r.Producers))
-	for _, p := range dropadvice.SelectWorst(all, droppersShown) {
-		warn(p.Summary() + ". See `" + p.DescribeCommand() + "`")
+	all := dropadvice.OutsideTransactions(dropadvice.Explain(r.Producers))
+	for _, p := range dropadvice.SelectWorst(all, producersShown) {
+		prefix := "failed sends: "
+		if p.HasDropped() {
+			prefix = "dropped records: "
+		}
+		warn(prefix + p.Summary() + ". See `" + p.DescribeCommand() + "`")
 	}
-	if more := len(all) - droppersShown; more > 0 {
-		warn(fmt.Sprintf("and %d more. See `holdfast producer list --dropped`", more))
+	if more := len(all) - producersShown; more > 0 {
+		warn(fmt.Sprintf("producer errors: and %d more. See `holdfast producer list --errors`", more))
 	}
 	for _, f := range r.BlindSpots {
-		warn(display.Clean(f.String()))
+		warn("producer errors: " + display.Clean(f.String()))
+	}
+	missing, more := dropadvice.MissingTopics(r.MissingTopics)
+	for _, m := range missing {
+		text := "missing topic: " + m.What + ". Correct the name in the client, or run `" + m.CreateCommand + "`"
+		if m.Alternative != "" {
+			text += ". " + m.Alternative
+		}
+		warn(text)
+	}
+	if more > 0 {
+		warn(fmt.Sprintf("missing topic: and %d more. `holdfast producer list -O json` lists all under missing_topics", more))
 	}
 	return reasons
 }

@@ -58,6 +58,7 @@ type Limit struct {
 	// Shared identifies the connections that share this quota: all connections of a user, of a client id, of both
 	// together, or of an IP address.
 	Shared Entity
+	SetFor Entity // The entity that has the quota, which may be a default.
 }
 
 // For returns the quota of type k that applies to a client. `ok` is false if no quota applies. The order of
@@ -71,7 +72,7 @@ func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 			if !there || v[k] == 0 {
 				continue
 			}
-			limit = Limit{Rate: v[k], Shared: both}
+			limit = Limit{Rate: v[k], Shared: both, SetFor: Entity{User: u, ClientID: c}}
 			if u.Scope == Absent {
 				limit.Shared.User = Name{}
 			}
@@ -89,7 +90,7 @@ func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 func (l *Limits) ForAddress(address string) (limit Limit, ok bool) {
 	for _, n := range []Name{Only(address), Everybody()} {
 		if v, there := ordered.Get(l.all, Entity{IP: n}); there && v[Connections] > 0 {
-			return Limit{Rate: v[Connections], Shared: Entity{IP: Only(address)}}, true
+			return Limit{Rate: v[Connections], Shared: Entity{IP: Only(address)}, SetFor: Entity{IP: n}}, true
 		}
 	}
 	return Limit{}, false

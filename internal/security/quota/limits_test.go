@@ -31,7 +31,7 @@ func TestFor_Precedence(t *testing.T) {
 	}
 	for i, x := range order {
 		got, ok := l.For(quota.ProducedBytes, "ann", "app")
-		if want := (quota.Limit{Rate: float64(i + 1), Shared: x.shared}); !ok || got != want {
+		if want := (quota.Limit{Rate: float64(i + 1), Shared: x.shared, SetFor: x.set}); !ok || got != want {
 			t.Errorf("%d: %+v, want %+v", i, got, want)
 		}
 		l = l.With(x.set, quota.ProducedBytes, 0)

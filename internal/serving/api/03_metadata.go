@@ -43,19 +43,25 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		}
 	}
 	if missing := a.missingTopics(r.Conn, &q, v); len(missing) > 0 {
+		who := r.sender()
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 			a.autoCreate(ctx, r, missing)
-			return a.describeNamed(r.Conn, &q, v)
+			answer := a.describeNamed(r.Conn, &q, v)
+			a.noteMissingTopics(who, answer, false)
+			return answer
 		})
 	}
 	if allTopics(&q, v) {
 		return a.respondWithAll(r, &q), nil
 	}
 	answer := a.describeNamed(r.Conn, &q, v)
-	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 && wantsCreation(&q, v) &&
-		!a.settings().AutoCreateTopics {
-		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
-			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
+	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 {
+		expectsCreation := wantsCreation(&q, v) && !a.settings().AutoCreateTopics
+		if expectsCreation {
+			a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
+				"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
+		}
+		a.noteMissingTopics(r.sender(), answer, expectsCreation)
 	}
 	if answer.topics.partitions <= ownPartitionsMax {
 		return respond(r, answer), nil

@@ -81,6 +81,7 @@
 //	fetch_notifications.go  how they hear of what has changed
 //	fetch_nearest.go  which replica a consumer with a rack reads from
 //	metadata_listing.go  the topics of a reply to Metadata, encoded by hand
+//	metadata_missing.go  which clients ask for topics that do not exist
 //	metadata_shared.go   the memory of large ones, which clients share
 //	fetch_reply.go    replies of Fetch, encoded by hand
 //	hints.go          who leads what somebody asked us for (KIP-951)

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/quotasvc"
 )
 
@@ -20,7 +21,14 @@ func (a *API) quotasOf(r *Request) *quotasvc.ClientQuotas {
 	id := r.clientID()
 	// Truncate the id, because it is stored and no quota can match a longer one.
 	id = id[:min(len(id), controller.QuotaTextMax)]
-	return a.meter.QuotasFor(&r.Conn.Throttle, limits, r.Conn.Principal, id)
+	return a.meter.QuotasFor(&r.Conn.Throttle, limits, quotasvc.Identity{User: r.Conn.Principal, ClientID: id, Host: r.Conn.Host()})
+}
+
+// noteThrottling records a throttled client for `holdfast quota list`. The client id is cut like a producer's, so that
+// `holdfast producer describe` finds the row.
+func (a *API) noteThrottling(who quotasvc.Identity, k quota.Kind, limit quota.Limit, delay time.Duration) {
+	a.o.Signs.NoteThrottling(drop.Throttling{User: who.User, ClientID: sanitizeText(who.ClientID, clientIDMax), Host: who.Host,
+		Quota: k.String(), Limit: limit.Rate, SetFor: limit.SetFor.String(), Seconds: delay.Seconds()})
 }
 
 // metered calls `begin` for a client that has quotas, and charges the client for the produced bytes and the

@@ -11,8 +11,8 @@ type Counts struct {
 	Written int64 `json:"written"`
 	// Retried counts records that were rejected with a retriable error and stored later.
 	Retried int64 `json:"retried"`
-	// Unknown counts records that were rejected with a retriable error and whose retry cannot be tracked. A record
-	// that is rejected again may be counted again.
+	// Unknown counts the sends that were rejected with a retriable error and whose retry cannot be tracked. It is not a
+	// number of records, because a record counts again each time that it is rejected.
 	Unknown int64 `json:"unknown"`
 }
 

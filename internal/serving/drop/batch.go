@@ -82,5 +82,6 @@ func (b *Batch) willBeSplit() bool {
 func (b *Batch) lastSequence() kafka.Sequence { return b.Sequence.Add(b.Records - 1) }
 
 func (b *Batch) entry(kind Kind) Entry {
-	return Entry{b.Writer, b.Client, Evidence{Cause{kind, b.Code, b.Authorized}, int64(b.Records), b.At, b.At}}
+	cause := Cause{Kind: kind, Code: b.Code, Authorized: b.Authorized, InTransaction: b.Delivery == Transactional}
+	return Entry{b.Writer, b.Client, Evidence{cause, int64(b.Records), b.At, b.At}}
 }

@@ -7,15 +7,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kind classifies evidence by how the records were dropped.
+// Kind classifies a producer error by what the broker has seen. Only Lost proves that records were dropped. The other
+// kinds count sends. A send is one attempt to write one record, and the application may have repeated a failed send.
 type Kind string
 
-// These are the ways in which a producer can drop records.
+// These are the kinds of producer errors.
 const (
 	Lost Kind = "lost" // The records were sent with acks=0 and rejected.
 	// The records got a non-retriable error. The application was told, and may have resent them in another form.
 	Refused Kind = "refused"
-	// The records got a retriable error and were not sent again, so the client has probably dropped them.
+	// The records got a retriable error, and the client has not retried them with the same sequence numbers.
 	NotRetried Kind = "given-up"
 	// The client's telemetry counts the records as failed. A record that timed out may still be stored.
 	Reported Kind = "reported"
@@ -23,6 +24,9 @@ const (
 
 // Kinds returns all kinds of evidence, the most certain first.
 func Kinds() []Kind { return []Kind{Lost, Refused, NotRetried, Reported} }
+
+// CountsRecords reports whether a count of this kind is a number of dropped records, and not a number of sends.
+func (k Kind) CountsRecords() bool { return k == Lost }
 
 // Words returns the kind as text for display.
 func (k Kind) Words() string {
@@ -64,22 +68,28 @@ func trueFirst(x, y bool) int {
 	}
 }
 
-// Evidence counts the records that one producer has dropped for the same cause.
+// Evidence counts the errors of one producer that have the same cause.
 type Evidence struct {
 	Cause
-	Records int64     `json:"records"`
+	Records int64     `json:"records"` // The number of records or of sends; see Kind.CountsRecords.
 	First   time.Time `json:"first"`
 	Last    time.Time `json:"last"`
 }
 
-// Cause is the reason why records were dropped. A producer has one Evidence for each Cause.
+// Cause is the reason why records were dropped or sends have failed. A producer has one Evidence for each Cause.
 type Cause struct {
 	Kind Kind            `json:"kind"`
 	Code kafka.ErrorCode `json:"error_code"` // The produce error. It is ErrNone for the kind Reported.
 	// Authorized is true if the user had permission to write to the topic, or to some topic if the topic is
 	// unknown. Any client that can connect can create unauthorized evidence.
 	Authorized bool `json:"authorized"`
+	// InTransaction is true if the sends were part of a transaction. An application normally aborts such a transaction
+	// and repeats it, so these errors raise neither a warning nor an alert.
+	InTransaction bool `json:"in_transaction,omitzero"`
 }
+
+// NeedsAttention reports whether an operator should be alerted to errors with this cause.
+func (c Cause) NeedsAttention() bool { return c.Authorized && !c.InTransaction }
 
 // recordsMax caps record counts, so that they stay exact as JSON numbers and cannot overflow.
 const recordsMax = 1 << 53
@@ -97,7 +107,7 @@ func (s *Evidence) add(more Evidence) {
 	}
 }
 
-// Entry is evidence of dropped records together with the producer that dropped them.
+// Entry is Evidence together with its producer.
 type Entry struct {
 	Writer
 	Client

@@ -17,6 +17,9 @@ type Part struct {
 	// Unsaved is the reason why the broker cannot write its evidence file, or "" if it can.
 	Unsaved      string `json:"unsaved,omitzero"`
 	TelemetryOff bool   `json:"telemetry_off,omitzero"`
+	// MissingTopics and Throttled are kept in memory only, and end by themselves.
+	MissingTopics []MissingTopic `json:"missing_topics,omitempty"`
+	Throttled     []Throttling   `json:"throttled,omitempty"`
 }
 
 // Limit shortens each list to at most `rows` rows. It selects round-robin by user, and takes each user's most
@@ -29,6 +32,8 @@ func (p Part) Limit(rows int) Part {
 		return cmp.Or(trueFirst(x.TimedOut, y.TimedOut), worstFirst(x.Evidence, y.Evidence))
 	})
 	p.Activities = selectFairly(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
+	p.MissingTopics = selectFairly(p.MissingTopics, rows, MissingTopic.owner, func(x, y MissingTopic) int { return x.First.Compare(y.First) })
+	p.Throttled = selectFairly(p.Throttled, rows, Throttling.owner, Throttling.longestFirst)
 	return p
 }
 
@@ -36,8 +41,8 @@ func (e Entry) owner() Owner    { return OwnerOf(e.Writer, e.Client) }
 func (a Activity) owner() Owner { return OwnerOf(a.Writer, a.Client) }
 
 func worstFirst(x, y Evidence) int {
-	return cmp.Or(trueFirst(x.Authorized, y.Authorized), slices.Index(Kinds(), x.Kind)-slices.Index(Kinds(), y.Kind),
-		cmp.Compare(y.Records, x.Records), cmp.Compare(x.Code, y.Code))
+	return cmp.Or(trueFirst(x.Authorized, y.Authorized), trueFirst(y.InTransaction, x.InTransaction),
+		slices.Index(Kinds(), x.Kind)-slices.Index(Kinds(), y.Kind), cmp.Compare(y.Records, x.Records), cmp.Compare(x.Code, y.Code))
 }
 
 func selectFairly[T any](all []T, most int, ownerOf func(T) Owner, compare func(x, y T) int) []T {
@@ -58,11 +63,12 @@ func selectFairly[T any](all []T, most int, ownerOf func(T) Owner, compare func(
 	return slices.Concat(turns...)[:most]
 }
 
-// Totals sums the dropped records by topic, user, kind and authorization, for metrics. It returns up to `rows` such
+// Totals sums the producer errors by topic, user, kind and authorization, for metrics. It returns up to `rows` such
 // rows, plus one catch-all row without topic and user for each kind and authorization. If isTopic returns false for
-// a topic name, the records are counted under the empty name, because clients can send arbitrary names.
+// a topic name, the errors are counted under the empty name, because clients can send arbitrary names. Errors in
+// transactions are left out, because any total above zero fires an alert.
 func (p Part) Totals(rows int, isTopic func(name string) bool) []Entry {
-	all := slices.Clone(p.Entries)
+	all := slices.DeleteFunc(slices.Clone(p.Entries), func(e Entry) bool { return e.InTransaction })
 	for _, d := range p.PendingRetries {
 		if d.TimedOut {
 			all = append(all, d.Entry)

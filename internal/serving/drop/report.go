@@ -30,6 +30,10 @@ type Report struct {
 	// not affected.
 	Crowded      bool             `json:"crowded,omitzero"`
 	TelemetryOff []kafka.BrokerID `json:"telemetry_off,omitempty"`
+	// MissingTopics lists the clients that keep asking for a topic that does not exist, by topic, user and client id.
+	MissingTopics []MissingTopic `json:"missing_topics,omitempty"`
+	// Throttled lists the clients that a quota has throttled recently, the longest throttled first.
+	Throttled []Throttling `json:"throttled,omitempty"`
 }
 
 // ReportProblem describes why one broker's part of a Report is incomplete or unreliable.
@@ -77,10 +81,12 @@ type Producer struct {
 	Activity
 	// Waiting counts the records that were rejected with a retriable error, and that the client may still retry.
 	Waiting  int64      `json:"waiting"`
-	Evidence []Evidence `json:"signs,omitempty"` // The evidence of dropped records, most certain first.
+	Evidence []Evidence `json:"signs,omitempty"` // The producer's errors, the most serious first.
+	// Throttled lists the quotas that have recently delayed the writes of this user and client id, in any topic.
+	Throttled []Throttling `json:"throttled,omitempty"`
 }
 
-// Records returns the number of the producer's dropped records of the given kind.
+// Records returns the producer's total of the given kind, which is a number of records or of sends.
 func (p *Producer) Records(kind Kind) (n int64) {
 	for _, s := range p.Evidence {
 		if s.Kind == kind {
@@ -97,6 +103,7 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[id]
 		r.noteProblems(id, &part)
+		r.MissingTopics, r.Throttled = append(r.MissingTopics, part.MissingTopics...), append(r.Throttled, part.Throttled...)
 		for _, a := range part.Activities {
 			all.seen(a.Writer, a.Client, a.LastSeen).add(a.Counts)
 		}
@@ -118,7 +125,10 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 			all.seen(d.Writer, d.Client, d.Last).Waiting += d.Records
 		}
 	}
+	r.MissingTopics, r.Throttled = mergeMissingTopics(r.MissingTopics), mergeThrottled(r.Throttled)
+	throttled := writeThrottling(r.Throttled)
 	for _, w := range slices.SortedFunc(maps.Keys(all), Writer.compare) {
+		all[w].Throttled = throttled[Writer{User: w.User, ClientID: w.ClientID, Others: w.Others}]
 		slices.SortFunc(all[w].Evidence, worstFirst)
 		r.Producers = append(r.Producers, *all[w])
 	}

@@ -40,8 +40,16 @@ func NewTracker() *Tracker {
 // Revision returns a counter that increases whenever the result of Stored changes.
 func (b *Tracker) Revision() uint64 { return b.revision }
 
-// IsEmpty reports whether the tracker has no evidence, no pending retry, and no note that evidence is missing.
-func (b *Tracker) IsEmpty() bool { return len(b.entries)+len(b.retries) == 0 && b.gap.IsZero() }
+// MayWarn reports whether the tracker has evidence from outside transactions, a pending retry, or a note that evidence
+// is missing.
+func (b *Tracker) MayWarn() bool {
+	for key := range b.entries {
+		if !key.InTransaction {
+			return true
+		}
+	}
+	return len(b.retries) > 0 || !b.gap.IsZero()
+}
 
 // NoteGap records that evidence from before `now` may be missing. The note is cleared by Accept with an empty
 // filter, or by Expire once the note is older than the retention.
@@ -79,10 +87,11 @@ func (b *Tracker) Note(x *Batch) {
 	b.activities.note(x.Writer, x.Client, x.At, counts)
 }
 
-// NoteReport records the number of records that a client reports, in its telemetry, as failed since its previous
-// report.
-func (b *Tracker) NoteReport(w Writer, c Client, authorized bool, records int64, at time.Time) {
-	b.count(Entry{w, c, Evidence{Cause{Kind: Reported, Authorized: authorized}, min(records, recordsMax), at, at}})
+// NoteReport records the number of sends that a client reports, in its telemetry, as failed since its previous report.
+// The caller sets c.Delivery to Transactional if the client says that it uses transactions.
+func (b *Tracker) NoteReport(w Writer, c Client, authorized bool, sends int64, at time.Time) {
+	cause := Cause{Kind: Reported, Authorized: authorized, InTransaction: c.Delivery == Transactional}
+	b.count(Entry{w, c, Evidence{cause, min(sends, recordsMax), at, at}})
 }
 
 // foldLevel says how many of a producer's names (client id, topic, user) were removed to merge its entry with

@@ -218,7 +218,7 @@ func TestBook_ACrowdLosesNoCountAndHidesNobody(t *testing.T) {
 			t.Errorf("%d users: %d are left out, and the shops are %v", users, cut.Omitted, shops)
 		}
 		b.Expire(began.Add(2*ActiveFor), time.Hour)
-		if !b.IsEmpty() || len(b.entryQuota[named].of)+len(b.retryQuota.of)+len(b.activities.byOwner) > 0 {
+		if b.MayWarn() || len(b.entryQuota[named].of)+len(b.retryQuota.of)+len(b.activities.byOwner) > 0 {
 			t.Errorf("%d users: something outlives its expiry", users)
 		}
 	}
@@ -235,6 +235,25 @@ func TestBook_AcceptsOnlyWhatIsSurelyMeant(t *testing.T) {
 	}
 	if got := told(b); got != "3 reported, 10 waiting" {
 		t.Errorf("left are %s", got)
+	}
+}
+
+func TestTracker_ErrorsInTransactionsAreListedButFireNoAlert(t *testing.T) {
+	b, shop := NewTracker(), batch(0, 0).Writer
+	b.Note(batch(0, kafka.ErrInvalidRecord, with(Transactional)))
+	b.NoteReport(shop, Client{Delivery: Transactional}, true, 9, began)
+	alerting := func() (n int64) {
+		for _, e := range b.Stored().Totals(100, func(string) bool { return true }) {
+			n += e.Records
+		}
+		return n
+	}
+	if b = restarted(t, b); b.MayWarn() || alerting() != 0 || told(b) != "10 refused, 9 reported" {
+		t.Errorf("in transactions: may warn %t, %d in the metric, listed are %s", b.MayWarn(), alerting(), told(b))
+	}
+	b.NoteReport(shop, Client{}, true, 2, began)
+	if first := report(b).Producers[0].Evidence[0]; !b.MayWarn() || alerting() != 2 || first.InTransaction {
+		t.Errorf("also outside: may warn %t, %d in the metric, first is %+v", b.MayWarn(), alerting(), first)
 	}
 }
 

@@ -53,6 +53,7 @@ func (k *Store) Part(call drop.Call) (p drop.Part) {
 		k.save()
 	case call.List != nil:
 		k.with(func(b *drop.Tracker) { p = b.List(*call.List) })
+		p.MissingTopics, p.Throttled = k.MissingTopics(*call.List), k.throttledClients(*call.List)
 	}
 	if failure := k.file.failure.Load(); failure != nil {
 		p.Unsaved = *failure

@@ -50,6 +50,7 @@ type Store struct {
 	// leaders.
 	changed, retryCheck chan struct{}
 	unreadPushes        atomic.Int64
+	recent              recentClients
 
 	mu struct { // Every produced batch takes this lock.
 		sync.Mutex
@@ -82,17 +83,17 @@ func (k *Store) with(use func(*drop.Tracker)) {
 // Note records this broker's response to one produced batch.
 func (k *Store) Note(x *drop.Batch) { k.with(func(b *drop.Tracker) { b.Note(x) }) }
 
-// HasEvidence reports whether this broker may have something for the health report: evidence of dropped records, a
-// pending retry, or a problem with the evidence file.
+// HasEvidence reports whether this broker may have something for the health report: a producer error outside a
+// transaction, a pending retry, a problem with the evidence file, or a client that keeps asking for a missing topic.
 func (k *Store) HasEvidence() (has bool) {
-	k.with(func(b *drop.Tracker) { has = !b.IsEmpty() })
-	return has || k.file.failure.Load() != nil
+	k.with(func(b *drop.Tracker) { has = b.MayWarn() })
+	return has || k.file.failure.Load() != nil || len(k.MissingTopics(drop.Filter{})) > 0
 }
 
 // seriesMax limits the time series about dropped records in one metrics scrape.
 const seriesMax = 1000
 
-// Totals returns this broker's counts of dropped records, summed for metrics.
+// Totals returns this broker's counts of producer errors outside transactions, summed for metrics.
 func (k *Store) Totals() []drop.Entry {
 	var stored drop.Part
 	k.with(func(b *drop.Tracker) { stored = b.Stored() })

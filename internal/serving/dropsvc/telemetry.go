@@ -16,7 +16,7 @@ type Push struct {
 	MayWrite func(topic string) bool
 }
 
-// NotePush counts the records that a client reports as failed in its telemetry.
+// NotePush counts the sends that a client reports as failed in its telemetry.
 func (k *Store) NotePush(p Push) {
 	if len(p.Metrics) == 0 { // Consumers push no producer metrics.
 		return
@@ -30,13 +30,16 @@ func (k *Store) NotePush(p Push) {
 		k.unreadPushes.Add(1)
 		return
 	}
-	for topic, records := range failed {
+	if failed.InTransactions {
+		p.Delivery = drop.Transactional
+	}
+	for topic, sends := range failed.ByTopic {
 		w := p.Writer
 		if k.o.Image().Served().TopicByName(topic) != nil {
 			w.Topic = topic
 		}
 		authorized := p.MayWrite(w.Topic)
-		k.with(func(b *drop.Tracker) { b.NoteReport(w, p.Client, authorized, records, k.o.Env.Clock.Now()) })
+		k.with(func(b *drop.Tracker) { b.NoteReport(w, p.Client, authorized, sends, k.o.Env.Clock.Now()) })
 	}
 }
 

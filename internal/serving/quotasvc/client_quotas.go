@@ -10,22 +10,23 @@ import (
 // ClientQuotas holds the quotas that applied to a client when they were looked up, and the accounts to which its
 // usage is charged.
 type ClientQuotas struct {
-	meter    *Meter
-	client   *Client
-	limits   *quota.Limits
-	clientID string
-	of       map[quota.Kind]allowance // Has entries only for the kinds that are limited.
+	meter  *Meter
+	client *Client
+	limits *quota.Limits
+	who    Identity
+	of     map[quota.Kind]allowance // Has entries only for the kinds that are limited.
 }
 
 type allowance struct {
 	account *usage.Account
-	rate    float64 // The limit for the whole cluster. For request time and connections, it is the limit per broker.
+	// The rate is for the whole cluster. For request time and connections, it is the limit per broker.
+	quota.Limit
 }
 
 // Spend charges usage to the client's quota of kind k, and throttles the client if the quota is exceeded.
 func (s *ClientQuotas) Spend(k quota.Kind, amount float64) {
 	if x, limited := s.of[k]; limited {
-		s.throttle(k, x.account.Spend(amount, x.rate, s.meter.Clock.Now()))
+		s.throttle(k, x.account.Spend(amount, x.Rate, s.meter.Clock.Now()))
 	}
 }
 
@@ -36,18 +37,21 @@ func (s *ClientQuotas) TrySpend(k quota.Kind, amount float64) (wait time.Duratio
 	if !limited {
 		return 0, true
 	}
-	if wait, ok = x.account.TrySpend(amount, x.rate, s.meter.Clock.Now()); !ok {
+	if wait, ok = x.account.TrySpend(amount, x.Rate, s.meter.Clock.Now()); !ok {
 		s.throttle(k, wait)
 	}
 	return wait, ok
 }
 
 func (s *ClientQuotas) throttle(k quota.Kind, wait time.Duration) {
-	s.meter.ThrottleTimes[k].Add(int64(s.client.Throttle(s.meter.Clock, min(wait, k.ThrottleMax()))))
+	if delay := s.client.Throttle(s.meter.Clock, min(wait, k.ThrottleMax())); delay > 0 {
+		s.meter.ThrottleTimes[k].Add(int64(delay))
+		s.meter.OnThrottle(s.who, k, s.of[k].Limit, delay)
+	}
 }
 
 // Rate returns the client's quota of kind k, or 0 if there is no limit.
-func (s *ClientQuotas) Rate(k quota.Kind) float64 { return s.of[k].rate }
+func (s *ClientQuotas) Rate(k quota.Kind) float64 { return s.of[k].Rate }
 
 // Share returns the part of the client's cluster-wide quota that this broker currently grants. The result `limited`
 // is false if there is no quota.
@@ -56,7 +60,7 @@ func (s *ClientQuotas) Share(k quota.Kind) (rate float64, limited bool) {
 	if !limited {
 		return 0, false
 	}
-	return x.account.Share(x.rate, s.meter.Clock.Now()), true
+	return x.account.Share(x.Rate, s.meter.Clock.Now()), true
 }
 
 // Work measures the broker's processing time for one request, for the request time quota. It is not safe for

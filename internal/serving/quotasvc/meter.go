@@ -11,6 +11,7 @@ package quotasvc
 import (
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -27,6 +28,15 @@ type Meter struct {
 	Accounts      *usage.Tracker
 	Clock         clock.Clock
 	ThrottleTimes *ThrottleTimes
+	// OnThrottle is called whenever a quota delays a client or rejects a connection. It must not block.
+	OnThrottle func(who Identity, k quota.Kind, limit quota.Limit, delay time.Duration)
+}
+
+// Identity says who a client is. Only Host is set for a connection that has not sent a request yet.
+type Identity struct {
+	User     kafka.Principal
+	ClientID string
+	Host     string
 }
 
 // Admits charges a new connection to the connection rate quota of its IP address. It returns false if that quota is
@@ -41,19 +51,23 @@ func (m *Meter) Admits(limits *quota.Limits, ip string) bool {
 	}
 	now := m.Clock.Now()
 	_, ok = m.Accounts.Account(quota.Connections, limit.Shared, now).TrySpend(1, limit.Rate, now)
+	if !ok {
+		m.OnThrottle(Identity{Host: ip}, quota.Connections, limit, 0)
+	}
 	return ok
 }
 
 // QuotasFor returns the quotas that apply to a principal and client id, or nil if there are none. The result is
-// cached on the Client, with a copy of clientID.
-func (m *Meter) QuotasFor(c *Client, limits *quota.Limits, who kafka.Principal, clientID string) *ClientQuotas {
+// cached on the Client, with a copy of the client id.
+func (m *Meter) QuotasFor(c *Client, limits *quota.Limits, who Identity) *ClientQuotas {
 	s := c.quotas.Load()
-	if s == nil || s.limits != limits || s.clientID != clientID {
-		_, user, _ := strings.Cut(string(who), ":")
-		s = &ClientQuotas{meter: m, client: c, limits: limits, clientID: strings.Clone(clientID), of: make(map[quota.Kind]allowance)}
+	if s == nil || s.limits != limits || s.who != who {
+		_, user, _ := strings.Cut(string(who.User), ":")
+		who.ClientID = strings.Clone(who.ClientID)
+		s = &ClientQuotas{meter: m, client: c, limits: limits, who: who, of: make(map[quota.Kind]allowance)}
 		for _, k := range quota.Kinds() {
-			if limit, ok := limits.For(k, user, s.clientID); ok {
-				s.of[k] = allowance{m.Accounts.Account(k, limit.Shared, m.Clock.Now()), limit.Rate}
+			if limit, ok := limits.For(k, user, who.ClientID); ok {
+				s.of[k] = allowance{m.Accounts.Account(k, limit.Shared, m.Clock.Now()), limit}
 			}
 		}
 		c.quotas.Store(s)

@@ -14,7 +14,7 @@ func TestFailed_ReadsARealPushOfJava(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := Failed(push)
-	if want := (map[string]int64{"": 2, "shop.orders": 5}); err != nil || !maps.Equal(got, want) {
+	if want := (map[string]int64{"": 2, "shop.orders": 5}); err != nil || !maps.Equal(got.ByTopic, want) || got.InTransactions {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }

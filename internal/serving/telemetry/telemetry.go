@@ -30,12 +30,23 @@ const (
 	OfTopic  = "org.apache.kafka.producer.topic.record.error.total"
 )
 
-// Failed returns the number of records that failed since the client's previous push, by topic. Failures that belong
-// to no topic are under the empty name. The values add up to the client's total count.
-func Failed(push []byte) (map[string]int64, error) {
+// transactionalID is the resource label that a producer with a transactional.id puts into each push.
+const transactionalID = "transactional_id"
+
+// Failures describes the sends that have failed in a producer since its previous push.
+type Failures struct {
+	// ByTopic has the failures that belong to no topic under the empty name. Its values add up to the client's total.
+	ByTopic map[string]int64
+	// InTransactions is true if the producer is transactional. The push has to tell, because a client may push to a
+	// broker to which it has never produced.
+	InTransactions bool
+}
+
+// Failed returns the failures that a push reports.
+func Failed(push []byte) (Failures, error) {
 	var data otlp.MetricsData
 	if err := (proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: depthMax}).Unmarshal(push, &data); err != nil {
-		return nil, fmt.Errorf("read a client's metrics: %w", err)
+		return Failures{}, fmt.Errorf("read a client's metrics: %w", err)
 	}
 	left, claimed := int64(0), map[string]int64{}
 	for _, point := range pointsOf(&data, OfClient) {
@@ -51,7 +62,18 @@ func Failed(push []byte) (map[string]int64, error) {
 	}
 	failed[""] += left
 	maps.DeleteFunc(failed, func(_ string, records int64) bool { return records == 0 })
-	return failed, nil
+	return Failures{ByTopic: failed, InTransactions: isTransactional(&data)}, nil
+}
+
+func isTransactional(data *otlp.MetricsData) bool {
+	for _, resource := range data.GetResourceMetrics() {
+		for _, label := range resource.GetResource().GetAttributes() {
+			if label.GetKey() == transactionalID && label.GetValue().GetStringValue() != "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // pointsOf returns the delta data points of the named metric. It skips cumulative sums, which would be counted

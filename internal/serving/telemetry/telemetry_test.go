@@ -19,9 +19,15 @@ func TestFailed_AddsUpToTheClientsCount(t *testing.T) {
 		{7, 0, counts{"": 7}}, {7, 3, counts{"": 4, "orders": 3}}, {3, 7, counts{"orders": 3}}, {0, 7, nil}, {-1, 0, nil},
 		{math.NaN(), 1, nil}, {math.Inf(1), 1, nil}, {1e300, -5, counts{"": math.MaxInt32}},
 	} {
-		if got, err := Failed(pushtest.Of(t, c.client, "orders", c.orders)); err != nil || !maps.Equal(got, c.want) {
+		if got, err := Failed(pushtest.Of(t, c.client, "orders", c.orders)); err != nil || !maps.Equal(got.ByTopic, c.want) {
 			t.Errorf("%v: %v, %v", c, got, err)
 		}
+	}
+}
+
+func TestFailed_RecognisesATransactionalProducer(t *testing.T) {
+	if got, err := Failed(pushtest.OfTransactional(t, "orders", 9)); err != nil || !got.InTransactions || got.ByTopic["orders"] != 9 {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 
@@ -47,7 +53,7 @@ func FuzzFailed(f *testing.F) {
 	f.Add(pushtest.Of(f, 7, "orders", 3))
 	f.Fuzz(func(t *testing.T, push []byte) {
 		failed, _ := Failed(push)
-		for topic, records := range failed {
+		for topic, records := range failed.ByTopic {
 			if records < 1 {
 				t.Errorf("%d records of %q", records, topic)
 			}

@@ -1,0 +1,83 @@
+package accessadmin
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/drop"
+)
+
+// Throttled holds the clients that quotas have throttled within the time drop.ThrottledFor.
+type Throttled struct {
+	all []drop.Throttling
+	// Unknown has a sentence, without a final period, for each reason why throttled clients may be missing.
+	Unknown []string
+}
+
+// ReadThrottled asks the brokers which clients they have throttled. It reports a failure in Throttled.Unknown, because a
+// user may be allowed to read the quotas but not to describe the cluster.
+func ReadThrottled(ctx context.Context, a *ops.Conn) Throttled {
+	ctx, cancel := context.WithTimeout(ctx, 2*ops.DoorAnswerMax)
+	defer cancel()
+	r, err := ops.Producers(ctx, a, drop.Filter{Topic: new("")}) // The filter leaves out the producers of all topics.
+	if err != nil {
+		return Throttled{Unknown: []string{"the throttled clients are unknown: " + display.Clean(err.Error())}}
+	}
+	t := Throttled{all: r.Throttled}
+	for _, p := range r.BlindSpots {
+		if p.Cause == drop.Silent || p.Cause == drop.Older {
+			t.Unknown = append(t.Unknown, fmt.Sprintf("broker %d has not reported which clients it throttles", p.Broker))
+		}
+	}
+	return t
+}
+
+// By returns the clients that the quotas of one entity have throttled, the longest throttled first.
+func (t Throttled) By(q kadm.DescribedClientQuota) (list []drop.Throttling) {
+	var entity quota.Entity
+	for _, c := range q.Entity {
+		switch part := entity.Part(c.Type); {
+		case part == nil:
+			return nil
+		case c.Name == nil:
+			*part = quota.Everybody()
+		default:
+			*part = quota.Only(*c.Name)
+		}
+	}
+	setFor := entity.String()
+	for _, x := range t.all {
+		if x.SetFor == setFor {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// ThrottledLine is one throttled client, formatted for display. User, ClientID and Delay are empty for an address that
+// opens connections too fast.
+type ThrottledLine struct{ User, ClientID, Address, Quota, Limit, Delay, Last string }
+
+// Lines returns one line for each client and each of the given quotas that has throttled the client.
+func (t Throttled) Lines(quotas kadm.DescribedClientQuotas) (lines []ThrottledLine) {
+	for _, q := range quotas {
+		for _, x := range t.By(q) {
+			line := ThrottledLine{User: display.Clean(strings.TrimPrefix(string(x.User), "User:")), ClientID: display.Clean(x.ClientID),
+				Address: display.Clean(x.Host), Quota: display.Clean(x.Quota), Limit: AmountText(x.Quota, x.Limit),
+				Last: x.Last.UTC().Format(time.RFC3339)}
+			if x.Seconds > 0 {
+				line.Delay = dropadvice.ThrottleTime(x)
+			}
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,65 @@
+package dropadvice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/serving/drop"
+)
+
+const (
+	topicsShown  = 10
+	clientsShown = 3
+)
+
+// MissingTopic is the warning about one topic that does not exist and that clients keep asking for.
+type MissingTopic struct {
+	What          string // Names the clients and the topic.
+	Why           string
+	CreateCommand string
+	// Alternative is the other fix, as a sentence without its final period. It is empty if no client asks the brokers to
+	// create the topic.
+	Alternative string
+}
+
+// MissingTopics returns the warnings about the topics that have been missing longest, and the number of further topics.
+func MissingTopics(all []drop.MissingTopic) (warnings []MissingTopic, more int) {
+	var names []string
+	byTopic := map[string][]drop.MissingTopic{}
+	for _, m := range slices.SortedStableFunc(slices.Values(all), func(x, y drop.MissingTopic) int { return x.First.Compare(y.First) }) {
+		if byTopic[m.Topic] == nil {
+			names = append(names, m.Topic)
+		}
+		byTopic[m.Topic] = append(byTopic[m.Topic], m)
+	}
+	for _, name := range names[:min(len(names), topicsShown)] {
+		warnings = append(warnings, explainMissing(name, byTopic[name]))
+	}
+	return warnings, len(names) - len(warnings)
+}
+
+// explainMissing words the warning about one topic. The first of the clients has been asking longest.
+func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
+	var who []string
+	for _, c := range clients[:min(len(clients), clientsShown)] {
+		who = append(who, describeClient(c.Writer, c.Host))
+	}
+	subject, verb := strings.Join(who, ", "), " keeps"
+	if len(clients) > 1 {
+		verb = " keep"
+	}
+	if more := len(clients) - len(who); more > 0 {
+		subject += fmt.Sprintf(" and %d more", more)
+	}
+	w := MissingTopic{What: subject + verb + " asking for topic " + shell.Visible(topic) + ", which does not exist",
+		Why: "requests for the topic have failed since " + clients[0].First.UTC().Format(time.RFC3339) +
+			"; a producer cannot write to the topic, and a consumer gets no records",
+		CreateCommand: shell.Holdfast("topic create", topic).String()}
+	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation }) {
+		w.Alternative = "To create topics on demand, as Kafka does by default, run `holdfast cluster config set auto.create.topics.enable=true`"
+	}
+	return w
+}

@@ -1,0 +1,97 @@
+package drop
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A client is reported once it has asked for a missing topic asksMin times, and for long enough. That rules out a
+// probe, a check before the topic is created, and a broker that learns of a new topic a moment late.
+const (
+	asksMin = 5
+	// askSpacing makes the quick retries of one attempt count as a single ask.
+	askSpacing = time.Second
+	// askingMin applies to a client that expects the broker to create the topic. waitingMin applies to any other
+	// client, which may be waiting on purpose until somebody creates the topic.
+	askingMin  = 30 * time.Second
+	waitingMin = 5 * time.Minute
+	// askingEndsAfter is the pause after which a client counts as having stopped.
+	askingEndsAfter = 2 * time.Minute
+)
+
+// MissingTopic describes a client that asks for the metadata of a topic that does not exist. The client may be a
+// producer, a consumer or an admin client, so this is no evidence of dropped records.
+type MissingTopic struct {
+	Writer
+	Host string `json:"host"`
+	// ExpectsCreation is true if the client asks the broker to create the topic, and auto.create.topics.enable is false.
+	ExpectsCreation bool `json:"expects_creation"`
+	Period
+}
+
+func (m MissingTopic) owner() Owner { return OwnerOf(m.Writer, Client{Host: m.Host}) }
+
+func (m *MissingTopic) include(more MissingTopic) {
+	if !more.Last.Before(m.Last) {
+		m.Host = more.Host
+	}
+	m.ExpectsCreation = m.ExpectsCreation || more.ExpectsCreation
+	m.Period.include(more.Period)
+}
+
+// MissingTopics tracks the clients that ask one broker for topics that do not exist. The zero value is empty. It is
+// not safe for concurrent use.
+type MissingTopics struct{ table recent[Writer, asking] }
+
+type asking struct {
+	MissingTopic
+	asks        int
+	lastCounted time.Time
+}
+
+// Note records one request for a missing topic, and ignores x.Period. The topic name may alias a request buffer.
+func (t *MissingTopics) Note(x MissingTopic, now time.Time) {
+	x.Topic, x.Period = strings.Clone(x.Topic), Period{now, now}
+	a := t.table.touch(x.Writer, x.owner(), now, askingEndsAfter)
+	if a == nil {
+		return
+	}
+	a.Writer = x.Writer
+	a.include(x)
+	if now.Sub(a.lastCounted) >= askSpacing {
+		a.asks, a.lastCounted = a.asks+1, now
+	}
+}
+
+// Expire forgets the clients that have stopped asking, and the topics for which `exists` returns true.
+func (t *MissingTopics) Expire(now time.Time, exists func(topic string) bool) {
+	t.table.expire(now, func(w Writer) bool { return exists(w.Topic) })
+}
+
+// List returns the clients that match the filter and keep asking, in no particular order. Call Expire first.
+func (t *MissingTopics) List(f Filter) (list []MissingTopic) {
+	for w, row := range t.table.rows {
+		least := waitingMin
+		if row.value.ExpectsCreation {
+			least = askingMin
+		}
+		if a := &row.value; a.asks >= asksMin && a.Last.Sub(a.First) >= least && f.selects(w) {
+			list = append(list, a.MissingTopic)
+		}
+	}
+	return list
+}
+
+// mergeMissingTopics sorts the rows of several brokers, and combines the rows of the same topic, user and client id.
+func mergeMissingTopics(all []MissingTopic) (merged []MissingTopic) {
+	slices.SortStableFunc(all, func(x, y MissingTopic) int { return x.compare(y.Writer) })
+	for _, m := range all {
+		if last := len(merged) - 1; last >= 0 && merged[last].Writer == m.Writer {
+			merged[last].include(m)
+		} else {
+			merged = append(merged, m)
+		}
+	}
+	return merged
+}

@@ -1,0 +1,123 @@
+package brokers_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/doctor"
+	"holdfast/internal/ops/health"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/telemetry/pushtest"
+)
+
+// clientWarnings returns the warnings of health and of the doctor about clients, one in each line. The cluster must
+// be healthy.
+func (s dropRig) clientWarnings() (ofHealth, ofDoctor string) {
+	s.t.Helper()
+	settle()
+	c := ops.DefaultClient()
+	c.Secured.Network, c.Brokers = s.world.Network.Host("client"), []string{s.boxes[0].address()}
+	client, links, err := c.NewClient(clock.Real{})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer client.Close()
+	conn, adm := &ops.Conn{Client: client, Links: links, Config: &c, Target: c.Target(), Clock: clock.Real{}}, kadm.NewClient(client)
+	h, err := health.Check(s.t.Context(), conn, adm)
+	if err != nil || !h.Healthy {
+		s.t.Fatalf("the cluster is not healthy: %v, %v", h.Reasons, err)
+	}
+	for _, w := range h.Warnings {
+		if strings.Contains(w, `client "`) {
+			ofHealth += w + "\n"
+		}
+	}
+	facts, err := doctor.Survey(s.t.Context(), conn, adm, nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r := risk.Assess(facts)
+	for _, f := range append(r.Findings, r.Topic("orders").Findings...) {
+		if strings.Contains(f.What, `client "`) {
+			ofDoctor += strings.Join(append([]string{string(f.Cause), f.What, f.Advice}, f.Commands...), " ") + "\n"
+		}
+	}
+	return ofHealth, ofDoctor
+}
+
+// wantClientWarnings checks that health and the doctor each have `count` warnings about clients, with all the texts.
+func (s dropRig) wantClientWarnings(count int, texts ...string) {
+	s.t.Helper()
+	ofHealth, ofDoctor := s.clientWarnings()
+	for _, got := range []string{ofHealth, ofDoctor} {
+		if strings.Count(got, "\n") != count || strings.Contains(got, "dropped") {
+			s.t.Errorf("want %d warnings, and none about dropped records:\n%s", count, got)
+		}
+		for _, text := range texts {
+			if !strings.Contains(got, text) {
+				s.t.Errorf("%q is missing:\n%s", text, got)
+			}
+		}
+	}
+}
+
+func TestMissingTopic_IsReportedWhileAClientKeepsAsking(t *testing.T) {
+	withDropRig(t, func(s dropRig) {
+		shipper, admin := s.client(kgo.ClientID("shipper")), s.client(kgo.ClientID("deployer"))
+		defer shipper.Close()
+		defer admin.Close()
+		ask := func(c *kgo.Client, create bool, topics ...string) {
+			q := kmsg.NewPtrMetadataRequest()
+			q.AllowAutoTopicCreation = create
+			for _, name := range topics {
+				q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+			}
+			if _, err := q.RequestWith(s.t.Context(), c.Broker(2)); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		keepAsking := func(times int) {
+			for range times {
+				ask(shipper, true, "orders", "logs", "typo", "not a name", kafka.OffsetsTopic)
+				ask(admin, false, "planned")
+				<-time.After(5 * time.Second)
+			}
+		}
+		keepAsking(3)
+		s.wantClientWarnings(0)
+		keepAsking(5)
+		s.wantClientWarnings(2, `client "shipper"`, "holdfast topic create logs", "topic typo", "auto.create.topics.enable=true")
+		s.createOn(s.c, "logs", 1, "2", 1, 2, 3)
+		s.awaitISR(s.c, "logs", 0, 3)
+		s.wantClientWarnings(1, "topic typo")
+		<-time.After(2 * time.Minute)
+		s.wantClientWarnings(0)
+	})
+}
+
+// The client pushes its metrics to a broker that has seen none of its writes.
+func TestFailedSends_WarnOnlyOutsideTransactions(t *testing.T) {
+	withDropRig(t, func(s dropRig) {
+		push := func(id string, metrics []byte) {
+			c := s.client(kgo.SoftwareNameAndVersion(drop.Java, "4.1.0"), kgo.ClientID(id))
+			defer c.Close()
+			given := request[*kmsg.GetTelemetrySubscriptionsResponse](s.t, c, kmsg.NewPtrGetTelemetrySubscriptionsRequest())
+			request[*kmsg.PushTelemetryResponse](s.t, c,
+				&kmsg.PushTelemetryRequest{ClientInstanceID: given.ClientInstanceID, SubscriptionID: given.SubscriptionID, Metrics: metrics})
+		}
+		push("enrich", pushtest.OfTransactional(s.t, "orders", 9))
+		wantDrops(s.t, s.c, 0, "orders/enrich: 9 reported")
+		s.wantClientWarnings(0)
+		push("flink", pushtest.Of(s.t, 4, "orders", 4))
+		s.wantClientWarnings(1, `client "flink"`, "4 sends reported failed; the program may have repeated the sends")
+	})
+}
