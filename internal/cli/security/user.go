@@ -100,7 +100,7 @@ func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
 			del = append(del, kadm.DeleteSCRAM{User: p.User, Mechanism: m})
 		}
 	}
-	answers, err := adm.AlterUserSCRAMs(ctx, del, upsert)
+	answers, err := alterCredentials(ctx, adm, del, upsert)
 	if err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	if err := a.Confirm(yes, question); err != nil {
 		return err
 	}
-	answers, err := adm.AlterUserSCRAMs(ctx, del, nil)
+	answers, err := alterCredentials(ctx, adm, del, nil)
 	if err != nil {
 		return err
 	}
