@@ -154,3 +154,29 @@ func TestMirror_MoveBackNeedsItsRights(t *testing.T) {
 	}
 	s.new.run(back).want(t, 0, "the 3 records written here, and the offsets of 1 group")
 }
+
+func TestMirror_MoveBackNamesWhatWillDiffer(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders retired -p 1").want(t, 0)
+	s.old.produce("orders", numbered(0, 5)).want(t, 0)
+	s.old.run("group seek billing --topic orders --to end --yes").want(t, 0)
+	s.old.operate("acl create gone --allow read --topic orders").want(t, 0)
+	s.new.mirror("create old --topics .* -y").want(t, 0)
+	s.new.mirror("promote old --idle 0s -y").want(t, 0, "Failback ends when retention.ms (7 days) removes")
+	s.new.run("topic delete retired -y").want(t, 0)
+	s.new.run("topic trim orders -o 2 -y").want(t, 0)
+	s.new.run("topic create refunds -p 1").want(t, 0)
+	s.new.run("group seek audit --topic refunds --to end --yes").want(t, 0)
+	s.new.run("topic alter orders --set max.message.bytes=2000000").want(t, 0)
+	s.new.run("topic add-partitions orders -n 1").want(t, 0)
+	s.new.run("group config set workers share.delivery.count.limit=3").want(t, 0)
+	s.new.operate("acl create ann --allow read --topic refunds").want(t, 0)
+	s.new.produce("orders -p 1", numbered(0, 15)).want(t, 0)
+
+	s.new.mirror("move-back old -y --source-brokers "+s.old.Addresses[0]).want(t, 0, "stay here with their records: refunds",
+		"still exist at the source: retired", "and stay here: audit", "max.message.bytes is 2000000 here and 1048588 at the source",
+		"share.delivery.count.limit is 3 here and not set at the source", "User:ann", "User:gone",
+		"old records that were deleted here: orders-0")
+	s.old.run("group seek billing --shift 0 --export").want(t, 0, "orders,1,0")
+}

@@ -142,13 +142,14 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 	for _, g := range p.Log().GivenUp() {
 		givenUp = append(givenUp, admin.GivenUp{From: g.From, To: g.To, At: g.At, Reason: g.Reason})
 	}
+	compacted := p.Log().CompactionState()
 	return admin.Partition{
 		Topic: p.Topic(), Index: p.ID().Partition,
 		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, RefusesFor: d.RefusesFor, MinISR: state.MinISR,
 		Electable: state.ELR, Refused: d.Refused, Arriving: healthcheck.Arriving(state.Adding, state.Removing),
-		Planned: state.Move != meta.NotPlanned, Mirror: d.Mirror,
+		Planned: state.Move != meta.NotPlanned, Mirror: d.Mirror, Compacted: compacted.SupersedeEnd, Reaped: compacted.Reaped,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,
 		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),

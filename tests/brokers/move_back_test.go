@@ -389,14 +389,60 @@ func (f *txnFlock) awaitFewer(topic string, below int) {
 	f.within(5*time.Minute, topic+" is compacted", func() bool { return len(f.records(topic)) < below })
 }
 
-func TestMoveBack_RefusesWhatIsCompactedHere(t *testing.T) {
+// startCompacted promotes a compacted topic with ten keys, and waits until compaction has left these records:
+// eight from the source, a tombstone for key-9, and the offsets 19, 20 and 21 for the keys 0 and 1.
+func startCompacted(t *testing.T, settings ...string) sites {
+	s := startPromoted(t, 1, slices.Concat(compactsSoon, settings)...)
+	s.here.putRecord(&kgo.Record{Topic: "orders", Key: []byte("key-9")})
+	s.here.writeKeyed("orders", 11, 21, 2)
+	<-time.After(5 * time.Second)
+	s.here.writeKeyed("orders", 21, 22, 2)
+	s.here.awaitFewer("orders", 12)
+	return s
+}
+
+func TestMoveBack_ReturnsWhatSurvivesCompaction(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		s := startPromoted(t, 1, compactsSoon...)
-		s.here.writeKeyed("orders", 10, 20, 2)
-		<-time.After(5 * time.Second)
-		s.here.writeKeyed("orders", 20, 21, 2)
-		s.here.awaitFewer("orders", 15)
+		s := startCompacted(t)
+		s.there.setTopic("orders", "min.compaction.lag.ms", "86400000")
+		s.here.seek("billing", "orders", 15)
+		if w := s.link().FailbackWindow(t.Context(), s.status()); len(w.EndsWhen) != 1 || len(w.Ended)+len(w.Unknown) > 0 {
+			t.Errorf("the status says %+v", w)
+		}
+		plan := s.wantFailback(s.failbackOf("orders"))
+		here, there := s.here.records("orders"), s.there.records("orders")
+		isSame := func(a, b string) bool { return a[strings.Index(a, " "):] == b[strings.Index(b, " "):] }
+		if n := plan.Topics[0].Records; n > 4 || !plan.Topics[0].Compacted || !slices.EqualFunc(here[7:], there[10:], isSame) {
+			t.Errorf("%d records went back. Here:\n%q\nthere:\n%q", n, here, there)
+		}
+		if got := s.there.position("billing", "orders"); got != 11 {
+			t.Errorf("the group is at %d, and should be just after the tombstone", got)
+		}
+		s.wantLate(0)
+	})
+}
+
+func TestMoveBack_RefusesOnceATombstoneIsRemoved(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startCompacted(t, "delete.retention.ms", "60000")
+		s.here.within(10*time.Minute, "the status says that the failback has ended", func() bool {
+			return len(s.link().FailbackWindow(t.Context(), s.status()).Ended) == 1
+		})
 		s.wantKept(s.failbackOf("orders"), failback.Removed, "orders-0")
+	})
+}
+
+func TestMoveBack_RefusesWhatIsCompactedAfterAPartialReturn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPromoted(t, 1, slices.Concat(compactsSoon, smallBatches, []string{"min.compaction.lag.ms", "86400000"})...)
+		s.here.writeKeyed("orders", 10, 50, 3)
+		s.interrupt(2)
+		s.abortFailback(s.failbackOf("orders"), false)
+		s.here.setTopic("orders", "min.compaction.lag.ms", "0")
+		<-time.After(5 * time.Second)
+		s.here.writeKeyed("orders", 50, 51, 3)
+		s.here.awaitFewer("orders", 20)
+		s.wantKept(s.failbackOf("orders"), failback.Recompacted, "orders-0")
 	})
 }
 

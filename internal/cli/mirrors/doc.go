@@ -22,5 +22,6 @@
 //	promote.go          mirror promote
 //	promote_partial.go  mirror promote: output about the topics, producers and groups that stay at the source
 //	failback.go         mirror move-back
+//	differences.go      output about what differs after a move, and how long a failback is possible
 //	schemas.go          output about schemas
 package mirrors

@@ -25,6 +25,9 @@ The command closes the topics here, waits for open transactions, writes the reco
 since the promotion to the source, in order and once, and sets the groups there to the matching records.
 Then start the clients with the source's address. It deletes nothing. After an interruption, run it again.
 
+The plan lists what does not go back: topics and groups that were created here, and settings, users, ACLs
+and quotas that differ between the clusters.
+
 It is the only command that writes to a source, and never uses the link's login: name the source and a
 login with the --source flags.
 
@@ -211,6 +214,9 @@ func writeFailbackPlan(p *page, plan failbacksteps.Plan, wide bool) {
 	}
 	writeSchemasLeft(p, plan.Schemas)
 	for _, t := range plan.Topics {
+		if t.Compacted {
+			p.Line("%s is compacted: the source gets the surviving records and tombstones, and not the values that they replaced.", t.Topic)
+		}
 		if t.Adds > 0 {
 			p.Line("%s gets %s more at the source.", t.Topic, count(t.Adds, "partition"))
 		}
@@ -220,6 +226,7 @@ func writeFailbackPlan(p *page, plan failbacksteps.Plan, wide bool) {
 		}
 	}
 	writeFailbackGroups(p, plan, wide)
+	writeDifferences(p, plan.Differences, wide)
 }
 
 // spansShown is the number of partitions that a failback plan lists without -O wide.
@@ -289,7 +296,11 @@ func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 			for _, x := range m.Starts {
 				places = append(places, fmt.Sprintf("%s-%d", x.Topic, x.Partition))
 			}
-			p.Line("group %s has no offset here for %s, and gets every job that the source has there", m.Group, display.SomeNames(places))
+			noun := "record"
+			if m.Share {
+				noun = "job"
+			}
+			p.Line("group %s has no offset here for %s, and gets every %s that the source has there", m.Group, display.SomeNames(places), noun)
 		}
 		if len(m.Subscribed) > 0 {
 			p.Line("group %s waits for %s, which the source does not have, and is subscribed to that there", m.Group,
@@ -300,6 +311,7 @@ func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 			p.Line("warning: group %s also has offsets in what stays here: %s", m.Group, display.SomeNames(m.Left))
 		}
 	}
+	writeRedeliveries(p, plan.Redeliveries...)
 	if len(plan.Staying) > 0 {
 		p.Line("These groups stay here: %s. If one of them writes to these topics, stop it, and name it with --groups.",
 			display.SomeNames(plan.Staying))

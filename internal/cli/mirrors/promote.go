@@ -207,6 +207,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeMoves(p, plan.Groups, wide)
+		writeRedeliveries(p, plan.Redeliveries...)
 		writeSettings(p, plan.Settings...)
 		return
 	}
@@ -232,6 +233,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
 	}
 	writeMoves(p, plan.Groups, wide)
+	writeRedeliveries(p, plan.Redeliveries...)
 	writeSettings(p, plan.Settings...)
 	writeRemaining(p, plan.Partial, wide)
 	if plan.Unmirrored.Count > 0 {
@@ -239,6 +241,8 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	if o.promotion.Force {
 		o.writeLoss(p, plan)
+	} else {
+		writeFailbackWindow(p, plan.Failback, wide)
 	}
 	writeSchemas(p, plan.Schemas)
 	writeSchemaProblems(p, plan.Schemas)

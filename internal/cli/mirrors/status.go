@@ -22,7 +22,8 @@ import (
 
 const statusLong = `Show how far the links have copied: the lag in offsets, the bytes and the time left, the replication
 lag (RPO) of a standby, and what is wrong. After a promotion it names the offsets that were still
-written at the source. -O wide has a row for each partition.
+written at the source, and what will end or has ended the time for a failback. -O wide has a row for
+each partition.
 
 Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 
@@ -30,6 +31,8 @@ Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 type statusResult struct {
 	Links  []mirrorstatus.Link `json:"links"`
 	Unused []string            `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
+	// Failback says, by link, how long the promoted topics can fail back.
+	Failback map[string]cutover.FailbackWindow `json:"failback,omitempty"`
 }
 
 func statusCommand(a *connect.App) *cobra.Command {
@@ -70,12 +73,16 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 		return err
 	}
 	all, verdict := statusResult{Links: []mirrorstatus.Link{}, Unused: told.Unused}, error(nil)
+	all.Failback = map[string]cutover.FailbackWindow{}
 	for _, s := range told.Links {
 		l := mirrorstatus.Summarize(s)
 		if trouble.HasProblem(l.Problems) {
 			verdict = command.Exit(command.ExitBad)
 		}
 		all.Links = append(all.Links, l)
+		if w := (cutover.Link{Conn: a.Conn, Name: s.Name}).FailbackWindow(ctx, s); len(w.EndsWhen)+len(w.Ended)+len(w.Unknown) > 0 {
+			all.Failback[s.Name] = w
+		}
 	}
 	return display.CmpOr(a.Show(all, func(p *page, wide bool) {
 		for i, l := range all.Links {
@@ -84,6 +91,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			}
 			writeLink(p, l, asked)
 			writeOmitted(p, l, wide)
+			writeFailbackWindow(p, all.Failback[l.Name], wide)
 			for _, n := range told.Links[i].SettingsDiffer {
 				p.Line("warning: group %s: %s", n.Group, n.Text)
 			}

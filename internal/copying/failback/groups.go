@@ -38,6 +38,8 @@ type Groups struct {
 	Safe map[kafka.TopicPartition]kafka.Offset
 	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
 	GroupDigests map[string][]uint64
+	// Added holds the partitions that were added to the topics that fail back since their promotion.
+	Added []kafka.TopicPartition
 	// Named holds the groups that the operator wants to fail back, even if they read none of the topics that fail
 	// back.
 	Named []string
@@ -60,8 +62,8 @@ type GroupReset struct {
 	// Unmatched names the topics in which the group has local offsets but gets none at the source, because the
 	// source has other records.
 	Unmatched []string `json:"unmatched,omitzero"`
-	// Starts holds the source's log start offsets for the partitions in which a share group would otherwise have no
-	// offset there.
+	// Starts holds the source's log start offsets for the partitions in which the group would otherwise have no
+	// offset there. For a consumer group, these are only the partitions that were added after the promotion.
 	Starts []Offset `json:"starts,omitzero"`
 	// Subscribed names the topics that a share group reads and that the source does not have. The failback
 	// subscribes the group to them at the source.
@@ -138,7 +140,7 @@ func (g Groups) Choose() (c GroupPlan) {
 				"set its offsets there with `holdfast group seek`, and leave it out of --groups")
 		case len(m.Offsets)+len(m.Subscribed) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
-		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Subscribed) > 0, isNamed:
+		case len(m.Offsets)+len(m.Further)+len(m.Unverified)+len(m.Unmatched)+len(m.Subscribed)+len(m.Starts) > 0, isNamed:
 			c.Resets = append(c.Resets, m)
 		}
 	}
@@ -250,7 +252,27 @@ func (g Groups) resetOf(name string, here, there mirrorsource.Group, isBound boo
 	if isBound || len(m.Offsets) > 0 {
 		m.Subscribed = missingSubscriptions(here, there, m.Offsets)
 	}
+	m.Starts = g.startsInAdded(here, there)
 	return m
+}
+
+// startsInAdded returns offset 0 for each added partition of a consumer group's topics in which the group has no
+// offset. With auto.offset.reset=latest, the group would skip the records that the failback writes there.
+func (g Groups) startsInAdded(here, there mirrorsource.Group) (starts []Offset) {
+	if len(g.Added) == 0 || here.IsShare() || there.IsShare() {
+		return nil
+	}
+	has, reads := offsetsOf(here), map[string]bool{}
+	maps.Copy(has, offsetsOf(there))
+	for at := range has {
+		reads[at.Topic] = true
+	}
+	for _, at := range g.Added {
+		if _, hasOffset := has[at]; reads[at.Topic] && !hasOffset {
+			starts = append(starts, Offset{Topic: at.Topic, Partition: at.Partition, Here: kafka.NoOffset, Was: kafka.NoOffset})
+		}
+	}
+	return starts
 }
 
 func (g Groups) raise(m *GroupReset, x Offset) {

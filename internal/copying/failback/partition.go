@@ -28,6 +28,8 @@ type Partition struct {
 	// Producer is the producer id with which every run of the failback writes to the source. It is NoProducerID
 	// before the first run.
 	Producer kafka.ProducerID
+	// Compaction is the state of the local log. The caller must verify after a walk that the state still holds.
+	Compaction Compaction
 }
 
 // Cursor is a position in a failback: a local offset (Here), and the source offset (There) that the first committed
@@ -65,7 +67,7 @@ func (p Partition) sequenceAt(there kafka.Offset) kafka.Sequence {
 
 func removed(at kafka.Offset) error {
 	return mirrorsource.Errorf(Removed,
-		"retention, a trim or compaction has removed offset %d here, which was written after the promotion", at)
+		"retention or a trim has removed offset %d here, which was written after the promotion", at)
 }
 
 func trimmed(at kafka.Offset) error {
@@ -96,26 +98,31 @@ func (p Partition) checkEnds(from Cursor) error {
 }
 
 // Walk calls `visit` for each committed local record from the cursor `from` on, in order. Records that the source
-// already has are compared with the source's records first.
+// already has are compared with the source's records first. The comparison is complete only if Walk returns nil.
 func (p Partition) Walk(from Cursor, visit func(Record) error) error {
+	return p.walk(from, &unseenKeys{}, visit)
+}
+
+func (p Partition) walk(from Cursor, unseen *unseenKeys, visit func(Record) error) error {
 	if err := p.checkEnds(from); err != nil {
 		return err
 	}
 	here := batchReader{fetch: p.Here.Fetch, next: from.Here, end: p.Here.End, gone: removed}
-	t := sourceTail{of: p, log: batchReader{fetch: p.There.Fetch, next: from.There, end: p.There.End, gone: trimmed}}
+	t := sourceTail{of: p, unseen: unseen, log: batchReader{fetch: p.There.Fetch, next: from.There, end: p.There.End, gone: trimmed}}
 	for there := from.There; ; {
 		b, due, more, err := here.batch()
 		switch {
 		case err != nil:
 			return err
-		case !more && there < p.There.End:
-			return written(there)
 		case !more:
-			return nil
+			return t.finish(there)
 		// Missing offsets mean that records were removed. A gap batch is exempt, because the loss ledger already
 		// records its offsets as lost.
 		case b.BaseOffset > due, int64(b.Count) <= int64(b.LastOffsetDelta) && !b.IsGap():
-			return removed(due)
+			if err := p.Compaction.checkHole(due); err != nil {
+				return err
+			}
+			t.hasLocalHole = true
 		}
 		records, err := recordsOf(b, due, p.Here.End)
 		if err != nil {
@@ -145,27 +152,68 @@ type sourceTail struct {
 	records     []record.Record
 	isRestamped bool // true if the source replaced the timestamps (LogAppendTime)
 	epoch       kafka.ProducerEpoch
+	// hasLocalHole is true once the walk has skipped local offsets that compaction has removed.
+	hasLocalHole bool
+	unseen       *unseenKeys
 }
 
 // compare checks that the source's record at x.There equals the local record x. A record that compaction has
-// removed at the source is accepted if the sequence number of a later batch accounts for it.
+// removed at the source is accepted if the sequence number of a later batch accounts for it, and checkUnseen later
+// finds its key.
 func (t *sourceTail) compare(x *Record) error {
 	for x.IsPresent && t.proven <= x.There {
 		if err := t.read(x.There); err != nil {
 			return err
 		}
 	}
-	if x.Epoch = t.epoch; !x.IsPresent || len(t.records) == 0 || t.records[0].Offset > x.There {
+	if x.Epoch = t.epoch; !x.IsPresent {
+		return t.checkUnseen()
+	}
+	if len(t.records) == 0 || t.records[0].Offset > x.There {
+		// The source may have removed an expired tombstone. After a local hole, a missing tombstone may instead
+		// never have been sent.
+		t.unseen.add(x.Record, x.Value == nil && !t.hasLocalHole)
 		return nil
 	}
 	r := t.records[0]
 	if t.records = t.records[1:]; t.isRestamped {
 		x.Timestamp = r.Timestamp
 	}
-	if !isSame(r, x.Record) {
-		return mirrorsource.Errorf(Written, "offset %d at the source is not the record that offset %d has here", x.There, x.Offset)
+	switch {
+	case isSame(r, x.Record):
+		t.unseen.settle(x.Key)
+		return nil
+	case t.of.Compaction != NotCompacted:
+		return recompacted(x.There)
 	}
-	return nil
+	return mirrorsource.Errorf(Written, "offset %d at the source is not the record that offset %d has here", x.There, x.Offset)
+}
+
+// checkUnseen returns an error if a record that the source lacks has no later record with the same key there. The
+// caller must have compared all of the source's records. Too many keys to check are accepted only without a local
+// hole, because then no record can have moved to a lower offset.
+func (t *sourceTail) checkUnseen() error {
+	if t.unseen.isFull && !t.hasLocalHole || !t.unseen.isFull && len(t.unseen.values) == 0 {
+		return nil
+	}
+	return recompacted(t.of.There.End - 1)
+}
+
+// finish returns an error unless the source's records end at the offset `there`, where the local records end.
+func (t *sourceTail) finish(there kafka.Offset) error {
+	if there >= t.of.There.End {
+		return t.checkUnseen()
+	}
+	// The source has more records. If the failback wrote them, the local log has shrunk since.
+	for t.hasLocalHole && t.proven <= there {
+		if err := t.read(there); err != nil {
+			return err
+		}
+	}
+	if t.hasLocalHole {
+		return recompacted(there)
+	}
+	return written(there)
 }
 
 func (t *sourceTail) read(wanted kafka.Offset) error {
@@ -272,6 +320,9 @@ type Survey struct {
 	Matches map[kafka.Offset]kafka.Offset
 	// End says where the records that the source already has end.
 	End End
+	// LastExpired is the local offset of the last failed-back tombstone that compaction at the source has already
+	// removed, or NoOffset. A group at or below that offset would never learn of the deletion there.
+	LastExpired kafka.Offset
 }
 
 // Survey compares all records that the source already has, counts the remaining records, and translates the given
@@ -284,7 +335,8 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 		s.Matches[offsets[0]] = min(offsets[0], p.Base)
 	}
 	var last *Record
-	err := p.Walk(p.Beginning(), func(x Record) error {
+	var unseen unseenKeys
+	err := p.walk(p.Beginning(), &unseen, func(x Record) error {
 		if x.IsPresent {
 			last = &x
 		}
@@ -296,7 +348,7 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	for _, offset := range offsets {
 		s.Matches[offset] = p.Base.Add(s.Records)
 	}
-	s.End = p.endAfter(last)
+	s.End, s.LastExpired = p.endAfter(last), unseen.lastExpired()
 	return s, err
 }
 

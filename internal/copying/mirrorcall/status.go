@@ -247,6 +247,14 @@ type Topic struct {
 // IsCopying reports whether the topic is still a mirror, that is, has not been promoted.
 func (t Topic) IsCopying() bool { return len(t.Partitions) > 0 }
 
+// FirstOwn returns the lowest offset that a producer's record may have in a partition of a promoted topic.
+func (t Topic) FirstOwn(index kafka.PartitionIndex) kafka.Offset {
+	if int(index) >= len(t.Ends) || t.Ends[index] == kafka.NoOffset {
+		return 0
+	}
+	return t.Ends[index].Add(t.Failback.Skip)
+}
+
 // Links is the response of the admin route /v1/mirrors.
 type Links struct {
 	Links []Status `json:"links"`

@@ -39,7 +39,7 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 		for i := range answer.Groups {
 			if told, into := &answer.Groups[i], groups[answer.Groups[i].GroupID]; into != nil {
 				into.Commits, into.Error = startsOf(told)
-				into.ShareTopics = shareTopicsOf(told, into.ShareMemberTopics)
+				into.ShareTopics, into.Backlogs = shareTopicsOf(told, into.ShareMemberTopics), backlogsOf(told)
 			}
 		}
 	}
@@ -58,6 +58,17 @@ func shareTopicsOf(g *wire.DescribeShareGroupOffsetsResponseGroup, ofMembers []s
 		names = append(names, t.Topic)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+func backlogsOf(g *wire.DescribeShareGroupOffsetsResponseGroup) (list []mirrorsource.Backlog) {
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if p.StartOffset >= 0 && p.Lag > 0 {
+				list = append(list, mirrorsource.Backlog{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition), Records: p.Lag})
+			}
+		}
+	}
+	return list
 }
 
 func startsOf(g *wire.DescribeShareGroupOffsetsResponseGroup) (commits []mirrorsource.Commit, _ *mirrorsource.Error) {

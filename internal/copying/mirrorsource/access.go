@@ -19,12 +19,6 @@ type Access struct {
 	QuotasError *Error `json:"quotas_error,omitzero"`
 }
 
-// BrokerKeys are the broker configs that control access, and the default retention of records, offsets and producer
-// state.
-var BrokerKeys = []string{"security.mode", "authorizer.class.name", "allow.everyone.if.no.acl.found", "super.users",
-	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "log.cleaner.delete.retention.ms",
-	"offsets.retention.minutes", "transactional.id.expiration.ms", "producer.id.expiration.ms", "transaction.max.timeout.ms"}
-
 // Hidden replaces the value of a config that is set but sensitive, so that the source does not report it. Kafka
 // treats its authorizer's configs this way.
 const Hidden = "(hidden)"

@@ -119,6 +119,8 @@ type Group struct {
 	// ShareTopics holds all topics that a share group is known to read, sorted. The topics need not exist, and the
 	// group need not have offsets in them.
 	ShareTopics []string `json:"queues,omitzero"`
+	// Backlogs holds a share group's unfinished records in the partitions for which the cluster reports any.
+	Backlogs []Backlog `json:"backlogs,omitzero"`
 	// Subscribed holds the topics that the members of a consumer group subscribe to. It is empty if the group has
 	// no members, or if some member does not report its topics.
 	Subscribed []string `json:"subscribed,omitzero"`

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -126,6 +127,28 @@ func (g grants) without(here grants) (users, rules, quotas []string) {
 	return users, rules, quotas
 }
 
+// AccessNames describes some users, ACLs and quotas of a cluster.
+type AccessNames struct{ Users, ACLs, Quotas []string }
+
+// AccessOnlyIn returns the users, ACLs and quotas that the cluster `a` has and the cluster `other` lacks. A quota
+// is shown with its value, because the other cluster may have another value.
+func AccessOnlyIn(a, other mirrorsource.Access) (x AccessNames) {
+	ours, theirs := grantsOf(a), grantsOf(other)
+	for i, r := range theirs.rules {
+		theirs.rules[i] = onCluster(r)
+	}
+	slices.SortFunc(theirs.rules, access.Rule.Compare)
+	x.Users, x.ACLs, _ = ours.without(theirs)
+	for _, e := range slices.SortedFunc(maps.Keys(ours.quotas), quota.Entity.Compare) {
+		for _, key := range slices.Sorted(maps.Keys(ours.quotas[e])) {
+			if value, has := theirs.quotas[e][key]; !has || value != ours.quotas[e][key] {
+				x.Quotas = append(x.Quotas, fmt.Sprintf("%s=%s of %s", key, strconv.FormatFloat(ours.quotas[e][key], 'f', -1, 64), e))
+			}
+		}
+	}
+	return x
+}
+
 // onCluster gives an ACL on the cluster resource the standard cluster name, which is the name that the ACL gets
 // from an access file.
 func onCluster(r access.Rule) access.Rule {
@@ -201,7 +224,8 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 		return Export{}, failure.WithFix(why, "%s.", accessFix)
 	}
 	g := grantsOf(a.Access)
-	x := Export{File: g.file(), Passwords: g.users, NotExported: g.unsupported, WidensAccess: g.denies}
+	x := Export{File: g.file(), Passwords: g.users, NotExported: append(g.unsupported, superUsersLeftOut(a.Access)...),
+		WidensAccess: g.denies}
 	for _, why := range []*mirrorsource.Error{a.Access.UsersError, a.Access.QuotasError} {
 		if why != nil {
 			x.NotExported = append(x.NotExported, why.Text)

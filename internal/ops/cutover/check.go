@@ -30,7 +30,7 @@ const (
 // Finding is one result of the pre-migration check.
 type Finding struct {
 	Level Level `json:"level"`
-	// About is one of: source, topics, settings, disks, groups, users, acls, quotas, readers or defaults.
+	// About is one of: source, topics, settings, disks, groups, users, acls, quotas, readers, defaults or schemas.
 	About string `json:"about"`
 	Text  string `json:"text"`
 	// Names lists all topics, groups, users or ACLs that the finding is about.
@@ -126,8 +126,10 @@ func (l Link) Check(ctx context.Context, topics TopicSelector) (Report, error) {
 	if err != nil {
 		return r, err
 	}
+	r.checkSuperUsers(told.Access, here, settings)
 	r.checkReaders(told.Access, here, settings, names)
 	r.checkDefaults(told.Access.Broker, settings)
+	r.checkRegistry(plan)
 	return r, nil
 }
 

@@ -17,11 +17,13 @@
 //
 //	link.go            Link: calls to the brokers, the link's status, and waiting
 //	failback.go        what a failback uses of a Link, and topics that a failback has closed
+//	failback_window.go how long promoted topics can fail back
 //	snapshot.go        the source's state of some topics at one time
 //	check.go           the pre-migration check: what would not work in this cluster
 //	settings.go        which topic configs of the source are not copied
 //	access.go          missing users, ACLs and quotas, and their export file
-//	readers.go         who may read in only one cluster, and defaults that retain less here
+//	readers.go         who may read in only one cluster
+//	defaults.go        broker defaults, super users and schemas that do not move
 //	disk_space.go      how much disk space the topics need
 //	create.go          creating mirrors and standbys, the throttle, removing a link
 //	omitted.go         source topics that a pattern or a link leaves out
@@ -30,6 +32,7 @@
 //	comparison.go      comparing the record digests of one partition
 //	groups.go          migrating the committed offsets of groups
 //	group_settings.go  migrating the settings of groups
+//	redelivery.go      jobs that share groups get again after their migration
 //	history.go         up to which offset both clusters have the same records
 //	starts.go          raising committed offsets to the log start after a forced promotion
 //	group_offsets.go   committed offsets in deleted mirrors, for a new mirror or for the source

@@ -35,6 +35,9 @@ type GroupMigration struct {
 	// Settings is the result of copying the group's settings. It is nil if the group has none to copy, and in a
 	// promotion, where PromotionPlan.Settings holds the results.
 	Settings *mirrorcall.SettingsResult `json:"settings,omitzero"`
+	// Redelivery says which jobs a share group gets again. It is empty in a promotion, where
+	// PromotionPlan.Redeliveries holds the results.
+	Redelivery mirrorsource.Redelivery `json:"redelivery,omitzero"`
 	// Streams is true if the group is a streams group at the source. It becomes a consumer group in this cluster.
 	Streams bool                `json:"streams,omitzero"`
 	Share   bool                `json:"share,omitzero"`
@@ -286,7 +289,13 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	}
 	l.capToSharedHistory(ctx, here, migrations)
 	l.attachGroupSettings(ctx, migrations, true)
-	return migrations, l.raiseOffsets(ctx, migrations, true)
+	err = l.raiseOffsets(ctx, migrations, true)
+	for i, g := range groups {
+		if r := here.redelivery(g, ends); r.IsAny() && !migrations[i].hasContinuedHere() {
+			migrations[i].Redelivery = r
+		}
+	}
+	return migrations, err
 }
 
 // MigrateGroups commits the offsets of the groups that PlanGroups found no error for. It plans those groups again

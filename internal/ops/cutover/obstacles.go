@@ -127,6 +127,9 @@ type promotionScope struct {
 	pattern *TopicSelector
 	// named holds the sorted names of the groups that must be migrated with the topics.
 	named []string
+	// earlier holds the mirrors as they were before the source's end offsets were read. It is nil if `topics` was
+	// itself read before those offsets.
+	earlier topicSet
 }
 
 // obstacles compares the mirrors with a snapshot of the source, and returns what blocks the promotion. The snapshot
@@ -189,6 +192,9 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 		case !p.HasReached(end, ago):
 			why := lagOf(p, end)
 			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
+		// The mirror has passed the end offset only after that offset was read, so the source has grown.
+		case p.End > end && s.wasWithin(t.Name, p.Partition, end):
+			list = append(list, obstacle(Written, place, movedText, end, p.End))
 		case p.End > end:
 			list = append(list, obstacle(mirrorsource.Shorter, place, "it ends at %d at the source, and at %d here", end, p.End))
 		// Without the delete policy, retention would never remove the records that the source has deleted.
@@ -199,6 +205,24 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 	return list
 }
 
+const movedText = "its end at the source has moved from %d to %d"
+
+// wasWithin reports whether a mirror partition is known to have ended at or below the source's end offset `end`
+// before that offset was read.
+func (s promotionScope) wasWithin(topic string, index kafka.PartitionIndex, end kafka.Offset) bool {
+	was := s.earlier.end(mirrorsource.Commit{Topic: topic, Partition: index})
+	return was != kafka.NoOffset && was <= end
+}
+
+// oncePerWritten joins two lists of obstacles, and names each partition that is still being written only once.
+func oncePerWritten(list, more []Obstacle) []Obstacle {
+	isNamed := map[string]bool{}
+	for _, o := range list {
+		isNamed[o.Resource] = isNamed[o.Resource] || o.Cause == Written
+	}
+	return append(list, slices.DeleteFunc(more, func(o Obstacle) bool { return o.Cause == Written && isNamed[o.Resource] })...)
+}
+
 // changes returns an obstacle for each write or offset commit that clients made at the source between two
 // snapshots.
 func (s promotionScope) changes(before, after sourceSnapshot) (list []Obstacle) {
@@ -206,8 +230,7 @@ func (s promotionScope) changes(before, after sourceSnapshot) (list []Obstacle) 
 		for i, end := range after.ends[t.Name] {
 			index := kafka.PartitionIndex(i)
 			if was := before.ends.Of(t.Name, index); was != kafka.NoOffset && end > was {
-				list = append(list, obstacle(Written, at(t.Name, index).String(), "its end at the source has moved from %d to %d",
-					was, end))
+				list = append(list, obstacle(Written, at(t.Name, index).String(), movedText, was, end))
 			}
 		}
 	}

@@ -69,6 +69,10 @@ type PromotionPlan struct {
 	Unskipped []string         `json:"unskipped,omitzero"`
 	Obstacles []Obstacle       `json:"obstacles,omitzero"`
 	Groups    []GroupMigration `json:"groups,omitzero"`
+	// Redeliveries says which jobs the share groups get here although they would not get them at the source.
+	Redeliveries []mirrorsource.Redelivery `json:"redeliveries,omitzero"`
+	// Failback says what will make a failback of the topics impossible.
+	Failback FailbackWindow `json:"failback,omitzero"`
 	// Partial describes the effects of promoting only some topics. It is empty unless topics stay mirrors, or
 	// groups read topics that were promoted earlier.
 	Partial PartialImpact `json:"border,omitzero"`
@@ -214,7 +218,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		p.Partial.Groups = slices.DeleteFunc(p.Partial.Groups, func(x AffectedGroup) bool { return len(x.Others) == 0 })
 	}
 	p.Unmirrored = sampleOf(unmirrored(p.snapshot.cluster, p.scope.status))
-	p.Losses = lossesOf(p.scope.topics)
+	p.Losses, p.Failback = lossesOf(p.scope.topics), windowAtPromotion(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.promotedTopics(r), mirrorcall.Never
 	if p.scope.pattern != nil {
 		p.Limited = p.scope.status.Limited
@@ -300,6 +304,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		}
 	}
 	p.dropOptionalGroups()
+	p.Redeliveries = p.redeliveries()
 	p.Settings = l.copyGroupSettings(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0, DryRun: true})
 	p.Obstacles = migrationObstacles(p.Groups)
 	return err
@@ -333,13 +338,14 @@ func (l Link) awaitCaughtUp(ctx context.Context, r Promotion, p *PromotionPlan) 
 		if err != nil {
 			return "", err
 		}
+		s.earlier = topicSetOf(p.scope.topics)
 		p.scope = s
 		if !slices.Equal(namesOf(s.topics), asked) {
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the link has new topics")}
 			return p.Obstacles[0].String(), nil
 		}
 		p.Partial.Groups = s.affectedGroups(p.snapshot, now, ago)
-		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), s.roundObstacles(rounds, ago))
+		p.Obstacles = slices.Concat(oncePerWritten(s.changes(p.snapshot, now), s.obstacles(now, ago)), s.roundObstacles(rounds, ago))
 		// Restart with the newer snapshot, because anything that the first snapshot lacked has not been watched for
 		// changes.
 		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -56,6 +54,9 @@ func (l Link) settingsHere(ctx context.Context) (map[string]string, error) {
 func enforces(settings map[string]string) bool {
 	return settings[config.SecurityModeKey] == config.SecurityEnforce || settings["authorizer.class.name"] != ""
 }
+
+// EnforcesACLs reports whether the cluster that reported `a` enforces its ACLs.
+func EnforcesACLs(a mirrorsource.Access) bool { return !a.Open && enforces(a.Broker) }
 
 // readPolicy holds what decides read access in a cluster that enforces ACLs: the ACLs, super.users and
 // allow.everyone.if.no.acl.found.
@@ -178,57 +179,4 @@ func (r *Report) checkLogins(there, here grants) {
 	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these have ACLs at the source, and log in there in a way that does not move",
 		Names: slices.Compact(slices.Sorted(slices.Values(others))),
 		Fix:   "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
-}
-
-// retentionDefaults lists the broker defaults for which a lower value retains less, each with a description of what
-// it affects.
-var retentionDefaults = []struct{ key, of string }{
-	{"log.retention.ms", "new topics"}, {"log.retention.bytes", "new topics"},
-	{"log.cleaner.delete.retention.ms", "tombstones in new topics"}, {"offsets.retention.minutes", "offsets of groups that pause"},
-	{"transactional.id.expiration.ms", "transactional producers that pause"}, {"producer.id.expiration.ms", "producers that pause"},
-	{"transaction.max.timeout.ms", "long transactions"},
-}
-
-// limitOf returns the numeric value of a broker config, with math.MaxInt64 for "no limit". For log.retention.ms, it
-// falls back to log.retention.minutes and log.retention.hours.
-func limitOf(settings map[string]string, key string) (_ int64, told bool) {
-	units := []struct {
-		key    string
-		factor int64
-	}{{key, 1}, {"log.retention.minutes", 60_000}, {"log.retention.hours", 3_600_000}}
-	if key != "log.retention.ms" {
-		units = units[:1]
-	}
-	for _, unit := range units {
-		switch n, err := strconv.ParseInt(settings[unit.key], 10, 64); {
-		case err != nil:
-		case n < 0 || n > math.MaxInt64/unit.factor:
-			return math.MaxInt64, true
-		default:
-			return n * unit.factor, true
-		}
-	}
-	return 0, false
-}
-
-// checkDefaults warns about broker defaults that retain less in this cluster than at the source. Mirrors copy their
-// own configs, but topics created later use the defaults.
-func (r *Report) checkDefaults(there, here map[string]string) {
-	if there == nil {
-		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessFix})
-		return
-	}
-	for _, x := range retentionDefaults {
-		ours, isSet := limitOf(here, x.key)
-		theirs, told := limitOf(there, x.key)
-		if !isSet || !told || ours >= theirs {
-			continue
-		}
-		if theirs == math.MaxInt64 {
-			theirs = -1
-		}
-		r.add(Finding{Level: Warning, About: "defaults", Text: fmt.Sprintf("%s is %d at the source and %d here, which counts for %s",
-			x.key, theirs, ours, x.of), Fix: fmt.Sprintf("Set %s=%d here", x.key, theirs)})
-	}
-	r.conclude("defaults", "none keeps less here")
 }

@@ -93,6 +93,7 @@ func (w Failback) presentEnds(ctx context.Context) (ends failbackEnds, present i
 	if len(s.obstacles) > 0 {
 		return nil, 0, mirrorsource.Errorf(s.obstacles[0].Cause, "%s", s.obstacles[0])
 	}
+	s.logs = w.Link.LocalLogs(ctx, s.topics)
 	parts := slices.DeleteFunc(s.parts(), func(x part) bool {
 		return x.topic.Failback.Phase == "" ||
 			int(x.index) >= len(x.topic.Failback.Epochs)

@@ -19,6 +19,7 @@
 //	snapshot.go  the state of the topics in both clusters at one time
 //	lost.go      whether the source still has the records of an earlier failback
 //	plan.go      what would be failed back, and what blocks that
+//	differences.go  what will differ at the source after the failback
 //	execute.go   the sequence of a failback
 //	copy.go      copying the records of the partitions concurrently
 //	schemas.go   copying the schemas that the records may use

@@ -132,6 +132,7 @@ func (w Failback) drainAndReplan(ctx context.Context, closed []mirrorcall.Topic,
 		if waits, err := next.snapshot.whyNotDrained(closed, ends); err != nil || waits != "" {
 			return waits, err
 		}
+		next.Differences = p.Differences
 		if *p = next; len(p.Obstacles) == 0 && len(p.undecided) > 0 {
 			return p.undecided[0].String(), nil
 		}

@@ -46,6 +46,10 @@ type Plan struct {
 	Staying   []string            `json:"staying,omitzero"`
 	Obstacles []failback.Obstacle `json:"obstacles,omitzero"`
 	Schemas   Schemas             `json:"schemas,omitzero"`
+	// Redeliveries says which jobs the returning share groups get again. Differences lists what else will differ at
+	// the source.
+	Redeliveries []mirrorsource.Redelivery `json:"redeliveries,omitzero"`
+	Differences  []Difference              `json:"differences,omitzero"`
 	// Closed is true if some of the topics are closed for local writes. Returned is true once the source has
 	// everything, so that clients can start there.
 	Closed   bool `json:"closed"`
@@ -74,6 +78,8 @@ type Topic struct {
 	Adds       int    `json:"adds_partitions,omitzero"`
 	Surplus    int    `json:"surplus_partitions,omitzero"`
 	Partitions []Span `json:"partitions"`
+	// Compacted is true if compaction may have removed records that newer records with the same keys replace.
+	Compacted bool `json:"compacted,omitzero"`
 }
 
 // Span maps the local offsets [From, To) of a partition to the offsets [SourceFrom, SourceTo) that their records
@@ -93,13 +99,20 @@ func (s Span) Differs() bool { return s.From != s.SourceFrom || s.To != s.Source
 // IsDue reports whether any topic or group is left to fail back.
 func (p Plan) IsDue() bool { return len(p.Topics)+len(p.Groups) > 0 }
 
+// keepOrCopy is the advice for a topic that cannot fail back. The copy needs another name, because the link reports
+// every write to the source's topic as a late record.
+const keepOrCopy = "Keep the topic here, and leave it out with --exclude. To copy it with consume and produce, create a topic with " +
+	"another name at the source: `cluster health` takes writes to the old topic for those of a forgotten producer"
+
 var fixes = map[mirrorsource.Cause]string{
-	mirrorcall.SchemasRefused: "If no record of these topics has that id, set mirror.link.NAME.schemas=none.",
+	mirrorcall.SchemasRefused: "If no record of these topics has that id, set mirror.link.LINK.schemas=none",
 
 	failback.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
 		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
-	failback.Diverged:   "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",
-	failback.Removed:    "The time for a failback is over. Keep the topic here, or copy it to a new topic there with consume and produce",
+	failback.Diverged: "The two logs do not fit together. " + keepOrCopy,
+	failback.Removed:  "The time for a failback is over. " + keepOrCopy,
+	failback.Recompacted: "Each replica compacts by itself, so if the partition has a new leader here, let the earlier leader lead again. " +
+		"Otherwise the rest cannot follow. " + keepOrCopy,
 	failback.Expires:    "Raise that setting of the topic at the source",
 	failback.Trimmed:    "This cluster still has them. Keep the topic here",
 	failback.Unfit:      "Change that at the source",
@@ -158,6 +171,9 @@ func (w Failback) Plan(ctx context.Context) (p Plan, _ error) {
 		}
 		return err
 	})
+	if err == nil && len(p.Obstacles) == 0 && p.IsDue() {
+		p.Differences = w.compareClusters(ctx, &p)
+	}
 	if why := permanentError(err); why != nil {
 		p.Obstacles, err = append(p.Obstacles, failback.Obstaclef(why.Cause, "", "%s", why.Text)), nil
 	}
@@ -181,15 +197,29 @@ func (w Failback) buildPlan(ctx context.Context) (p Plan, err error) {
 		return p, err
 	}
 	parts := s.parts()
+	s.logs, p.Redeliveries = w.Link.LocalLogs(ctx, s.topics), p.redeliveries()
 	found, wanted := make([]partitionPlan, len(parts)), p.offsetsByPartition()
 	forEachConcurrently(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
+	after := w.Link.LocalLogs(ctx, s.topics)
 	for i, x := range parts {
-		if found[i].err != nil {
-			return p, fmt.Errorf("%s: %w", x.topicPartition(), found[i].err)
+		at := x.topicPartition()
+		if err := cmp.Or(checkUnchanged(s.logs[at], after[at], found[i]), found[i].err); err != nil {
+			return p, fmt.Errorf("%s: %w", at, err)
 		}
 		p.add(x, found[i])
 	}
 	return p, nil
+}
+
+// checkUnchanged returns an error, which is retried, if a survey may have judged missing offsets by an outdated
+// compaction state. A leader stores that state before it removes anything, so the state that the same leader reports
+// after the survey covers every record that the survey has read.
+func checkUnchanged(before, after cutover.LocalLog, f partitionPlan) error {
+	isSame := before.Compaction == after.Compaction && before.Epoch == after.Epoch
+	if isSame || before.Compaction != failback.Superseded && len(f.obstacles) == 0 {
+		return nil
+	}
+	return errors.New("its leader or its compaction has changed while its records were read")
 }
 
 func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
@@ -337,7 +367,10 @@ func (w Failback) survey(ctx context.Context, s *failbackSnapshot, x part, posit
 		refuse(why)
 	}
 	for _, g := range positions {
-		g.There = found.Matches[g.Here]
+		if g.There = found.Matches[g.Here]; found.LastExpired != kafka.NoOffset && g.Here <= found.LastExpired {
+			f.obstacles = append(f.obstacles, failback.Obstaclef(failback.Unread, "group "+g.group,
+				"it has not read the tombstone at offset %d of %s, which the source has already removed", found.LastExpired, x.topicPartition()))
+		}
 		first, err := p.FirstOnlyHere(g.Here)
 		if f.err = cmp.Or(f.err, err); first != kafka.NoOffset {
 			f.obstacles = append(f.obstacles, failback.Obstaclef(failback.Unread, "group "+g.group,
@@ -357,6 +390,7 @@ func (p *Plan) add(x part, f partitionPlan) {
 	}
 	t := &p.Topics[len(p.Topics)-1]
 	t.Records, t.Present, t.Bytes = t.Records+f.Records, t.Present+f.Present, t.Bytes+f.Bytes
+	t.Compacted = t.Compacted || p.snapshot.logs[x.topicPartition()].Compaction == failback.Superseded
 	if int(x.index) < here {
 		t.Partitions = append(t.Partitions, f.span)
 		p.ends.add(name, f.end)

@@ -29,9 +29,12 @@ type failbackSnapshot struct {
 	lost        []string
 	unchecked   []string // failed-back topics that cannot be checked for losses
 	here, there clusterView
+	settings    map[string]map[string]string // the effective configs of the source's topics
 	limits      map[string]failback.Limits
-	safe        map[kafka.TopicPartition]kafka.Offset // the highest offset that a group may get at the source, per partition
-	obstacles   []failback.Obstacle
+	// logs holds the state of the local logs. Only the callers that read records fill it.
+	logs      map[kafka.TopicPartition]cutover.LocalLog
+	safe      map[kafka.TopicPartition]kafka.Offset // the highest offset that a group may get at the source, per partition
+	obstacles []failback.Obstacle
 }
 
 // clusterView is one cluster's part of a failbackSnapshot.
@@ -168,6 +171,7 @@ func (w Failback) checkTopics(ctx context.Context, s *failbackSnapshot) error {
 	if err != nil {
 		return err
 	}
+	s.settings = settings
 	var usable []mirrorcall.Topic
 	for _, t := range s.topics {
 		why := w.unfit(s, t, permissions[t.Name])
@@ -233,10 +237,14 @@ func (s *failbackSnapshot) topicStates() (failback.Groups, *mirrorsource.Error) 
 			shared[t.Name], even[t.Name] = t.Ends, t.Failback.GroupDigests
 		}
 	}
+	var added []kafka.TopicPartition
 	for _, t := range s.topics {
 		all[t.Name] = failback.FailsBack
+		for i := len(t.Ends); i < len(t.Failback.Epochs); i++ {
+			added = append(added, kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(i)})
+		}
 	}
-	return failback.Groups{Topics: all, Shared: shared, GroupDigests: even}, nil
+	return failback.Groups{Topics: all, Shared: shared, GroupDigests: even, Added: added}, nil
 }
 
 // part is one partition of a topic that is being failed back.
@@ -269,7 +277,7 @@ func (w Failback) partition(ctx context.Context, s *failbackSnapshot, x part) fa
 	marksOf := func(v clusterView, fetch failback.Fetch) failback.Side {
 		return failback.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}
 	}
-	p := failback.Partition{Producer: kafka.NoProducerID,
+	p := failback.Partition{Producer: kafka.NoProducerID, Compaction: s.logs[x.topicPartition()].Compaction,
 		Here:  marksOf(s.here, w.here().fetcher(ctx, target{x.topicPartition(), x.topic.ID}, readCommitted)),
 		There: marksOf(s.there, w.there().fetcher(ctx, s.targetThere(x), readUncommitted))}
 	if int(x.index) < len(x.topic.Ends) {

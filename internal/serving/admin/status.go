@@ -168,6 +168,10 @@ type PartitionStatus struct {
 	Electable []kafka.BrokerID `json:"electable,omitempty"`
 	// PageCache: a record counts before it is on stable storage.
 	PageCache bool `json:"page_cache,omitempty"`
+	// Compaction may have removed records below the offset Compacted, and tombstones or transaction markers below
+	// the offset Reaped.
+	Compacted kafka.Offset `json:"compacted_below,omitempty"`
+	Reaped    kafka.Offset `json:"reaped_below,omitempty"`
 	// Refused names the error that the leader gives a write with acks=all now; empty: none.
 	Refused string `json:"refused,omitempty"`
 	// Mirror: it leads, and only a link writes to it.
@@ -281,7 +285,7 @@ func (p *Partition) status() PartitionStatus {
 		Arriving: p.Arriving, Planned: p.Planned,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
 		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
-		Electable: p.Electable, PageCache: p.PageCache, Mirror: p.Mirror,
+		Electable: p.Electable, PageCache: p.PageCache, Mirror: p.Mirror, Compacted: p.Compacted, Reaped: p.Reaped,
 	}
 	if p.Leading && p.Refused != kafka.ErrNone {
 		s.Refused, s.RefusesFor = p.Refused.String(), p.RefusesFor

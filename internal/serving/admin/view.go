@@ -165,6 +165,8 @@ type Partition struct {
 	PageCache     bool       // acknowledged before it is on stable storage
 	LogStart      kafka.Offset
 	LastStable    kafka.Offset
+	Compacted     kafka.Offset // compaction may have removed records below this offset
+	Reaped        kafka.Offset // compaction may have removed tombstones and markers below this offset
 	HighWatermark kafka.Offset
 	Durable       kafka.Offset
 	LogEnd        kafka.Offset

@@ -22,7 +22,7 @@ func TestPods_MoveInAsInTheGuide(t *testing.T) {
 		return
 	}
 	const source = "10.99.0.1:9092"
-	guide := pages.Guide(t, "move-from-kafka.md#move-in-on-kubernetes")
+	guide := pages.Guide(t, "move-on-kubernetes.md")
 	page := strings.NewReplacer("my-cluster-kafka-bootstrap.kafka.svc:9092", source, "'", "").Replace(guide)
 	values := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	install(t, values[1][1]) // The values with TLS are only rendered, not run.
