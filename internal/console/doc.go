@@ -28,7 +28,8 @@
 //	login.go         the login form
 //	login_link.go    one-time links that admit a visitor without a password
 //	sessions.go      login sessions
-//	user_state.go    the Kafka clients and the cache of each user and IP address
+//	user_state.go    the cache and the limits of each user and IP address
+//	user_clients.go  the Kafka clients of such a user, which are replaced when the live brokers change
 //	cache.go         the cache of values read from the cluster
 //	budget.go        memory and concurrency limits shared by all users
 //	value_size.go    estimating the memory size of a cached value

@@ -95,7 +95,7 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
-	if r.state, err = r.console.users.acquire(r.User, addressOf(r.Request), r.entry.Address); err != nil {
+	if r.state, err = r.console.users.acquire(r.User, addressOf(r.Request)); err != nil {
 		return err
 	}
 	defer r.console.users.release(r.state)
@@ -110,8 +110,12 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	if r.Method == http.MethodPost {
 		defer r.state.cache.clear()
 	}
-	r.Conn, r.Admin = r.state.conn, kadm.NewClient(r.state.conn.Client)
-	r.SlowConn = r.state.slowConn
+	clients, done, err := r.console.users.useClients(r.state, r.entry.Address, r.entry.LiveBrokers)
+	if err != nil {
+		return err
+	}
+	defer done()
+	r.Conn, r.SlowConn, r.Admin = clients.conn, clients.slowConn, kadm.NewClient(clients.conn.Client)
 	return handler(r)
 }
 

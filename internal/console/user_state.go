@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -40,11 +38,12 @@ type userKey struct {
 
 // userState holds the Kafka clients, cache and notices that all browser tabs of one user at one IP address share.
 type userState struct {
-	conn, slowConn *ops.Conn
-	cache          *cache
-	notices        notices
-	cancel         context.CancelFunc
+	dial    ops.Dialer
+	cache   *cache
+	notices notices
+	cancel  context.CancelFunc
 	// The following fields are guarded by userPool.mu.
+	clients  *userClients // clients is nil until the first call of useClients.
 	requests int
 	streams  int
 	lastUsed time.Time
@@ -55,8 +54,9 @@ func (s *userState) close() {
 	s.idle.Stop()
 	s.cancel()
 	s.cache.clear()
-	s.conn.Client.Close()
-	s.slowConn.Client.Close()
+	if s.clients != nil {
+		s.clients.close()
+	}
 }
 
 type userPool struct {
@@ -74,8 +74,8 @@ type userPool struct {
 var errBusy = &httpError{http.StatusTooManyRequests, "the console of this broker is busy: close some tabs, or use that of another broker"}
 
 // acquire returns the userState for a user and IP address, creating it if needed. The caller must call release
-// afterwards. `seed` is the address of the local broker.
-func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed string) (*userState, error) {
+// afterwards.
+func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort) (*userState, error) {
 	key := userKey{user, from.Addr()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,19 +90,8 @@ func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort, seed strin
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return s.host.Dial(ctx, address, user, from)
 		}
-		conn, err := ops.ConsoleConn(dial, seed, clientID, s.clock,
-			kgo.BrokerMaxReadBytes(responseBytesMax), kgo.FetchMaxBytes(responseBytesMax/2))
-		if err != nil {
-			return nil, err
-		}
-		slowConn, err := ops.ConsoleConn(dial, seed, clientID, s.clock)
-		if err != nil {
-			conn.Client.Close()
-			return nil, err
-		}
 		ctx, cancel := context.WithCancel(s.ctx)
-		x = &userState{conn: conn, slowConn: slowConn, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget},
-			cancel: cancel}
+		x = &userState{dial: dial, cache: &cache{ctx: ctx, clock: s.clock, log: s.log, budget: &s.budget}, cancel: cancel}
 		x.idle = s.clock.AfterFunc(userIdleTimeout, func() { s.expire(key) })
 		s.all[key] = x
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
@@ -40,8 +41,19 @@ func (h consoleHost) Entry() admin.Entry {
 	}
 	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.rejectionReason(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
-		Cluster: n.identity().Cluster.String(), Large: n.isLarge(n.quorum.Image()),
+		Cluster: n.identity().Cluster.String(), Large: n.isLarge(n.quorum.Image()), LiveBrokers: h.liveBrokers(),
 		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
+}
+
+// liveBrokers returns the epochs of the unfenced brokers as text. An epoch identifies one run of one broker.
+func (h consoleHost) liveBrokers() string {
+	var text []byte
+	for _, b := range h.n.quorum.Image().Brokers() {
+		if !b.Fenced {
+			text = fmt.Appendf(text, "%d:%d ", b.ID, b.Epoch)
+		}
+	}
+	return string(text)
 }
 
 // link returns the URL parts of this broker's console as JSON. It serves admin.ConsoleLinkRoute.

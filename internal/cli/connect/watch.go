@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 )
@@ -55,6 +56,7 @@ func (a *App) Watch(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Cl
 		}
 		if f, ok := errors.AsType[*failure.Failure](err); err != nil && !(ok && f.Silent) { // a verdict that is bad is no failure
 			a.Talk("%s: %v; asking again", a.Streams.Clock.Now().Format("15:04:05"), Explain(c.Brokers, err))
+			a.forgetDeadBrokers(ctx)
 		}
 		if _, err := out.Write(page.Bytes()); err != nil {
 			return err
@@ -62,4 +64,12 @@ func (a *App) Watch(cmd *cobra.Command, f func(ctx context.Context, adm *kadm.Cl
 		_ = clock.Wait(ctx, a.Streams.Clock, watchEvery, nil) // the loop looks at ctx
 	}
 	return nil
+}
+
+// forgetDeadBrokers refreshes the client's list of brokers. The client keeps asking a dead coordinator for as long
+// as that broker is in the list.
+func (a *App) forgetDeadBrokers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
+	defer cancel()
+	_, _ = ops.ListBrokers(ctx, a.Client) // After a failure, the next failed look tries again.
 }

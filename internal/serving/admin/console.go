@@ -81,6 +81,8 @@ type Entry struct {
 	// Revision increases with every metadata change on this broker, such as a change of topics, leaders, ACLs or
 	// configs.
 	Revision int64
+	// LiveBrokers changes whenever a broker is fenced, is unfenced or restarts.
+	LiveBrokers string
 	// Large is true if the cluster has too many partitions to request them all at once.
 	Large bool
 	// Open is true if some listener accepts unauthenticated clients. Passwords is true if some listener accepts
