@@ -24,6 +24,7 @@
 //	topic_target_replicas.go   the replicas that partitions have once their reassignments complete
 //	topic_move.go              topic move
 //	topic_move_wait.go         topic move: sizes, and --wait
+//	topic_list_sizes.go        topic list: the sizes of topics
 //	topic_elect.go             topic elect
 //	topic_loss.go              describes the records that a config change deletes at once
 //	topic_compact.go           topic compact

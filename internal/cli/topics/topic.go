@@ -219,12 +219,17 @@ type listedTopic struct {
 	Internal          bool   `json:"internal"`
 	MirrorOf          string `json:"mirror_of,omitempty"` // its link
 	Closed            string `json:"closed,omitempty"`    // by a way back: returning or returned
-	Error             string `json:"error,omitempty"`
+	// OneCopyBytes is the size of one copy of the topic, and Bytes that of all replicas. Each is nil if it is not known.
+	OneCopyBytes *int64 `json:"one_copy_bytes,omitempty"`
+	Bytes        *int64 `json:"bytes,omitempty"`
+	Error        string `json:"error,omitempty"`
 }
 
 func (a *App) topicListCommand() *cobra.Command {
 	var internal, deleted bool
 	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics",
+		Long: "List topics. -O wide adds the size of all replicas together (SIZE) and of one copy of the records\n" +
+			"(ONE COPY). A size is \"?\" if a broker is down, or if you may not describe the cluster.",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 			if deleted {
 				return completeDeletedNames(a)(cmd, args, toComplete)
@@ -336,6 +341,9 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		}
 		list = append(list, t)
 	}
+	if a.Format != command.FormatText {
+		addListedSizes(ctx, adm, list, details)
+	}
 	rows := make([]any, len(list))
 	for i := range list {
 		rows[i] = list[i]
@@ -347,7 +355,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 func (a *App) printListed(list []listedTopic, wide bool) error {
 	header := []any{"NAME", "PARTITIONS", "REPLICAS"}
 	if wide {
-		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID")
+		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID", "SIZE", "ONE COPY")
 	}
 	hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
 	if hasMirrors {
@@ -364,7 +372,7 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 		}
 		row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
 		if wide {
-			row = append(row, t.UnderReplicated, t.Internal, t.ID)
+			row = append(row, t.UnderReplicated, t.Internal, t.ID, listedSizeText(t.Bytes), listedSizeText(t.OneCopyBytes))
 		}
 		if hasMirrors {
 			row = append(row, display.Dash(t.MirrorOf))

@@ -78,8 +78,26 @@ func (p *timeEstimator) text(now time.Time, left int64) string {
 	return text
 }
 
+// unlistedGrace is how long an unfinished reassignment may be missing from the cluster's list before the command
+// says so. The list and the topic's metadata briefly disagree whenever a reassignment starts or ends.
+const unlistedGrace = 5 * time.Second
+
+// moveWaitText says what a reassignment to the brokers `to` is waiting for. `unlisted` is the time since the cluster
+// last listed the reassignment.
+func moveWaitText(to, running []int32, unlisted time.Duration) string {
+	text := fmt.Sprintf("the partitions are moving to brokers %v", to)
+	if away := without(to, running); len(away) > 0 {
+		return fmt.Sprintf("%s; broker %d is down: start it", text, away[0])
+	}
+	if unlisted >= unlistedGrace {
+		return fmt.Sprintf("no reassignment to brokers %v is running; somebody may have cancelled it", to)
+	}
+	return text
+}
+
 func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssignment, o topicMove) error {
 	var speed timeEstimator
+	lastListed := a.Streams.Clock.Now()
 	err := connect.Follow(ctx, a.App, o.wait, func(ctx context.Context) (p connect.Progress, err error) {
 		now, err := fetchAssignment(ctx, adm, before.Topic)
 		if err = display.CmpOr(err, now.Err); err != nil {
@@ -90,12 +108,10 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssig
 			a.Talk("%s: %d partition(s) are on brokers %v", display.Clean(now.Topic), len(o.partitions), o.to)
 			return p, nil
 		}
-		p.Waits = fmt.Sprintf("not every partition is on brokers %v yet", o.to)
-		if away := without(o.to, now.running); len(away) > 0 {
-			p.Waits += fmt.Sprintf("; broker %d is down: start it", away[0])
-		} else if len(now.moves) == 0 {
-			p.Waits += ", and none is being reassigned"
+		if len(now.moves) > 0 {
+			lastListed = a.Streams.Clock.Now()
 		}
+		p.Waits = moveWaitText(o.to, now.running, a.Streams.Clock.Since(lastListed))
 		sizes, left := replicaSizes(ctx, adm, now), int64(0)
 		for _, index := range open {
 			for _, id := range without(o.to, now.Partitions[index].ISR) {
