@@ -61,10 +61,28 @@ func brokerTableText(s reassignment.Status) string {
 		if b.Crowded {
 			disk += ", takes no more"
 		}
-		grid = append(grid, []any{fmt.Sprint(b.ID), display.Dash(b.Rack), state, change(b.Now.Replicas, b.After.Replicas),
-			change(b.Now.Leaders, b.After.Leaders), change(display.BytesText(b.Now.Bytes), display.BytesText(b.After.Bytes)), disk})
+		replicas, leaders := change(b.Now.Replicas, b.After.Replicas), b.Now.Leaders
+		if actual := b.Actual; actual != nil {
+			state, leaders = state+conditionText(actual), actual.Leaders
+			if actual.InSync < b.Now.Replicas {
+				replicas += fmt.Sprintf(" (%d in sync)", actual.InSync)
+			}
+		}
+		grid = append(grid, []any{fmt.Sprint(b.ID), display.Dash(b.Rack), state, replicas,
+			change(leaders, b.After.Leaders), change(display.BytesText(b.Now.Bytes), display.BytesText(b.After.Bytes)), disk})
 	}
 	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
+}
+
+// conditionText returns the words that follow a broker's state if the broker cannot carry its load.
+func conditionText(actual *reassignment.ActualLoad) string {
+	switch {
+	case actual.DiskFull:
+		return ", disk full"
+	case actual.Demoted:
+		return ", demoted"
+	}
+	return ""
 }
 
 // movesText formats the running and planned reassignments, the largest first, so that empty partitions of internal
@@ -126,7 +144,7 @@ func idsText(ids []kafka.BrokerID) string {
 }
 
 func summaryText(s reassignment.Status, isPlan bool) string {
-	lines := []string{"No replica moves."}
+	lines := []string{"No reassignment is running or planned."}
 	if s.RunningCount+s.PlannedCount > 0 {
 		left := ops.TimeLeft(s)
 		if !s.IsStalled() {
@@ -134,6 +152,12 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 		}
 		lines[0] = fmt.Sprintf("%d reassignment(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
 			display.BytesText(s.BytesLeft), left)
+	}
+	for _, b := range s.Brokers {
+		if b.Actual != nil && b.Actual.BytesBehind > 0 {
+			lines = append(lines, fmt.Sprintf("The replicas of broker %d that are not in sync have %s left to copy.", b.ID,
+				display.BytesText(b.Actual.BytesBehind)))
+		}
 	}
 	if s.StuckCount > 0 {
 		lines = append(lines, fmt.Sprintf("%d partition(s) cannot be reassigned.", s.StuckCount))

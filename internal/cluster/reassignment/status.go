@@ -66,9 +66,22 @@ type BrokerStatus struct {
 	Strays int        `json:"strays,omitempty"`
 	Now    BrokerLoad `json:"now"`
 	After  BrokerLoad `json:"after"`
+	// Actual is nil if the controller runs an older version.
+	Actual *ActualLoad `json:"actual,omitempty"`
 }
 
-// BrokerLoad counts the replicas, preferred leaderships and bytes on one broker.
+// ActualLoad says how much of its assigned load a broker really carries.
+type ActualLoad struct {
+	InSync  int `json:"in_sync_replicas"`
+	Leaders int `json:"leaders"` // Leaders counts the partitions that the broker leads, whether or not it is preferred.
+	// BytesBehind is how much the out-of-sync replicas still have to copy, apart from reassignments. It is 0 if the
+	// broker has not reported its sizes.
+	BytesBehind int64 `json:"bytes_behind"`
+	DiskFull    bool  `json:"disk_full"` // DiskFull is true if the broker refuses writes for lack of space.
+	Demoted     bool  `json:"demoted"`
+}
+
+// BrokerLoad counts the replicas and preferred leaderships that are assigned to one broker, and its bytes.
 type BrokerLoad struct {
 	Replicas int   `json:"replicas"`
 	Leaders  int   `json:"leaders"`
@@ -186,13 +199,17 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 		if d := l.in.Disks[h.id]; d != nil {
 			list[i].RetainedReplicas, list[i].Strays = d.RetainedCount(), d.Strays
 		}
+		list[i].Actual = &ActualLoad{DiskFull: h.isFull(), Demoted: h.demoted}
+		if h.disk != nil {
+			list[i].Actual.BytesBehind = h.lagBytes
+		}
 		at[h.id] = &list[i]
 	}
 	for i := range l.parts {
 		p := &l.parts[i]
 		for _, id := range p.Replicas {
-			if s := at[id]; s != nil && (p.InSync(id) || !slices.Contains(p.Adding, id)) {
-				s.Now.Bytes += p.size
+			if s := at[id]; s != nil {
+				l.addReplica(s, p)
 			}
 		}
 		for _, h := range p.to {
@@ -202,6 +219,23 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 		}
 	}
 	return list
+}
+
+// addReplica adds the broker's replica of the partition to the broker's current load. A replica that is not in sync
+// counts with its own size, or with the partition's size if the broker has not reported its sizes.
+func (l *layout) addReplica(s *BrokerStatus, p *plannedPartition) {
+	if p.Leader == s.ID {
+		s.Actual.Leaders++
+	}
+	switch {
+	case p.InSync(s.ID):
+		s.Actual.InSync++
+		s.Now.Bytes += p.size
+	case l.byID[s.ID].disk != nil:
+		s.Now.Bytes += l.sizes[Replica{p.id(), s.ID}]
+	case !slices.Contains(p.Adding, s.ID):
+		s.Now.Bytes += p.size
+	}
 }
 
 // Reason explains what blocks the reassignment, and what the operator can do.
