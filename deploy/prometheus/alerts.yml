@@ -337,6 +337,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of open files"
 
+      - alert: HoldfastManyConnections
+        expr: holdfast_connections / (holdfast_connections_max > 0) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connection limit: see holdfast cluster connections"
+
       - alert: HoldfastConnectionsRefused
         expr: increase(holdfast_connections_refused_total[10m]) > 0
         labels: {severity: warning}

@@ -254,6 +254,19 @@ tests:
           - exp_labels: {job: holdfast, severity: critical}
             exp_annotations: {summary: "A topic on holdfast refuses writes, because it keeps unread records for a group on a nearly full disk: see holdfast cluster health"}
 
+  - name: many connections warn before new ones are refused
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_connections{job="holdfast",instance="a"}', values: 40x15 90x15}
+      - {series: 'holdfast_connections_max{job="holdfast",instance="a"}', values: 100x31}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HoldfastManyConnections}
+      - eval_time: 28m
+        alertname: HoldfastManyConnections
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "a uses 90% of its connection limit: see holdfast cluster connections"}
+
   - name: many producers warn before new ones wait
     interval: 1m
     input_series:

@@ -33,6 +33,8 @@
 //	metricsport.go  the listener for metrics and health
 //	console.go      what the web console gets of the broker
 //	traffic.go      the counters that it plots, and their recent past
+//	connections.go  the check of the connection limits, and the list of connections
+//	catch_up.go     how many bytes the replicas that are not in sync still have to copy
 //	full_start.go   a start on a full disk
 //	pushes.go       the streams on which leaders push to followers
 //	view.go         what it shows

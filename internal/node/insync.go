@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -26,10 +27,18 @@ const (
 // copy of a partition.
 func (n *Node) watchInSync(ctx context.Context) {
 	began, wait := n.o.Env.Clock.Now(), n.o.Config.InSyncWait
+	ctx, stopMeasuring := context.WithCancel(ctx)
+	defer stopMeasuring()
+	var progress atomic.Pointer[string]
+	n.group.Go(func() { n.measureCatchUp(ctx, &progress) })
 	for {
 		after, image := n.o.Env.Clock.Since(began), n.quorum.Image()
 		near := n.leadersCaughtUpWith(ctx, image)
-		check := n.notInSync(image, after >= leaderlessWait, near...).check(wait, wait-after)
+		behind := n.notInSync(image, after >= leaderlessWait, near...)
+		if text := progress.Load(); text != nil {
+			behind.progress = *text
+		}
+		check := behind.check(wait, wait-after)
 		n.insync.Store(check)
 		pause := insyncLook
 		switch {
@@ -56,6 +65,7 @@ type unsynced struct {
 	first         string
 	leader        kafka.BrokerID // of the first one
 	closed        bool           // its log does not open
+	progress      string         // the bytes left to copy and the estimated time; empty: not known
 }
 
 // notInSync counts the replicas here that are to come into the ISR; led: only those that
@@ -102,6 +112,9 @@ func (u unsynced) check(wait, left time.Duration) *admin.Check {
 		text += " has no leader"
 	default:
 		text += fmt.Sprintf(" follows broker %d", u.leader)
+	}
+	if u.progress != "" {
+		text += "; " + u.progress
 	}
 	if left > 0 {
 		return &admin.Check{Name: "replicas", Reason: fmt.Sprintf("%s; in %v this broker is ready without them (ready.in.sync.wait.ms)", text, left.Round(time.Second))}

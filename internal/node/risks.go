@@ -17,6 +17,12 @@ func (n *Node) risks(image *meta.Image, q admin.Quorum) func() risk.Tally {
 	return func() risk.Tally {
 		c := risk.MembersOf(image, q.Voters, n.addressOf)
 		c.NoController = q.Leader == kafka.NoBroker || n.life.IsIsolated()
+		full := n.life.FullBrokers(image)
+		for i := range c.Members {
+			if m := &c.Members[i]; slices.Contains(full, m.ID) || m.ID == n.dir.Identity().NodeID && n.dir.Full() {
+				m.Impairment = risk.DiskFull
+			}
+		}
 		return n.assessed.tallyOf(c, image.Served().Topics(), n.broker.Settings())
 	}
 }

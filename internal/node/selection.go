@@ -13,7 +13,8 @@ func (n *Node) reportOptions() admin.Options {
 	guard := n.guardView
 	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
 	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
-		Transactions: guard(n.transactionsView), Traffic: n.traffic, TrafficLog: &n.trafficLog, Planned: n.planReport,
+		Transactions: guard(n.transactionsView), Connections: n.openConnections,
+		Traffic: n.traffic, TrafficLog: &n.trafficLog, Planned: n.planReport,
 		Recheck: n.recheckLinks, Mirrors: n.mirrorStatus, Archive: n.archiveStatus, Producers: n.producersReport}
 }
 

@@ -211,6 +211,7 @@ func (n *Node) checks() []admin.Check {
 	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)
 	out = append(out, n.lateScrub()...)
+	out = append(out, n.connectionChecks()...)
 	if missing := n.missingFounders(); missing != "" {
 		out = append(out, admin.Check{Name: "founding", OK: true, Damage: true, Reason: missing})
 	}
@@ -284,6 +285,8 @@ func (n *Node) fillNetwork(v *admin.View) {
 		ClosedIdle: s.ClosedIdle.Load(), ClosedSlow: s.ClosedSlow.Load(), BadFrames: s.BadFrames.Load(),
 		BytesIn: s.BytesIn.Load(), BytesOut: s.BytesOut.Load(),
 		Handshakes: s.Handshakes.Load(), HandshakesFailed: s.HandshakesFailed.Load()}
+	limit, _ := n.connectionLimits()
+	v.Network.Limit = int64(limit)
 	n.fillCertificates(v)
 }
 

@@ -37,6 +37,8 @@ type Door struct {
 	// encrypted: it speaks TLS.
 	encrypted bool
 	login     AdminLogin
+	// relayed: the member does not answer at its own address, and Via is another broker.
+	relayed bool
 	// impostor is who else has answered at its address for clients.
 	impostor string
 	// Cluster is the id that was given at that address; empty: none.
@@ -103,7 +105,7 @@ func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Bro
 }
 
 func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.BrokerDetails, limit time.Duration) []Door {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	direct, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	login := a.AdminLogin()
 	found := make([]*Door, len(brokers))
@@ -111,10 +113,10 @@ func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Br
 	for i, b := range brokers {
 		wg.Go(func() {
 			if login.forConsole {
-				found[i] = a.consoleEndpoint(ctx, b)
+				found[i] = a.consoleEndpoint(direct, b)
 				return
 			}
-			found[i] = findDoor(ctx, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(ctx, b))
+			found[i] = findDoor(direct, adm, a.Client.Broker(int(b.NodeID)), b, a.askedAs(direct, b))
 		})
 	}
 	wg.Wait()
@@ -125,6 +127,7 @@ func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Br
 			list = append(list, *d)
 		}
 	}
+	a.relayUnanswered(ctx, list, brokers)
 	return list
 }
 

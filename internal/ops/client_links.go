@@ -23,14 +23,16 @@ type Links struct {
 	clock clock.Clock
 	to    Secured
 
-	mu    sync.Mutex
-	open  map[*watchedConn]struct{}
-	ids   map[string]int32     // of brokers that were connected to, by address
-	aside map[string]time.Time // addresses that no connection is made to until then
+	mu       sync.Mutex
+	open     map[*watchedConn]struct{}
+	ids      map[string]int32     // of brokers that were connected to, by address
+	aside    map[string]time.Time // addresses that no connection is made to until then
+	timedOut map[string]bool      // addresses whose last probe ran into its time limit
 }
 
 func NewLinks(c clock.Clock, to Secured) *Links {
-	return &Links{clock: c, to: to, open: map[*watchedConn]struct{}{}, ids: map[string]int32{}, aside: map[string]time.Time{}}
+	return &Links{clock: c, to: to, open: map[*watchedConn]struct{}{}, ids: map[string]int32{}, aside: map[string]time.Time{},
+		timedOut: map[string]bool{}}
 }
 
 // watchedConn is one connection. The client reads only while an answer is owed to it.
@@ -69,6 +71,23 @@ func (ls *Links) isAside(address string) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	return ls.clock.Now().Before(ls.aside[address])
+}
+
+// probe reports whether a broker answers at an address, and notes whether the probe timed out.
+func (ls *Links) probe(address string) bool {
+	began := clock.Real{}.Now()
+	answers := Probe(address, ls.to) != SpokenNothing
+	timedOut := !answers && clock.Real{}.Since(began) >= ProbeMax
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.timedOut[address] = timedOut
+	return answers
+}
+
+func (ls *Links) hasTimedOut(address string) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.timedOut[address]
 }
 
 // Dial is the client's way to a broker.

@@ -29,13 +29,17 @@ type clusterController struct {
 
 // Controllers returns the voters and observers of the controller quorum, using DescribeQuorum.
 func (a *Conn) Controllers(ctx context.Context) ([]clusterController, error) {
+	return controllersAt(ctx, a.Client)
+}
+
+func controllersAt(ctx context.Context, broker kmsg.Requestor) ([]clusterController, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
 	defer cancel()
 	r := kmsg.NewPtrDescribeQuorumRequest()
 	t, p := kmsg.NewDescribeQuorumRequestTopic(), kmsg.NewDescribeQuorumRequestTopicPartition()
 	t.Topic, t.Partitions = "__cluster_metadata", append(t.Partitions, p)
 	r.Topics = append(r.Topics, t)
-	answer, err := r.RequestWith(ctx, a.Client)
+	answer, err := r.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
@@ -88,11 +92,11 @@ func (c clusterController) IsDown() bool {
 
 // voters returns the voters of the controller quorum. It returns nil if the quorum has no leader, which the
 // brokers' status reports show separately.
-func (a *Conn) voters(ctx context.Context) (all []healthcheck.Controller) {
+func (a *Conn) voters(ctx context.Context, broker kmsg.Requestor) (all []healthcheck.Controller) {
 	if a.Client == nil {
 		return nil
 	}
-	list, _ := a.Controllers(ctx)
+	list, _ := controllersAt(ctx, broker)
 	for _, c := range list {
 		if c.Voter {
 			all = append(all, healthcheck.Controller{ID: kafka.BrokerID(c.ID), Address: c.Address, Up: !c.IsDown(),

@@ -26,6 +26,8 @@
 //	advertised.go         detecting brokers that advertise a wrong address
 //	admin_doors.go        finding and querying the brokers' admin endpoints (Door)
 //	client_port.go        reading admin routes through the Kafka listener
+//	relay.go              asking a broker that refuses clients through another broker
+//	connections.go        the open connections of all brokers
 //	admin_login.go        authenticating to admin listeners
 //	broker_error.go       an error code with the broker's message
 //	unavailable.go        errors that mean that a broker or leader is unavailable

@@ -25,6 +25,10 @@ func ReassignStatus(ctx context.Context, a *Conn, query string) (s reassignment.
 	if err = readAnyReport(ctx, a, admin.MovesRoute+query, &s); err == nil && len(s.Brokers) == 0 {
 		err = errors.New("its report of moves names no broker")
 	}
+	if errors.Is(err, ErrNoSuchReport) {
+		err = failure.WithFix(fmt.Errorf("a broker at %s does not report reassignments: %w", a.Target, ErrNoSuchReport),
+			"`holdfast topic describe NAME` shows the replicas that are being copied.")
+	}
 	return s, err
 }
 
@@ -54,8 +58,9 @@ func ReadReport(ctx context.Context, a *Conn, broker kmsg.Requestor, route strin
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, AnyBroker))
 	err := requestReport(ctx, broker, q, into)
 	if errors.Is(err, ErrNoSuchReport) {
-		return failure.WithFix(fmt.Errorf("a broker at %s does not report moves: %w", a.Target, err),
-			"`holdfast topic describe NAME` shows the replicas that are being copied.")
+		path, _, _ := strings.Cut(route, "?")
+		return failure.WithFix(fmt.Errorf("a broker at %s does not serve the report %s: %w", a.Target, path, err),
+			"`holdfast upgrade-check` shows whether the brokers need an upgrade.")
 	}
 	return err
 }

@@ -53,7 +53,7 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 				tries = 1
 			}
 			for try := 0; try < tries && !answers[i]; try++ {
-				answers[i] = Probe(Address(b.Host, b.Port), a.Links.to) != SpokenNothing
+				answers[i] = a.Links.probe(Address(b.Host, b.Port))
 			}
 		})
 	}
@@ -114,7 +114,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		}
 		x := s.brokerFromStatus(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
-		if x.Silent != "" {
+		if x.Silent != "" || x.Relayed {
 			x.Listens = a.listens(x.Address)
 		}
 		if x.Silent != "" && !x.Listens {
@@ -128,30 +128,33 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	if err == nil {
 		s.markLackingListener(registered)
 	}
-	s.Controllers = a.voters(ctx)
+	s.Controllers = a.voters(ctx, s.requestor(a.Client))
 	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionSettleTime, nil) {
-		s.Controllers = a.voters(ctx)
+		s.Controllers = a.voters(ctx, s.requestor(a.Client))
 	}
 	s.MarkStrandedVoters(s.eligibleNonVoters())
 	return s
 }
 
 // listedEndpoints returns the admin endpoints of the brokers in the client's metadata. Brokers whose addresses are
-// in `silent` are marked unreachable without being contacted.
+// in `silent` are not contacted directly, but only through another broker.
 func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, silent []string) []Door {
 	var quiet []Door
+	var skipped kadm.BrokerDetails
 	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
 		is := slices.Contains(silent, Address(b.Host, b.Port))
 		if is {
-			quiet = append(quiet, Door{Broker: b.NodeID, why: healthcheck.Paused})
+			quiet, skipped = append(quiet, Door{Broker: b.NodeID, why: healthcheck.Paused}), append(skipped, b)
 		}
 		return is
 	})
 	open := a.Doors(ctx, adm, answering)
-	if slices.ContainsFunc(open, func(d Door) bool { return d.why == healthcheck.Paused || d.why == Late }) {
+	if slices.ContainsFunc(open, func(d Door) bool { return d.why == healthcheck.Paused || d.why == Late || d.relayed }) {
 		open = DoorsAgain(ctx, a, adm, answering) // Retry, because the broker may only have been busy.
 	}
-	return append(open, quiet...)
+	all := append(open, quiet...)
+	a.relayUnanswered(ctx, all, skipped)
+	return all
 }
 
 // brokerFromStatus builds a node's entry for the health check from its status report. `silent` is the reason why
@@ -163,6 +166,9 @@ func (s *survey) brokerFromStatus(id int32, silent string) (x healthcheck.Broker
 		silent = "it does not answer as a Holdfast broker does"
 	}
 	x.ID, x.Silent = kafka.BrokerID(id), silent
+	// The console connects through the links between brokers, so a failure says nothing about the address for clients.
+	x.Relayed = silent == "" &&
+		slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.relayed && !d.login.forConsole })
 	x.Older = silent == olderVersion || slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.Older })
 	return x
 }
@@ -346,10 +352,15 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 		s.config = *a.Config
 	}
 	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why == notAllowed }) {
-		return nil, failure.WithFix(&BrokerError{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
-			"Log in as an administrator, with --command-config FILE or --profile NAME.")
+		return nil, errMayNotDescribe()
 	}
 	return s, nil
+}
+
+// errMayNotDescribe returns the error for a user who may not read the brokers' reports.
+func errMayNotDescribe() error {
+	return failure.WithFix(&BrokerError{kerr.ClusterAuthorizationFailed, "this user lacks the Describe permission on the cluster"},
+		"Log in as an administrator, with --command-config FILE or --profile NAME.")
 }
 
 // checkBrokerList adds a note to s.Unanswered if the surveyed brokers may not represent the cluster: the metadata

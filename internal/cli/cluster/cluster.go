@@ -32,7 +32,7 @@ func (a *app) clusterCommand() *cobra.Command {
 	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a),
 		demoteCommand(a), promoteCommand(a), a.clusterUnregisterCommand(),
-		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a))
+		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a))
 }
 
 const unregisterLong = `Remove from the cluster a broker or controller that will not come back, so that it no longer

@@ -27,14 +27,15 @@ Status 0 guarantees that:
     those that a balance or a drain is still copying; a manual reassignment must have ended)
   - every voter is up (but for a removed one whose vote nobody can take), and any one broker
     may be stopped, apart from the pauses that upgrade-check lists
-  - no disk hangs, and no broker is demoted
+  - no disk hangs, no broker is demoted, and no broker has reached max.connections
   - every consumer group is loaded and has room, and logins can work
   - every coordinator of transactions is loaded and can write, and no transaction is stuck or in doubt
   - nothing is in doubt: every setting of retention and compaction is valid, and every loss
     has been accepted
 
 Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
-all is well or the time is up.
+all is well or the time is up. Topics with the same problem share a line; -O wide and -O json
+list each topic.
 
 The command needs only the port for clients, and permission to describe the cluster.
 On a broker's machine, whoever can read the broker's secret needs no login.`
@@ -54,7 +55,7 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			}
 			err := a.checkWithin(cmd, wait, a.clusterHealth)
 			if hanging, is := errors.AsType[*connect.HangingError](err); is {
-				h := health.Health{Reasons: hanging.Reasons,
+				h := health.Health{Reasons: hanging.Reasons, Summary: hanging.Reasons,
 					Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
 				return cmp.Or(a.printHealth(h), command.Exit(command.ExitBad))
 			}
@@ -92,7 +93,7 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 }
 
 func (a *app) printHealth(h health.Health) error {
-	return a.Print(command.Listing{Value: h, Text: func(bool) error {
+	return a.Print(command.Listing{Value: h, Text: func(wide bool) error {
 		out := a.Streams.Out
 		verdict := "healthy"
 		if !h.Healthy {
@@ -100,7 +101,11 @@ func (a *app) printHealth(h health.Health) error {
 		}
 		fmt.Fprintf(out, "%s: %d broker(s), %d partition(s) of %d topic(s); %d without a leader, %d that refuse writes, %d with a replica not in sync\n",
 			verdict, h.Brokers, h.Partitions, h.Topics, h.Leaderless, h.Refusing, h.UnderReplicated)
-		for _, r := range h.Reasons {
+		reasons := h.Summary
+		if wide {
+			reasons = h.Reasons
+		}
+		for _, r := range reasons {
 			fmt.Fprintf(out, "  - %s\n", r)
 		}
 		for _, w := range h.Warnings {

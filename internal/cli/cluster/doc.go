@@ -25,6 +25,7 @@
 //	cluster_moves.go         cluster moves
 //	moves_text.go            reassignment plans and progress as text
 //	cluster_health.go        cluster health
+//	cluster_connections.go   cluster connections
 //	can_stop.go              cluster can-stop
 //	waiting.go               --wait, including the wait for brokers that are starting
 //	cluster_upgrade.go       cluster upgrade

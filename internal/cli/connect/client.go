@@ -75,11 +75,12 @@ func (a *App) Admin(ctx context.Context) (*kadm.Client, ops.ClientConfig, error)
 	if err != nil {
 		return nil, c, err
 	}
-	adm, err := a.connect(ctx, c)
+	adm, err := a.connect(ctx, c, false)
 	return adm, c, err
 }
 
-func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, error) {
+// connect makes a client, and explains a failure. orSecret: see worksAtLimit.
+func (a *App) connect(ctx context.Context, c ops.ClientConfig, orSecret bool) (*kadm.Client, error) {
 	cl, links, err := c.NewClient(a.Streams.Clock)
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
@@ -97,6 +98,11 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, er
 		}
 		if why := ExplainSecured(ctx, c, err); why != nil {
 			return nil, why
+		}
+		if orSecret {
+			if adm := a.connectAtLimit(ctx, c, err); adm != nil {
+				return adm, nil
+			}
 		}
 		if !vnet.IsRefused(err) &&
 			firstMatch(c.Brokers, func(b string) bool { return ops.Probe(b, ops.Secured{}) == ops.SpokenHTTP }) != "" {

@@ -145,9 +145,8 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 			"Is that the broker's admin listener? Use an address from its listeners."})
 	case seen.state == nil && seen.speaks == ops.SpokenNothing:
 		return d.bad(checkProtocol, problem{d.address + " takes connections, but speaks neither Kafka's protocol nor TLS", SideBroker,
-			"A broker does this while it waits for the rest of its cluster, and while it is frozen; its log says more. Otherwise " +
-				"another program " +
-				"listens there."})
+			"A broker does this while it waits for the rest of its cluster, while it is frozen, and at max.connections; " +
+				"`holdfast cluster health` and its log say more. Otherwise another program listens there."})
 	case s.Encrypts() && seen.state == nil:
 		return d.bad(checkTLS, problem{fmt.Sprintf("%s does not use TLS, but security.protocol is %s", d.address, s.Protocol()), sideClient,
 			fmt.Sprintf("Set security.protocol=%s, or use the address of a listener with TLS.", withoutTLS(s.Protocol()))})

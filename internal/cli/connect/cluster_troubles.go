@@ -156,6 +156,8 @@ func (a *App) startingBrokers(ctx context.Context, brokers []string) []string {
 		for _, c := range statuses[i].Checks {
 			if !c.OK {
 				all = append(all, fmt.Sprintf("broker %d is not ready: %s", statuses[i].Broker, display.Clean(c.Reason)))
+			} else if c.Cause == healthcheck.ConnectionLimit {
+				all = append(all, fmt.Sprintf("broker %d, %s: %s", statuses[i].Broker, display.Clean(c.Name), display.Clean(c.Reason)))
 			}
 		}
 	}

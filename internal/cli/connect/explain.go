@@ -86,7 +86,8 @@ func Explain(brokers []string, err error) error {
 		return failure.WithFix(fmt.Errorf("%s closed the connection without an answer: %w", where, err),
 			"A broker does this while it waits for the rest of its cluster: its log and its admin listener (HOLDFAST_ADMIN=HOST:PORT) "+
 				"say what it waits for. So does a listener that expects TLS or another protocol, and a broker at max.connections: "+
-				"on its machine, `holdfast cluster config set --delete max.connections` gets in with the broker's secret, "+
+				"on its machine, `holdfast cluster connections` and `holdfast cluster config set --delete max.connections` "+
+				"get in with the broker's secret, "+
 				"if that is in /etc/holdfast/broker.secret or HOLDFAST_BROKER_SECRET_FILE names its file.")
 	}
 	return err

@@ -26,6 +26,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/auth"
 )
 
@@ -96,7 +97,7 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 		}
 		a.operatorErr = err
 	}
-	adm, plainErr := a.connect(ctx, c)
+	adm, plainErr := a.connect(ctx, c, worksAtLimit(cmd))
 	_, barred := errors.AsType[accessError](plainErr)
 	if barred && a.operatorErr != nil {
 		return nil, a.addSecretHint(plainErr)
@@ -135,10 +136,32 @@ func showsCluster(cmd *cobra.Command) bool {
 	// first.
 	case "mirror move-back":
 		return true
+	case "cluster connections":
+		return true
 	case "cluster controllers":
 		return !cmd.Flags().Changed("set")
 	}
 	return false
+}
+
+// worksAtLimit reports whether a command falls back to the broker secret if every bootstrap broker closes the
+// connection. A broker at max.connections does that, but still accepts the secret from its own machine.
+func worksAtLimit(cmd *cobra.Command) bool {
+	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	return path == "cluster connections" || path == "cluster health"
+}
+
+// connectAtLimit connects with the broker secret after a normal connection has failed with `closed`. It returns nil
+// unless the brokers closed that connection and a broker on this machine accepts the secret.
+func (a *App) connectAtLimit(ctx context.Context, c ops.ClientConfig, closed error) *kadm.Client {
+	if a.operatorErr != nil || !vnet.IsReset(closed) && !errors.Is(closed, io.EOF) {
+		return nil
+	}
+	adm, err := a.ConnectAsOperator(ctx, c)
+	if _, rejected := errors.AsType[*ops.BrokerError](err); rejected {
+		a.operatorErr = err // Each further attempt would count as a failed login.
+	}
+	return adm
 }
 
 // mayDescribeConfigs reports whether the client is authorized to describe broker configs. A timeout counts as

@@ -32,6 +32,8 @@ const (
 	// HoldsWeakAcks means that the leader in Check.Subject reaches too few replicas, and has acknowledged records
 	// with acks=1 that they lack.
 	HoldsWeakAcks Cause = "holds-weak-acks"
+	// ConnectionLimit means that the broker refuses new clients because it has reached max.connections.
+	ConnectionLimit Cause = "connection-limit"
 	// DeletionHeld means that retention and compaction are suspended on all brokers.
 	DeletionHeld Cause = "deletion-held"
 	// UnknownGroup means that a topic's retention waits for a consumer group that does not exist. Check.Subject

@@ -20,6 +20,9 @@
 //	cause.go            codes for what checks find, and the effect of each
 //	absent.go           brokers that are in an ISR but currently store nothing
 //	health.go           whether a cluster is healthy
+//	summary.go          one message for all topics that have the same problem
+//	connections.go      connection limits, and brokers that answer only other brokers
+//	catch_up.go         how long a broker still needs to copy its replicas
 //	arriving.go         replicas being added that do not count as under-replicated
 //	writes.go           why writes to one partition wait or are refused
 //	checks.go           problems that a broker finds in the metadata

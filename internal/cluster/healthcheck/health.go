@@ -1,8 +1,8 @@
 package healthcheck
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/risk"
@@ -27,6 +27,9 @@ type Health struct {
 	// impaired lists the brokers that are demoted or have a hung disk.
 	impaired   []kafka.BrokerID
 	demotedLag DemotedLag
+	// shared holds the topics that have each problem, and problemOf maps the message about one topic to its problem.
+	shared    map[string]sharedProblem
+	problemOf map[string]string
 }
 
 // IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
@@ -121,6 +124,8 @@ func (h *Health) broker(b Broker) {
 	case gone:
 		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
 			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
+	case b.Relayed:
+		h.relayed(b)
 	case b.Impostor != "":
 		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
 			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
@@ -225,8 +230,8 @@ func (b Broker) isUnavailable() bool {
 
 // topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
-	var leaderless, refusing, suspended, behind []kafka.PartitionIndex
-	shape := ""
+	var leaderless, suspended, behind []kafka.PartitionIndex
+	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
 		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
@@ -237,9 +242,9 @@ func (h *Health) topic(partitions []Partition) {
 		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
 			h.Refusing++
 		case len(inSync) < p.MinISR:
-			refusing = append(refusing, p.Partition)
-			shape = fmt.Sprintf("in sync %s of %s, min.insync.replicas is %d", cmp.Or(joined(inSync, ","), "none"),
-				joined(p.Replicas, ","), p.MinISR)
+			why := belowMinISR(p, inSync)
+			refusing[why] = append(refusing[why], p.Partition)
+			h.Refusing++
 		case p.Suspended:
 			suspended = append(suspended, p.Partition)
 		case isShort && !h.lacksOnlyImpaired(p, inSync):
@@ -253,10 +258,10 @@ func (h *Health) topic(partitions []Partition) {
 		}
 	}
 	h.Leaderless += len(leaderless)
-	h.Refusing += len(refusing) + len(suspended)
+	h.Refusing += len(suspended)
 	add := func(list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
-			h.add(Problem, "%s", partitionMessage(partitions[0].Topic, list, text))
+			h.addOfTopic(partitions[0].Topic, list, text)
 		}
 	}
 	stops := ""
@@ -267,7 +272,20 @@ func (h *Health) topic(partitions []Partition) {
 		stops = ". No new schema can be registered"
 	}
 	add(leaderless, "no leader, writes and reads wait"+stops)
-	add(refusing, "writes are refused: "+shape+stops)
+	for _, why := range slices.Sorted(maps.Keys(refusing)) {
+		add(refusing[why], "writes are refused: "+why+stops)
+	}
 	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")
 	add(behind, "a replica is not in sync; writes go on")
+}
+
+// belowMinISR explains why a partition with the in-sync replicas `inSync` refuses writes, and names the brokers that
+// are missing.
+func belowMinISR(p Partition, inSync []kafka.BrokerID) string {
+	text := fmt.Sprintf("%d replica(s) in sync, but min.insync.replicas is %d", len(inSync), p.MinISR)
+	missing := filterIDs(p.Replicas, func(id kafka.BrokerID) bool { return !slices.Contains(inSync, id) })
+	if len(missing) == 0 {
+		return text
+	}
+	return fmt.Sprintf("%s (missing: broker %s)", text, joined(slices.Sorted(slices.Values(missing)), ", "))
 }

@@ -8,10 +8,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
+// minISRHeadroom is the name of the check in a broker's status, which older commands rely on. `cluster health`
+// labels the check "replication factor".
+const minISRHeadroom = "spare copies"
+
 // MinISRHeadroom warns about topics whose min ISR requires all their replicas, so that every broker restart stops
 // writes.
 func MinISRHeadroom(image *meta.Image) Check {
-	c := Check{Name: "spare copies", OK: true}
+	c := Check{Name: minISRHeadroom, OK: true}
 	var names []string
 	what, enough := "writes", 0
 	for t := range image.NeedingAllReplicas() {

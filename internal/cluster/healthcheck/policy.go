@@ -63,7 +63,7 @@ func describeInvalid(byTopic map[string]config.InvalidSetting) string {
 // result.
 func (c Check) isClusterWide() bool {
 	switch c.Name {
-	case "defaults", "access rules", "losses", setAside, "moves", "spare copies":
+	case "defaults", "access rules", "losses", setAside, "moves", minISRHeadroom:
 		return true
 	}
 	return c.Cause == DeletionHeld
@@ -71,6 +71,9 @@ func (c Check) isClusterWide() bool {
 
 // addOnce adds the message of a cluster-wide check, unless another broker has already reported the same message.
 func (h *Health) addOnce(s Severity, c Check) {
+	if c.Name == minISRHeadroom {
+		c.Name = "replication factor"
+	}
 	if r := (Reason{s, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
 		h.Reasons = append(h.Reasons, r)
 	}

@@ -61,8 +61,10 @@ type Broker struct {
 	// Silent explains why the broker's status could not be obtained. It is empty if the broker reported its status.
 	Silent string
 	// Listens is true if something accepts connections at the broker's address. It is tested only for brokers that
-	// are fenced or report no status.
+	// are fenced, are relayed or report no status.
 	Listens bool
+	// Relayed is true if the broker did not answer at its address, but reported its status through another broker.
+	Relayed bool
 	// Older is true if the broker runs an older version, whose status may be unobtainable even though the broker is
 	// healthy.
 	Older bool

@@ -148,3 +148,12 @@ func (l *Lifecycle) fence(ctx context.Context, b *meta.Broker, reason string) bo
 func (l *Lifecycle) logFenced(b *meta.Broker, reason string) {
 	l.o.Log.Warn("broker fenced: others take over its partitions", "broker", b.ID, "epoch", b.Epoch, "reason", reason)
 }
+
+// FullBrokers returns the live brokers that refuse writes because their disks are full. Only the active controller
+// receives heartbeats, so the list is empty on other brokers.
+func (l *Lifecycle) FullBrokers(image *meta.Image) (ids []kafka.BrokerID) {
+	if l.sessions.leads() {
+		l.sessions.with(func(s *Sessions) { ids = s.Full(image) })
+	}
+	return ids
+}

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Impairment is the reason why a broker is fenced or out of sync although its process is running. Advising the
-// operator to start the broker or to wait would not help.
+// Impairment is the reason why a broker is fenced, out of sync or unable to store records although its process is
+// running. Advising the operator to start the broker or to wait would not help.
 type Impairment uint8
 
 // These are the values of Impairment.
@@ -17,20 +17,49 @@ const (
 	Unimpaired Impairment = iota
 	Demoted
 	DiskHangs
+	DiskFull
+	DiskFailed // The disk has returned an error, so the broker has stopped writing to it.
 )
 
-// whyDown returns a description of the members that are down, and advice on how to bring them back.
+// diskFaults holds the description and the advice for each Impairment that keeps a broker from storing records. Both
+// are formats that take the broker's id.
+var diskFaults = map[Impairment]struct{ why, advice string }{
+	DiskHangs:  {"the disk of broker %d hangs", "check the volume of broker %d"},
+	DiskFull:   {"the disk of broker %d is full", "free disk space on broker %d"},
+	DiskFailed: {"the disk of broker %d has failed", "check the disk of broker %d and restart it"},
+}
+
+func (m members) hasDiskFault(id kafka.BrokerID) bool {
+	_, has := diskFaults[m[id].Impairment]
+	return has
+}
+
+// stores reports whether the broker can store records now. The metadata can keep a broker that cannot in an ISR.
+func (m members) stores(id kafka.BrokerID) bool { return m.runs(id) && !m.hasDiskFault(id) }
+
+// connectionFindings returns a finding if some brokers refuse new clients.
+func (m members) connectionFindings() []Finding {
+	ids := m.where(func(x Member) bool { return x.AtConnectionLimit })
+	if len(ids) == 0 {
+		return nil
+	}
+	return []Finding{{Level: Warning, Cause: ConnectionLimit, What: "new clients cannot connect to " + brokers(ids, "and"),
+		Why: "the limit on connections (max.connections) is reached", Advice: "find the client that holds the connections, and restart it",
+		Commands: []string{"holdfast cluster connections"}}}
+}
+
+// whyDown returns a description of the members that are down or have a disk fault, and advice on how to bring
+// them back.
 func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
-	hangs := func(id kafka.BrokerID) bool { return m[id].Impairment == DiskHangs }
 	var whys, steps []string
-	if stopped := slices.DeleteFunc(slices.Clone(down), hangs); len(stopped) > 0 {
+	if stopped := slices.DeleteFunc(slices.Clone(down), m.hasDiskFault); len(stopped) > 0 {
 		whys = append(whys, brokersAre(stopped, "down"))
 		steps = append(steps, "start "+brokers(stopped, "and"))
 	}
 	for _, id := range down {
-		if hangs(id) {
-			whys = append(whys, fmt.Sprintf("the disk of broker %d hangs", id))
-			steps = append(steps, fmt.Sprintf("check the volume of broker %d", id))
+		if fault, has := diskFaults[m[id].Impairment]; has {
+			whys = append(whys, fmt.Sprintf(fault.why, id))
+			steps = append(steps, fmt.Sprintf(fault.advice, id))
 		}
 	}
 	return strings.Join(whys, ", and "), strings.Join(steps, ", and ")

@@ -118,6 +118,7 @@ func newAssessment(c Cluster) *assessment {
 		a.domains = append(a.domains, p)
 	}
 	a.clusterFindings = append(a.clusterFindings, c.BackupFindings...)
+	a.clusterFindings = append(a.clusterFindings, a.members.connectionFindings()...)
 	a.noteUnknownDomains()
 	a.assessVoters(c.NoController)
 	return a
@@ -161,6 +162,9 @@ func (a *assessment) riskOf(p Partition, how ackMode) *partitionRisk {
 	if how.leaderOnly {
 		key[0] |= 0x80
 	}
+	if p.RefusesFor != "" {
+		key[0] |= 0x40
+	}
 	key = binary.AppendVarint(binary.AppendVarint(key, int64(p.MinISR)), int64(p.Leader))
 	for _, ids := range [...][]kafka.BrokerID{p.Replicas, p.ISR, p.ELR} {
 		key = binary.AppendVarint(key, int64(len(ids)))
@@ -189,6 +193,10 @@ func (a *assessment) assessPartition(p Partition, how ackMode) *partitionRisk {
 		if linked.Count <= 1 {
 			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.domains)})
 		}
+	}
+	if p.RefusesFor != "" {
+		s.stops[0] = alreadyStopped()
+		s.weaknesses = append(s.weaknesses, weakness{cause: UnreadRecords})
 	}
 	if needsController(p) && a.majority != nil {
 		s.stops = append(s.stops, *a.majority)

@@ -27,7 +27,7 @@
 //	chance.go           the probability that three lost disks lose records
 //	failure_domains.go  hosts and racks whose failure alone loses records or stops writes
 //	replicas.go         findings about the number, placement and state of replicas
-//	absence.go          why a broker is down or out of sync, and how to bring it back
+//	absence.go          why a broker is down, out of sync or refuses clients, and how to bring it back
 //	target.go           suggested reassignments for a partition
 //	links.go            the effect of broken links between brokers
 //	voters.go           findings about the controllers

@@ -39,6 +39,8 @@ type Member struct {
 	NeverVotes     bool // NeverVotes is true if the member has process.roles=broker.
 	Down           bool
 	Impairment     Impairment
+	// AtConnectionLimit is true if the member refuses new clients because it has reached max.connections.
+	AtConnectionLimit bool
 	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.
 	Temporary bool
 	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not
@@ -86,6 +88,9 @@ type Partition struct {
 	// ELR lists the eligible leader replicas, which are outside the ISR but have every committed record.
 	ELR    []kafka.BrokerID
 	MinISR int // MinISR is 0 if unknown.
+	// RefusesFor describes the group in retention.groups whose unread records make the leader reject producers. It
+	// is empty otherwise.
+	RefusesFor string
 }
 
 // WeakAcksProducer is a client that has produced with acks=0 or acks=1.

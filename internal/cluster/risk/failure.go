@@ -116,7 +116,7 @@ func losses(p Partition, a ackMode) []Failure {
 
 // tooFewInSync returns the smallest failure that would leave the partition below its min ISR.
 func (m members) tooFewInSync(p Partition) Failure {
-	live := m.running(p.ISR)
+	live := slices.DeleteFunc(m.running(p.ISR), m.hasDiskFault)
 	if !slices.Contains(live, p.Leader) || len(live) < p.MinISR {
 		return alreadyStopped()
 	}

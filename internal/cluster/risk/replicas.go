@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
@@ -135,11 +136,14 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	case OutOfSync:
 		f.Why, f.Advice = a.explainOutOfSync(x.partitions)
 		f.Commands = []string{awaitHealth}
+	case UnreadRecords:
+		f.Why = "a disk is nearly full, and the topic keeps its records for " + first.RefusesFor
+		f.Advice = "let the group read the records, or free disk space"
 	default:
 		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", factor, domainNoun(x.cause),
 			first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
-			f.Advice = fmt.Sprintf("start a broker in another %s; the doctor then names the replicas to reassign", domainNoun(x.cause))
+			f.Advice = a.spreadAdvice(x) + "; the doctor then names the replicas to reassign"
 		}
 	}
 	return f
@@ -163,7 +167,16 @@ func (a *assessment) addReplicasFix(t *Topic, x weakPartitions) (advice string, 
 		commands = exact
 	}
 	if lacking := enoughReplicas - len(a.members.where(holdsPartitions)); lacking > 0 {
-		advice = "start " + counted(lacking, "more broker on another host", "more brokers on other hosts")
+		var steps []string
+		down := a.members.where(isDownBroker)
+		if len(down) > 0 {
+			_, restart := a.members.whyDown(down)
+			steps = append(steps, restart)
+		}
+		if lacking > len(down) {
+			steps = append(steps, "start "+counted(lacking-len(down), "more broker on another host", "more brokers on other hosts"))
+		}
+		advice = strings.Join(steps, ", and ")
 	}
 	if p := x.partitions[0]; p.MinISR == 1 && (t.MinISRSet || len(p.Replicas) > 1) {
 		commands = append(commands, awaitHealth, setMinISR(t.Name, enoughReplicas))
@@ -178,7 +191,7 @@ func (a *assessment) explainOutOfSync(partitions []Partition) (why, advice strin
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
 			switch {
-			case !a.members.runs(id):
+			case !a.members.stores(id):
 				down = append(down, id)
 			case !slices.Contains(p.ISR, id):
 				behind = append(behind, id)

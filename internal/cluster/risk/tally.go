@@ -46,7 +46,7 @@ func TallyOf(c Cluster, topics iter.Seq[*Topic]) (tally Tally) {
 func (a *assessment) kindsOfBrokers() map[kafka.BrokerID]int {
 	traits := map[kafka.BrokerID]string{}
 	for id, m := range a.members {
-		traits[id] = fmt.Sprint(m.Down, m.Temporary, m.Unreliable != "")
+		traits[id] = fmt.Sprint(m.Down, m.Temporary, m.Unreliable != "", a.members.hasDiskFault(id))
 	}
 	for i, p := range a.domains {
 		for _, id := range p.members {

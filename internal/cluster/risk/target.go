@@ -2,6 +2,7 @@ package risk
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"holdfast/internal/platform/shell"
@@ -9,6 +10,27 @@ import (
 )
 
 func holdsPartitions(m Member) bool { return !m.Down && !m.OnlyController }
+
+func isDownBroker(m Member) bool { return m.Down && !m.OnlyController }
+
+// spreadAdvice returns the step that makes it possible to spread replicas over more hosts or racks. A new broker is
+// advised only if the brokers that are down would not be enough.
+func (a *assessment) spreadAdvice(x weakPartitions) string {
+	if down := a.members.where(isDownBroker); len(down) > 0 {
+		restarted := *a
+		restarted.members = maps.Clone(a.members)
+		for _, id := range down {
+			m := a.members[id]
+			m.Down = false
+			restarted.members[id] = m
+		}
+		if !slices.ContainsFunc(x.partitions, func(p Partition) bool { return restarted.target(p, x.cause) == nil }) {
+			_, advice := a.members.whyDown(down)
+			return advice
+		}
+	}
+	return "start a broker in another " + domainNoun(x.cause)
+}
 
 // target returns a replica assignment for the partition that removes the weakness `cause`, or nil if the cluster
 // has no suitable brokers.

@@ -143,11 +143,11 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 // cluster.
 func summarise(at time.Time, h health.Health, report risk.Report) healthSummary {
 	v := healthSummary{At: at, Unknown: first(report.Unknown, reasonsShown),
-		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Reasons, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
+		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Summary, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
 			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated,
 			Internal: h.Internal},
 		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
-	v.More = len(h.Reasons) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
+	v.More = len(h.Summary) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
 	for _, b := range h.Seen.Brokers {
 		if b.OnlyController {
 			continue

@@ -39,9 +39,14 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable()}
 		x.Temporary = b.Has(healthcheck.TemporaryDirectory)
+		x.AtConnectionLimit = b.Has(healthcheck.ConnectionLimit)
 		switch {
 		case b.Has(healthcheck.DiskHangs):
 			x.Impairment = risk.DiskHangs
+		case b.Has(healthcheck.StorageFailed):
+			x.Impairment = risk.DiskFailed
+		case b.Has(healthcheck.DiskFull):
+			x.Impairment = risk.DiskFull
 		case b.Has(healthcheck.Demoted):
 			x.Impairment = risk.Demoted
 		}
@@ -78,7 +83,7 @@ func topicsOf(partitions []healthcheck.Partition) (list []risk.Topic) {
 		}
 		t := &list[len(list)-1]
 		t.Partitions = append(t.Partitions, risk.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
-			MinISR: p.MinISR})
+			MinISR: p.MinISR, RefusesFor: p.RefusesFor})
 	}
 	return list
 }

@@ -29,6 +29,8 @@ type Health struct {
 	// ScrubAgeSeconds is the longest time for which a closed segment may have gone without a checksum check. It is
 	// nil unless every broker reports it.
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
+	// Summary says the same as Reasons, with a single line for all topics that have the same problem.
+	Summary []string `json:"-"`
 	// Internal is the number of internal topics.
 	Internal int `json:"-"`
 	// Seen and Metadata are the data on which the check was based. For a large cluster they contain no topics and
@@ -90,8 +92,8 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		}
 	}
 	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(healthcheck.Problem, healthcheck.Unknown), Warnings: v.Of(healthcheck.Warning),
-		ScrubAgeSeconds: scrubAge(s.Brokers),
-		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
+		ScrubAgeSeconds: scrubAge(s.Brokers), Summary: v.Summary(),
+		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,

@@ -69,6 +69,8 @@ type Options struct {
 	Archive func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	// Producers answers ProducersRoute, in JSON. Nil: there is no such route.
 	Producers func(ctx context.Context, route string, query url.Values) ([]byte, error)
+	// Connections returns the open connections and their limit, for ConnectionsRoute. Nil: there is no such route.
+	Connections func() (list []Connection, limit int)
 	// Recheck probes the links to the other brokers, for RecheckRoute. Nil: nothing does.
 	Recheck func(ctx context.Context)
 	// Mirrors answers MirrorsRoute, in JSON. Nil: there is no such route.

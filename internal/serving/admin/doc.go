@@ -43,6 +43,7 @@
 //	selection.go reports on some topics, or some partitions of one
 //	unsettled.go reports for the health of a large cluster
 //	access.go   what access rules would refuse
+//	connections.go  the open connections by client, user and address
 //	weak_acks.go who writes with less than acks=all
 //	reassignments.go  the routes that the active controller answers, and its metrics of moves
 //	losses.go   the loss ledger, and its metrics

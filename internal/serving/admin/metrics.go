@@ -152,6 +152,8 @@ func (e emitter) storage(s *Storage) {
 func (e emitter) network(v *View) {
 	n := &v.Network
 	e.gauge("holdfast_connections", "Open client connections.", float64(n.Open))
+	e.gauge("holdfast_connections_max", "The limit of open connections: max.connections, or less if open files are short.",
+		float64(n.Limit))
 	e.counter("holdfast_connections_accepted_total", "Connections accepted.", float64(n.Accepted))
 	e.counter("holdfast_connections_refused_total", "Connections refused because of a limit.", float64(n.Refused))
 	e.counter("holdfast_connections_closed_total", "Connections closed by a time limit.", float64(n.ClosedIdle), "reason", "idle")

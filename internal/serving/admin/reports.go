@@ -50,6 +50,9 @@ func reportRoutes(o Options) *http.ServeMux {
 		mux.HandleFunc("GET "+MovesRoute, both)
 		mux.HandleFunc("GET "+DeletedRoute, both)
 	}
+	if o.Connections != nil {
+		mux.HandleFunc("GET "+ConnectionsRoute, connections(o))
+	}
 	if o.Archive != nil {
 		mux.HandleFunc("GET "+ArchiveRoute, clusterReport(o.Archive))
 	}

@@ -233,6 +233,7 @@ type Requests struct {
 // Network counts connections and bytes, all listeners.
 type Network struct {
 	Open, Accepted, Refused int64
+	Limit                   int64 // of open connections; 0 while the broker starts
 	ClosedIdle, ClosedSlow  int64
 	BadFrames               int64
 	RoundTrip               time.Duration // to the nearest other broker

@@ -44,6 +44,10 @@ type conn struct {
 	sequence   sequence
 	decrypter  decrypter
 
+	// These fields describe the connection for Server.Connections.
+	identity          atomic.Pointer[identity]
+	bytesIn, bytesOut atomic.Int64
+
 	// Times in nanoseconds, 0 for none, for the watch.
 	acceptedAt int64
 	requests   atomic.Int64 // whole frames so far
@@ -175,6 +179,7 @@ func (c *conn) serve() {
 		c.lastFrame.Store(c.s.ticks.At(now))
 		c.requests.Add(1)
 		c.s.stats.BytesIn.Add(int64(len(f.bytes) + 4))
+		c.bytesIn.Add(int64(len(f.bytes) + 4))
 		c.handling.Store(true)
 		if c.stop.Load() { // who stops the server may have seen nobody busy
 			c.handling.Store(false)
@@ -254,6 +259,7 @@ func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 	c.decrypter.begin(c, len(f.bytes))
 	defer c.decrypter.end()
 	reply, pending := c.s.o.Handler.Begin(&r)
+	c.noteIdentity(&r)
 	return reply, pending, nil
 }
 

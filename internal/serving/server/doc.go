@@ -61,6 +61,7 @@
 //
 //	server.go   listeners, accept, limits, stop
 //	conn.go     one connection: frames in, replies out
+//	connections.go  who uses the open connections, for reports
 //	order.go    a request that waits for earlier ones
 //	tls.go      the first byte on a listener with TLS, and who a certificate names
 //	handshakes.go  their number, their time and their share of the processor

@@ -62,6 +62,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 	}
 	alive = alive && c.writePlain(plain) == nil
 	c.s.stats.BytesOut.Add(sent)
+	c.bytesOut.Add(sent)
 	for _, r := range replies {
 		r.Release()
 	}

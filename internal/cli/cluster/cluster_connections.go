@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/serving/admin"
+)
+
+const connectionsLong = `List the open connections of every broker by client id, user and address, the most numerous first.
+IDLE counts the connections without a request in the last minute. RECEIVED and SENT are the bytes
+that the broker has received and sent on these connections since they were opened.
+
+A broker that is at max.connections is asked through another broker. If all brokers are at the
+limit, run the command on a broker's machine, as somebody who can read the broker's secret.
+
+The command needs permission to describe the cluster. The exit status is 11 if a running broker
+has not reported its connections.`
+
+// connectionGroupsShown is the number of rows that `cluster connections` prints without -O wide.
+const connectionGroupsShown = 20
+
+func connectionsCommand(a *app) *cobra.Command {
+	var by []string
+	cmd := &cobra.Command{Use: "connections", Short: "List open connections by client, user and address", Long: connectionsLong,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster connections\n  holdfast cluster connections --by address\n  holdfast cluster connections -O json",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if len(by) == 0 || slices.ContainsFunc(by, func(key string) bool { return !slices.Contains(admin.ConnectionKeys(), key) }) {
+				return failure.Usagef("--by: expected one or more of %s", strings.Join(admin.ConnectionKeys(), ", "))
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return listConnections(ctx, a, adm, by) })
+		})}
+	cmd.Flags().StringSliceVar(&by, "by", admin.ConnectionKeys(), "what the connections of one row have in common")
+	a.CompleteFlag(cmd, "by", cobra.FixedCompletions(admin.ConnectionKeys(), cobra.ShellCompDirectiveNoFileComp))
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func listConnections(ctx context.Context, a *app, adm *kadm.Client, by []string) error {
+	all, err := ops.ListConnections(ctx, a.Conn, adm, by)
+	if err != nil {
+		return err
+	}
+	err = a.Print(command.Listing{Value: all, Text: func(wide bool) error {
+		_, err := io.WriteString(a.Streams.Out, connectionsText(all, by, wide))
+		return err
+	}})
+	if err == nil && len(all.Unknown) > 0 {
+		return command.Exit(command.ExitUnknown)
+	}
+	return err
+}
+
+// connectionsText formats a table of the brokers with their limits, and a table of the largest groups of
+// connections.
+func connectionsText(all ops.Connections, by []string, wide bool) string {
+	type row struct {
+		broker string
+		admin.ConnectionGroup
+	}
+	var totals, grid [][]any
+	var rows []row
+	omitted := 0
+	for _, b := range all.Brokers {
+		totals = append(totals, []any{fmt.Sprint(b.Broker), b.Open, b.Limit})
+		omitted += b.Omitted
+		for _, g := range b.Groups {
+			rows = append(rows, row{fmt.Sprint(b.Broker), g})
+		}
+	}
+	slices.SortStableFunc(rows, func(x, y row) int { return y.Connections - x.Connections })
+	if !wide && len(rows) > connectionGroupsShown {
+		rows, omitted = rows[:connectionGroupsShown], omitted+len(rows)-connectionGroupsShown
+	}
+	header := []any{"BROKER"}
+	for _, key := range by {
+		header = append(header, strings.ToUpper(key))
+	}
+	for _, r := range rows {
+		cells, values := []any{r.broker}, map[string]string{"client": r.ClientID, "user": string(r.User), "address": r.Address}
+		for _, key := range by {
+			cells = append(cells, display.Dash(display.Clean(values[key])))
+		}
+		grid = append(grid, append(cells, r.Connections, r.Idle, display.BytesText(r.BytesIn), display.BytesText(r.BytesOut)))
+	}
+	text := command.GridText([]any{"BROKER", "CONNECTIONS", "LIMIT"}, totals) + "\n" +
+		command.GridText(append(header, "CONNECTIONS", "IDLE", "RECEIVED", "SENT"), grid)
+	if omitted > 0 {
+		text += fmt.Sprintf("and %d more rows; --by address sums them up, and -O wide lists up to 1000 for each broker\n", omitted)
+	}
+	for _, why := range all.Unknown {
+		text += "  ! " + why + "\n"
+	}
+	return text
+}

@@ -1,0 +1,64 @@
+package risk_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/risk"
+)
+
+// The metadata keeps a broker whose disk is full in the ISR. The assessment must not count on that broker for writes.
+func TestAssess_FullDisksStopWrites(t *testing.T) {
+	for _, c := range []struct {
+		full   ids
+		toStop int
+		why    string
+	}{
+		{ids{3}, 1, "the disk of broker 3 is full"},
+		{ids{2, 3}, 0, "the disk of broker 2 is full, and the disk of broker 3 is full"},
+	} {
+		facts := three(func(facts *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+			for _, id := range c.full {
+				facts.Members[id-1].Impairment = risk.DiskFull
+			}
+		})
+		r := risk.Assess(facts)
+		found := r.Topics[0].Findings
+		if r.ToStop != c.toStop || len(found) != 1 || found[0].Why != c.why || !strings.HasPrefix(found[0].Advice, "free disk space") {
+			t.Errorf("full disks on %v: %+v", c.full, r)
+		}
+		if tally := risk.TallyOf(facts, slices.Values([]*risk.Topic{&facts.Topics[0]})); tally.ToStop != c.toStop {
+			t.Errorf("full disks on %v: %+v", c.full, tally)
+		}
+	}
+}
+
+func TestAssess_ReportsWhatHealthReports(t *testing.T) {
+	for cause, c := range map[risk.Cause]struct {
+		change func(*risk.Cluster, *risk.Topic, *risk.Partition)
+		level  risk.Level
+	}{
+		risk.UnreadRecords:   {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, risk.Stopped},
+		risk.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true }, risk.Warning},
+	} {
+		got := risk.Assess(three(c.change)).Topics[0]
+		if got.Level != c.level || len(got.Findings) != 1 || got.Findings[0].Cause != cause {
+			t.Errorf("%s: %+v", cause, got)
+		}
+	}
+}
+
+func TestAssess_AdvisesARestartBeforeANewBroker(t *testing.T) {
+	thirdDown := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[2].Down = true }
+	for cause, c := range map[risk.Cause]risk.Cluster{
+		risk.FewReplicas: with(cluster("a", "b", "c"), ids{1}, thirdDown),
+		risk.SameHost:    with(cluster("a", "b", "c", "a"), ids{1, 4, 2}, thirdDown),
+	} {
+		found := risk.Assess(c).Topics[0].Findings
+		at := slices.IndexFunc(found, func(f risk.Finding) bool { return f.Cause == cause })
+		if at < 0 || !strings.HasPrefix(found[at].Advice, "start broker 3") || strings.Contains(found[at].Advice, "another") {
+			t.Errorf("%s: %+v", cause, found)
+		}
+	}
+}
