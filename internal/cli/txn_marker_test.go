@@ -37,6 +37,12 @@ func TestResolve_RefusesWhatAMarkerContradicts(t *testing.T) {
 		b.run("", "txn resolve payer --abort "+flag).want(t, 1, "t-0 has its commit marker", "--commit")
 	}
 	b.run("", "txn resolve payer --abort --force --dry-run").want(t, 0, "would-abort", "stays so")
+
+	// While the topic with the marker is deleted, the outcome is unknown.
+	b.run("", "topic delete t --yes").want(t, 0)
+	b.run("", "txn resolve payer --abort --yes").want(t, 1, "its topic is deleted")
+	b.run("", "topic undelete t").want(t, 0)
+	await(t, "the marker is back", func() bool { return strings.Contains(b.run("", "txn describe payer").out, "commit marker at") })
 	b.run("", "txn resolve payer --commit --yes").want(t, 0, "payer: committed")
 	b.wantCommitted("t", "paid\n")
 }

@@ -69,7 +69,7 @@ func unfinished(u *txnsvc.Unfinished, now kafka.Timestamp) healthcheck.Transacti
 	t := healthcheck.Transaction{ID: u.TransactionalID, Producer: u.Producer.ID, Epoch: u.Producer.Epoch,
 		Version: int8(u.Transaction.Version),
 		State:   u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number,
-		Truncated: u.Truncated}
+		Truncated: u.Truncated, PartitionCount: len(u.Partitions)}
 	if u.State == txn.Ongoing {
 		return t
 	}

@@ -22,8 +22,11 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// operatorEnds sends the request of `holdfast txn abort` or `txn resolve`, and returns the error text, or "" on
-// success.
+// kafkaToolEpoch is a coordinator epoch that kafka-transactions.sh may send.
+const kafkaToolEpoch = 0
+
+// operatorEnds sends the request that `holdfast txn resolve` sends to a partition's leader, and returns the error
+// text, or "" on success.
 func (f *txnFlock) operatorEnds(at *box, d kadm.DescribedTransaction, topic string, commit bool) string {
 	f.t.Helper()
 	return f.sendMarker(at, d, topic, commit, -1)
@@ -65,7 +68,7 @@ func TestTransactions_AnOperatorAborts(t *testing.T) {
 		f.wantRefusal(f.operatorEnds(leader, d, "a", true), "only its producer can commit it")
 		stranger := kadm.DescribedTransaction{ProducerID: d.ProducerID + 1}
 		f.wantRefusal(f.operatorEnds(leader, stranger, "a", false), "has no open transaction")
-		f.wantRefusal(f.operatorEnds(leader, d, "a", false), "")
+		f.wantRefusal(f.sendMarker(leader, d, "a", false, kafkaToolEpoch), "")
 		f.wantCommitted([]string{"1"}, "a", "b")
 		if err := p.end(kgo.TryCommit); !isFenced(err) {
 			t.Errorf("its producer commits: %v", err)
@@ -188,7 +191,10 @@ func TestTransactions_TheCoordinatorLosesADecision(t *testing.T) {
 		f.wantCommitted([]string{"1", "2"}, "a")
 		lose.happens()
 		f.wantOpen("b")
-		f.wantRefusal(f.operatorEnds(f.boxes[0], d, "b", true), "")
+		for _, epoch := range []int32{kafkaToolEpoch, -1} {
+			f.wantRefusal(f.sendMarker(f.boxes[1], d, "b", false, epoch), "is in doubt, and may be committed")
+		}
+		f.wantRefusal(f.sendMarker(f.boxes[0], d, "b", true, txnmarker.CoordinatorOnly), "")
 		f.wantCommitted([]string{"1", "2"}, "a", "b")
 		next := f.producer("shop")
 		next.commit("3", "a", "b")
@@ -233,6 +239,7 @@ func TestTransactions_TheCoordinatorLosesAWholeTransaction(t *testing.T) {
 		f.within(5*time.Second, "health names the transaction", func() bool {
 			return slices.ContainsFunc(f.trouble(), func(line string) bool { return strings.Contains(line, "no coordinator knows it") })
 		})
+		f.wantRefusal(f.sendMarker(leader, d, "a", false, kafkaToolEpoch), "is in doubt, and may be committed")
 		f.wantRefusal(f.operatorEnds(leader, d, "a", false), "")
 		f.wantRefusal(f.operatorEnds(f.leader(f.admin, "b", 0), d, "b", false), "")
 		f.producer("shop").commit("3", "a", "b")
@@ -298,11 +305,8 @@ func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 		d := f.describe("shop")
 		left := f.recoverFromFirst(3, true)
 		f.wantOpen("a")
-		// The broker may end the transaction itself at the same moment. The operator is then told to check again,
-		// which this test accepts.
-		if said := f.operatorEnds(left, d, "a", false); !strings.Contains(said, "look again whether the transaction is open") {
-			f.wantRefusal(said, "")
-		}
+		f.wantRefusal(f.sendMarker(left, d, "a", false, kafkaToolEpoch), "is in doubt, and may be committed")
+		f.wantRefusal(f.sendMarker(left, d, "a", false, txnmarker.CoordinatorOnly), "")
 		f.producer("shop").commit("3", "a", "b")
 		f.wantCommitted([]string{"1", "3"}, "a", "b")
 	})

@@ -30,7 +30,7 @@ type endOptions struct {
 	resolve       bool // resolve is true for `txn resolve`, which ends a transaction that is in doubt.
 	commit, abort bool // commit and abort are the outcome that the operator chose for `txn resolve`.
 	yes, dryRun   bool
-	force         bool // force proceeds although a partition has the opposite marker, or cannot be searched for a marker.
+	force         bool // force proceeds although a partition has the opposite marker, or may have had it.
 	// other names the partitions in which the open transaction is not the one that the coordinator knows.
 	other []string
 }
@@ -57,9 +57,9 @@ The wrong choice leaves a transaction half committed. The command needs permissi
 cluster.
 
 A choice that contradicts a stored decision is refused. So is, in version 2, one that contradicts a
-marker in a partition that its coordinator lists, and any unproven one while such a partition cannot
-be searched. In version 1, a partition may have another transaction of the same producer open than
-the decided one: --other ends it in that partition alone.`
+marker in a partition that its coordinator lists, and any unproven one unless the transaction is open
+in all those partitions: a marker may have been deleted. In version 1, a partition may have another
+transaction of the same producer open than the decided one: --other ends it in that partition alone.`
 
 func (a *app) resolveCommand() *cobra.Command {
 	o := endOptions{resolve: true}
@@ -68,7 +68,7 @@ func (a *app) resolveCommand() *cobra.Command {
 		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
 	cmd.Flags().BoolVar(&o.commit, "commit", false, "readers get its records")
 	cmd.Flags().BoolVar(&o.abort, "abort", false, "readers never get its records")
-	cmd.Flags().BoolVar(&o.force, "force", false, "although a partition has the opposite marker, or cannot be searched for one")
+	cmd.Flags().BoolVar(&o.force, "force", false, "although a partition has the opposite marker, or may have had it")
 	cmd.Flags().StringSliceVar(&o.other, "other", nil,
 		"end only what is open in these partitions, such as orders-0: it is another transaction")
 	return cmd

@@ -81,6 +81,8 @@ type Transaction struct {
 	State   string `json:"state"` // State is Kafka's name for the transaction's state.
 	AgeMs   int64  `json:"age_ms"`
 	InDoubt bool   `json:"in_doubt,omitempty"`
+	// PartitionCount is the number of partitions that the coordinator lists for the transaction.
+	PartitionCount int `json:"partition_count,omitempty"`
 	// Truncated lists the partitions that have lost records since they were added to the transaction, which can
 	// therefore only abort.
 	Truncated []kafka.TopicPartition `json:"cut_partitions,omitempty"`

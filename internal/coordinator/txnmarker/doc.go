@@ -23,5 +23,6 @@
 //     that one partition.
 //
 // finding.go decides what one coordinator replies about an open transaction. inquiry.go decides what a leader does
-// with the replies of all coordinators. outbox.go queues and retries markers.
+// with the replies of all coordinators. outbox.go queues and retries markers. operator.go decides which of an operator's
+// requests may end a transaction in doubt.
 package txnmarker

@@ -235,8 +235,14 @@ type Result struct {
 
 // End commits or aborts, for an operator, the transaction of the producer `by` that has written to the partition
 // `at`. Any broker can ask the coordinator to end the transaction. A transaction that is in doubt in the partition
-// can be ended only on the partition's leader.
-func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
+// can be ended only on the partition's leader. End first asks for the transaction's state, and applies
+// txnmarker.RefuseIfInDoubt with the coordinator epoch of the operator's request.
+func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool, coordinatorEpoch int32) Result {
+	question, here, _ := in.lookUp(at, by)
+	found, _ := in.askForOperator(ctx, question, txnmarker.Query)
+	if a := txnmarker.RefuseIfInDoubt(found, question, here != nil, coordinatorEpoch); a.Code != kafka.ErrNone {
+		return Result{Code: a.Code, Message: a.Message, TransactionalID: a.TransactionalID}
+	}
 	return in.end(ctx, at, by, commit, 0)
 }
 
@@ -286,13 +292,19 @@ func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartiti
 	return Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 }
 
-// sendOperatorAction sends an operator's commit or abort to the coordinators, and retries retriable errors for up
-// to operatorRetryFor. It returns the coordinators' reply and what the partition's leader should do.
+// sendOperatorAction sends an operator's commit or abort to the coordinators. It returns the coordinators' reply and
+// what the partition's leader should do.
 func (in *Inspector) sendOperatorAction(ctx context.Context, q txnmarker.Question, commit bool) (txnmarker.Answer, txnmarker.Resolution) {
 	action := txnmarker.Abort
 	if commit {
 		action = txnmarker.Commit
 	}
+	return in.askForOperator(ctx, q, action)
+}
+
+// askForOperator sends one question to the coordinators, and retries retriable errors for up to operatorRetryFor.
+func (in *Inspector) askForOperator(ctx context.Context, q txnmarker.Question, action txnmarker.Action) (
+	txnmarker.Answer, txnmarker.Resolution) {
 	now := in.c.o.Clock
 	for began := now.Now(); ; {
 		inquiry, err := in.inquire(ctx, action, []txnmarker.Question{q})

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// MarkerQuery selects the first transaction marker of a producer id and epoch in a partition, starting at the time
-// Since.
+// MarkerQuery selects a transaction marker of a producer id and epoch in a partition. Since is the time after which
+// the marker is expected.
 type MarkerQuery struct {
 	Partition int32
 	Since     time.Time
@@ -15,18 +15,24 @@ type MarkerQuery struct {
 	Epoch     int16
 }
 
-// FindMarker reads the partition until it finds the marker that s selects, or reaches the end.
-func FindMarker(ctx context.Context, l Leaders, s MarkerQuery) (marker Batch, found bool, _ error) {
+// FindMarker reads the partition until it finds the marker that s selects. It reads the records since s.Since first.
+// It then reads the older records too, because the clock that stamped the marker may have been behind.
+func FindMarker(ctx context.Context, l Leaders, s MarkerQuery) (marker Batch, found bool, err error) {
 	list := func(time int64) ListedOffset { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
-	from, end := list(s.Since.UnixMilli()), list(timeEnd)
-	// No record is that recent, but producers set the timestamps, so search from the start.
-	if from.Err == nil && from.Offset < 0 {
-		from = list(timeStart)
-	}
-	if err := cmp.Or(from.Err, end.Err); err != nil {
+	start, recent, end := list(timeStart), list(s.Since.UnixMilli()), list(timeEnd)
+	if err := cmp.Or(start.Err, recent.Err, end.Err); err != nil {
 		return marker, false, err
 	}
-	for at := from.Offset; at < end.Offset; {
+	from := max(start.Offset, recent.Offset) // recent.Offset is -1 if no record is that recent.
+	if marker, found, err = s.search(ctx, l, from, end.Offset); found || err != nil {
+		return marker, found, err
+	}
+	return s.search(ctx, l, start.Offset, from)
+}
+
+// search reads the offsets [from, to) until it finds the marker.
+func (s MarkerQuery) search(ctx context.Context, l Leaders, from, to int64) (marker Batch, found bool, _ error) {
+	for at := from; at < to; {
 		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: at, Bytes: fetchBytes})
 		if err != nil {
 			return marker, false, err

@@ -17,14 +17,18 @@ import (
 
 // In transaction version 2, the markers of a transaction carry the next producer epoch, which no other
 // transaction's markers have. A marker in any partition therefore reveals a decision that the coordinator has lost.
+// A search that finds no marker proves nothing: retention, compaction, a data loss or the deletion of the topic may
+// have removed the marker.
 
 const (
 	// markerSearchTimeout limits the search for markers in all partitions together.
 	markerSearchTimeout = 10 * time.Second
 	// clockSkewMargin is how long before the transaction's start time the search for its marker begins, because the
-	// brokers' clocks may differ.
+	// brokers' clocks may differ. The older records are searched afterwards.
 	clockSkewMargin = 5 * time.Second
 )
+
+var errTopicDeleted = errors.New("its topic is deleted; `holdfast topic undelete` may bring it back")
 
 // MarkerSearch is the result of searching for a transaction's marker in a partition in which the transaction is not
 // open.
@@ -45,7 +49,7 @@ func (e *MarkerSearch) note() string {
 // Partition.Ended. It does so only for a version 2 transaction that is in doubt and known to its coordinator,
 // because only then does a marker prove the outcome.
 func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
-	if !t.IsInDoubt() || t.Version < 2 || t.Coordinator < 0 {
+	if !t.hasProvingMarkers() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, markerSearchTimeout)
@@ -63,8 +67,8 @@ func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
 
 func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partition) error {
 	topic, err := scan.OpenTopic(ctx, cl, p.Topic)
-	if errors.Is(err, kerr.UnknownTopicOrPartition) { // The topic was deleted, together with its markers.
-		return nil
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return errTopicDeleted
 	}
 	if err != nil {
 		return err
@@ -85,8 +89,9 @@ func resultOf(commit bool) string {
 	return "abort"
 }
 
-// CheckMarkers returns an error if a partition has a marker that contradicts the chosen outcome. It also fails if a
-// partition could not be searched and no marker confirms the choice. FindMarkers must be called first.
+// CheckMarkers returns an error if a partition has a marker that contradicts the chosen outcome. Unless a marker
+// or a stored decision confirms the choice, it also fails if the transaction is not known to be open in all its
+// partitions. FindMarkers must be called first.
 func (t *Transaction) CheckMarkers(commit bool) error {
 	choice, other := resultOf(commit), resultOf(!commit)
 	if p := t.firstWithSearch(func(e *MarkerSearch) bool { return e.Result == other }); p != nil {
@@ -96,7 +101,7 @@ func (t *Transaction) CheckMarkers(commit bool) error {
 			"`%s` ends it alike everywhere. If that is refused, --force leaves it half committed.",
 			t.CommandLine("txn resolve", false).With("--"+other))
 	}
-	if t.firstWithSearch(func(e *MarkerSearch) bool { return e.Result == choice }) != nil {
+	if t.Decision == choice || t.firstWithSearch(func(e *MarkerSearch) bool { return e.Result == choice }) != nil {
 		return nil
 	}
 	if p := t.firstWithSearch(func(e *MarkerSearch) bool { return e.Error != "" }); p != nil {
@@ -106,7 +111,39 @@ func (t *Transaction) CheckMarkers(commit bool) error {
 			"Bring that partition back or repair it, and repeat the command with a login that may read it. "+
 				"If you know the outcome from elsewhere, add --force.")
 	}
+	if p := t.firstWithSearch(func(*MarkerSearch) bool { return true }); p != nil {
+		return failure.WithFix(
+			fmt.Errorf("nothing was changed: transaction %s may have ended the other way, since %s-%d has neither its open records nor "+
+				"its marker; they were never written, or they were deleted or lost", t.Name(), p.Topic, p.Partition),
+			"Find out from the producer's log whether it committed, and add --force.")
+	}
+	if hidden := t.hiddenPartitions(); hidden > 0 {
+		return failure.WithFix(
+			fmt.Errorf("nothing was changed: transaction %s may have ended the other way, since this login may not describe %d of its "+
+				"partitions", t.Name(), hidden),
+			"Repeat the command with a login that may read all of its topics. If you know the outcome from elsewhere, add --force.")
+	}
 	return nil
+}
+
+// hasProvingMarkers reports whether a marker in any partition would prove the outcome of a transaction in doubt.
+func (t *Transaction) hasProvingMarkers() bool {
+	return t.IsInDoubt() && t.Version >= 2 && t.Coordinator >= 0
+}
+
+// hiddenPartitions returns how many partitions may have a proving marker, but were left out of the coordinator's
+// description because the user may not describe their topics.
+func (t *Transaction) hiddenPartitions() int {
+	if !t.hasProvingMarkers() {
+		return 0
+	}
+	hidden := t.partitionCount
+	for _, p := range t.Partitions {
+		if p.Joined {
+			hidden--
+		}
+	}
+	return hidden
 }
 
 // firstWithSearch returns the first partition whose marker search result satisfies `is`, or nil if there is none.

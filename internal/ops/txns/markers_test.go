@@ -13,7 +13,7 @@ func TestCheckMarkers(t *testing.T) {
 		refusal string // why a commit is refused
 	}{
 		"open everywhere":     {[]*MarkerSearch{nil, nil}, ""},
-		"searched in vain":    {[]*MarkerSearch{nil, none}, ""},
+		"searched in vain":    {[]*MarkerSearch{nil, none}, "t-1 has neither its open records nor its marker"},
 		"the same marker":     {[]*MarkerSearch{nil, committed}, ""},
 		"the opposite marker": {[]*MarkerSearch{unread, aborted}, "t-1 has its abort marker"},
 		"both markers":        {[]*MarkerSearch{committed, aborted}, "t-1 has its abort marker"},
@@ -28,5 +28,15 @@ func TestCheckMarkers(t *testing.T) {
 		if err := x.CheckMarkers(true); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestCheckMarkers_APartitionThatTheUserMayNotDescribeIsUnknown(t *testing.T) {
+	x := &Transaction{ID: "payer", State: stateInDoubt, Version: 2, partitionCount: 2, Partitions: []*Partition{{Joined: true}}}
+	if err := x.CheckMarkers(false); err == nil || !strings.Contains(err.Error(), "may not describe 1 of its partitions") {
+		t.Errorf("an abort: %v", err)
+	}
+	if x.Decision = "abort"; x.CheckMarkers(false) != nil {
+		t.Error("a stored decision is refused")
 	}
 }

@@ -46,6 +46,8 @@ type Transaction struct {
 
 	byPartition map[topicPartition]*Partition
 	number      int64 // number is the coordinator's sequence number for the transaction, or 0 if it is unknown.
+	// partitionCount is the number of partitions in the coordinator's report, or 0 if it is unknown.
+	partitionCount int
 	// Behind is true if the coordinator has a different transaction of the same producer epoch in doubt, which must
 	// be resolved first.
 	Behind bool `json:"Behind"`
@@ -224,6 +226,7 @@ func ofCoordinator(d *kadm.DescribedTransaction, now time.Time) *Transaction {
 // endpoint.
 func (t *Transaction) applyCoordinatorReport(x *healthcheck.Transaction) {
 	t.Version, t.number, t.Stuck = x.Version, x.Number, x.IsStuck()
+	t.partitionCount = x.PartitionCount
 	if x.InDoubt {
 		t.State, t.Doubt = stateInDoubt, "its coordinator has lost records, and a decision may be among them"
 		if decisions[x.State] != "" {

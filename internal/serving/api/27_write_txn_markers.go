@@ -7,7 +7,8 @@ package api
 //     the whole transaction and fences its producer, or returns INVALID_TXN_STATE if a commit is already decided.
 //   - Only a transaction in doubt (one whose outcome may be among lost records) can be committed, or ended in one
 //     partition without its coordinator.
-//   - The coordinator epoch is ignored, unless it is txnmarker.CoordinatorOnly or txnmarker.PartitionOnly.
+//   - Kafka's tools cannot decide a transaction in doubt, and get INVALID_TXN_STATE: see txnmarker.RefuseIfInDoubt.
+//   - The coordinator epoch fences nobody. Its negative values mark the requests of `holdfast txn`.
 //   - A tagged field of the response explains an error.
 //   - Brokers do not send this request.
 
@@ -71,14 +72,15 @@ func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequ
 	if ctx.Err() != nil {
 		return txnsvc.Result{Code: kafka.ErrRequestTimedOut, Message: "the request has named more partitions than there was time for"}
 	}
-	end := c.coordinator.Inspector().End
-	switch m.CoordinatorEpoch {
+	var result txnsvc.Result
+	switch inspector, by := c.coordinator.Inspector(), producerOf(m.ProducerID, m.ProducerEpoch); m.CoordinatorEpoch {
 	case txnmarker.CoordinatorOnly:
-		end = c.coordinator.Inspector().EndAtCoordinator
+		result = inspector.EndAtCoordinator(ctx, p, by, m.Committed)
 	case txnmarker.PartitionOnly:
-		end = c.coordinator.Inspector().EndInPartition
+		result = inspector.EndInPartition(ctx, p, by, m.Committed)
+	default:
+		result = inspector.End(ctx, p, by, m.Committed, m.CoordinatorEpoch)
 	}
-	result := end(ctx, p, producerOf(m.ProducerID, m.ProducerEpoch), m.Committed)
 	action := "abort"
 	if m.Committed {
 		action = "commit"
