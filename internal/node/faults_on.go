@@ -27,6 +27,7 @@ import (
 //	commit-before-high-watermark  answer an offset commit that the leader alone has
 //	clean-moves-nothing drop old records of consumer groups without a copy
 //	clean-raises-early  drop them before the copies are committed
+//	added-ignored       tell a group "no offset" in an added partition
 //	queue-begins-unconfirmed  begin a queue, and give jobs up, by settings that may be stale
 //	any-crash-counts    let a job's last attempt count although its worker has held others
 //	pauses-forgotten    end the pauses of a queue when it is loaded
@@ -95,7 +96,8 @@ func (p planted) cleaner() compactionsvc.Faults {
 func (p planted) coord() groupsvc.Faults {
 	return groupsvc.Faults{Faults: coordruntime.Faults{CommitEarly: p.has("commit-early"),
 		CommitAtLeader: p.has("commit-before-high-watermark")},
-		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
+		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early"),
+		IgnoresAdded: p.has("added-ignored")}
 }
 
 func (p planted) mirror() mirrorsvc.Faults {

@@ -33,6 +33,7 @@
 //	signs_test.go         checks that a retrying producer is never reported as dropping records
 //	topics_test.go        features: plain writes, DeleteRecords, retention, compaction, elections, undeletion
 //	groups_test.go        feature: consumer groups
+//	added_test.go         feature: partitions are added while groups read with auto.offset.reset=latest
 //	transactions_test.go  feature: transactions
 //	queues_test.go        feature: share groups
 //	backups_test.go       feature: backups, with restore points that are created, listed and verified

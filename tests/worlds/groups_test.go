@@ -59,20 +59,7 @@ func beginGroups(w *world) func() {
 	if w.dice("protocol").IntN(2) == 0 {
 		options = append(options, kgo.ServerSideBalancer())
 	}
-	member := func(ctx context.Context) {
-		c := w.main.client(options...)
-		defer c.Close()
-		for ctx.Err() == nil {
-			records := s.poll(ctx, c)
-			for _, r := range records {
-				done.add(s.identify("a member", r))
-			}
-			if err := s.commit(ctx, c, "readers", records); err != nil {
-				w.record("readers: a commit has failed: %v", err)
-			}
-			<-time.After(300 * time.Millisecond)
-		}
-	}
+	member := s.member("readers", done, options)
 	for i := range 2 {
 		w.repeat(fmt.Sprint("member ", i), time.Second, func(dice *rand.Rand) {
 			ctx, cancel := context.WithTimeout(w.loading, between(dice, 2*time.Second, 20*time.Second))
@@ -89,6 +76,25 @@ func beginGroups(w *world) func() {
 		})
 		w.mark.check(w.main, claim{what: "the cluster", since: time.Now()})
 		w.meet("groups")
+	}
+}
+
+// member returns a function that runs one member of a group until its context ends. The member adds each record to
+// `done` before it commits the record.
+func (s *stream) member(group string, done *work, options []kgo.Opt) func(context.Context) {
+	return func(ctx context.Context) {
+		c := s.site.client(options...)
+		defer c.Close()
+		for ctx.Err() == nil {
+			records := s.poll(ctx, c)
+			for _, r := range records {
+				done.add(s.identify("a member", r))
+			}
+			if err := s.commit(ctx, c, group, records); err != nil {
+				s.w.record("%s: a commit has failed: %v", group, err)
+			}
+			<-time.After(300 * time.Millisecond)
+		}
 	}
 }
 

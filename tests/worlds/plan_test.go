@@ -30,6 +30,7 @@ func features() []feature {
 		{name: "elections", begin: beginElections},
 		{name: "undeletion", begin: beginUndeletion},
 		{name: "groups", prepare: groupSettings, begin: beginGroups},
+		{name: "added-partitions", needs: "groups", begin: beginAddedPartitions},
 		{name: "transactions", begin: beginTransactions},
 		{name: "queues", prepare: queueSettings, begin: beginQueues},
 		{name: "retries", prepare: retriesSettings, begin: beginRetries},

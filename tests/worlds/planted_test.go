@@ -13,6 +13,7 @@ import (
 func TestWorlds_FindPlantedFaults(t *testing.T) {
 	for _, plant := range []struct{ name, with, finding string }{
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
+		{"added-ignored", "added-partitions", "skips no record"},
 		{"any-crash-counts", "retries", "for no reason of its own"},
 		{"pauses-forgotten", "retries,kill", "in its pause"},
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},

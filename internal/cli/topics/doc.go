@@ -13,6 +13,7 @@
 //	topic_mirror.go            topic list, describe and delete: which topics are mirrors
 //	topic_archive.go           topic recover, undelete and purge: what the backup archive has
 //	topic_account.go           topic account
+//	topic_added.go             the warning of groups that may skip records in added partitions
 //	topic_change.go            topic alter and trim
 //	topic_trim_force.go        topic trim: records that groups have not read, and --force
 //	topic_retention_groups.go  the groups of retention.groups, in warnings, describe and recover

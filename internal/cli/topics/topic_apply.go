@@ -425,6 +425,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 			grow := adm.UpdatePartitions
 			if check {
 				grow = adm.ValidateUpdatePartitions
+				a.warnUnprotected(ctx, map[string]plan.Settings{w.Topic: plan.SettingsFrom(configs)})
 			}
 			resp, err := grow(ctx, n, w.Topic)
 			if check && had == 0 { // otherwise the answer is about the replicas of before

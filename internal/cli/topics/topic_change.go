@@ -123,13 +123,15 @@ func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string,
 	if err != nil {
 		return err
 	}
-	same := map[string]plan.Change{}
+	same, growing := map[string]plan.Change{}, map[string]plan.Settings{}
 	for _, name := range names {
 		same[name] = plan.Change{Topic: name, Before: before[name], Configs: changes}
 		if o.partitions > len(had[name].Partitions) {
 			a.warnMovedKeys(name, before[name], changes)
+			growing[name] = before[name]
 		}
 	}
+	a.warnUnprotected(ctx, growing)
 	if err := a.allowLosses(ctx, same, o.yes || o.dryRun); err != nil {
 		return err
 	}
@@ -222,7 +224,9 @@ func (a *App) topicAddPartitionsCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: a.CompleteTopics,
 		Long: "Add partitions to topics. New records may then go to another partition than older ones with\n" +
-			"the same key, and be read before them.",
+			"the same key, and be read before them.\n\n" +
+			"A consumer group that has committed in the topic begins at the start of the new partitions. The\n" +
+			"command warns of the groups for which auto.offset.reset decides instead.",
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if more < 1 {
@@ -244,9 +248,12 @@ func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []strin
 		return err
 	}
 	settings, _ := plan.SettingsOf(ctx, adm, names...) // only for a warning
+	growing := map[string]plan.Settings{}
 	for _, name := range names {
 		a.warnMovedKeys(name, settings[name], nil)
+		growing[name] = settings[name]
 	}
+	a.warnUnprotected(ctx, growing)
 	grow := adm.CreatePartitions
 	done := "altered"
 	if o.dryRun {

@@ -120,6 +120,8 @@ func (a *applier) apply(r Record) error {
 		return a.applyDemotion(r)
 	case *BrokenPeerLinks:
 		return a.applyBrokenLinks(r)
+	case *AddedPartitions:
+		return a.applyAddedPartitions(r)
 	case *TopicLifecycle:
 		return a.applyTopicLifecycle(r)
 	}
@@ -162,6 +164,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindAddedPartitions:
+		return LevelGuards
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:
 		return LevelPauses
 	case kind >= KindLossRanges, (kind == KindLink || kind == KindMirror) && version > 1:

@@ -68,6 +68,8 @@ type Topic struct {
 	// OldProducers and Directory are what TopicRecord says.
 	OldProducers kafka.ProducerID
 	Directory    string
+	// FirstAdded is the index of the first partition that was added to the existing topic, or 0. See AddedPartitions.
+	FirstAdded kafka.PartitionIndex
 	Lifecycle
 	Mirror *Mirror // nil: it was not created as one
 	losses ordered.Map[kafka.PartitionIndex, *LossRanges]
@@ -273,20 +275,7 @@ func (i *Image) Records() []Record {
 		}
 	}
 	for t := range ordered.Values(i.topics) {
-		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
-		if t.Lifecycle != (Lifecycle{}) {
-			out = append(out, &TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: t.Lifecycle})
-		}
-		if t.Mirror != nil {
-			out = append(out, t.Mirror)
-		}
-		for l := range t.AllLossRanges() {
-			out = append(out, l)
-		}
-		for _, p := range t.Partitions {
-			out = append(out, p.PartitionRecord)
-		}
-		out = appendConfigs(out, TopicResource(t.Name), t.Configs)
+		out = t.appendRecords(out)
 	}
 	out = i.backups.appendRecords(out)
 	for _, r := range i.restores {
@@ -316,6 +305,27 @@ func (i *Image) Records() []Record {
 		out = append(out, x)
 	}
 	return out
+}
+
+// appendRecords appends the records that create the topic in its present state.
+func (t *Topic) appendRecords(out []Record) []Record {
+	out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
+	if t.Lifecycle != (Lifecycle{}) {
+		out = append(out, &TopicLifecycle{ID: t.ID, Name: t.Name, Lifecycle: t.Lifecycle})
+	}
+	if t.FirstAdded > 0 {
+		out = append(out, &AddedPartitions{ID: t.ID, First: t.FirstAdded})
+	}
+	if t.Mirror != nil {
+		out = append(out, t.Mirror)
+	}
+	for l := range t.AllLossRanges() {
+		out = append(out, l)
+	}
+	for _, p := range t.Partitions {
+		out = append(out, p.PartitionRecord)
+	}
+	return appendConfigs(out, TopicResource(t.Name), t.Configs)
 }
 
 func appendConfigs(out []Record, r Resource, settings map[string]string) []Record {

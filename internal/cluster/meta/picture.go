@@ -53,7 +53,7 @@ func (i *Image) String() string {
 		if t.OldProducers > 0 {
 			fmt.Fprintf(&b, " younger than producers below %d", t.OldProducers)
 		}
-		b.WriteString("\n")
+		b.WriteString(t.addedText() + "\n")
 		t.picturePartitions(&b)
 	}
 	i.pictureBackups(&b)

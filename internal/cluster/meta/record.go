@@ -63,6 +63,8 @@ const (
 
 	KindLossRanges Kind = 38 // for LevelCutover
 	KindOmission   Kind = 39
+
+	KindAddedPartitions Kind = 40 // for LevelGuards
 )
 
 var kindNames = map[Kind]string{
@@ -79,7 +81,7 @@ var kindNames = map[Kind]string{
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
-	KindLossRanges: "loss-ranges", KindOmission: "omission",
+	KindLossRanges: "loss-ranges", KindOmission: "omission", KindAddedPartitions: "added-partitions",
 }
 
 // String is the kind's name as pictures and errors print it.

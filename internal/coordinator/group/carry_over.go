@@ -120,9 +120,9 @@ func PartitionsOf(topics []wire.OffsetCommitRequestTopic) iter.Seq[kafka.TopicID
 }
 
 // FetchFrom works like Fetch, and also records that the client connection `conn` has fetched the offsets. In a
-// recreated topic, a group that read the old topic gets offset 0 instead of "no offset", provided that a member
-// subscribes to the topic. A request for all offsets gets the plain result of Fetch, because it comes from a tool:
-// consumers name their partitions.
+// recreated topic or an added partition, a group that has read the topic before gets offset 0 instead of "no
+// offset", provided that a member subscribes to the topic. A request for all offsets gets the plain result of Fetch,
+// because it comes from a tool: consumers name their partitions.
 func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := m.Fetch(r, requireStable)
 	if r.Topics == nil || m.logs() == nil {
@@ -133,12 +133,12 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 		g = newGroup(r.Group)
 	}
 	for _, t := range answer.Value.Topics {
-		isRemade := g.hasMembersIn(t.Topic) && m.isRecreated(g, t.Topic, t.TopicID)
+		beginsAtStart := m.beginsAtStart(g, t.Topic, t.TopicID)
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 				m.noteOffsetFetch(g, conn, t.Topic, id)
-				if p.Offset < 0 && isRemade && m.hasNoOwnCommit(g, id) {
+				if p.Offset < 0 && beginsAtStart(id.Partition) {
 					p.Offset = 0
 				}
 			}

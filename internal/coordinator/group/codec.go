@@ -27,6 +27,8 @@ const (
 	tagLogEpoch   = 10_001
 	tagReusedFrom = 10_002
 	tagLeftAt     = 10_003
+	// tagFirstCount is written only for topics with added partitions, and therefore from meta.LevelGuards on.
+	tagFirstCount = 10_004
 	leastMember   = 18 // bytes of a member, version 0
 	leastCompact  = 15 // the same, flexible
 )
@@ -99,6 +101,8 @@ type committed struct {
 	reusedFrom optional
 	// leftAt is since when no member subscribes to the topic. See unsubscribed.go.
 	leftAt optional
+	// firstCount is the topic's partition count at the group's first commit in the topic. See added.go.
+	firstCount optional
 }
 
 // optional is a number that is not negative, or none, which is the zero value.
@@ -112,8 +116,8 @@ func (x optional) isSet() bool { return x != 0 }
 func (x optional) value() int64 { return int64(x - 1) }
 
 // ownTags are the tagged fields of ours, from tagExpires on. -1 is left out.
-func (c *committed) ownTags() [4]int64 {
-	return [...]int64{int64(c.expires), c.logEpoch.value(), c.reusedFrom.value(), c.leftAt.value()}
+func (c *committed) ownTags() [5]int64 {
+	return [...]int64{int64(c.expires), c.logEpoch.value(), c.reusedFrom.value(), c.leftAt.value(), c.firstCount.value()}
 }
 
 func encodeOffset(c committed) []byte {
@@ -194,6 +198,9 @@ func readOffsetTags(r *bin.Reader, c *committed) {
 			r.CloseTag(rest)
 		case tagLeftAt:
 			c.leftAt = some(r.Int64())
+			r.CloseTag(rest)
+		case tagFirstCount:
+			c.firstCount = some(min(r.Int64(), math.MaxInt32))
 			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)

@@ -74,6 +74,8 @@
 //     another topic takes them away, pending ones included, and they are found under whatever name it comes back.
 //  14. No consumer is given an offset that may lie beyond a cut of its log. One that commits beyond a cut without having
 //     asked leaves a gap.
+//  15. The members of a group never get "no offset" for a partition that was added after the group's first commit in
+//     the topic.
 //
 // Invariants 1 to 4 and 7 are tried on all sequences of a few actions by
 // model_test.go, and mutants_test.go shows that the model notices when one of
@@ -87,6 +89,7 @@
 //   - After a recovery has cut a log, offsets beyond the cut go back to it, and members join again.
 //   - In an empty group offsets are kept for the retention time since the last
 //     commit or since the last member left, whichever is later.
+//   - Members begin at the log start of a partition that was added after the group's first commit in the topic.
 //   - A group without members and offsets is gone at once.
 //   - An offset that was committed for one topic id is never given for a later
 //     topic of the same name.
@@ -121,6 +124,7 @@
 //	truncation.go    offsets whose log has lost records
 //	carry_over.go    consumers that carry a position over into another log
 //	recreated.go     where a group begins in a topic that was made anew
+//	added.go         where a group begins in a partition that was added
 //	expiry.go        offsets that are due, until their gaps are known
 //	unsubscribed.go  offsets of topics that the members have left
 //	amend.go         offsets that the machine changes by itself

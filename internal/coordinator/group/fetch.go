@@ -38,8 +38,8 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 }
 
 // NeedsCurrentMetadata reports whether the result of Fetch could be wrong if the local metadata has missed the
-// undelete of a topic. The caller must then update the metadata first, because a consumer that gets "no offset" may
-// start at the end of the topic.
+// undelete of a topic or an added partition. The caller must then update the metadata first, because a consumer that
+// gets "no offset" may start at the end of the partition.
 func (m *Machine) NeedsCurrentMetadata(r wire.OffsetFetchRequestGroup) bool {
 	g, catalog := m.groups[r.Group], m.catalog()
 	if g == nil || len(g.offsets) == 0 || catalog == nil {
@@ -49,6 +49,9 @@ func (m *Machine) NeedsCurrentMetadata(r wire.OffsetFetchRequestGroup) bool {
 	for _, t := range r.Topics {
 		if id := catalog.ID(t.Topic); id.IsZero() || id != t.TopicID {
 			return true // any of the group's topics may have been undeleted under this name
+		}
+		if len(t.Partitions) > 0 && g.mayLackPartition(catalog.Topic(t.TopicID), t.TopicID, slices.Max(t.Partitions)) {
+			return true
 		}
 		asked[t.Topic] = true
 		lacks = lacks || slices.ContainsFunc(t.Partitions, func(p int32) bool {

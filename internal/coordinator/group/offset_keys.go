@@ -41,6 +41,10 @@ type TopicState struct {
 	// ListsGroup reports whether the topic lists a group in retention.groups. The offsets of such a group do not
 	// expire. ListsGroup is nil if the topic lists no groups.
 	ListsGroup func(group string) bool
+	// Partitions is the number of partitions. FirstAdded is the index of the first partition that was added to the
+	// existing topic, or 0 if none is known.
+	Partitions int32
+	FirstAdded kafka.PartitionIndex
 }
 
 // catalog returns the current view of the topics. It returns nil if topics cannot be undeleted, in which case a
@@ -215,21 +219,8 @@ func listedAs(catalog Catalog, key string, id kafka.TopicID) string {
 
 // hasOffsetsOf reports whether the group has any committed or pending offset in the topic `id`.
 func (g *group) hasOffsetsOf(id kafka.TopicID) bool {
-	for _, at := range g.places[id] {
-		t := g.offsets[at.name]
-		if t == nil {
-			continue
-		}
-		for _, c := range t.partitions {
-			if c.topicID == id {
-				return true
-			}
-		}
-		for _, list := range t.pending {
-			if slices.ContainsFunc(list, func(p pendingOffset) bool { return p.topicID == id }) {
-				return true
-			}
-		}
+	for range g.offsetsOf(id) {
+		return true
 	}
 	return false
 }

@@ -113,8 +113,12 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 	})
 	size := o.bytes
 	for i, topic := range r.Topics {
+		var firstCount optional
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
+			if j == 0 {
+				firstCount = o.firstCountFor(g, topic.TopicID, kafka.PartitionIndex(p.Partition))
+			}
 			if code := o.consumers.checkPartition(g, r, topic.TopicID, p.Partition); code != kafka.ErrNone {
 				response.Topics[i].Partitions[j].ErrorCode = int16(code)
 			}
@@ -124,6 +128,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
 			e.value.logEpoch = o.logEpochOf(g, r.Connection, &e)
 			e.value.reusedFrom = o.reusedFromOf(g, r, &e)
+			e.value.firstCount = firstCount
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead

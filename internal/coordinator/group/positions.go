@@ -86,6 +86,7 @@ func (m *Machine) Committed() Read[[]Committed] {
 			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
+		all = m.appendUnstarted(all, g)
 	}
 	for _, g := range m.shares.table.Summaries() {
 		all = append(all, m.shares.committed(g.Group)...)

@@ -72,19 +72,18 @@ func (m *Machine) mayHaveStartedAtEnd(g *group, e *offsetEntry) bool {
 	return m.hasNoOwnCommit(g, e.id()) && m.isRecreated(g, e.topic, e.value.topicID)
 }
 
-// RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
-// because the topic was recreated. The caller passes their log start offsets to NoteLogStarts.
-func (m *Machine) RecreatedPartitions(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
+// UnstartedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
+// because the topic was recreated or the partition was added. The caller passes their log start offsets to
+// NoteLogStarts.
+func (m *Machine) UnstartedPartitions(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	g := m.groups[r.Group]
 	if g == nil {
 		g = newGroup(r.Group)
 	}
 	for _, t := range r.Topics {
-		if !g.hasMembersIn(t.Topic) || !m.isRecreated(g, t.Topic, t.TopicID) {
-			continue
-		}
+		beginsAtStart := m.beginsAtStart(g, t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
-			if id := (kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p)}); m.hasNoOwnCommit(g, id) {
+			if id := (kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p)}); beginsAtStart(id.Partition) {
 				ids = append(ids, id)
 			}
 		}
@@ -92,14 +91,18 @@ func (m *Machine) RecreatedPartitions(r wire.OffsetFetchRequestGroup) (ids []kaf
 	return ids
 }
 
-// NoteLogStarts records a gap for the records that were deleted from the partitions `ids` of a recreated topic
-// before the group started reading. `starts` holds the log start offsets.
+// NoteLogStarts records a gap for the records that were deleted from the partitions `ids` before the group
+// started reading there. `starts` holds the log start offsets.
 func (m *Machine) NoteLogStarts(now kafka.Timestamp, group string, ids []kafka.TopicIDPartition,
 	starts map[kafka.TopicIDPartition]kafka.Offset) Effects {
 	o := m.begin(now)
 	for _, id := range ids {
 		o.noteBelowStart(group, id, 0, starts[id])
 	}
+	if g := m.groups[group]; g != nil {
+		o.storeLogStarts(g, ids, starts)
+	}
+	o.saveAmended()
 	o.saveMissed()
 	return o.finish()
 }

@@ -11,7 +11,10 @@ type Faults struct {
 	// CleanRaisesEarly lets it take the old segments away before the copies are
 	// committed.
 	CleanRaisesEarly bool
+	// IgnoresAdded leaves it to auto.offset.reset where a group begins in an added partition.
+	IgnoresAdded bool
 }
 
 func (f Faults) cleanMovesNothing() bool { return f.Plants(f.CleanMovesNothing) }
 func (f Faults) cleanRaisesEarly() bool  { return f.Plants(f.CleanRaisesEarly) }
+func (f Faults) ignoresAdded() bool      { return f.Plants(f.IgnoresAdded) }

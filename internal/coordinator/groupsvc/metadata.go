@@ -102,7 +102,10 @@ func (c *Coordinator) catalog() group.Catalog {
 func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 	if t := c.image.TopicByID(id); t != nil {
 		s := group.TopicState{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.awaitsConsumers(t) ||
-			t.Mirror.IsFailingBack()}
+			t.Mirror.IsFailingBack(), Partitions: int32(len(t.Partitions)), FirstAdded: t.FirstAdded}
+		if c.of.o.Faults.ignoresAdded() {
+			s.FirstAdded = 0
+		}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.ListsGroup = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}

@@ -231,16 +231,16 @@ func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 	}
 }
 
-// RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
-// because the topic was deleted and recreated.
-func (c *Coordinator) RecreatedPartitions(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
+// UnstartedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
+// because the topic was deleted and recreated, or the partition was added.
+func (c *Coordinator) UnstartedPartitions(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	if len(q.Topics) > 0 && c.currentLogs() != nil {
-		c.shardOf(q.Group).Inspect(func(m *groups) { ids = m.RecreatedPartitions(q) })
+		c.shardOf(q.Group).Inspect(func(m *groups) { ids = m.UnstartedPartitions(q) })
 	}
 	return ids
 }
 
-// NoteLogStarts gives a group the log start offsets of the partitions from RecreatedPartitions, so that records
+// NoteLogStarts gives a group the log start offsets of the partitions from UnstartedPartitions, so that records
 // already deleted there are recorded as missed.
 func (c *Coordinator) NoteLogStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
 	c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteLogStarts(now, name, ids, starts) })

@@ -77,3 +77,11 @@ func TestConsumerGroup_CountsAGapOnce(t *testing.T) {
 	wantFigures(t, consumerStage("g", at(9), queryResult[lag.Missed]{err: errors.New("silent")}),
 		"read at most 9 offsets, missed unknown, waiting 0 offsets")
 }
+
+func TestConsumerGroup_KnowsWhatWaitsInAnAddedPartition(t *testing.T) {
+	for known, waiting := range map[int64]string{9: "9", lag.Unknown: "at most 9"} {
+		positions := []lag.PartitionLag{{Committed: 2, End: 2}, {Committed: -1, End: 9, Lag: known}}
+		wantFigures(t, consumerStage("g", positions, queryResult[lag.Missed]{}),
+			"read 2 offsets, missed 0 offsets, waiting "+waiting+" offsets")
+	}
+}

@@ -115,9 +115,11 @@ func consumerStage(group string, positions []lag.PartitionLag, gaps queryResult[
 			// Count offsets that were deleted so recently that the coordinator has not yet recorded them as missed.
 			missed.known += outsideGaps(span{p.Committed, p.Start}, p.Partition, gaps.value)
 			waiting.known += span{max(p.Committed, p.Start), p.End}.size()
+		case p.Lag > 0: // The coordinator lets the group begin at the log start of this added partition.
+			waiting.known += p.Lag
 		case p.End > p.Start:
 			waiting.known, waiting.mayBeLess = waiting.known+p.End-p.Start, true
-			s.note("it has committed nothing in partition %d; its consumers decide where they begin", p.Partition)
+			s.note("it has committed nothing in partition %d, and may begin after the records there", p.Partition)
 		}
 	}
 	read.known = max(0, read.known-gaps.value.Unlisted())
@@ -127,7 +129,7 @@ func consumerStage(group string, positions []lag.PartitionLag, gaps queryResult[
 			skipped.known, read.mayBeLess = skipped.known+gap.Skipped.Last+1-gap.Skipped.First, true
 		}
 	}
-	s.add(Read, read, Offsets, "committed by the group, minus missed records; a commit is no proof of reading")
+	s.add(Read, read, Offsets, "below the group's commits, minus missed records; includes any that it skipped when it began")
 	s.addIfAny(PossiblySkipped, skipped, Offsets, "counted as read, but the group may have jumped over them after a gap")
 	s.add(Missed, missed, Offsets, "gone before the group committed them; accepted gaps are left out")
 	s.add(Waiting, waiting, Offsets, "still stored, and not yet committed by the group")

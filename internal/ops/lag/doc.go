@@ -8,4 +8,21 @@
 //
 // The subscriptions and assignments that members have sent may be huge. Memory use is therefore proportional to the
 // partitions that exist in the cluster, not to those that members name (see described.go).
+//
+// # File map
+//
+//	source.go        Source: lists groups, and gathers their lags
+//	batches.go       the lags of many groups, a few groups at a time
+//	group.go         Group and PartitionLag, and their totals
+//	described.go     the members of groups, their subscriptions and their assignments
+//	assignments.go   the assignments of groups that use the consumer protocol
+//	offsets.go       the start, end and last stable offsets of partitions
+//	added.go         the lag in added partitions, and the groups that may skip records there
+//	ages.go          the age of the oldest unconsumed record
+//	causes.go        why a group lags
+//	transactions.go  the transactions that block a group
+//	missed.go        the offset ranges that a group has missed
+//	retention.go     which unconsumed records are past their retention
+//	shares.go        share groups
+//	share_stats.go   the record counts of share groups
 package lag

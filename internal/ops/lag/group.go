@@ -260,7 +260,7 @@ func Sum(positions []PartitionLag) Group {
 	return g
 }
 
-// sumUp computes the group's totals from its partitions. A partition without a committed offset adds nothing, but
+// sumUp computes the group's totals from its partitions. A partition whose lag is unknown adds nothing, but
 // if it holds records, a total lag of 0 is reported as Unknown.
 func (g *Group) sumUp() {
 	g.LeastLag, g.LeastBehindMs, g.StableLag, g.Unread = 0, 0, 0, 0
@@ -269,6 +269,8 @@ func (g *Group) sumUp() {
 		switch {
 		case p.Lag == 0:
 			p.StableLag, p.BehindMs = 0, 0
+		case p.Lag > 0 && p.Stable >= 0 && p.Committed < 0: // The group begins at the log start of an added partition.
+			p.StableLag = max(0, p.Lag-max(0, p.End-p.Stable))
 		case p.Lag > 0 && p.Stable >= 0:
 			p.StableLag = min(max(0, p.Stable-p.Committed), p.Lag)
 		}

@@ -8,7 +8,8 @@ package api
 //   - While the partition leader cannot be reached for this check, an OffsetFetch that names the partition gets
 //     UNSTABLE_OFFSET_COMMIT, even without RequireStable.
 //   - If a topic was recreated and the group had an offset in the old topic, members get the log start offset
-//     instead of "no offset".
+//     instead of "no offset". The same holds for a partition that was added after the group's first commit in the
+//     topic.
 
 import (
 	"time"
@@ -53,13 +54,13 @@ func (a *API) checkOffsets(checks []group.TruncationCheck, deadline func() time.
 }
 
 // restartOffsets holds the log start offsets of the partitions in which a group starts over, as after a topic was
-// recreated. The value kafka.NoOffset means that the leader did not respond.
+// recreated or a partition was added. The value kafka.NoOffset means that the leader did not respond.
 type restartOffsets map[kafka.TopicIDPartition]kafka.Offset
 
 // fetchRestartOffsets asks the leaders for the log start offsets of the partitions in which the group starts over.
 // Records that are already deleted are recorded as missed by the group.
 func (a *API) fetchRestartOffsets(q wire.OffsetFetchRequestGroup, deadline func() time.Time) restartOffsets {
-	ids := a.o.Coord.RecreatedPartitions(q)
+	ids := a.o.Coord.UnstartedPartitions(q)
 	if len(ids) == 0 {
 		return nil
 	}
