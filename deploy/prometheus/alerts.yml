@@ -241,6 +241,12 @@ groups:
         annotations:
           summary: "Share group {{ $labels.consumergroup }} has dropped failed records of {{ $labels.topic }}: it needs a dead letter topic"
 
+      - alert: HoldfastQueueDeadLetters
+        expr: max by (job, consumergroup, topic) (holdfast_queue_dead_letters_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_dead_letters_total[30m]))
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.consumergroup }} has new dead letters from {{ $labels.topic }}: resend them before they expire"
+
       - alert: HoldfastQueueExpires
         expr: max by (job, consumergroup, topic) (holdfast_queue_expired_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_expired_total[30m]))
         labels: {severity: warning}

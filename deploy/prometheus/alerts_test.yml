@@ -194,6 +194,20 @@ tests:
             exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them. If holdfast_queue_upper_bound is 1, the deleted offsets may have held no jobs, such as transaction markers"}
       - {eval_time: 45m, alertname: HoldfastQueueExpires}
 
+  - name: new dead letters warn for half an hour, and old counts at a new coordinator do not
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_dead_letters_total{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 3x9 stale}
+      - {series: 'holdfast_queue_dead_letters_total{job="holdfast",instance="b",consumergroup="workers",topic="jobs"}', values: _x10 3x9 4x40}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HoldfastQueueDeadLetters}
+      - eval_time: 25m
+        alertname: HoldfastQueueDeadLetters
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Share group workers has new dead letters from jobs: resend them before they expire"}
+      - {eval_time: 55m, alertname: HoldfastQueueDeadLetters}
+
   - name: locks that keep expiring warn, and a worker that hangs once does not
     interval: 1m
     input_series:

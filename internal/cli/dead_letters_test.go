@@ -3,8 +3,10 @@
 package cli_test
 
 import (
+	"errors"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -192,4 +194,49 @@ func TestDeadLetters_TheDeletionOfTheirTopicNamesTheGroups(t *testing.T) {
 	q := queue{t, broker(t), "bereft"}
 	q.rejectOne()
 	q.run("topic", "delete", "dlq.bereft", "--dry-run").want(t, 0, "dead letter topic of", "stay unfinished")
+}
+
+func TestDeadLetters_ThoseThatAreLeftAndExpiredAreCounted(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "expiring"}
+	q.rejectOne()
+	q.run("group", "describe", q.name).want(t, 0, "  Not resent:    1", "  Expired:       0")
+	if out := q.run("doctor", "--topic", q.name).out; !strings.Contains(out, "1 dead letter is left") {
+		t.Error(out)
+	}
+	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
+	q.run("group", "describe", q.name).want(t, 0, "  Not resent:    0")
+	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
+	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })
+	q.run("topic", "trim", "dlq.expiring", "-p", "0", "-o", "2", "-y").want(t, 0)
+	const expired = "2 dead letter(s), of which 1 had not been resent"
+	q.run("group", "describe", q.name).want(t, 0, expired)
+	q.run("group", "resend", q.name, "-y").want(t, 0, expired, "raise retention.ms")
+	if out := q.run("doctor", "--topic", q.name, "-O", "json").out; !strings.Contains(out, "dead-letters-expired") {
+		t.Error(out)
+	}
+}
+
+func TestDeadLetters_AnAbortedJobIsMarkedAndNotResent(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "aborted"}
+	q.run("topic", "create", q.name, "-p", "1").want(t, 0)
+	q.run("topic", "create", "dlq.aborted", "--set", "errors.deadletterqueue.group.enable=true").want(t, 0)
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.aborted").want(t, 0)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(q.addr), kgo.TransactionalID(q.name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	job := &kgo.Record{Topic: q.name, Value: []byte("job")}
+	err = errors.Join(cl.BeginTransaction(), cl.ProduceSync(t.Context(), job).FirstErr(), cl.EndTransaction(t.Context(), kgo.TryAbort))
+	if err != nil {
+		t.Fatal(err)
+	}
+	q.answer(kgo.AckReject).Close()
+	await(t, "the letter is written", func() bool { return q.described().Queue.DeadLetters == 1 })
+	q.run("consume", "dlq.aborted", "-o", ":end", "-f", "jsonl").want(t, 0, "__dlq.errors.transactional", "__dlq.errors.timestamp",
+		strconv.FormatInt(job.Timestamp.UnixMilli(), 10))
+	q.run("group", "resend", q.name, "-y").want(t, 11, "uncommitted")
+	q.run("group", "resend", q.name, "-y", "--force").want(t, 0, "sent 1 job(s)")
 }

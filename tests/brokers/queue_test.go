@@ -102,7 +102,8 @@ func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 			got += fmt.Sprintf(", %s=%s", strings.TrimPrefix(h.Key, "__dlq.errors."), h.Value)
 		}
 		want := "k1 1, trace=t, topic=jobs, partition=0, offset=1, group=work, delivery.count=5, " +
-			"message=Offset delivery count exceeded the threshold., topic.id=" + kafka.TopicID(a.topic).String()
+			"message=Offset delivery count exceeded the threshold., topic.id=" + kafka.TopicID(a.topic).String() +
+			fmt.Sprint(", timestamp=", y.readAll("jobs", 0, 2)[1].Timestamp.UnixMilli())
 		if got != want {
 			y.t.Errorf("the dead letter is %q", got)
 		}

@@ -173,7 +173,8 @@ func (x *retries) finalFailureAt(r *kgo.Record, limit time.Time) (_ time.Time, i
 func (x *retries) resend(topic string, dice *rand.Rand) {
 	var report resend.Report
 	send := func(ctx context.Context, c *ops.Conn) (resend.Report, error) {
-		plan, err := resend.Prepare(ctx, c, resend.Request{Group: retriesGroup, From: topic})
+		// Force is needed because the jobs of aborted transactions also become dead letters.
+		plan, err := resend.Prepare(ctx, c, resend.Request{Group: retriesGroup, From: topic, Force: true})
 		if err != nil {
 			return resend.Report{}, err
 		}

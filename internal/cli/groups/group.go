@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/resend"
 	"holdfast/internal/platform/clock"
 )
 
@@ -131,6 +132,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 		}
 	}
 	gaps = append(gaps, a.source(describeMax).Explain(ctx, list, lag.ReadBudget{})...)
+	resend.AddCounts(ctx, a.Conn, list)
 	var rows []any
 	for _, g := range list {
 		rows = append(rows, g)

@@ -24,6 +24,11 @@ The dead letters stay in the dead letter topic. Topic DEAD-LETTER-TOPIC.holdfast
 were sent, so the command can be interrupted, repeated, and run by several people at once. A dead
 letter that was written twice is sent once. A job that fails again becomes a new dead letter.
 
+With --to, all jobs go to that topic instead, such as a retry topic that only this group reads.
+
+A job is not sent to a compacted topic, where it would replace a newer value of its key. Nor is a job
+sent whose transaction was aborted, because it would become a committed record. --force sends both.
+
 TIME is when the dead letter was written: RFC 3339, a date, milliseconds since 1970, or a duration
 before now, such as -1h.
 
@@ -36,9 +41,9 @@ func (a *app) groupResendCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "resend GROUP", Short: "Send a share group's dead letters back as new jobs", Long: groupResendLong,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		Example: "  holdfast group resend workers --dry-run\n  holdfast group resend workers --since -1h --cause exhausted\n" +
-			"  holdfast group resend workers --from dlq.old --topic jobs --yes",
+			"  holdfast group resend workers --from dlq.old --topic jobs --yes\n  holdfast group resend workers --to jobs.retry",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			if err := refuseEmpty(cmd, "since", "until", "cause", "topic", "from"); err != nil {
+			if err := refuseEmpty(cmd, "since", "until", "cause", "topic", "from", "to"); err != nil {
 				return err
 			}
 			order, err := words.Parse(args[0], a.Streams.Clock.Now())
@@ -53,12 +58,15 @@ func (a *app) groupResendCommand() *cobra.Command {
 	f.StringVar(&words.Cause, "cause", "", "only jobs that were rejected, or have exhausted their attempts")
 	f.StringSliceVarP(&words.Topics, "topic", "t", nil, "only jobs of these topics")
 	f.StringVar(&words.From, "from", "", "the dead letter topic, if it is not the one that the group has now")
+	f.StringVar(&words.To, "to", "", "send all jobs to this topic, instead of their own")
+	f.BoolVar(&words.Force, "force", false, "also send jobs to compacted topics, and jobs of aborted transactions")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
 	f.BoolVar(&dryRun, "dry-run", false, "only show the plan")
 	a.CompleteFlag(cmd, "cause",
 		cobra.FixedCompletions([]string{string(resend.Rejected), string(resend.Exhausted)}, cobra.ShellCompDirectiveNoFileComp))
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	a.CompleteFlag(cmd, "from", a.CompleteTopics)
+	a.CompleteFlag(cmd, "to", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -101,7 +109,11 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 	if err := a.Preview(yes, planned); err != nil {
 		return err
 	}
-	if err := a.Confirm(yes, fmt.Sprintf("This sends %d job(s) to their topics on %s.", p.Jobs, a.Target)); err != nil {
+	where := "their topics"
+	if p.To != "" {
+		where = "topic " + display.Clean(p.To)
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("This sends %d job(s) to %s on %s.", p.Jobs, where, a.Target)); err != nil {
 		return err
 	}
 	a.NoAnswerTimer.Stop()
@@ -144,10 +156,15 @@ func writeResendPlan(page *connect.Page, order resend.Request, r resend.Report, 
 		page.Line("Until:           %s", order.Until.UTC().Format(time.RFC3339))
 	}
 	page.Line("To send:         %d", r.Jobs)
-	page.Line("Sent before:     %d", r.SentBefore)
+	if r.MaybeSent > 0 {
+		page.Line("Sent before:     unknown, at least %d", r.SentBefore)
+	} else {
+		page.Line("Sent before:     %d", r.SentBefore)
+	}
 	page.Line("Duplicates:      %d", r.Duplicates)
 	page.Line("Not picked:      %d", r.NotPicked)
 	page.Line("Left:            %d", r.Left)
+	page.Line("Expired:         %s", r.Counts.ExpiredText())
 	var rows [][]any
 	for _, t := range r.Topics {
 		rows = append(rows, []any{display.Clean(t.Topic), t.Jobs, display.Clean(display.Dash(strings.Join(t.OtherGroups, ", ")))})
@@ -161,6 +178,9 @@ func writeResendPlan(page *connect.Page, order resend.Request, r resend.Report, 
 	}
 	if r.StartUnknown != "" {
 		page.Line("Whether the group gets the jobs is not known: %s", r.StartUnknown)
+	}
+	for _, text := range r.Warnings() {
+		page.Line("warning: %s", text)
 	}
 	writeUnsent(page, r, wide)
 }

@@ -73,6 +73,10 @@ func shareSummaryText(g lag.Group) string {
 	}
 	line("Accepted", figure(g.LeastQueue.Accepted))
 	line("Dead letters", figure(g.LeastQueue.DeadLetters)+deadLetterTopicText(g))
+	if c := g.DeadLetterCounts; c != nil {
+		line("  Not resent", c.UnsentText())
+		line("  Expired", c.ExpiredText())
+	}
 	line("Given up", figure(g.LeastQueue.GivenUp))
 	line("Expired", bound(g.LeastQueue.Expired, g.LeastQueue.ExpiredAtMost, "some of the deleted offsets, or all, may have had no job"))
 	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))

@@ -58,6 +58,8 @@ const (
 	MissedRecords          Cause = "missed-records"
 	NoDeadLetters          Cause = "no-dead-letters"
 	DeadLetterTopicMissing Cause = "dead-letters-missing"
+	DeadLettersWait        Cause = "dead-letters-wait"
+	DeadLettersExpired     Cause = "dead-letters-expired"
 	StuckShareGroup        Cause = "stuck-queue"
 	LocksExpire            Cause = "locks-expire"
 	NoBackoff              Cause = "no-pause"

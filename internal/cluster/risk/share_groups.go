@@ -17,6 +17,10 @@ type ShareGroup struct {
 	Dropped int64
 	// MissingTopic is the name of the group's dead letter topic, if that topic does not exist.
 	MissingTopic string
+	// UnsentLetters counts the dead letters in DeadLetterTopic that were not resent, and ExpiredLetters counts those that
+	// were deleted before they were resent. LettersUnknown says why the dead letters could not be counted.
+	DeadLetterTopic, LettersUnknown string
+	UnsentLetters, ExpiredLetters   int64
 	// ExpiredLocks is the number of expired acquisition locks, or 0 if there are too few to matter. LockMs is the
 	// lock duration, or 0 if unknown.
 	ExpiredLocks, LockMs int64
@@ -78,11 +82,12 @@ const (
 	maxLockMs        = 3_600_000
 )
 
-// shareGroupAdvice returns advice about expired acquisition locks and a missing retry backoff. The advice does not
-// affect the topic's level, because having no backoff is Kafka's default and the count of expired locks never
-// decreases.
+// shareGroupAdvice returns advice about dead letters, expired acquisition locks and a missing retry backoff. The
+// advice does not affect the topic's level, because a dead letter need not be resent, having no backoff is Kafka's
+// default, and the counts of expired locks and expired dead letters never decrease.
 func shareGroupAdvice(t *Topic) (list []Finding) {
 	for _, q := range t.ShareGroups {
+		list = append(list, q.deadLetterAdvice()...)
 		if q.ExpiredLocks > 0 {
 			list = append(list, q.expiredLocksFinding())
 		}
@@ -92,6 +97,28 @@ func shareGroupAdvice(t *Topic) (list []Finding) {
 				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
 				Commands: []string{q.set(config.ShareBackoffKey, advisedBackoffMs)}})
 		}
+	}
+	return list
+}
+
+func (q *ShareGroup) deadLetterAdvice() (list []Finding) {
+	topic := strconv.QuoteToGraphic(q.DeadLetterTopic)
+	waiting := Finding{Cause: DeadLettersWait, What: q.name() + " has dead letters that were not resent",
+		Why:      fmt.Sprintf("%s left in topic %s", counted(int(q.UnsentLetters), "dead letter is", "dead letters are"), topic),
+		Advice:   "fix the cause of the failures, and resend the jobs before retention deletes them",
+		Commands: []string{shell.Holdfast("group resend", q.Group).With("--dry-run").String()}}
+	if q.LettersUnknown != "" {
+		waiting.What = q.name() + " may have dead letters that were not resent"
+		waiting.Why = fmt.Sprintf("the dead letters in topic %s were not counted: %s", topic, q.LettersUnknown)
+	}
+	if q.UnsentLetters > 0 || q.LettersUnknown != "" {
+		list = append(list, waiting)
+	}
+	if q.ExpiredLetters > 0 {
+		list = append(list, Finding{Cause: DeadLettersExpired, What: q.name() + " has dead letters that expired before they were resent",
+			Why: fmt.Sprintf("%s deleted from topic %s since the group began",
+				counted(int(q.ExpiredLetters), "such dead letter was", "such dead letters were"), topic),
+			Advice: "raise retention.ms of that topic, and act on the alert HoldfastQueueDeadLetters"})
 	}
 	return list
 }

@@ -3,12 +3,15 @@ package grouppages
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
+	"time"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/resend"
 )
 
 // These constants limit the lag causes and members shown on a group's page, and the partitions that are read to
@@ -40,6 +43,7 @@ type groupView struct {
 	LagURL      string
 	Members     []member
 	MoreMembers int
+	Letters     *lag.DeadLetterCounts // Letters is nil unless the group has dead letters, and they have been counted.
 }
 
 type cause struct {
@@ -87,11 +91,25 @@ func showGroup(r *console.Request) error {
 	actions := []console.Link{{Title: "Reset offsets", URL: "/change/move-group" + query},
 		{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}
 	if e.IsShare() {
-		template = "queue"
+		template, v.Letters = "queue", countDeadLetters(r, e.Group)
 		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query})
 	}
 	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: refreshInterval,
 		Actions: actions})
+}
+
+// countInterval is how often the dead letters of a group are counted, which reads the dead letter topic.
+const countInterval = 30 * time.Second
+
+// countDeadLetters returns nil while the first count is still running, so that the page does not wait for it.
+func countDeadLetters(r *console.Request, g lag.Group) *lag.DeadLetterCounts {
+	key := fmt.Sprint("dead-letters/", g.LeastQueue.DeadLetters > 0, "/", g.Group)
+	counts, _ := console.CachedIfReady(r, key, countInterval, func(ctx context.Context) (*lag.DeadLetterCounts, error) {
+		list := []lag.Group{g}
+		resend.AddCounts(ctx, source(r).Conn, list)
+		return list[0].DeadLetterCounts, nil
+	})
+	return counts
 }
 
 func explain(ctx context.Context, s lag.Source, name string) (*groupReport, error) {

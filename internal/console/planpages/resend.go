@@ -33,7 +33,7 @@ func resendDeadLetters(r *console.Request) (dialog, error) {
 	s, err := groupStateOf(r)
 	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
-		Args: resend.Args{From: field("from"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
+		Args: resend.Args{From: field("from"), To: field("to"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
 	if f.Topic != "" {
 		f.Topics = []string{f.Topic}
 	}

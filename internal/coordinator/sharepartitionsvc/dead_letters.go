@@ -121,7 +121,7 @@ func (t *leaderState) deadLetterTask() *Task {
 	// A batch of several dead letters may exceed the segment size although each one alone would fit. After that
 	// error, write one dead letter per batch.
 	w := deadLetterWriter{deadLetterBatch: p, owner: t.owner, source: t.part.Name().Plain, copyRecord: settings.CopyRecord,
-		maxBytes: deadLetterBytesMax}
+		readsCommitted: settings.ReadCommitted, maxBytes: deadLetterBytesMax}
 	if t.deadLetters.code == kafka.ErrRecordListTooLarge {
 		w.maxBytes = 1
 	}
@@ -236,6 +236,9 @@ type deadLetterWriter struct {
 	maxBytes   int // maxBytes is the batch size at which no further dead letter is added.
 	builder    *record.Builder
 	rest       []sharepartition.ArchivingRange
+	// readsCommitted is true if the group receives only committed records. mayBeAborted is true while the records of a
+	// transactional batch are added for any other group.
+	readsCommitted, mayBeAborted bool
 }
 
 var errFull = errors.New("the batch is full")
@@ -255,6 +258,7 @@ func (w *deadLetterWriter) write(ask readRequest) error {
 		if w.skipTo(b.First); len(w.rest) == 0 || w.rest[0].First >= b.End || b.header.Attributes.Control() {
 			continue
 		}
+		w.mayBeAborted = b.header.Attributes.Transactional() && !w.readsCommitted
 		err := record.Iterate(b.bytes, ask.inflatedMax(), w.add)
 		if errors.Is(err, errFull) {
 			break
@@ -289,7 +293,7 @@ func (w *deadLetterWriter) add(r record.Record) error {
 		return nil
 	}
 	if !w.copyRecord {
-		r = record.Record{Offset: r.Offset}
+		r = record.Record{Offset: r.Offset, Timestamp: r.Timestamp}
 	}
 	const prefix = "__dlq.errors."
 	// A record that was resent from the dead letter topic may still carry the headers of its previous dead letter.
@@ -298,10 +302,14 @@ func (w *deadLetterWriter) add(r record.Record) error {
 	header := func(name string, value any) record.KeyValue {
 		return record.KeyValue{Key: prefix + name, Value: fmt.Append(nil, value)}
 	}
-	w.builder.Append(w.owner.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
+	r.Headers = append(r.Headers, header("topic", w.source),
 		header("partition", int32(w.owner.id.Partition)), header("offset", int64(r.Offset)), header("group", w.owner.group.name),
 		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]),
-		header("topic.id", w.owner.id.TopicID))...)
+		header("topic.id", w.owner.id.TopicID), header("timestamp", int64(r.Timestamp)))
+	if w.mayBeAborted { // The transaction may still be open, so `group resend` looks up its outcome.
+		r.Headers = append(r.Headers, header("transactional", true))
+	}
+	w.builder.Append(w.owner.d.o.Wall(), r.Key, r.Value, r.Headers...)
 	if w.written = appendOffset(w.written, r.Offset); w.builder.Size() < w.maxBytes {
 		return nil
 	}

@@ -31,6 +31,7 @@ const (
 // groupCollector collects the committed offsets of groups and the retention facts about their partitions. A
 // partition for which a request fails is dropped, and its topic is reported as unknown.
 type groupCollector struct {
+	conn    *ops.Conn
 	cl      *kgo.Client
 	cluster *risk.Cluster
 	topics  map[string]*risk.Topic
@@ -41,7 +42,8 @@ type groupCollector struct {
 // can warn before those records expire.
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
-	r := &groupCollector{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.GroupPosition{}}
+	r := &groupCollector{conn: a, cl: a.Client, cluster: c, topics: byName(c.Topics),
+		all: map[kafka.TopicPartition][]risk.GroupPosition{}}
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
 	r.addRetention(ctx)

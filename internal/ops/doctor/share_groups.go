@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/resend"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/protocol/kafka"
 )
@@ -41,8 +42,9 @@ func (r *groupCollector) assesses(topic string) bool { return r.topics[topic] !=
 func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Group) {
 	all := sharesettings.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingDLQTopics(ctx, groups, all)
+	r.countDeadLetters(ctx, groups, all)
 	for _, g := range groups {
-		settings := all[g.Group]
+		settings, counts := all[g.Group], g.DeadLetterCounts
 		if settings.Err != nil && g.LeastQueue.GivenUp > 0 {
 			r.unknown("share group %q has given records up, and whether it has a dead letter topic is not known: %v", g.Group, settings.Err)
 		}
@@ -50,10 +52,25 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 			if t := r.topics[topic]; t != nil {
 				q := shareProblemsOf(&part, settings)
 				q.MissingTopic = missing[g.Group]
+				// The counts cover all topics of the group, so only the first topic with dead letters reports them.
+				if counts != nil && part.LeastQueue.DeadLetters > 0 {
+					q.DeadLetterTopic, q.UnsentLetters, q.ExpiredLetters = settings.DeadLetterTopic, counts.Unsent, counts.ExpiredUnsent
+					q.LettersUnknown, counts = counts.Unknown, nil
+				}
 				t.ShareGroups = append(t.ShareGroups, q)
 			}
 		}
 	}
+}
+
+// countDeadLetters counts what has become of the dead letters of those groups that have any.
+func (r *groupCollector) countDeadLetters(ctx context.Context, groups []lag.Group, all map[string]sharesettings.Settings) {
+	for i := range groups {
+		if g := &groups[i]; g.LeastQueue.DeadLetters > 0 {
+			g.Settings = new(all[g.Group])
+		}
+	}
+	resend.AddCounts(ctx, r.conn, groups)
 }
 
 // missingDLQTopics returns, by share group, the name of the configured dead letter topic if that topic does not

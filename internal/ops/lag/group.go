@@ -52,6 +52,9 @@ type Group struct {
 
 	// Queue holds the record counts of a share group. It is nil for other groups.
 	Queue *ShareStats `json:"queue,omitempty"`
+	// DeadLetterCounts says what has become of a share group's dead letters. It is nil unless the caller has counted
+	// them with package resend.
+	DeadLetterCounts *DeadLetterCounts `json:"dead_letter_counts,omitempty"`
 	// Settings holds a share group's settings, or nil if they are unknown. Explain sets it.
 	Settings *sharesettings.Settings `json:"settings,omitempty"`
 

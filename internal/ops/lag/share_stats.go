@@ -2,6 +2,7 @@ package lag
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"holdfast/internal/cluster/healthcheck"
@@ -225,3 +226,47 @@ func (c *causeCollector) addShareCauses(g *Group, p PartitionLag) {
 // WaitsForTransactions reports whether open transactions may block the group. It is false only for a share group
 // that is known to be read_uncommitted. In a consumer group, each consumer chooses its own isolation level.
 func (g *Group) WaitsForTransactions() bool { return g.Settings == nil || g.Settings.ReadsCommitted }
+
+// DeadLetterCounts says what has become of a share group's dead letters. A number that is not known is Unknown.
+type DeadLetterCounts struct {
+	// Unsent and Resent count the dead letters that are still in the dead letter topic.
+	Unsent int64 `json:"not_resent"`
+	Resent int64 `json:"resent"`
+	// Expired counts the dead letters that retention or a trim has deleted, and ExpiredUnsent counts those of them that
+	// had not been resent.
+	Expired       int64 `json:"expired"`
+	ExpiredUnsent int64 `json:"expired_not_resent"`
+	// Elsewhere counts the group's dead letters that this topic never had, because they went to another or an earlier
+	// dead letter topic.
+	Elsewhere int64 `json:"elsewhere"`
+	// Unknown says why none of the numbers is known.
+	Unknown string `json:"unknown,omitempty"`
+}
+
+// UnknownDeadLetters returns the counts of a dead letter topic that could not be read, with the reason.
+func UnknownDeadLetters(why string) DeadLetterCounts {
+	return DeadLetterCounts{Unsent: Unknown, Resent: Unknown, Expired: Unknown, ExpiredUnsent: Unknown, Elsewhere: Unknown, Unknown: why}
+}
+
+// UnsentText describes how many dead letters can still be resent.
+func (c DeadLetterCounts) UnsentText() string {
+	if c.Unknown != "" {
+		return "unknown (" + c.Unknown + ")"
+	}
+	return fmt.Sprint(c.Unsent)
+}
+
+// ExpiredText describes how many dead letters have left the dead letter topic.
+func (c DeadLetterCounts) ExpiredText() string {
+	text := fmt.Sprint(c.Expired)
+	switch {
+	case c.Expired == Unknown:
+		return "unknown"
+	case c.Expired > 0:
+		text += fmt.Sprintf(" dead letter(s), of which %d had not been resent", c.ExpiredUnsent)
+	}
+	if c.Elsewhere > 0 {
+		text += fmt.Sprintf("; %d more went to another dead letter topic, or to one that was deleted", c.Elsewhere)
+	}
+	return text
+}

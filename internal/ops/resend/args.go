@@ -11,15 +11,17 @@ import (
 
 // Args is an unparsed Request, as given in command-line flags or in a web form. Every field may be empty.
 type Args struct {
-	From, Since, Until, Cause string
-	Topics                    []string
+	From, To, Since, Until, Cause string
+	Force                         bool
+	Topics                        []string
 }
 
 // Parse validates the arguments and returns the Request for the given group.
 func (w Args) Parse(group string, now time.Time) (Request, error) {
 	since, sinceErr := timeIn("since", w.Since, now)
 	until, untilErr := timeIn("until", w.Until, now)
-	o := Request{Group: group, From: w.From, Filter: Filter{Since: since, Until: until, Cause: Cause(w.Cause), Topics: w.Topics}}
+	o := Request{Group: group, From: w.From, To: w.To, Force: w.Force,
+		Filter: Filter{Since: since, Until: until, Cause: Cause(w.Cause), Topics: w.Topics}}
 	switch err := cmp.Or(sinceErr, untilErr); {
 	case err != nil:
 		return o, err
@@ -48,13 +50,16 @@ func timeIn(name, text string, now time.Time) (time.Time, error) {
 // Command returns the `holdfast group resend` command line that is equivalent to the arguments.
 func (w Args) Command(group string) shell.Command {
 	line := shell.Holdfast("group resend", group)
-	for _, flag := range [][2]string{{"--from", w.From}, {"--since", w.Since}, {"--until", w.Until}, {"--cause", w.Cause}} {
+	for _, flag := range [][2]string{{"--from", w.From}, {"--to", w.To}, {"--since", w.Since}, {"--until", w.Until}, {"--cause", w.Cause}} {
 		if flag[1] != "" {
 			line = line.With(flag[0], flag[1])
 		}
 	}
 	for _, topic := range w.Topics {
 		line = line.With("--topic", topic)
+	}
+	if w.Force {
+		line = line.With("--force")
 	}
 	return line
 }

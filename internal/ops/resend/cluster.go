@@ -28,6 +28,8 @@ type cluster struct {
 	timeout time.Duration
 	mu      sync.Mutex // mu guards topics. No other lock is taken while it is held.
 	topics  map[string]*scan.Topic
+	// fetched counts the bytes that eachBatch has read. If fetchedMax is not 0, eachBatch fails beyond that limit.
+	fetched, fetchedMax int
 }
 
 // permanentError marks an error that a retry cannot fix.
@@ -153,6 +155,9 @@ type span struct {
 // offsets that retention has deleted.
 func (c *cluster) eachBatch(ctx context.Context, l topicRef, s span, take func(record.Header, []byte) error) error {
 	for s.from < s.end {
+		if c.fetchedMax > 0 && c.fetched > c.fetchedMax {
+			return ErrTooMany
+		}
 		var batches []scan.Batch
 		err := c.withSameTopic(ctx, l, func(ctx context.Context, t *scan.Topic) (err error) {
 			batches, err = scan.FetchBatches(ctx, t, scan.Fetch{Partition: s.partition, From: s.from, Bytes: fetchBytes})
@@ -168,7 +173,7 @@ func (c *cluster) eachBatch(ctx context.Context, l topicRef, s span, take func(r
 			return &unreadError{s.from, err}
 		}
 		for _, b := range batches {
-			s.from = int64(b.End())
+			s.from, c.fetched = int64(b.End()), c.fetched+len(b.Bytes)
 			if int64(b.BaseOffset) >= s.end || b.Attributes.Control() || b.Outcome == scan.Aborted {
 				continue
 			}

@@ -59,8 +59,29 @@ type deadLetter struct {
 	group       string
 	cause       Cause
 	origin      topicPartition // origin is the partition of the original record.
+	job         jobHeaders
 	fingerprint fingerprint
 	original    record.Record // original holds the key, value and headers of the original record.
+}
+
+// jobHeaders holds what the headers of a dead letter say about the original record, apart from its partition.
+type jobHeaders struct {
+	offset  int64  // offset is -1 if the header is not a number.
+	topicID string // topicID is empty in a dead letter that Apache Kafka wrote.
+	// hasTimestamp is false in a dead letter from Apache Kafka or an earlier version of Holdfast, which also never set
+	// isTransactional.
+	timestamp                     kafka.Timestamp
+	hasTimestamp, isTransactional bool
+}
+
+func parseJobHeaders(dlq map[string]string) jobHeaders {
+	offset, err := strconv.ParseInt(dlq["offset"], 10, 64)
+	if err != nil {
+		offset = -1
+	}
+	at, err := strconv.ParseInt(dlq["timestamp"], 10, 64)
+	return jobHeaders{offset: offset, topicID: dlq["topic.id"], timestamp: kafka.Timestamp(at), hasTimestamp: err == nil,
+		isTransactional: dlq["transactional"] == "true"}
 }
 
 // parseDeadLetter parses a record of the dead letter topic. It returns false if the headers do not name the group
@@ -95,7 +116,7 @@ func parseDeadLetter(r record.Record) (l deadLetter, ok bool) {
 	}
 	partition, err := strconv.ParseUint(dlq["partition"], 10, 31)
 	l.group, l.cause, l.origin = dlq["group"], causeOf[dlq["message"]], topicPartition{dlq["topic"], int32(partition)}
-	l.fingerprint = fingerprint(sum.Sum(nil))
+	l.job, l.fingerprint = parseJobHeaders(dlq), fingerprint(sum.Sum(nil))
 	return l, err == nil && l.group != "" && l.origin.topic != "" && dlq["offset"] != ""
 }
 

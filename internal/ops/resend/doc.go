@@ -1,5 +1,6 @@
-// Package resend sends the dead letters of a share group back to their original topics as new records. The command
-// `holdfast group resend` and the web console call it.
+// Package resend sends the dead letters of a share group back to their original topics, or to a retry topic, as new
+// records. It also counts the dead letters that are left and that have expired. The commands and the web console
+// call it.
 //
 // Progress is recorded in the resend ledger, a topic that is named after the dead letter topic. A run first writes
 // a claim to the ledger, which names a set of dead letters and a new producer id. It then sends one batch to each
@@ -13,7 +14,7 @@
 //  2. A claim is valid only if its writer had read every earlier valid claim.
 //  3. A dead letter counts as sent only if a dead letter with the same origin and content was sent, by a run that
 //     began after both were written to this same dead letter topic. If that is uncertain, the dead letter is sent
-//     again.
+//     again. The one exception is a copy of a dead letter topic, such as a promoted mirror; see copied.go.
 //  4. A run holds in memory one fetch response, one decompressed batch and the records of one claim (twice that
 //     while it finishes another run's batch), and at most Limits.DeadLetters fingerprints.
 package resend

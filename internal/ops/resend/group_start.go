@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
@@ -54,6 +55,13 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 		return nil, nil
 	case err != nil:
 		return nil, unknownStart(err)
+	}
+	if r.plan.To != "" && len(r.groupStart.starts[topic]) == 0 {
+		r.report.StartUnknown = "the group has not read the topic of --to yet; its workers get the jobs only if they subscribe to it"
+		// A retry topic may be meant for another group.
+		if readers, _ := plan.ReadersOf(ctx, kadm.NewClient(r.Client), []string{topic}); len(readers[topic]) > 0 {
+			return nil, nil
+		}
 	}
 	ends := r.endsOf(ctx, topic)
 	skipped := map[int32]*obstacle{}

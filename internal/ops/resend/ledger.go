@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"holdfast/internal/protocol/kafka"
 )
 
 // entryVersion is the format version of resend ledger entries, which docs/internals/format/resend-ledger.md
@@ -31,7 +33,8 @@ type claimSet struct {
 	Partition int32           `json:"partition"`
 	Batches   []*claimedBatch `json:"parcels"`
 
-	at int64 // at is the offset of this claim in the ledger.
+	at      int64           // at is the offset of this claim in the ledger.
+	written kafka.Timestamp // written is the timestamp of the claim's record.
 }
 
 // claimedBatch is the part of a claim that is resent to one destination partition, as a single record batch.
@@ -100,9 +103,6 @@ type topicOffsets struct {
 
 // mayOverlap reports whether the claim l may cover a dead letter that the topic still holds.
 func (x topicOffsets) mayOverlap(l *claimSet) bool {
-	if !slices.Equal(l.TopicID, x.id[:]) {
-		return false
-	}
 	for p, end := range l.Ends {
 		if p < len(x.starts) && end > x.starts[p] {
 			return true
@@ -122,11 +122,17 @@ type ledger struct {
 	// earlier maps a fingerprint to the last sent batch before the one in batchOf. Few fingerprints have such a
 	// batch.
 	earlier map[fingerprint]*claimedBatch
+	// copied holds the claims that name a dead letter topic with another id.
+	copied copiedClaims
+	// sentAndDeleted counts the dead letters that were sent, and that the dead letter topic has deleted since.
+	// deletedOf holds, by the offset of a claim, the number of deleted dead letters in each batch without an outcome.
+	sentAndDeleted int64
+	deletedOf      map[int64]map[int]int
 }
 
 func newLedger(x topicOffsets) *ledger {
 	return &ledger{topicOffsets: x, open: map[int64]*claimSet{}, batchOf: map[fingerprint]*claimedBatch{},
-		earlier: map[fingerprint]*claimedBatch{}}
+		earlier: map[fingerprint]*claimedBatch{}, deletedOf: map[int64]map[int]int{}}
 }
 
 // applyClaim applies the claim at the ledger offset `at`, and reports whether it is valid. A claim is invalid if
@@ -136,6 +142,11 @@ func (g *ledger) applyClaim(at int64, l *claimSet) bool {
 		return false
 	}
 	g.last, l.at = l, at
+	if !slices.Equal(l.TopicID, g.id[:]) {
+		g.copied.add(l)
+		return true
+	}
+	g.noteDeleted(l)
 	if !g.mayOverlap(l) {
 		return true
 	}
@@ -152,7 +163,31 @@ func (g *ledger) applyClaim(at int64, l *claimSet) bool {
 	return true
 }
 
+// noteDeleted notes how many dead letters of each batch of the claim l lie below the log start offset.
+func (g *ledger) noteDeleted(l *claimSet) {
+	if l.Partition < 0 || int(l.Partition) >= len(g.starts) {
+		return
+	}
+	for i, p := range l.Batches {
+		if n, _ := slices.BinarySearch(p.Offsets, g.starts[l.Partition]); n > 0 {
+			if g.deletedOf[l.at] == nil {
+				g.deletedOf[l.at] = map[int]int{}
+			}
+			g.deletedOf[l.at][i] = n
+		}
+	}
+}
+
 func (g *ledger) applyOutcome(o *outcome) {
+	deleted := g.deletedOf[o.Claim]
+	for _, i := range o.Sent {
+		g.sentAndDeleted += int64(deleted[i])
+		delete(deleted, i)
+	}
+	if len(deleted) == 0 {
+		delete(g.deletedOf, o.Claim)
+	}
+	g.copied.applyOutcome(o)
 	l := g.open[o.Claim]
 	if l == nil {
 		return

@@ -63,7 +63,7 @@ func (r *run) readLedger(ctx context.Context, end int64) error {
 			if at := int64(x.Offset); at < r.ledger.next || at >= end || string(x.Key) != r.plan.Group {
 				return nil
 			}
-			return r.apply(int64(x.Offset), x.Value)
+			return r.apply(x)
 		})
 	})
 	if err != nil {
@@ -73,8 +73,12 @@ func (r *run) readLedger(ctx context.Context, end int64) error {
 	return nil
 }
 
-func (r *run) apply(at int64, value []byte) error {
-	e, err := parseEntry(value)
+func (r *run) apply(x record.Record) error {
+	at := int64(x.Offset)
+	e, err := parseEntry(x.Value)
+	if e.Claim != nil {
+		e.Claim.written = x.Timestamp
+	}
 	switch {
 	case err != nil:
 		return failure.WithFix(fmt.Errorf("offset %d is no note of `group resend`: %w", at, err),

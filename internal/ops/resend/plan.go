@@ -25,6 +25,9 @@ import (
 type Request struct {
 	Group string
 	From  string // From is the dead letter topic. If it is empty, the group's current dead letter topic is used.
+	To    string // To is the topic that receives all jobs. If it is empty, each job goes to its original topic.
+	// Force also sends jobs to compacted topics, and jobs whose transactions are not known to be committed.
+	Force bool
 	Filter
 	Limits Limits // Each field of Limits that is zero takes its default value.
 }
@@ -44,6 +47,7 @@ type Plan struct {
 	Report
 	conn          *ops.Conn
 	filter        Filter
+	force         bool
 	limits        Limits
 	offsets       topicOffsets
 	partitionErrs map[int32]error
@@ -54,10 +58,13 @@ type Plan struct {
 // Prepare reads the dead letter topic and the resend ledger, and returns a plan of the dead letters to resend. It
 // changes nothing.
 func Prepare(ctx context.Context, conn *ops.Conn, o Request) (*Plan, error) {
-	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
+	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From, To: o.To}, conn: conn, filter: o.Filter, force: o.Force,
+		limits: o.Limits}
 	p.limits.DeadLetters = cmp.Or(p.limits.DeadLetters, defaultLimits.DeadLetters)
 	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, defaultLimits.Unpacked)
 	p.limits.Timeout = cmp.Or(p.limits.Timeout, defaultLimits.Timeout)
+	// Fetch the group's total before the offsets of the topic, so that a new dead letter is never counted as expired.
+	total := p.fetchTotal(ctx)
 	if err := p.findDeadLetterTopic(ctx); err != nil {
 		return nil, err
 	}
@@ -71,6 +78,7 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Request) (*Plan, error) {
 		}
 	}
 	p.Report = r.report
+	p.Counts = r.counts(total)
 	p.findGroups(ctx)
 	return p, ctx.Err()
 }
@@ -143,8 +151,12 @@ type run struct {
 	ledger          *ledger
 	ledgerTopic     *topicRef // ledgerTopic is nil if the ledger topic does not exist.
 	targets         map[string]*target
-	groupStart      *groupStart // groupStart is nil until it has been fetched.
+	origins         map[string]*originTopic
+	windows         map[topicPartition][]batchOutcome // windows holds the batches that were last fetched from each partition.
+	groupStart      *groupStart                       // groupStart is nil until it has been fetched.
 	report          Report
+	// resent and unsent count all dead letters of the group that were read, whether or not the filter selects them.
+	resent, unsent int64
 
 	// planned holds the fingerprints of the dead letters that would be sent. Only a planning run uses it.
 	planned map[fingerprint]struct{}
@@ -155,10 +167,17 @@ type run struct {
 
 func (p *Plan) newRun() *run {
 	c := &cluster{Conn: p.conn, timeout: p.limits.Timeout, topics: map[string]*scan.Topic{}}
+	ledger := newLedger(p.offsets)
+	ledger.copied.room = p.limits.DeadLetters
 	return &run{cluster: c, plan: p, deadLetterTopic: topicRef{p.DeadLetterTopic, p.offsets.id},
-		ledger: newLedger(p.offsets), targets: map[string]*target{}, planned: map[fingerprint]struct{}{},
-		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Unsent{}, Unread: []Unread{}}}
+		ledger: ledger, targets: map[string]*target{}, planned: map[fingerprint]struct{}{},
+		origins: map[string]*originTopic{}, windows: map[topicPartition][]batchOutcome{},
+		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, To: p.To, Topics: []Topic{}, LeftLetters: []Unsent{},
+			Unread: []Unread{}}}
 }
+
+// destination returns the topic that receives the job of a dead letter.
+func (r *run) destination(l *deadLetter) string { return cmp.Or(r.plan.To, l.origin.topic) }
 
 // ErrTooMany is returned if a run would have to track more dead letters than Limits.DeadLetters allows.
 var ErrTooMany = errors.New("there are too many dead letters")
@@ -200,6 +219,11 @@ func (r *run) eachSelected(ctx context.Context, partition int32, take func(conte
 	var stopped error
 	all := span{partition, r.plan.offsets.starts[partition], r.plan.offsets.ends[partition]}
 	err := r.eachDeadLetter(ctx, all, func(l *deadLetter) error {
+		if r.isSent(ctx, l) {
+			r.resent++
+		} else {
+			r.unsent++
+		}
 		if !r.plan.filter.picks(l) {
 			r.report.NotPicked++
 			return nil
@@ -215,7 +239,7 @@ func (r *run) eachSelected(ctx context.Context, partition int32, take func(conte
 
 // countPlanned counts a dead letter in the report according to what Send would do with it.
 func (r *run) countPlanned(ctx context.Context, l *deadLetter) error {
-	if p := r.ledger.covering(l); p != nil && p.state == sent {
+	if r.isSent(ctx, l) {
 		r.report.SentBefore++
 		return nil
 	}
@@ -228,6 +252,13 @@ func (r *run) countPlanned(ctx context.Context, l *deadLetter) error {
 		return nil
 	}
 	r.planned[l.fingerprint] = struct{}{}
-	r.report.countRecords(l.origin.topic, 1)
+	r.report.countRecords(r.destination(l), 1)
+	if r.mayBeSentElsewhere(ctx, l) {
+		r.report.MaybeSent++
+		r.report.MaybeSentUntil = max(r.report.MaybeSentUntil, l.written)
+	}
+	if r.outcomeOf(ctx, l) == unknownOutcome {
+		r.report.Unchecked++
+	}
 	return r.checkMemory()
 }

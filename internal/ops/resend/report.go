@@ -1,15 +1,21 @@
 package resend
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/protocol/kafka"
 )
 
 // Report describes what a resend would do, or what it has done.
 type Report struct {
 	Group           string  `json:"group"`
 	DeadLetterTopic string  `json:"dead_letter_topic"`
-	Jobs            int64   `json:"jobs"` // Jobs is the number of records that the run will send, or has sent.
+	To              string  `json:"to,omitempty"` // To is the topic that receives all jobs instead of their original topics.
+	Jobs            int64   `json:"jobs"`         // Jobs is the number of records that the run will send, or has sent.
 	Topics          []Topic `json:"topics"`
 	SentBefore      int64   `json:"sent_before"` // SentBefore counts the dead letters that other runs have sent.
 	// Duplicates counts the dead letters that are skipped because this run sends an identical one.
@@ -24,6 +30,33 @@ type Report struct {
 	GroupsUnknown string `json:"groups_unknown,omitempty"`
 	// StartUnknown says why it could not be checked that the group will receive the resent records.
 	StartUnknown string `json:"start_unknown,omitempty"`
+	// MaybeSent counts the planned jobs that another cluster may have resent already. MaybeSentUntil is the time at
+	// which the newest of their dead letters was written.
+	MaybeSent      int64           `json:"maybe_sent_before,omitempty"`
+	MaybeSentUntil kafka.Timestamp `json:"maybe_sent_until,omitempty"`
+	// Unchecked counts the planned jobs that may belong to aborted transactions.
+	Unchecked int64 `json:"transaction_unknown,omitempty"`
+	// Counts describes all dead letters of the group before the run, whether or not the filter selects them.
+	Counts lag.DeadLetterCounts `json:"dead_letter_counts"`
+}
+
+// Warnings returns what the user must know about the planned jobs, and about the jobs that cannot be resent because
+// their dead letters have expired.
+func (r Report) Warnings() (list []string) {
+	if r.Counts.ExpiredUnsent > 0 {
+		list = append(list, fmt.Sprintf("%d dead letter(s) were deleted by retention or a trim before they were resent. To keep dead "+
+			"letters longer, raise retention.ms of their topic.", r.Counts.ExpiredUnsent))
+	}
+	if r.MaybeSent > 0 {
+		list = append(list, fmt.Sprintf("Whether %d of the jobs were sent before is not known: their dead letters are from another "+
+			"cluster, from a backup, or from an earlier topic of the same name. To leave them out, add --since %s.", r.MaybeSent,
+			time.UnixMilli(int64(r.MaybeSentUntil)+1).UTC().Format("2006-01-02T15:04:05.000Z")))
+	}
+	if r.Unchecked > 0 {
+		list = append(list, fmt.Sprintf("Whether %d of the jobs belong to aborted transactions is not known, because their original "+
+			"records cannot be read.", r.Unchecked))
+	}
+	return list
 }
 
 const listedMax = 1000
@@ -48,6 +81,10 @@ const (
 	// WouldSkip means that the group might start after the resent record, and never receive it.
 	WouldSkip Reason = "would-skip"
 	Refused   Reason = "refused"
+	// Compacted means that the destination topic is compacted, or may be. Uncommitted means that the job's transaction is
+	// aborted, open or not known to be committed. Request.Force overrides both.
+	Compacted   Reason = "compacted"
+	Uncommitted Reason = "uncommitted"
 	// Unconfirmed means that the write was not acknowledged, so the record may or may not be stored.
 	Unconfirmed Reason = "unconfirmed"
 )

@@ -201,7 +201,8 @@ func TestSend(t *testing.T) {
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
 		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,
-		"skipped": skippedJobsAreLeft} {
+		"skipped": skippedJobsAreLeft, "compacted": compactedTopicNeedsForce, "retry": retryTopic, "aborted": abortedJobNeedsForce,
+		"copied": copiedDeadLetters} {
 		t.Run(name, func(t *testing.T) { test(newDLQFixture(t, c, name)) })
 	}
 }
@@ -300,8 +301,8 @@ func refusalsStopNoOther(o dlqFixture) {
 		o.post(l)
 	}
 	for _, want := range []string{"4 sent, 0 before", "0 sent, 4 before"} {
-		done, err := o.prepare(dialPlainly, all).Send(o.t.Context())
-		if o.must(err); summary(done) != want+", 0 twice, 0 unpicked, 2 refused" {
+		done := o.sendAs(resend.Request{Force: true})
+		if summary(done) != want+", 0 twice, 0 unpicked, 2 refused" {
 			o.t.Errorf("%s, want %s", summary(done), want)
 		}
 	}

@@ -30,7 +30,8 @@ func (p *Plan) Send(ctx context.Context) (Report, error) {
 			r.report.Topics[i].OtherGroups = planned.OtherGroups
 		}
 	}
-	r.report.GroupsUnknown = p.GroupsUnknown
+	r.report.GroupsUnknown, r.report.Unchecked = p.GroupsUnknown, p.Unchecked
+	r.report.MaybeSent, r.report.MaybeSentUntil, r.report.Counts = p.MaybeSent, p.MaybeSentUntil, p.Counts
 	return r.report, err
 }
 
@@ -90,11 +91,15 @@ func (r *run) needsClaim(ctx context.Context, l *deadLetter) (bool, error) {
 		r.countCovered(p, l)
 		return false, nil
 	}
+	if r.isSentElsewhere(ctx, l) {
+		r.report.SentBefore++
+		return false, nil
+	}
 	o := r.obstacleOf(ctx, l)
 	switch {
 	case o != nil:
 		r.report.noteUnsent(*o, l)
-	case r.plan.topic(l.origin.topic) == nil:
+	case r.plan.topic(r.destination(l)) == nil:
 		r.report.noteUnsent(obstacle{Refused, "its topic was not in the plan: try again"}, l)
 	case p == nil:
 		return true, nil
@@ -164,7 +169,7 @@ func (r *run) stillUnclaimed(ctx context.Context, deadLetters []*deadLetter) (du
 				continue
 			}
 		}
-		t := r.targets[l.origin.topic]
+		t := r.targets[r.destination(l)]
 		if why := t.unacknowledged[l.origin.partition%t.partitions]; why != nil {
 			r.report.noteUnsent(obstacle{Refused, why.Error()}, l)
 			continue
@@ -180,8 +185,8 @@ func (r *run) pack(deadLetters []*deadLetter) (l *claimSet, loads [][]*deadLette
 	l = &claimSet{TopicID: r.deadLetterTopic.id[:], Ends: r.plan.offsets.ends, Partition: deadLetters[0].partition}
 	index, packed, room := map[topicPartition]int{}, map[fingerprint]bool{}, []int{}
 	for _, x := range deadLetters {
-		t := r.targets[x.origin.topic]
-		to := topicPartition{x.origin.topic, x.origin.partition % t.partitions}
+		t := r.targets[r.destination(x)]
+		to := topicPartition{r.destination(x), x.origin.partition % t.partitions}
 		i, exists := index[to]
 		if packed[x.fingerprint] || exists && x.size() > room[i] || !exists && len(l.Batches) == claimBatchesMax {
 			rest = append(rest, x)
@@ -253,7 +258,7 @@ func (r *run) finish(ctx context.Context, p *claimedBatch) error {
 	where := span{p.claim.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
 	err := r.eachDeadLetter(ctx, where, func(l *deadLetter) error {
 		// Check the topic, so that a forged claim cannot redirect a record to another topic.
-		if p.has(l) && l.origin.topic == p.Topic && len(deadLetters) < claimRecordsMax {
+		if p.has(l) && r.destination(l) == p.Topic && len(deadLetters) < claimRecordsMax {
 			deadLetters = append(deadLetters, l.clone())
 		}
 		return nil
@@ -272,9 +277,10 @@ func (r *run) finish(ctx context.Context, p *claimedBatch) error {
 	if p.err = errors.Join(err, unreadable); p.err != nil {
 		return ctx.Err()
 	}
-	// Some records of this batch have been deleted from the dead letter topic, so the batch cannot be rebuilt. If the
-	// remaining records were sent with the batch's producer id, the leader could not tell them from the whole batch. So
-	// record the batch as abandoned, which lets a run send the remaining records with a new producer id.
+	// The batch is for another destination than this run's, or some of its records have been deleted from the dead
+	// letter topic, so the batch cannot be rebuilt. If the remaining records were sent with the batch's producer id, the
+	// leader could not tell them from the whole batch. So record the batch as abandoned, which lets a run send the
+	// remaining records with a new producer id.
 	return r.appendEntry(ctx, entry{Outcome: &outcome{Claim: p.claim.at, Returned: []int{index}}})
 }
 

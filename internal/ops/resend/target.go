@@ -1,10 +1,12 @@
 package resend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,10 +26,11 @@ const (
 
 // target holds what a run knows about one destination topic of dead letters.
 type target struct {
-	partitions   int32
-	limit        int // limit is the maximum size of a batch, in bytes.
-	isLimitKnown bool
-	obstacle     *obstacle
+	partitions    int32
+	limit         int // limit is the maximum size of a batch, in bytes.
+	isLimitKnown  bool
+	cleanupPolicy string // cleanupPolicy is empty if the topic's settings could not be read.
+	obstacle      *obstacle
 	// unacknowledged holds the error of each partition that did not acknowledge a batch. No further batch is sent
 	// there, because each would wait for the whole timeout again.
 	unacknowledged map[int32]error
@@ -52,10 +55,12 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 		return nil
 	})
 	switch {
+	case isGone(err) && r.plan.To != "":
+		t.obstacle = &obstacle{TopicGone, "the topic of --to does not exist: create it"}
 	case isGone(err):
 		t.obstacle = &obstacle{TopicGone, "there is no such topic: undelete or create it"}
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		t.obstacle = &obstacle{Refused, "you may not write to its topic"}
+		t.obstacle = &obstacle{Refused, "you may not write to topic " + name}
 	case err != nil:
 		t.obstacle = &obstacle{Refused, err.Error()}
 	case name == r.deadLetterTopic.name || name == LedgerOf(r.deadLetterTopic.name) || t.partitions == 0:
@@ -63,22 +68,41 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 	case r.plan.unwritable[name] != "":
 		t.obstacle = &obstacle{Mirror, "its topic is a copy: " + r.plan.unwritable[name]}
 	default:
-		r.findLimit(ctx, name, t)
+		r.findSettings(ctx, name, t)
 		t.skipped, t.obstacle = r.findSkipped(ctx, name, t.partitions)
 	}
 	return t
 }
 
-func (r *run) findLimit(ctx context.Context, name string, t *target) {
+func (r *run) findSettings(ctx context.Context, name string, t *target) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	described, err := kadm.NewClient(r.Client).DescribeTopicConfigs(ctx, name)
 	if err != nil || len(described) != 1 {
 		return
 	}
+	for _, c := range described[0].Configs {
+		if c.Key == "cleanup.policy" {
+			t.cleanupPolicy = c.MaybeValue()
+		}
+	}
 	if limit, ok := display.NumberOf(described[0], "max.message.bytes"); ok {
 		t.limit, t.isLimitKnown = int(limit), true
 	}
+}
+
+// compactionObstacle returns an obstacle if the job of a dead letter could replace a newer value of its key in the
+// destination topic. Looking for a newer value would not be enough, because compaction also removes tombstones.
+func (t *target) compactionObstacle(l *deadLetter) *obstacle {
+	const fix = ": send it to a retry topic with --to, or use --force"
+	switch {
+	case strings.Contains(t.cleanupPolicy, "compact"):
+		return &obstacle{Compacted, "the topic is compacted, so the job would replace any newer value or deletion of its key" + fix}
+	case t.cleanupPolicy == "" && l.original.Key != nil:
+		return &obstacle{Compacted, "the topic may be compacted, so that the job would replace a newer value of its key: " +
+			"get the DescribeConfigs permission on the topic and try again, or use --force"}
+	}
+	return nil
 }
 
 // obstacleOf returns why a dead letter cannot be resent, or nil if no reason is known before sending it.
@@ -86,12 +110,17 @@ func (r *run) obstacleOf(ctx context.Context, l *deadLetter) *obstacle {
 	if !l.hasBody() {
 		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}
 	}
-	t := r.targetOf(ctx, l.origin.topic)
+	t := r.targetOf(ctx, r.destination(l))
 	if t.obstacle != nil {
 		return t.obstacle
 	}
 	if o := t.skipped[l.origin.partition%t.partitions]; o != nil {
 		return o
+	}
+	if !r.plan.force {
+		if o := cmp.Or(t.compactionObstacle(l), r.transactionObstacle(ctx, l)); o != nil {
+			return o
+		}
 	}
 	if !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
 		return nil

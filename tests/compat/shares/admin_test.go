@@ -179,7 +179,8 @@ func (s *stage) letters(topic string, n int) (texts []string) {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			var headers []string
 			for _, h := range r.Headers {
-				if h.Key == "__dlq.errors.topic.id" { // Only Holdfast writes this header, and its value differs between runs.
+				// Only Holdfast writes these headers.
+				if slices.Contains([]string{"__dlq.errors.topic.id", "__dlq.errors.timestamp", "__dlq.errors.transactional"}, h.Key) {
 					continue
 				}
 				headers = append(headers, fmt.Sprintf("%s=%s", strings.TrimPrefix(h.Key, "__dlq.errors"), h.Value))
