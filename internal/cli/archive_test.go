@@ -169,7 +169,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 	a.has("before", numbered(0, 10))
 	a.produce("before", "new\n").want(t, 0)
 	a.run(`consume before -g billing -n 7 -f %v\n`).want(t, 0).prints(t, numbered(4, 10)+"new\n")
-	a.archive(then+" -y").want(t, 1, "restore 1 has brought back 1 topic", "it is done")
+	a.archive(then+" -y").want(t, 1, "topic before exists here, and an earlier restore or a mirror has finished filling it")
 	a.archive("restore --topic orders --as old --time 1970-01-01 -y").want(t, 1, "no point was finished by")
 
 	a.run("topic delete orders -y").want(t, 0)
@@ -241,7 +241,7 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	a.run("topic create prices -p 1").want(t, 0)
 	a.archive("restore --all -y").want(t, 1, "topic prices exists here", "--skip-existing")
 	a.archive("restore --all --skip-existing -r 2 -y").want(t, 1, "fewer replicas with --replicas")
-	a.archive("restore --all --skip-existing -y").want(t, 0, "left out: prices", "1 ACL", "Restore 1 is done: 1 topic",
+	a.archive("restore --all --skip-existing -y").want(t, 11, "left out: prices", "1 ACL", "Restore 1 is done: 1 topic",
 		"`holdfast archive claim --archive "+id+" -b "+a.Addresses[0]+"`", "init --beside")
 	a.run(`consume orders -p 5 -o :end -f %o=%v\n`).want(t, 0).prints(t, orders)
 	a.operate("acl list").want(t, 0, "billing")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,14 +44,16 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 	if err != nil {
 		return err
 	}
+	others := restore.DescribeOthers(ctx, from, r.choice.Store, a)
 	return r.Show(struct {
 		Archive  string                  `json:"archive,omitzero"`
 		Conflict bool                    `json:"conflict,omitzero"`
 		Points   []archivecall.PointInfo `json:"points"`
 		Archives []archive.Marker        `json:"archives"`
 		Earlier  int                     `json:"earlier,omitzero"`
+		Others   []restore.OtherArchive  `json:"other_archives,omitzero"`
 	}{a.Archive, a.Conflict, append([]archivecall.PointInfo{}, a.Points...),
-		append([]archive.Marker{}, a.Archives...), a.Earlier}, func(p *page, wide bool) {
+		append([]archive.Marker{}, a.Archives...), a.Earlier, others}, func(p *page, wide bool) {
 		if a.Archive != "" {
 			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points)+a.Earlier, "restore point"))
 		}
@@ -61,7 +64,7 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 		if a.Conflict {
 			p.Line("Two clusters have written to it, so a restore must name its point. `holdfast archive claim` ends that.")
 		}
-		writeArchives(p, a)
+		r.writeArchives(p, a, others)
 	})
 }
 
@@ -94,16 +97,21 @@ func (r *run) writePoints(p *page, points []archivecall.PointInfo, withCluster b
 	}
 }
 
-func writeArchives(p *page, a archivecall.Reply) {
+func (r *run) writeArchives(p *page, a archivecall.Reply, others []restore.OtherArchive) {
 	var rows [][]any
-	for _, m := range a.Archives {
-		switch {
-		case m.ID == a.Archive:
-		case m.Created == 0:
-			rows = append(rows, []any{m.ID, "?", "?"})
-		default:
-			rows = append(rows, []any{m.ID, timeText(m.Created), m.Cluster})
+	for _, x := range others {
+		row := []any{x.ID, "?", "?", "?", "?", "?"}
+		if x.Created != 0 {
+			row[1], row[2] = timeText(x.Created), x.Cluster
 		}
+		if x.Newest != nil {
+			names := strings.Join(x.Topics, ", ")
+			if x.MoreTopics > 0 {
+				names += fmt.Sprintf(" and %d more", x.MoreTopics)
+			}
+			row[3], row[4], row[5] = r.ago(x.Newest.Began)+" ago", display.BytesText(x.Newest.Bytes), display.Dash(names)
+		}
+		rows = append(rows, row)
 	}
 	switch {
 	case len(rows) == 0 && a.Archive == "":
@@ -113,7 +121,10 @@ func writeArchives(p *page, a archivecall.Reply) {
 	case len(rows) > 0:
 		p.Line("The store also has these archives; --archive chooses one:")
 	}
-	p.Grid([]any{"ARCHIVE", "BEGUN", "BY CLUSTER"}, rows)
+	p.Grid([]any{"ARCHIVE", "BEGUN", "BY CLUSTER", "NEWEST POINT", "SIZE", "LARGEST TOPICS"}, rows)
+	if slices.ContainsFunc(others, func(x restore.OtherArchive) bool { return x.Newest == nil }) {
+		p.Line("An archive with ? has no point yet, or was not read; `holdfast archive list --archive ID` lists its points.")
+	}
 	for _, m := range a.Archives {
 		if m.ReadError != "" {
 			p.Line("warning: %s", m.ReadError)

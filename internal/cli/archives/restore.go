@@ -13,7 +13,6 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -33,12 +32,19 @@ producers can write when the restore has ended.
 
 Every restore first adds the schemas of its point to the registry, with their ids. --schemas does only that.
 
+--group restores only the committed offsets of one group, in the topics that exist here. It takes the
+newest point that has offsets of the group. The group must have no members.
+
+The exit status is 11 if --skip-existing or --group leaves a topic out because this cluster has only
+a different topic with that name.
+
 The cluster does the work, and goes on if this command is interrupted. Run it again to follow the same
 restore. Deleting its topics cancels it.`
 
 const restoreExample = `  holdfast archive restore --topic orders --as orders-before --time -2h
   holdfast archive restore --topic 'shop.*' --throttle 50MiB
   holdfast archive restore --schemas --time -2h
+  holdfast archive restore --group billing
   holdfast archive restore --all --dry-run
   holdfast archive restore --all --from production --yes`
 
@@ -49,11 +55,12 @@ type restoreRun struct {
 	request  restore.Request
 	noWait   bool
 	throttle string
+	group    string
 }
 
 func restoreCommand(a *connect.App) *cobra.Command {
 	o := &restoreRun{run: run{App: a}}
-	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)",
+	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas | --group GROUP)",
 		Short: "Bring back topics or the whole cluster from a restore point",
 		Long:  restoreLong, Example: restoreExample, Args: command.ArgRange(0, 0)}
 	f, wish := cmd.Flags(), &o.request.Options
@@ -66,15 +73,20 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	f.BoolVar(&wish.SkipExisting, "skip-existing", false, "leave out the topics that exist here")
 	f.BoolVar(&wish.AllowIncomplete, "allow-incomplete", false, "take what the point has of partitions that are incomplete")
 	f.BoolVar(&wish.GroupOffsets, "group-offsets", false, "give groups their offsets also in a topic that --as names")
+	f.StringVar(&o.group, "group", "", "only the committed offsets of this group, and no topic")
 	f.StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy, such as 50MiB, or none")
 	f.BoolVar(&o.noWait, "no-wait", false, "return when the restore has begun")
 	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "group", a.CompleteGroups)
 	o.pointFlags(cmd)
 	o.idFlag(cmd)
 	o.planFlags(cmd)
 	return o.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
 		if err := o.prepare(cmd); err != nil {
 			return err
+		}
+		if o.group != "" {
+			return o.restoreGroup(cmd)
 		}
 		return o.restoreWhenStarted(cmd)
 	})
@@ -84,10 +96,12 @@ func (o *restoreRun) prepare(cmd *cobra.Command) error {
 	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Options
 	isOne := len(topics) == 1 && !command.IsPattern(topics[0])
 	switch {
+	case given("group"):
+		return o.prepareGroup(cmd)
 	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || given("topic") || given("throttle")):
 		return failure.Usagef("--schemas restores only the schemas; leave out --topic, --all, --throttle and --skip-schemas")
 	case wish.All == given("topic") && !wish.OnlySchemas:
-		return failure.Usagef("say what to restore: either --topic TOPIC or --all, or only --schemas")
+		return failure.Usagef("say what to restore: either --topic TOPIC or --all, or only --schemas or --group GROUP")
 	case given("topic") && (len(topics) == 0 || slices.Contains(topics, "")):
 		return failure.Usagef("--topic is empty; name a topic")
 	case given("as") && (!isOne || wish.As == ""):
@@ -151,7 +165,6 @@ func (o *restoreRun) restore(ctx context.Context, c restore.Cluster) (err error)
 	}
 	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
-		o.noteEndedRestore(ctx, c, plan)
 		return display.CmpOr(o.Show(plan, write), refusal(plan))
 	}
 	o.yes = o.yes || plan.Resumed // A resumed restore was already confirmed when it began.
@@ -160,9 +173,31 @@ func (o *restoreRun) restore(ctx context.Context, c restore.Cluster) (err error)
 		question = fmt.Sprintf("This restores %s to %s.", count(plan.Schemas.Added, "schema"), o.Target)
 	}
 	if agreed, err := o.confirmPlan(plan, write, question); !agreed {
+		if err != nil {
+			return err
+		}
+		return o.missingStatus(plan)
+	}
+	if err := o.execute(ctx, c, plan); err != nil {
 		return err
 	}
-	return o.execute(ctx, c, plan)
+	return o.missingStatus(plan)
+}
+
+// missingStatus warns of the topics that the restore leaves out although the cluster lacks them, and returns the
+// error that sets the exit status. It returns nil if there are no such topics.
+func (o *restoreRun) missingStatus(plan restore.Plan) error {
+	missing := plan.Missing()
+	for _, t := range missing[:min(len(missing), display.SomeShown)] {
+		o.Say("warning: topic %s is left out: %s", t.Name, t.Why)
+	}
+	if more := len(missing) - display.SomeShown; more > 0 {
+		o.Say("warning: the plan names %s of that kind", count(more, "more topic"))
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return command.Exit(command.ExitUnknown)
 }
 
 func (o *restoreRun) execute(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
@@ -211,21 +246,6 @@ func suggestCheck(p *page, plan restore.Plan) {
 	}
 	if plan.Schemas != nil {
 		p.Line("`%s` names the ids in its records that have no schema.", shell.Holdfast("schema check", topic))
-	}
-}
-
-// noteEndedRestore prints a note if the requested restore seems to have finished already. Without the note, a user
-// who reruns the command would only be told to delete the restored topics.
-func (o *restoreRun) noteEndedRestore(ctx context.Context, c restore.Cluster, plan restore.Plan) {
-	s, err := c.Status(ctx)
-	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Options.OnlySchemas {
-		return
-	}
-	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive &&
-		(last.Point == plan.Point.Point || o.choice.Point == "" && o.choice.Time == 0) {
-		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If those were the topics that you name here, "+
-			"it is done",
-			last.Number, count(last.Topics, "topic"), last.Point, o.ago(last.Ended))
 	}
 }
 

@@ -24,6 +24,9 @@ type App struct {
 	// was not needed.
 	operatorErr   error
 	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
+	// AsClient keeps a command that manages access from logging in with the broker secret, which permits no access to
+	// records and groups.
+	AsClient bool
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	NoAnswerTimer clock.Timer
 }

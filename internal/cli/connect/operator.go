@@ -90,7 +90,7 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 			return adm, nil
 		}
 	}
-	if managesAccess(cmd) && !c.Security.UsesSASL() {
+	if managesAccess(cmd) && !a.AsClient && !c.Security.UsesSASL() {
 		adm, err := a.ConnectAsOperator(ctx, c)
 		if err == nil {
 			return adm, nil

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -29,7 +30,11 @@ func (a *App) archiveOutline(ctx context.Context) archivecall.Summary {
 func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32) string {
 	ctx, cancel := context.WithTimeout(ctx, ops.TimeoutOverhead)
 	defer cancel()
-	if t.IsInternal || a.archiveOutline(ctx).Archive == "" {
+	if t.IsInternal {
+		return ""
+	}
+	now, outline := a.Streams.Clock.Now(), a.archiveOutline(ctx)
+	if outline.Archive == "" {
 		return ""
 	}
 	restore := commandHere(a, "archive restore").With("--topic", t.Topic, "--as", t.Topic+"-restored")
@@ -38,7 +43,10 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 	case answer.Error != nil && answer.Error.Cause == archivecall.Refused:
 		return "The archive: " + display.Clean(answer.Error.Text) + "."
 	case err != nil || answer.Point == nil || len(answer.Topics) != 1:
-		return fmt.Sprintf("The archive may have these records: `%s` shows what it has.", restore.With("--dry-run"))
+		// The restore points that are made after the recovery lack the lost records, so the command must exclude them.
+		restore = restore.With("--time", now.UTC().Format("2006-01-02T15:04:05.000Z"))
+		return fmt.Sprintf("The archive may have these records. This shows what it has, and brings them back as another topic:\n  %s",
+			allowingIncomplete(restore, outline.Lacking > 0))
 	}
 	has := answer.Topics[0].Partition(kafka.PartitionIndex(partition))
 	point := fmt.Sprintf("Restore point %s of %s", display.Clean(answer.Point.Point),
@@ -47,7 +55,16 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 		return point + " has no record of this partition."
 	}
 	return fmt.Sprintf("%s has offsets %d to %d of this partition. This brings them back as another topic:\n  %s",
-		point, has.From, has.To-1, restore.With("--point", answer.Point.Point))
+		point, has.From, has.To-1, allowingIncomplete(restore.With("--point", answer.Point.Point), answer.Topics[0].IsIncomplete()))
+}
+
+// allowingIncomplete adds --allow-incomplete to a restore command if its restore point is incomplete. Every point
+// that is made while a partition has no leader is incomplete, but has all records that were uploaded before.
+func allowingIncomplete(restore shell.Command, isIncomplete bool) shell.Command {
+	if isIncomplete {
+		return restore.With("--allow-incomplete")
+	}
+	return restore
 }
 
 // addArchiveHint takes the error for a deleted topic that is not kept any more. If the cluster has a backup

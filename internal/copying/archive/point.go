@@ -105,6 +105,9 @@ type Partition struct {
 	// Version is the manifest's version. It is set even if the manifest is empty and has no object.
 	Version  int64  `json:"version,omitzero"`
 	Manifest Object `json:"manifest,omitzero"`
+	// Break is the last manifest version that started over because the log had lost archived records, or 0. Restore
+	// points with a lower Version may have the lost records. See meta.Manifest.Break.
+	Break int64 `json:"break,omitzero"`
 	// Lacks says why the partition is incomplete. It is empty for a complete partition.
 	Lacks string `json:"incomplete,omitzero"`
 }

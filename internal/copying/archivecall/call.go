@@ -79,6 +79,9 @@ type Choice struct {
 	Time    kafka.Timestamp `json:"time,omitzero"` // Time selects the newest restore point that had finished by this time.
 	// TopicID selects one of several topics that have had the same name. The call must then name exactly one topic.
 	TopicID archive.TopicID `json:"topic_id,omitzero"`
+	// Group selects only restore points that have committed offsets of this group. A Restore call with Group restores
+	// nothing, and replies with Plan.GroupOffsets.
+	Group string `json:"group,omitzero"`
 	// SkipUnreadable lets the search continue past restore points that cannot be read. A caller may set it only if
 	// the caller reports the skipped points to the user.
 	SkipUnreadable bool `json:"pass_over,omitzero"`
@@ -319,12 +322,24 @@ type Plan struct {
 	// GroupsSkipped counts the groups that have committed offsets in the original topic, but get none because the
 	// topic is restored under another name.
 	GroupsSkipped int `json:"groups_left,omitzero"`
+	// GroupOffsets holds the committed offsets of Choice.Group in the topics that this cluster has. The caller commits
+	// them.
+	GroupOffsets []PlannedOffset `json:"group_offsets,omitzero"`
 	// Schemas is nil if the restore point has no schema registry, or if schemas are skipped.
 	Schemas *PlannedSchemas `json:"schemas,omitzero"`
 
 	Warnings []string `json:"warnings,omitzero"`
 	// Obstacles are the reasons why the restore cannot start. Each text says what to do.
 	Obstacles []string `json:"obstacles,omitzero"`
+}
+
+// PlannedOffset is a group's committed offset in a restore point. Topic is the topic's name in this cluster.
+type PlannedOffset struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Offset    kafka.Offset         `json:"offset"`
+	Metadata  string               `json:"metadata,omitzero"`
+	Share     bool                 `json:"share,omitzero"` // Share is true if Offset is the start offset of a share-partition.
 }
 
 // PlannedSchemas counts the schema ids in a restore point, and the ids and subjects that the restore adds to this
@@ -367,6 +382,9 @@ type PlannedTopic struct {
 type SkippedTopic struct {
 	Name string `json:"name"`
 	Why  string `json:"why"`
+	// IsMissing is true if the cluster still lacks what was asked for after the restore, because it has only a different
+	// topic with this name, or an incomplete copy.
+	IsMissing bool `json:"missing,omitzero"`
 }
 
 // FoundTopic describes a topic as it appears in the newest restore point in which a search found it.

@@ -92,6 +92,9 @@ func (s *pointSearch) run(ctx context.Context, ids []meta.PointID) (filling *Cho
 			continue
 		}
 		c := &ChosenPoint{Archive: s.a, ID: id, Point: read.Point, onlyTopic: s.choice.TopicID}
+		if s.choice.Group != "" && len(c.CommitsOf(s.choice.Group)) == 0 {
+			continue
+		}
 		byName := c.byName()
 		i := slices.IndexFunc(s.topics, func(name string) bool { return byName[name] == nil })
 		if i < 0 {
@@ -114,6 +117,8 @@ func (s *pointSearch) skip(id meta.PointID, why error) {
 
 func (s *pointSearch) wantedText() string {
 	switch {
+	case s.missingTopic == "" && s.choice.Group != "":
+		return fmt.Sprintf("offsets of group %.300q", s.choice.Group)
 	case s.missingTopic == "":
 		return "what is asked for"
 	case s.choice.TopicID != archive.TopicID{}:
@@ -134,6 +139,8 @@ func (s *pointSearch) failure() error {
 	case s.choice.Time != 0:
 		return refuse("no point that was finished by %s has %s; `holdfast archive list` shows the later ones",
 			timeText(int64(s.choice.Time)), s.wantedText())
+	case s.choice.Group != "":
+		return refuse("no point of archive %s has %s; check the group's name", s.a.ID, s.wantedText())
 	case s.missingTopic == kafka.SchemasTopic:
 		return refuse("no point of archive %s has schemas: none was registered when they were made", s.a.ID)
 	}
@@ -222,6 +229,14 @@ func (c *ChosenPoint) byName() map[string]*archive.Topic {
 
 // Topic returns the topic that can be restored under `name`, or nil. To look up many names, use Named.
 func (c *ChosenPoint) Topic(name string) *archive.Topic { return c.byName()[name] }
+
+// CommitsOf returns the committed offsets that the restore point has for a group.
+func (c *ChosenPoint) CommitsOf(group string) []archive.Commit {
+	if i := slices.IndexFunc(c.Body.Groups, func(g archive.Group) bool { return g.Name == group }); i >= 0 {
+		return c.Body.Groups[i].Commits
+	}
+	return nil
+}
 
 // Named returns the topics with the given names, plus the schema registry's topic, which is needed to decode their
 // records. If `names` is empty, Named returns all topics of the restore point.

@@ -28,6 +28,7 @@
 //	reader.go           the read-only calls, and the list of restore points
 //	choose.go           selecting the restore point that a call means
 //	others.go           finding topics that only other restore points have
+//	before_loss.go      finding the restore point that has records which a partition has lost since
 //	lost_points.go      restore points that should exist, but that the store does not list
 //	expired.go          determining from the store alone which restore points have expired
 //	sample.go           comparing a log with the last batch of a restore point

@@ -114,7 +114,8 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	case named != "":
 		return Archive{}, refuse("the store has no archive %.40q; it has %s", named, Describe(all))
 	case len(all) > 1:
-		return Archive{}, refuse("the store has %d archives; choose one with --archive: %s", len(all), Describe(all))
+		return Archive{}, refuse("the store has %d archives; choose one with --archive: %s. `holdfast archive list` shows the "+
+			"newest point and the topics of each", len(all), Describe(all))
 	}
 	return Archive{r.Store, all[0].ID}, nil
 }

@@ -12,4 +12,22 @@
 //     offset.
 //  4. All state that a restore needs to continue is in the metadata.
 //  5. The restore point's schemas are in the schema registry before any restored topic exists.
+//
+// # File map
+//
+//	service.go          the Service, and the status of restores
+//	run.go              the active controller's loop over the running restores
+//	plan.go             planning and starting a restore
+//	existing.go         how an existing topic relates to the backed-up topic of its name
+//	same_name.go        warnings of other backed-up topics with a planned topic's name
+//	losses.go           warnings of lost records that an earlier restore point has
+//	damage.go           expired restore points, and warnings of damaged objects
+//	partial.go          backed-up topics that were partial copies or mirrors
+//	access.go           users, ACLs and quotas
+//	group_settings.go   the settings of groups
+//	group_offsets.go    the plan for restoring only the offsets of one group
+//	schemas.go          merging the restore point's schemas into the registry
+//	throttle.go         the rate limit of a restore
+//	source.go           a restore point as the source of a mirror link
+//	finish.go           committing the offsets of groups, and ending a restore
 package restoresvc

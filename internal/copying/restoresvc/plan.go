@@ -36,13 +36,16 @@ type restorePlanner struct {
 	resumed *meta.Restore // resumed is the running restore that this call continues, or nil.
 	topics  []controller.RestoredTopic
 	schemas schema.Bundle
-	// partial names existing topics that the restore skips although they may lack records of the restore point.
-	partial []string
+	// restoredFrom holds the ids of the topics of which this cluster has a restored or mirrored copy. It is built on
+	// first use.
+	restoredFrom map[kafka.TopicID]bool
 }
 
 // Begin plans a restore, and starts it unless the call is a dry run or the plan has obstacles.
 func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) (*archivecall.Plan, error) {
 	switch wish := call.Restore; {
+	case call.Choice.Group != "":
+		return s.planGroupOffsets(ctx, call)
 	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || len(call.Topics) > 0):
 		return nil, refuse("a restore of only the schemas takes no topics, and cannot skip the schemas")
 	case wish.OnlySchemas:
@@ -69,6 +72,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	}
 	p.warnOfDamage()
 	p.warnOfSameName(ctx)
+	p.warnOfLosses(ctx)
 	if err := p.checkCopies(ctx); err != nil {
 		return nil, err
 	}
@@ -108,12 +112,15 @@ func (p *restorePlanner) addObstacle(format string, args ...any) {
 
 // explainEmpty adds an obstacle that explains why there is nothing to restore.
 func (p *restorePlanner) explainEmpty() {
-	if len(p.partial) > 0 {
-		p.addObstacle("topic %s exists here as a copy that is not known to be whole; delete it, or restore it under another name with "+
-			"--topic and --as", p.partial[0])
-		return
+	for _, t := range p.Skipped {
+		if t.IsMissing {
+			p.addObstacle("topic %s: %s", t.Name, t.Why)
+		}
 	}
-	p.addObstacle("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
+	if len(p.Obstacles) == 0 {
+		p.addObstacle("point %s has no topic that this cluster lacks; `holdfast archive list` shows the others. To restore the offsets "+
+			"of a group in topics that exist, use `holdfast archive restore --group GROUP`", p.Point.Point)
+	}
 }
 
 func (p *restorePlanner) warn(format string, args ...any) {
@@ -205,16 +212,13 @@ func (p *restorePlanner) listTopics() {
 		case wish.All && p.image.IsInternal(name):
 			p.Skipped = append(p.Skipped,
 				archivecall.SkippedTopic{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
-		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
-			p.Skipped = append(p.Skipped,
-				archivecall.SkippedTopic{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
-			p.partial = append(p.partial, name)
 		case isTaken && wish.SkipExisting:
-			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it exists here"})
+			p.Skipped = append(p.Skipped, p.skipExisting(here, &t))
 		case isTaken && wish.All:
-			p.addObstacle("topic %s exists here; delete it, or leave such topics as they are with --skip-existing", name)
+			p.addObstacle("topic %s exists here%s; delete it, or leave such topics as they are with --skip-existing", name,
+				originText(here, &t))
 		case isTaken:
-			p.addObstacle("topic %s exists here; delete it, or restore under another name with --as", name)
+			p.addObstacle("topic %s exists here%s; delete it, or restore under another name with --as", name, originText(here, &t))
 		default:
 			planned := p.addTopic(&t, name, defaults)
 			incomplete += len(planned.Incomplete)

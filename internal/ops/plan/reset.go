@@ -113,10 +113,11 @@ type Step struct {
 	Partition int32
 	From      int64 // From is the current committed offset, or -1 if there is none.
 	To        int64
-	Again     int64 // Again is the number of records that the group will read a second time.
-	Skipped   int64 // Skipped is the number of records that the group will never read.
-	Open      int64 // Open is the first offset of an open transaction whose first records the group will miss, or -1.
-	Err       error // Err is set by Apply if this partition's offset could not be changed.
+	Metadata  string // Metadata is committed with the offset. A share group has none.
+	Again     int64  // Again is the number of records that the group will read a second time.
+	Skipped   int64  // Skipped is the number of records that the group will never read.
+	Open      int64  // Open is the first offset of an open transaction whose first records the group will miss, or -1.
+	Err       error  // Err is set by Apply if this partition's offset could not be changed.
 }
 
 // PlanReset plans a reset to the `wanted` offsets, each clamped between its partition's log start and end offsets.
@@ -213,7 +214,7 @@ func (m OffsetReset) Kinds() (kinds []Kind) {
 func (m OffsetReset) Apply(ctx context.Context, adm *kadm.Client) error {
 	offsets := kadm.Offsets{}
 	for _, s := range m.Steps {
-		offsets.AddOffset(s.Topic, s.Partition, s.To, -1)
+		offsets.Add(kadm.Offset{Topic: s.Topic, Partition: s.Partition, At: s.To, LeaderEpoch: -1, Metadata: s.Metadata})
 	}
 	answers, err := m.store(ctx, adm, offsets)
 	if err != nil {

@@ -44,6 +44,11 @@ func (p Plan) Offsets() (n int64) {
 	return n
 }
 
+// Missing returns the skipped topics that the cluster still lacks after the restore.
+func (p Plan) Missing() []archivecall.SkippedTopic {
+	return slices.DeleteFunc(slices.Clone(p.Skipped), func(t archivecall.SkippedTopic) bool { return !t.IsMissing })
+}
+
 // Hold returns how long time-based retention and compaction stay suspended on the restored topics after the restore
 // `r` has ended.
 func (p Plan) Hold(r archivecall.RestoreStatus) time.Duration {

@@ -277,6 +277,9 @@ func TestWarnings(t *testing.T) {
 		return reply(200, "<LifecycleConfiguration><Rule><ID>r</ID>"+inside+"</Rule></LifecycleConfiguration>")
 	}
 	const on, expires = "<Status>Enabled</Status>", "<Expiration><Days>30</Days></Expiration>"
+	keeps := func(n string) string {
+		return "<NoncurrentVersionExpiration><NewerNoncurrentVersions>" + n + "</NewerNoncurrentVersions></NoncurrentVersionExpiration>"
+	}
 	moves := func(class string) string {
 		return "<Transition><StorageClass>" + class + "</StorageClass></Transition>"
 	}
@@ -312,6 +315,8 @@ func TestWarnings(t *testing.T) {
 		"cheaper":        {rule(on + moves("STANDARD_IA")), plain, ""},
 		"versions":       {none, versioned, "for ever"},
 		"versions go":    {rule(on + "<NoncurrentVersionExpiration></NoncurrentVersionExpiration>"), versioned, ""},
+		"newest stay":    {rule(on + keeps("3")), versioned, "without NewerNoncurrentVersions"},
+		"none stays":     {rule(on + keeps("0")), versioned, ""},
 		"hidden rules":   {refuse(403, "AccessDenied", ""), plain, "s3:GetLifecycleConfiguration"},
 		"hidden version": {none, refuse(403, "AccessDenied", ""), "s3:GetBucketVersioning"},
 	} {

@@ -93,7 +93,7 @@ func ruleOf(e element) (r rule) {
 		case "Transition":
 			r.readTransition(c)
 		case "NoncurrentVersionExpiration":
-			r.dropsVersions = true
+			r.dropsVersions = !slices.ContainsFunc(c.Children, keepsNewestVersions)
 		// these actions affect no object that Holdfast reads
 		case "NoncurrentVersionTransition", "AbortIncompleteMultipartUpload":
 		default:
@@ -101,6 +101,13 @@ func ruleOf(e element) (r rule) {
 		}
 	}
 	return r
+}
+
+// keepsNewestVersions reports whether an element of NoncurrentVersionExpiration exempts the newest noncurrent
+// versions of each key. An object of a backup is written once, so such a rule never removes its only version.
+func keepsNewestVersions(e element) bool {
+	text := strings.TrimSpace(e.Text)
+	return e.XMLName.Local == "NewerNoncurrentVersions" && text != "" && text != "0"
 }
 
 func (r *rule) notKnown(what string) { r.unknown = cmp.Or(r.unknown, what) }

@@ -30,7 +30,7 @@ func (s *store) Warnings(ctx context.Context) []string {
 			err.Error())
 	case versioned:
 		return append(rules.warnings, "the bucket has versioning, so expired backups stay in it for ever; add a lifecycle rule that "+
-			"expires noncurrent versions")
+			"expires all noncurrent versions, without NewerNoncurrentVersions")
 	}
 	return rules.warnings
 }

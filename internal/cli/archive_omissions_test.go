@@ -1,0 +1,78 @@
+package cli_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/console/consoletest"
+)
+
+func TestArchive_SkipExistingTellsARestoredTopicFromAnother(t *testing.T) {
+	t.Parallel()
+	old := startArchived(t)
+	for _, topic := range []string{"urgent", "rest"} {
+		old.run("topic create "+topic+" -p 1").want(t, 0)
+		old.produce(topic, "x\n").want(t, 0)
+	}
+	old.point()
+	a := startOn(t, old.store, consoletest.Options{})
+	a.archive("restore --topic urgent -y").want(t, 0)
+	a.run("topic create orders -p 1").want(t, 0)
+	if r := a.archive("restore --topic orders -y").want(t, 1, "is not the topic of the backup"); strings.Contains(r.err, "done") {
+		t.Errorf("the restore of another topic is taken for this one: %s", r.err)
+	}
+	const other = "orders: another topic has its name here, and lacks the records"
+	a.archive("restore --all --skip-existing --dry-run -O json").want(t, 11, `"missing": true`)
+	a.archive("restore --all --skip-existing -y").want(t, 11, other, "left out: urgent: it exists here\n", "is done: 1 topic")
+	a.archive("restore --all --skip-existing -y").want(t, 1, "- topic "+other)
+	a.archive("restore --topic orders --as orders-old -y").want(t, 0)
+	a.archive("restore --all --skip-existing -y").want(t, 1, "restored under another name", "no topic that this cluster lacks", "--group")
+}
+
+func TestArchive_RestoresTheOffsetsOfADeletedGroup(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create replaced -p 1").want(t, 0)
+	offsets := kadm.Offsets{}
+	offsets.Add(kadm.Offset{Topic: "orders", At: 4, LeaderEpoch: -1, Metadata: "note"})
+	a.run("group seek billing --topic replaced --to 0 --yes").want(t, 0)
+	if err := a.Admin.CommitAllOffsets(t.Context(), "billing", offsets); err != nil {
+		t.Fatal(err)
+	}
+	a.run("group seek workers --share --topic orders --to 7 --yes").want(t, 0)
+	before := a.point()
+	a.run("group delete billing workers --yes").want(t, 0)
+	a.run("topic delete replaced -y").want(t, 0)
+	a.run("topic create replaced -p 1").want(t, 0)
+	a.point()
+
+	a.archive("restore --group billing --all").want(t, 2, "only the offsets")
+	a.archive("restore --group nobody -y").want(t, 1, `has offsets of group "nobody"`)
+	a.archive("restore --group billing --dry-run").want(t, 11, before.Point, "nothing was changed")
+	a.run("group describe billing").want(t, 1)
+	a.archive("restore --group billing -y").want(t, 11, "left out: replaced: another topic", "in 1 partition")
+	got, err := a.Admin.FetchOffsets(t.Context(), "billing")
+	if x, _ := got.Lookup("orders", 0); err != nil || len(got) != 1 || x.At != 4 || x.Metadata != "note" {
+		t.Errorf("%+v, %v", got, err)
+	}
+	wantJSON(t, a.archive("restore --group workers -y -O json").want(t, 0, `"to": 7`))
+	a.run("group describe workers -O jsonl").want(t, 0, `"type":"share"`, `"committed":7`)
+}
+
+func TestArchive_AListOfSeveralNamesTheirTopics(t *testing.T) {
+	t.Parallel()
+	first := startArchived(t)
+	first.point()
+	second := startOn(t, first.store, consoletest.Options{})
+	second.run("topic create clicks -p 1").want(t, 0)
+	second.archive("init --beside").want(t, 0)
+	second.point()
+	out := first.alone("list").want(t, 0, "NEWEST POINT").out
+	if !regexp.MustCompile(`(?s) ago .* orders\n.* ago .* clicks\n`).MatchString(out) {
+		t.Error(out)
+	}
+	first.archive("list -O json").want(t, 0, "largest_topics", "clicks")
+}
