@@ -3,6 +3,8 @@ package console
 import (
 	"reflect"
 	"strings"
+
+	"holdfast/internal/ops"
 )
 
 // estimateSize estimates how many bytes of memory a cached value keeps reachable. It uses reflection, so that pages
@@ -56,6 +58,7 @@ func (s sizeEstimator) totalSize(v reflect.Value) int {
 // objects that may be modified concurrently, because reading a map during a write crashes the process.
 func isData(t reflect.Type) bool {
 	from := t.PkgPath()
-	isOurs := strings.HasPrefix(from, "holdfast/") && t.Name() != "App" && t != reflect.TypeFor[Request]()
+	isShared := t == reflect.TypeFor[ops.Conn]() || t == reflect.TypeFor[ops.Links]() || t == reflect.TypeFor[Request]()
+	isOurs := strings.HasPrefix(from, "holdfast/") && !isShared
 	return from == "" || isOurs || strings.HasSuffix(from, "/kmsg") || strings.HasSuffix(from, "/kadm")
 }
