@@ -24,5 +24,9 @@ func multiBrokerKeys(final rawSettings) (keys []string) {
 	if self := final["node.id"].Value; named && self != "" && voter != self {
 		keys = append(keys, "controller.quorum.voters")
 	}
+	const controllersKey = "controller.quorum.bootstrap.servers"
+	if address := final[controllersKey].Value; address != "" && mayBeOtherHost(final, address) {
+		keys = append(keys, controllersKey)
+	}
 	return keys
 }

@@ -68,8 +68,13 @@ func listsOtherNodes(w rawSettings, controllers Setting) bool {
 	if voter, _, hasID := strings.Cut(list[0], "@"); hasID {
 		return self.Value != "" && voter != self.Value
 	}
-	at, _ := ParseEndpoint(list[0]) // An address that does not parse matches no host.
-	return !at.Loopback() && !slices.Contains(advertisedHosts(w), at.Host) && multiBrokerHint(w) != ""
+	return mayBeOtherHost(w, list[0]) && multiBrokerHint(w) != ""
+}
+
+// mayBeOtherHost reports whether an address is neither a loopback address nor on a host that this broker advertises.
+func mayBeOtherHost(w rawSettings, address string) bool {
+	at, _ := ParseEndpoint(address) // An address that does not parse matches no host.
+	return !at.Loopback() && !slices.Contains(advertisedHosts(w), at.Host)
 }
 
 // checkStandalone handles a broker whose configuration lists no controllers, as in a ZooKeeper setup. It records an
@@ -115,6 +120,10 @@ var numberedHost = regexp.MustCompile(`^[^.]*[^.0-9]0*([0-9]{1,2})(\.|$)`)
 // multiBrokerHint returns a phrase that says why this broker seems to be one of several, or "" if nothing suggests
 // so. The hints are a replication factor or min.insync.replicas above 1, a broker id above 1, and an advertised
 // host name that ends in a number other than 1, such as kafka-0 or kafka2.
+//
+// The ids 0 and 1 are no hint, because single brokers nearly always have one of them, and a hint stops the broker.
+// Such a broker starts, and multiBrokerKeys makes `cluster health` warn that the broker may have been meant to have
+// peers.
 func multiBrokerHint(w rawSettings) string {
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor",
 		"transaction.state.log.replication.factor", "min.insync.replicas"} {
