@@ -414,9 +414,11 @@ func (b *Broker) checkCluster() []*ValueError {
 		return []*ValueError{{Key: VotersKey, Value: clip(text), Cause: "the whole cluster shares this list: change it with `" +
 			shell.Holdfast("cluster controllers").With("--set", clip(text)).String() + "` while the cluster is running"}}
 	}
-	if text := b.layers.static[SecurityModeKey]; text != "" {
-		return []*ValueError{{Key: SecurityModeKey, Value: clip(text), Cause: "the whole cluster shares it: run `" +
-			shell.Holdfast("cluster config set", SecurityModeKey+"="+clip(text)).String() + "` while the cluster is running"}}
+	for _, key := range append(FloorKeys(), SecurityModeKey) {
+		if text := b.layers.static[key]; text != "" {
+			return []*ValueError{{Key: key, Value: clip(text), Cause: "the whole cluster shares it: run `" +
+				shell.Holdfast("cluster config set", key+"="+clip(text)).String() + "` while the cluster is running"}}
+		}
 	}
 	if text := b.layers.static[DeletionPausedKey]; text != "" {
 		return []*ValueError{{Key: DeletionPausedKey, Value: clip(text), Cause: "the whole cluster shares it: run " +

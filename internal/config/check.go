@@ -204,6 +204,10 @@ func unsafeCost(s Setting, final func(string) string) string {
 		if value == "page-cache" {
 			return "records are acknowledged before they are on stable storage; a power cut or an operating system crash can lose them"
 		}
+	case "create.topic.policy.class.name", "alter.config.policy.class.name":
+		if value != "" {
+			return policyClassCost
+		}
 	case "log.dirs", "log.dir":
 		return temporaryCost(value)
 	case "offsets.topic.replication.factor", "share.coordinator.state.topic.replication.factor":

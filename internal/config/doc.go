@@ -43,6 +43,8 @@
 //	retention_groups.go  the groups that retention waits for
 //	mirror.go        links, and what a mirror takes from its source
 //	archive.go       backups, and their stores
+//	floor.go         the floor for topics: the least protection that a topic may get
+//	units.go         durations and sizes with units, such as 7d and 1GiB
 //	growth.go        those of planned moves, and of deleted topics
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

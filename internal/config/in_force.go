@@ -37,6 +37,7 @@ func (d InvalidSetting) String() string {
 var safestValues = map[string]string{
 	"acks.policy": "upgrade", "durability": "fsync", "delete.topic.enable": "false", SecurityModeKey: SecurityEnforce,
 	ReplaceAfterKey: "-1", SlowBrokerKey: "0", IDExpirationKey: "2147483647", ArchiveHistoryKey: "31536000000",
+	FloorReplicasKey: "3", FloorMinISRKey: "2", FloorDurabilityKey: "fsync", FloorAcksKey: "upgrade",
 }
 
 // InForce returns a copy of b with the given dynamic settings: `cluster` for all brokers and `own` for this broker.

@@ -98,6 +98,8 @@ func (k Key) Parse(text string) (Value, error) {
 	v, err := ParseValue(k.Type, text)
 	if err == nil {
 		err = k.Rule.check(v)
+	} else if hint := unitHint(k.Name, text); hint != "" && !k.Sensitive {
+		return Value{}, k.refuse(text, hint)
 	}
 	if err != nil {
 		return Value{}, k.refuse(text, err.Error())
@@ -207,5 +209,5 @@ var (
 	topicIndex  = newIndex(topicTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
 		brokerLaterTable, growthTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable, shareBrokerTable,
-		brokerIgnoredTable, brokerKafkaTable)
+		brokerIgnoredTable, brokerKafkaTable, floorTable)
 )

@@ -27,6 +27,10 @@ func (x index) unknown(what, name string) *ValueError {
 // suggest returns the known setting that is most similar to `name`, and a hint to append to an error message. Both
 // are empty if no setting is similar.
 func (x index) suggest(name string) (near, hint string) {
+	if other, ok := x.inOtherUnit(name); ok {
+		m, _ := measureOf(other)
+		return other, "; did you mean " + other + ", which counts " + m.noun + "?"
+	}
 	near, ok := x.nearest(name)
 	if !ok {
 		return "", ""
