@@ -89,6 +89,8 @@ func (n *Node) tryFirstTopics(ctx context.Context) (lacking string, err error) {
 		case kafka.ErrNone:
 			n.o.Log.Info("topic created for KAFKA_CREATE_TOPICS", "topic", t.Name, "partitions", t.Partitions)
 		case kafka.ErrTopicAlreadyExists: // Another broker with the same list has created the topic.
+		case kafka.ErrPolicyViolation: // The floor for topics must not keep a broker of a running cluster from restarting.
+			n.o.Log.Warn("topic of KAFKA_CREATE_TOPICS not created", "topic", t.Name, "error", t.Message)
 		case kafka.ErrInvalidReplicationFactor:
 			lacking = fmt.Sprintf("topic %s: %s", t.Name, t.Message)
 		default:

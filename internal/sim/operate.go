@@ -83,7 +83,7 @@ func (w *World) operate() {
 // the simulated clients cannot handle, and settings that other faults or features control.
 var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
-		"replication.factor", "log.min.isr",
+		"replication.factor", "log.min.isr", config.FloorPrefix,
 		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey)
 })
 

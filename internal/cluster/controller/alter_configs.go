@@ -28,6 +28,9 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
 			result.Warning = cmp.Or(kept, d.warnOf(r))
+			if t := d.image.TopicByName(r.Resource.Name); r.Resource.Type == meta.ResourceTopic && d.image.IsInternal(t.Name) {
+				result.Warning = joinWarnings(d.floorWarningOf(t, d.configAfter(r.Resource)), result.Warning)
+			}
 			for _, change := range r.Changes {
 				if change.Op == ConfigSet && change.Value != nil {
 					result.Warning = withCapWarning(result.Warning, change.Key, *change.Value)
@@ -241,6 +244,9 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 			return err
 		}
 	}
+	if err := d.checkSettingsFloor(t, before, after); err != nil {
+		return err
+	}
 	d.emitDifference(r, before, after)
 	was, _ := d.settings().TopicInForce(before)
 	if was.Unarchived = settings.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
@@ -254,6 +260,9 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 
 func (d *decision) alterBroker(r meta.Resource, before, after map[string]string) *Error {
 	if err := d.checkBrokerSettings(r, before, after); err != nil {
+		return err
+	}
+	if err := d.checkDefaultsFloor(r, before, after); err != nil {
 		return err
 	}
 	if before[config.VotersKey] != after[config.VotersKey] {

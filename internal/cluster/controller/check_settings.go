@@ -37,6 +37,10 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.ArchiveScrubKey:        meta.LevelSound,
 	config.GroupsFillKey:          meta.LevelUnread,
 	config.DeadLettersKey:         meta.LevelShareGroups,
+	config.FloorReplicasKey:       meta.LevelGuards,
+	config.FloorMinISRKey:         meta.LevelGuards,
+	config.FloorDurabilityKey:     meta.LevelGuards,
+	config.FloorAcksKey:           meta.LevelGuards,
 }
 
 // checkKnown rejects settings that the oldest release allowed at the current feature level would reject.
@@ -141,8 +145,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.ZeroIPLimitReason)
 		}
 	}
-	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey, config.MoveFillKey,
-		config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey} {
+	for _, key := range append(config.FloorKeys(), config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey,
+		config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey) {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
 		}

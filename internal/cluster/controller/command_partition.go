@@ -78,6 +78,9 @@ type AlterReassignments struct {
 	Reassignments []Reassignment `json:"Reassignments"`
 	// KeepFactor refuses to change the number of replicas. (KIP-860)
 	KeepFactor bool `json:"KeepFactor"`
+	// Recovery is true if `topic recover` gives up replicas, which the floor for topics does not prevent. It is set
+	// from meta.LevelGuards on.
+	Recovery bool `json:"Recovery,omitzero"`
 }
 
 // Reassignment gives one partition new replicas, the preferred leader first. A

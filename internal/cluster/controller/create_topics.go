@@ -13,7 +13,7 @@ import (
 
 func (c CreateTopics) decide(d *decision) (Reply, error) {
 	n := newNaming(d)
-	n.own = c.Own
+	n.own, n.needsFloor = c.Own, true
 	for _, t := range c.Topics {
 		n.asked[t.Name]++
 	}
@@ -46,6 +46,8 @@ type naming struct {
 	ignoresCase bool
 	lower       map[string]string
 	own         bool // see CreateTopics
+	// needsFloor is true if a topic below the floor is refused. Mirrors and restored topics get only a warning.
+	needsFloor bool
 }
 
 func newNaming(d *decision) *naming {
@@ -113,6 +115,9 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	}
 	if err := settings.CheckReplication(plan.factor); err != nil {
 		return refuse(kafka.ErrInvalidConfig, "%v", err)
+	}
+	if err := d.checkNewTopicFloor(t.Name, overrides, plan.factor); err != nil && n.needsFloor {
+		return err
 	}
 	if err := d.checkOpenFiles(t.Name, plan.partitions, plan.factor); err != nil {
 		return err

@@ -97,6 +97,8 @@ type decision struct {
 	defaultsErr error
 	purgedFor   string // why records remove deleted topics, for the ledger
 	unfinished  string // tells the operator what is left to FollowUp
+	// brokerDefaults caches the result of defaultsOfBrokers.
+	brokerDefaults []*config.Broker
 }
 
 func (d *decision) emit(records ...meta.Record) { d.records = append(d.records, records...) }
@@ -111,7 +113,12 @@ func (d *decision) settings() *config.Broker {
 
 // settingsWith is settings with other defaults of the cluster.
 func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
-	own := d.image.Config(meta.BrokerResource(d.in.Config.NodeID))
+	return d.settingsOf(cluster, d.image.Config(meta.BrokerResource(d.in.Config.NodeID)))
+}
+
+// settingsOf returns the deciding node's configuration with the dynamic settings `cluster` and `own` in place of the
+// stored ones.
+func (d *decision) settingsOf(cluster, own map[string]string) *config.Broker {
 	defaults := policy.Read(d.image)
 	defaults.Cluster = config.PolicyIn(cluster)
 	return defaults.ApplyTo(d.in.Config.InForce(cluster, own))

@@ -40,6 +40,8 @@
 //     links would leave the target without writes.
 //  14. What an older program could not read is written only from the feature
 //     level on that every registered broker knows, and an operator has finalised.
+//  15. No command lowers a topic's protection to a value below the floor for topics, except a restore, an undelete, a
+//     mirror, a recovery, and a change of an internal topic.
 //
 // Deviations from Apache Kafka:
 //   - A new partition is led by the broker that leads the fewest of its topic, and then of
@@ -101,6 +103,7 @@
 //	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas
 //	planned_reassign.go  StartReassignments: what the planner has chosen
+//	floor.go             the floor for topics: which topics, reassignments and defaults are too weak
 //	few_replicas.go      warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger

@@ -20,7 +20,7 @@ func (d *decision) replicationWarning(settings config.Topic, factor int) string 
 	if text := warnOfMinISR(settings, factor); text != "" {
 		warnings = append(warnings, text)
 	}
-	return strings.Join(warnings, "; ")
+	return joinWarnings(d.floorWarning(settings, factor), strings.Join(warnings, "; "))
 }
 
 // checkDropped rejects a reassignment that immediately drops ISR or ELR members and keeps fewer than min ISR of

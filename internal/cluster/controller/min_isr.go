@@ -24,7 +24,7 @@ func (d *decision) emitMinISR(t *meta.Topic, settings config.Topic) {
 func checkTopicReplication(t *meta.Topic, settings config.Topic) *Error {
 	for _, p := range t.Partitions {
 		// Both before and after a reassignment.
-		if err := settings.CheckReplication(max(p.Regrow, len(p.Replicas)-max(len(p.Adding), len(p.Removing)))); err != nil {
+		if err := settings.CheckReplication(lastingFactor(p)); err != nil {
 			return refuse(kafka.ErrInvalidConfig, "topic %s: %v", t.Name, err)
 		}
 	}

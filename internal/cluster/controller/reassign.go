@@ -21,7 +21,11 @@ func (c AlterReassignments) decide(d *decision) (Reply, error) {
 		case r.Replicas == nil:
 			result = resultOf(t, p, d.cancelReassignment(t, p))
 		default:
-			result = resultOf(t, p, d.reassign(t, p, r.Replicas, c.KeepFactor, false))
+			refusal := c.checkFloor(d, t, p, r.Replicas)
+			if refusal == nil {
+				refusal = d.reassign(t, p, r.Replicas, c.KeepFactor, false)
+			}
+			result = resultOf(t, p, refusal)
 			if settings, err := d.topicSettings(t); err == nil && result.Code == kafka.ErrNone {
 				result.Message = d.replicationWarning(settings, len(r.Replicas))
 			}

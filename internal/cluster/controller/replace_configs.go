@@ -37,8 +37,10 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 	case r.Type == meta.ResourceGroup: // Otherwise a tool that sets only the lock duration could disable the dead letter topic.
 		return key == config.DeadLetterTopicKey || key == config.DeadLetterCopyKey
 	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey,
-		key == config.ArchiveHistoryKey, key == config.ArchiveIntervalKey:
+		key == config.ArchiveHistoryKey, key == config.ArchiveIntervalKey, config.IsFloorKey(key):
 		return true
+	case key == config.AcksPolicyKey: // The floor of acks.policy needs the cluster-wide default.
+		return r.IsCluster() && d.floor().Acks > config.AcksLeaderOnly
 	case key == config.DeletionPausedKey:
 		return policy.Pauses(settings)
 	case key == "log.cleaner.enable" || key == "log.cleaner.threads":

@@ -86,7 +86,7 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 		return Reply{}, err
 	}
 	reply := Reply{Topics: []TopicResult{{Name: c.Name, ID: t.ID, Partitions: len(t.Partitions),
-		ReplicationFactor: t.Partitions[0].TargetReplicas, Configs: t.Configs}}}
+		ReplicationFactor: t.Partitions[0].TargetReplicas, Configs: t.Configs, Warning: d.floorWarningOf(t, t.Configs)}}}
 	if c.ValidateOnly {
 		return reply, nil
 	}

@@ -48,6 +48,8 @@ type Defaults struct {
 	// Stored holds the defaults that the metadata has derived from the brokers' files. It is nil until the first
 	// are stored, and each broker uses its own defaults until then.
 	Stored Values
+	// Floor is the cluster's floor for topics. The brokers' files cannot lower a stored default below the floor.
+	Floor config.Floor
 	// lowered lists the settings whose stored default may become less safe, because a broker has lowered its value
 	// since Read or Settled.
 	lowered []string
@@ -55,7 +57,8 @@ type Defaults struct {
 
 // Read returns the Defaults in a metadata image.
 func Read(image *meta.Image) Defaults {
-	d := Defaults{Cluster: config.PolicyIn(image.Config(meta.ClusterResource()))}
+	cluster := image.Config(meta.ClusterResource())
+	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster)}
 	if stored := image.Stored(); stored != nil {
 		d.Stored = Values{}
 		maps.Copy(d.Stored, stored.Values)
@@ -263,10 +266,21 @@ func (d Defaults) next(key string) string {
 		// Wait until all files agree: a single file with min ISR 3 would stop all writes at the next restart of a
 		// broker.
 		return d.stored(key)
-	case !slices.Contains(d.lowered, key):
+	case !slices.Contains(d.lowered, key), d.isBelowFloor(key, safest(key, stated)):
 		return safest(key, append(stated, d.stored(key)))
 	}
 	return safest(key, stated)
+}
+
+// isBelowFloor reports whether a default of durability or min ISR is below the floor for topics.
+func (d Defaults) isBelowFloor(key, value string) bool {
+	switch key {
+	case config.DurabilityKey:
+		return d.Floor.Fsync && value != config.DurabilityFsync.String()
+	case config.MinISRKey:
+		return limit(value) < uint64(d.Floor.MinISR)
+	}
+	return false
 }
 
 // IsSettled reports whether the stored defaults are up to date, so that Settled would not change them.

@@ -20,6 +20,7 @@
 //  5. A dynamic value for a single broker counts like a value in that broker's file. It overrides the cluster's
 //     dynamic default if it keeps more.
 //  6. Controller-only members are ignored.
+//  7. A stored default of durability or min ISR is never lowered to a value below the floor for topics.
 //
 // safer.go decides which of two values keeps more. leave.go preserves the defaults when a member leaves.
 package policy

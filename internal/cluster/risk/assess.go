@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -82,6 +83,7 @@ func levelOf(findings []Finding, unknown []string) (level Level) {
 type assessment struct {
 	members members
 	broken  reach.Broken
+	floor   config.Floor
 	domains []failureDomain // domains lists the hosts and racks with several members, except those that contain the whole cluster.
 	load    map[kafka.BrokerID]int
 	// majority is the smallest failure that leaves the cluster without an active controller, or nil if it is
@@ -99,7 +101,7 @@ type assessment struct {
 func newAssessment(c Cluster) *assessment {
 	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, cache: map[string]*partitionRisk{},
 		unknown: slices.Clone(c.Unknown)}
-	a.broken = c.Broken
+	a.broken, a.floor = c.Broken, c.Floor
 	for _, m := range c.Members {
 		a.members[m.ID] = m
 	}
@@ -248,6 +250,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.voterFindings...)
 	}
+	r.Findings = append(r.Findings, a.floorFindings(t)...)
 	r.Advice = shareGroupAdvice(t)
 	for _, f := range t.ProducerFindings {
 		if f.Level == Safe {

@@ -32,6 +32,7 @@
 //	links.go            the effect of broken links between brokers
 //	voters.go           findings about the controllers
 //	clients.go          findings about topic settings, producers and consumer groups
+//	floor.go            topics that are below the cluster's floor
 //	format.go           formatting of lists in messages
 //	share_groups.go     findings about share groups that drop records or are stuck
 //	missed.go           groups that have missed records, and groups that retention waits for

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -15,6 +16,8 @@ type Cluster struct {
 	Topics  []Topic
 	// Broken lists the network links between members that do not work.
 	Broken reach.Broken
+	// Floor is the cluster's floor for topics.
+	Floor config.Floor
 	// NoController is true if the metadata quorum has no active controller.
 	NoController bool
 	// Unknown lists, as sentences, the information about brokers and partitions that could not be obtained.

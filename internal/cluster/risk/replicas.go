@@ -130,6 +130,9 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	case HighMinISR:
 		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, factor)
 		f.Commands = []string{setMinISR(t.Name, factor)}
+		if a.floor.MinISR > Majority(factor) { // The floor would refuse that min ISR.
+			f.Commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", first.MinISR+1).String()}
+		}
 	case BrokenLink:
 		f.Why, f.Advice = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}

@@ -45,6 +45,7 @@ const (
 	SameRack               Cause = "same-rack"
 	OutOfSync              Cause = "out-of-sync"
 	PageCache              Cause = "page-cache"
+	BelowFloor             Cause = "below-floor"
 	TemporaryDirs          Cause = "temporary-directories"
 	WeakAcks               Cause = "weak-acks"
 	NoAcks                 Cause = "no-acks"

@@ -325,6 +325,9 @@ func (p *restorePlanner) create(ctx context.Context, validateOnly bool) error {
 		for _, t := range reply.Topics {
 			switch t.Code {
 			case kafka.ErrNone:
+				if t.Warning != "" {
+					p.warn("topic %s: %s", t.Name, t.Warning)
+				}
 			case kafka.ErrInvalidReplicationFactor:
 				p.addObstacle("topic %s: %s. Start all brokers, or choose fewer replicas with --replicas", t.Name, t.Message)
 			default:

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -29,6 +30,8 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m ka
 	if seen.Foreign {
 		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")
 		capMinISR(c.Topics)
+	} else {
+		addFloor(ctx, cl, &c)
 	}
 	addElectable(ctx, cl, c.Topics)
 	return c
@@ -129,6 +132,14 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 				t.MinISRSet = c.Source != kmsg.ConfigSourceDefaultConfig
 			}
 		}
+	}
+}
+
+// addFloor fetches the cluster's floor for topics.
+func addFloor(ctx context.Context, cl *kgo.Client, c *risk.Cluster) {
+	var err error
+	if c.Floor, err = plan.Floor(ctx, kadm.NewClient(cl)); err != nil {
+		c.UnknownOfClients = append(c.UnknownOfClients, "whether topics are below the cluster's floor is not known: "+err.Error())
 	}
 }
 

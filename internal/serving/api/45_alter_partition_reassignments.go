@@ -21,6 +21,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -94,6 +95,7 @@ func (a *API) reassign(ctx context.Context, r *Request, command controller.Alter
 		refusals = a.o.DropRefusals(ctx, all)
 	}
 	command.Reassignments = nil
+	command.Recovery = intent == wire.IntentAllowLoss && a.o.Quorum.Image().FeatureLevel() >= meta.LevelGuards
 	for i, one := range all {
 		if refusals[i] == nil {
 			command.Reassignments = append(command.Reassignments, one)

@@ -22,6 +22,8 @@ func logWeakDurability(log *slog.Logger, command controller.Command, reply *cont
 		topics("topic created with weak durability settings", c.ValidateOnly)
 	case controller.CreatePartitions:
 		topics("partitions added with weak durability settings", c.ValidateOnly)
+	case controller.UndeleteTopic:
+		topics("topic undeleted with weak durability settings", c.ValidateOnly)
 	case controller.AlterReassignments:
 		said := map[string]bool{}
 		for _, p := range reply.Partitions {

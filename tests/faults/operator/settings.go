@@ -27,6 +27,7 @@ var menus = model.Menus(
 	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "replica.lag.time.max.ms",
 	"controlled.shutdown.max.wait.ms", "offsets.commit.timeout.ms", "queued.max.request.bytes", "connections.max.idle.ms",
 	"offsets.topic.replication.factor", // A single replica is not guaranteed to survive a lost disk.
+	config.FloorPrefix,                 // The floor would refuse the topics and reassignments that the test needs.
 )
 
 // blockingSuffixes are the name suffixes of settings that can make writes, reads or commits fail. The test applies
