@@ -138,9 +138,20 @@ func (a *app) root() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
+	addRpkSpellings(root, records.Commands(client))
 	command.AddFlagAliases(root)
 	command.PutExamplesFirst(root)
 	return root
+}
+
+// addRpkSpellings adds a second instance of `produce` and `consume` below `topic`, where rpk has these commands. The
+// instances are hidden, so that the help and the manual describe each command once.
+func addRpkSpellings(root *cobra.Command, commands []*cobra.Command) {
+	topic, _, _ := root.Find([]string{"topic"}) // The command exists.
+	for _, c := range commands {
+		c.Hidden = true
+		topic.AddCommand(c)
+	}
 }
 
 // strict makes cobra's own commands refuse what they do not know: shells, and

@@ -283,7 +283,7 @@ func TestTopicList_Patterns(t *testing.T) {
 	}
 	hf(t, "", "topic", "describe", "-b", addr, "x*").want(t, 1, "no topic matches x*")
 	hf(t, "", "topic", "describe", "-b", addr, "[").want(t, 2, "is not a valid pattern")
-	hf(t, "", "topic", "alter", "other", "-b", addr, "--set", "retention.ms=1h").want(t, 1, "1h is 3600000 milliseconds")
+	hf(t, "", "topic", "alter", "other", "-b", addr, "--set", "retention.ms=1h").want(t, 0, "-> 3600000")
 }
 
 func TestTopicAlter_SaysWhatRetentionWillDelete(t *testing.T) {

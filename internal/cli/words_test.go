@@ -34,7 +34,7 @@ func TestWords_SlipsGetAHint(t *testing.T) {
 		code int
 		says string
 	}{
-		{"topic produce orders", 2, "`holdfast produce`"},
+		{"group produce orders", 2, "`holdfast produce`"},
 		{"health", 2, "`holdfast cluster health`"},
 		{"restore", 2, "`holdfast archive restore`"},
 		{"topic delete orders --execute", 2, "Did you mean --yes?"},

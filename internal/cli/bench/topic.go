@@ -66,11 +66,7 @@ func (t *topic) create(ctx context.Context) error {
 // killed run leaves in use. Durability settings are left at the cluster's defaults.
 func (a *app) topicSettings() map[string]*string {
 	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.bytes": new("1073741824"), "retention.ms": new("3600000")}
-	for _, setting := range a.topic.Settings {
-		key, value, _ := strings.Cut(setting, "=")
-		settings[key] = &value
-	}
-	return settings
+	return a.topic.SettingsOver(settings)
 }
 
 // awaitLeaders waits until every partition's leader responds, so that leader elections do not distort the

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -140,6 +141,9 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 		Example: "  holdfast cluster config set scrub.bytes.per.second=1048576\n  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			changes, err := topics.TopicAlter{Set: args, Del: del}.Changes()
+			if _, isValue := errors.AsType[*config.ValueError](err); isValue {
+				return err
+			}
 			if err != nil {
 				return failure.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}

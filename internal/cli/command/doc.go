@@ -18,6 +18,7 @@
 //	document.go         parsing of hand-written YAML and JSON files
 //	pattern.go          glob patterns for topic and group names
 //	rate.go             the throttle of a mirror link or a restore
+//	setting_value.go    durations and sizes in the values of settings
 //	text_input.go       byte order marks, UTF-16 and CR LF in input
 //	start.go            the parameters with which a broker is started
 //	input.go            reading files and stdin with a size limit

@@ -22,8 +22,12 @@ func (t LoadTopic) Check(given func(flag string) bool, creating ...string) error
 		}
 	}
 	for _, setting := range t.Settings {
-		if !strings.Contains(setting, "=") {
+		key, value, ok := strings.Cut(setting, "=")
+		if !ok {
 			return failure.Usagef("--set %s: expected KEY=VALUE", setting)
+		}
+		if _, err := SettingValue(key, value); err != nil {
+			return err
 		}
 	}
 	switch {
@@ -33,4 +37,14 @@ func (t LoadTopic) Check(given func(flag string) bool, creating ...string) error
 		return failure.Usagef("topics that begin with __ belong to the brokers; choose another one")
 	}
 	return nil
+}
+
+// SettingsOver returns `defaults` with the values of --set in place of its own. Check must have passed.
+func (t LoadTopic) SettingsOver(defaults map[string]*string) map[string]*string {
+	for _, setting := range t.Settings {
+		key, value, _ := strings.Cut(setting, "=")
+		value, _ = SettingValue(key, value) // Check has rejected invalid values.
+		defaults[key] = &value
+	}
+	return defaults
 }

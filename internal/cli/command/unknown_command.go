@@ -3,7 +3,7 @@ package command
 import "github.com/spf13/cobra"
 
 // nearbyCommands returns the commands called `name` that are one level above or below cmd. For example, it finds
-// "produce" for "topic produce", and "cluster health" for "health".
+// "produce" for "group produce", and "cluster health" for "health".
 func nearbyCommands(cmd *cobra.Command, name string) (paths []string) {
 	parents := cmd.Commands()
 	if cmd.HasParent() {

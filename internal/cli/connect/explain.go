@@ -75,7 +75,7 @@ func Explain(brokers []string, err error) error {
 			"If you did not enter that name, a broker sent it: set its advertised.listeners to a name that clients can resolve.")
 	case errors.Is(err, ErrHTTP), strings.Contains(err.Error(), "an HTTP response"):
 		return failure.WithFix(fmt.Errorf("%s %w", where, ErrHTTP),
-			"Is that the broker's admin listener (--admin)? -b needs an address from its --listeners.")
+			"Is that the broker's admin listener (--admin-listen)? -b needs an address from its --listeners.")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		fix := "Check the address and firewalls. A broker that is still starting answers a little later."
 		if len(brokers) == 1 {
@@ -96,11 +96,12 @@ func Explain(brokers []string, err error) error {
 // explainCode adds advice to an error code of the protocol.
 func explainCode(err error, code *kerr.Error) error {
 	fixes := map[*kerr.Error]string{
-		kerr.UnknownTopicOrPartition: "`holdfast topic list` shows what exists, and with --deleted what can come back;\n" +
+		kerr.UnknownTopicOrPartition: "`holdfast topic list` shows what exists, " +
+			"and `holdfast topic list --deleted` what can come back;\n" +
 			"`holdfast topic create NAME` creates a topic.",
 		kerr.InvalidTopicException: "Topics have names of up to 249 letters, digits, '.', '_' and '-'. " +
 			"Only brokers write to internal ones, such as __cluster_metadata and __schemas.",
-		kerr.TopicAlreadyExists:       "--if-not-exists accepts a topic that exists.",
+		kerr.TopicAlreadyExists:       "`holdfast topic create --if-not-exists` accepts a topic that exists.",
 		kerr.NotEnoughReplicas:        "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",
 		kerr.MessageTooLarge:          "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",
 		kerr.RequestTimedOut:          "Perhaps too few controllers are running; `holdfast cluster health` says what is missing.",
@@ -112,7 +113,8 @@ func explainCode(err error, code *kerr.Error) error {
 		kerr.GroupSubscribedToTopic:   "Members of the group read that topic; stop its consumers first.",
 		kerr.OffsetOutOfRange:         "`holdfast topic describe NAME` shows the first and last offset of each partition.",
 
-		kerr.InconsistentGroupProtocol: "`holdfast group describe GROUP` shows its protocol; a share group is read with --share-group.",
+		kerr.InconsistentGroupProtocol: "`holdfast group describe GROUP` shows its protocol; " +
+			"`holdfast consume --share-group GROUP` reads as a share group.",
 	}
 	if code == kerr.InvalidTopicException && !strings.Contains(err.Error(), code.Description) {
 		return err // the broker said what is wrong with the name

@@ -33,6 +33,8 @@ const (
 var commandRequirements = map[string][]requirement{
 	"produce":              {{"topic", "write", byArguments}},
 	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group share-group"}},
+	"topic produce":        {{"topic", "write", byArguments}},
+	"topic consume":        {{"topic", "read", byArguments}, {"group", "read", "group share-group"}},
 	"topic list":           {{"topic", "describe,describe-configs", byArguments}},
 	"topic describe":       {{"topic", "describe,describe-configs", byArguments}},
 	"topic account":        {{"topic", "describe", byArguments}},

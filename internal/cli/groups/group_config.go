@@ -139,7 +139,7 @@ func (a *app) configSetCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{Use: "set GROUP KEY=VALUE...", Short: "Change the settings of a group", Long: configSetLong,
 		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.completeSetting,
-		Example: "  holdfast group config set billing consumer.session.timeout.ms=60000\n" +
+		Example: "  holdfast group config set billing consumer.session.timeout.ms=60s\n" +
 			"  holdfast group config set workers errors.deadletterqueue.topic.name=dlq.jobs\n" +
 			"  holdfast group config set billing --delete consumer.session.timeout.ms",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -172,6 +172,9 @@ func changesOf(set, del []string) (changes []settingChange, err error) {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok {
 			return nil, failure.Usagef("%s: expected KEY=VALUE, such as %s=60000", display.Clean(pair), config.GroupSessionKey)
+		}
+		if value, err = command.SettingValue(key, value); err != nil {
+			return nil, err
 		}
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}

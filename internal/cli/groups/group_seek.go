@@ -63,7 +63,7 @@ const groupSeekExample = `  holdfast group seek billing --to @-24h              
 
 func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
-	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"},
+	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets", "reset"},
 		Short: "Reset a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

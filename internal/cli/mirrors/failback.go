@@ -29,7 +29,7 @@ The plan lists what does not go back: topics and groups that were created here, 
 and quotas that differ between the clusters.
 
 It is the only command that writes to a source, and never uses the link's login: name the source and a
-login with the --source flags.
+login with the --source-* flags.
 
 --give-up opens the topics here again, if a failback was refused or is no longer wanted.`
 

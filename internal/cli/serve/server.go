@@ -165,6 +165,10 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 		if !ok || key == "" {
 			return nil, nil, failure.Usagef("--set %s: expected KEY=VALUE", item)
 		}
+		value, err := command.SettingValue(key, value)
+		if err != nil {
+			return nil, nil, err
+		}
 		s.Flags = append(s.Flags, config.Setting{Key: key, Value: value, Origin: "--set"})
 	}
 	if o.adminListen == "none" {

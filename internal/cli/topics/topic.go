@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -92,9 +93,23 @@ func settingFlags(list []string) (map[string]*string, error) {
 		if !ok || key == "" {
 			return nil, failure.Usagef("%q: expected KEY=VALUE, for example retention.ms=86400000", item)
 		}
+		value, err := command.SettingValue(key, value)
+		if err != nil {
+			return nil, err
+		}
 		settings[key] = &value
 	}
 	return settings, nil
+}
+
+// convertedText lists the settings that were typed with a unit, with the numbers that were sent for them.
+func convertedText(typed []string, sent map[string]*string) (text string) {
+	for _, key := range slices.Sorted(maps.Keys(sent)) {
+		if pair := key + "=" + *sent[key]; !slices.Contains(typed, pair) {
+			text += ", " + display.Clean(pair)
+		}
+	}
+	return text
 }
 
 // warnCosts says what the settings cost the promise.
@@ -115,7 +130,7 @@ func (a *App) warnOneCopy(brokers int) {
 // it anew.
 func setFlag(a *App, cmd *cobra.Command, list *[]string) {
 	f := cmd.Flags()
-	f.StringArrayVarP(list, "set", "s", nil, "set KEY=VALUE; may be repeated (also -c, --config)")
+	f.StringArrayVarP(list, "set", "s", nil, "set KEY=VALUE, such as retention.ms=7d; may be repeated (also -c, --config)")
 	f.VarP(f.Lookup("set").Value, "config", "c", "the same as --set")
 	_ = f.MarkHidden("config")
 	a.CompleteFlag(cmd, "set", completeSettings)
@@ -203,6 +218,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 			if r.NumPartitions > 0 {
 				detail = fmt.Sprintf("partitions %d, replication factor %d", r.NumPartitions, r.ReplicationFactor)
 			}
+			detail = strings.TrimPrefix(detail+convertedText(o.settings, settings), ", ")
 			list = append(list, topicResult{Topic: name, Result: done, Detail: detail})
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
@@ -30,7 +31,7 @@ change the replication factor. The file can be the output of "topic describe" wi
     partitions: 6
     replicas: 3
     configs:
-      retention.ms: 86400000
+      retention.ms: 7d
       cleanup.policy: [compact, delete]
 
 The list may stand below "topics:". KafkaTopic resources of Strimzi work, too. Users and quotas
@@ -196,6 +197,11 @@ func (a *App) readTopics(name string) ([]wantedTopic, error) {
 			return nil, failure.Usagef("-f %s: topic %s is listed twice", name, display.Clean(t.Topic))
 		}
 		seen[t.Topic] = true
+		for _, key := range slices.Sorted(maps.Keys(t.Configs)) {
+			if t.Configs[key], err = config.PlainValue(key, t.Configs[key]); err != nil {
+				return nil, failure.Usagef("-f %s: topic %s: %s", name, display.Clean(t.Topic), display.Clean(err.Error()))
+			}
+		}
 	}
 	if len(all) == 0 {
 		return nil, failure.Usagef("-f %s: the file lists no topic", name)
@@ -409,7 +415,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		}
 		s := applyStep{text: fmt.Sprintf("replicas: %d -> %d", had, w.Replicas), do: func(ctx context.Context, check bool) (string, error) {
 			if check {
-				return "", nil // Kafka's protocol has no such question
+				return plan.CheckFewerReplicas(ctx, adm, has, int(w.Replicas), minISR)
 			}
 			return reassign(ctx, adm, q)
 		}}

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 )
 
 // alterReplicas asks for another number of copies of topics. The brokers copy in the
@@ -54,6 +55,9 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 			r.Result, r.Detail = "altered", fmt.Sprintf("replicas: %d -> %d; \"topic describe\" shows the progress", had, o.replicas)
 			if o.dryRun {
 				r.Result = "would-alter"
+				if message, err := plan.CheckFewerReplicas(ctx, adm, t, o.replicas, 0); err != nil {
+					r, firstErr = failed(name, err, message), display.CmpOr(firstErr, err)
+				}
 			}
 		}
 		list = append(list, r)

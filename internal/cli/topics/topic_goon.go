@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
 )
@@ -117,6 +118,10 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 		return false, fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)
 	}
 	a.Talk("Partition %d of %s has its replicas on brokers %v now.", o.partition, display.Clean(t.Topic), staying)
+	if message, _ := plan.CheckFewerReplicas(ctx, kadm.NewClient(a.Client), t, len(staying), 0); message != "" {
+		a.Say("warning: the partition is below the cluster's floor; `%s` shows how to add replicas",
+			shell.Holdfast("doctor").With("--topic", t.Topic))
+	}
 	return true, nil
 }
 

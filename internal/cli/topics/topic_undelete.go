@@ -107,6 +107,9 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		}
 		return o.results([]topicResult{failed(name, err, display.Deref(answer.ErrorMessage))}, refusal)
 	}
+	if warning := display.Deref(answer.ErrorMessage); warning != "" {
+		o.Say("warning: %s: %s", display.Clean(cmp.Or(o.as, name)), display.Clean(warning))
+	}
 	noun := "partitions"
 	if t.Partitions == 1 {
 		noun = "partition"

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -107,11 +106,7 @@ func (a *app) topicSettings() map[string]*string {
 		"cleanup.policy": kadm.StringPtr("delete"), "retention.bytes": kadm.StringPtr("-1"),
 		"retention.ms": kadm.StringPtr(strconv.FormatInt(a.duration.Milliseconds()+retentionAfterRun.Milliseconds(), 10)),
 	}
-	for _, setting := range a.topic.Settings {
-		key, value, _ := strings.Cut(setting, "=")
-		settings[key] = &value
-	}
-	return settings
+	return a.topic.SettingsOver(settings)
 }
 
 // batchLimit returns the topic's max.message.bytes, or 0 if it cannot be fetched. A run does not require permission

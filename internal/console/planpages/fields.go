@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops/failure"
 )
 
@@ -34,6 +35,10 @@ func parseSettings(text string) (map[string]*string, error) {
 			return nil, failure.Usagef("settings: expected KEY=VALUE, for example retention.ms=86400000, but got %q", line)
 		case settings[key] != nil:
 			return nil, failure.Usagef("settings: %q is there twice", key)
+		}
+		value, err := config.PlainValue(key, value)
+		if err != nil {
+			return nil, failure.Usagef("settings: %w", err)
 		}
 		settings[key] = &value
 	}

@@ -141,6 +141,7 @@ func creation(d fixture) {
 		"topic=new&settings=x%3D1": "INVALID_CONFIG"} {
 		d.want(d.b.Get(form+"?plan&"+query), http.StatusUnprocessableEntity, says, "Show the plan")
 	}
+	d.get(form+"?plan&topic=new&settings=retention.bytes%3D1GiB", "--set retention.bytes=1073741824")
 	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
 	shown := d.get(asked, "durability=page-cache is not safe", "single replica", "Partitions 2", "retention.ms 604800000 7 d",
 		"holdfast topic create new -p 2 --set durability=page-cache")
@@ -162,7 +163,8 @@ func retention(d fixture) {
 	d.get(form, "retention.bytes")
 	d.get(form+"&key=retention.ms", "Now: 604800000 7 d")
 	d.want(d.b.Get(form+"&key=nonsense"), http.StatusNotFound)
-	d.want(d.b.Get(form+"&key=retention.ms&plan=set&value=1h"), http.StatusUnprocessableEntity, "1h is 3600000 milliseconds")
+	d.want(d.b.Get(form+"&key=retention.ms&plan=set&value=1y"), http.StatusUnprocessableEntity, "such as 7d")
+	d.get(form+"&key=retention.ms&plan=set&value=2d", "Afterwards 172800000 2 d", "--set retention.ms=172800000")
 	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "does not lower a retention limit")
 	shown := d.get(hour, "Records older than 1 h are permanently deleted", "No record is due yet")
 

@@ -209,6 +209,13 @@ func changeSetting(r *console.Request) (dialog, error) {
 }
 
 func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings, change kadm.AlterConfig) (proposal, error) {
+	if change.Value != nil {
+		value, err := config.PlainValue(change.Name, *change.Value)
+		if err != nil {
+			return proposal{}, failure.Usagef("%w", err)
+		}
+		change.Value = &value
+	}
 	c := plan.Change{Topic: t.Topic, Before: before, Configs: []kadm.AlterConfig{change}}
 	if err := alter(r.Context(), r.Admin.ValidateAlterTopicConfigs, c); err != nil {
 		return proposal{}, err

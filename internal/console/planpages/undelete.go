@@ -26,6 +26,8 @@ type undeletion struct {
 	reassignment.DeletedTopic
 	As    string
 	Force bool
+	// Warning is the brokers' warning that the topic is below the cluster's floor.
+	Warning string
 }
 
 // When returns the time at which the topic was deleted.
@@ -90,11 +92,13 @@ func (u undeletion) propose(r *console.Request) (proposal, error) {
 	return p, nil
 }
 
-func (u undeletion) send(r *console.Request, order ops.Undeletion) error {
+// send sends the undeletion, and stores the brokers' warning in u.
+func (u *undeletion) send(r *console.Request, order ops.Undeletion) error {
 	resp, err := order.Send(r.Context(), r.Conn)
 	if err != nil {
 		return err
 	}
+	u.Warning = display.Deref(resp.ErrorMessage)
 	err = brokerErrorOf(kerr.ErrorForCode(resp.ErrorCode), display.Deref(resp.ErrorMessage))
 	if errors.Is(err, kerr.TopicAlreadyExists) && !u.IsRenamed() {
 		return failure.WithFix(err, "To have both topics, choose another name. To put this one in the place of the other, "+
