@@ -22,7 +22,10 @@ Schema. The file - is stdin.
 
 --dry-run only compares the schema with the subject's versions, and needs only the Describe
 permission. The exit status is 0 if the schema fits, 10 if it is incompatible or invalid, and 1 if
-the registry could not be asked.`
+the registry could not be asked.
+
+A warning names a change that Avro allows but common readers fail on, such as a new namespace. It
+does not change the exit status.`
 
 func (a *app) registerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "register SUBJECT FILE", Aliases: []string{"create"}, Short: "Register a schema, or test whether it fits",
@@ -81,7 +84,9 @@ type registration struct {
 	ID      schema.ID    `json:"id,omitzero"`
 	Level   schema.Level `json:"compatibilityLevel,omitzero"`
 	Reasons []string     `json:"reasons,omitempty"`
-	Cluster string       `json:"cluster"`
+	// Warnings name what the specification allows but common readers fail on. They do not change the result.
+	Warnings []string `json:"warnings,omitempty"`
+	Cluster  string   `json:"cluster"`
 }
 
 // run registers the schema, or only checks it in a dry run, and sets r.Result. An incompatible or invalid schema is
@@ -93,6 +98,7 @@ func (r *registration) run(ctx context.Context, at schemainfo.Registry, body sch
 	case isDry:
 		err = r.compare(ctx, at, body)
 	default: // Register even a schema that is already known, because a recovery may have lost its references.
+		r.fetchWarnings(ctx, at, body)
 		err = r.register(ctx, at, body)
 	}
 	if schema.CodeOf(err) == schema.InvalidSchema {
@@ -112,6 +118,21 @@ func (r *registration) lookUp(ctx context.Context, at schemainfo.Registry, body 
 		return err
 	}
 	return nil
+}
+
+// fetchWarnings asks for the warnings about a new schema, which must happen before the schema becomes the latest
+// version. A failure does not prevent the registration, and becomes a warning itself.
+func (r *registration) fetchWarnings(ctx context.Context, at schemainfo.Registry, body schemainfo.Version) {
+	if r.Result == unchanged {
+		return
+	}
+	var verdict struct {
+		Warnings []string `json:"warnings"`
+	}
+	err := at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions/latest?warnings=true", body, &verdict)
+	if r.Warnings = verdict.Warnings; err != nil && schema.CodeOf(err) != schema.InvalidSchema {
+		r.Warnings = []string{"the schema was not checked for changes that common readers fail on: " + err.Error()}
+	}
 }
 
 func (r *registration) register(ctx context.Context, at schemainfo.Registry, body schemainfo.Version) error {
@@ -140,9 +161,11 @@ func (r *registration) compare(ctx context.Context, at schemainfo.Registry, body
 	var verdict struct {
 		IsCompatible bool     `json:"is_compatible"`
 		Messages     []string `json:"messages"`
+		Warnings     []string `json:"warnings"`
 	}
-	switch err := at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions?verbose=true", body,
-		&verdict); {
+	err = at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions?verbose=true&warnings=true", body,
+		&verdict)
+	switch r.Warnings = verdict.Warnings; {
 	case err != nil:
 		return err
 	case !verdict.IsCompatible:
@@ -166,5 +189,8 @@ func (r *registration) write(p *connect.Page, _ bool) {
 	}
 	for _, reason := range r.Reasons {
 		p.Line("  %s", reason)
+	}
+	for _, warning := range r.Warnings {
+		p.Line("  warning: %s", warning)
 	}
 }

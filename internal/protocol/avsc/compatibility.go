@@ -44,7 +44,12 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 		r.notef(typeMismatch, "the reader is an Avro schema, and the writer is not")
 		return
 	}
-	r.compare(p.root, w.root)
+	r.resolve(p.root, w.root)
+}
+
+// resolve compares two root types, and leaves every pair of named types that it has matched in the queue.
+func (r *resolver) resolve(reader, writer *Type) {
+	r.compare(reader, writer)
 	for i := 0; i < len(r.queue) && !r.isStopped; i++ {
 		r.compareDefinitions(r.queue[i].reader, r.queue[i].writer)
 	}

@@ -30,20 +30,26 @@ const bytesPerStep = 64
 func (p *parser) checkDefaults() error {
 	for _, t := range p.added {
 		for _, f := range t.Fields {
-			if !f.hasDefault || p.defaults.fitField(f) != wrong || p.isLax {
+			if !f.hasDefault || p.defaults.fitField(f) != wrong {
 				continue
 			}
-			at := location{t.name, f.Name}
-			switch {
-			case p.defaults.steps > defaultStepsMax:
-				return fmt.Errorf("in %q: the defaults cannot be checked in %d steps: make them simpler", at, defaultStepsMax)
-			case f.defaultValue == nil:
-				return fmt.Errorf(`in %q: the default is null, but the type does not allow null: use a union with "null"`, at)
+			if err := p.refuseDefault(location{t.name, f.Name}, f); err != nil {
+				return err
 			}
-			return fmt.Errorf("in %q: the default is not a value of the field's type, %s", at, f.Type.describe())
 		}
 	}
 	return nil
+}
+
+// refuseDefault returns the error for a field whose default is wrong, or nil if the parser tolerates that default.
+func (p *parser) refuseDefault(at location, f *Field) error {
+	switch {
+	case p.defaults.steps > defaultStepsMax && !p.isLax:
+		return fmt.Errorf("in %q: the defaults cannot be checked in %d steps: make them simpler", at, defaultStepsMax)
+	case f.defaultValue == nil:
+		return p.flawf(at, `in %q: the default is null, but the type does not allow null: use a union with "null"`, at)
+	}
+	return p.flawf(at, "in %q: the default is not a value of the field's type, %s", at, f.Type.describe())
 }
 
 // unquoteNumber converts a quoted number such as "1.5" to the number 1.5, as Apache Avro does with the default of a
@@ -59,12 +65,15 @@ func unquoteNumber(value any) any {
 
 type defaultChecker struct{ steps, depth int }
 
+// fitField rates a field's default. It stores the result in the field only while the schema is parsed, because the
+// parser rates every default.
 func (c *defaultChecker) fitField(f *Field) fit {
+	if !f.hasDefault {
+		return wrong
+	}
 	if f.defaultFit == unchecked {
 		f.defaultFit = wrong // Setting this before the recursive check also rejects a default that depends on itself.
-		if f.hasDefault {
-			f.defaultFit = c.fitValue(f.Type, f.defaultValue)
-		}
+		f.defaultFit = c.fitValue(f.Type, f.defaultValue)
 	}
 	return f.defaultFit
 }

@@ -83,8 +83,8 @@ func (p *parser) checkLetters(word string) error {
 	for i, r := range word {
 		isValid = isValid && (r == '_' || unicode.IsLetter(r) || i > 0 && unicode.IsDigit(r))
 	}
-	if !isValid && !p.isLax {
-		return fmt.Errorf("%.80q is not a valid name: use letters, digits and _, and do not begin with a digit", word)
+	if !isValid {
+		return p.flawf(location{}, "%.80q is not a valid name: use letters, digits and _, and do not begin with a digit", word)
 	}
 	return nil
 }
@@ -132,14 +132,16 @@ func (p *parser) parseSymbols(t *Type, o object) error {
 		if err := p.checkLetters(symbol); err != nil {
 			return err
 		}
-		if t.hasSymbol(symbol) && !p.isLax {
-			return fmt.Errorf("the symbol %.80q stands twice: remove one", symbol)
+		if t.hasSymbol(symbol) {
+			if err := p.flawf(p.at, "the symbol %.80q stands twice: remove one", symbol); err != nil {
+				return err
+			}
 		}
 		t.positions[symbol] = i
 	}
 	t.Symbols, t.enumDefault, t.properties = symbols, o.getString("default"), t.properties.without("default")
-	if t.enumDefault != nil && !t.hasSymbol(*t.enumDefault) && !p.isLax {
-		return fmt.Errorf("the default %.80q is not one of the symbols", *t.enumDefault)
+	if t.enumDefault != nil && !t.hasSymbol(*t.enumDefault) {
+		return p.flawf(p.at, "the default %.80q is not one of the symbols", *t.enumDefault)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ type parser struct {
 	defaults *defaultChecker
 	isLax    bool
 	isImport bool
+	flaws    flaws // flaws is nil, except while CheckSuccessor runs.
 
 	added   []*Type // added lists the types that this text has added to `named`.
 	repeats []*Type // repeats lists the definitions of names that were already defined.
@@ -133,8 +134,10 @@ func (p *parser) parseUnion(branches []any) (*Type, error) {
 		if branch.isNamed() {
 			identity = branch
 		}
-		if seen[identity] && !p.isLax {
-			return nil, fmt.Errorf("a union has %s twice: remove one", branch.describe())
+		if seen[identity] {
+			if err := p.flawf(p.at, "a union has %s twice: remove one", branch.describe()); err != nil {
+				return nil, err
+			}
 		}
 		seen[identity] = true
 		union.Branches = append(union.Branches, branch)

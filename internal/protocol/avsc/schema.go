@@ -16,7 +16,7 @@ func (p *parsed) Text() string { return p.text }
 
 // Parse parses and validates an Avro schema. The schema may use every named type that its imports define.
 func Parse(s schema.Source) (schema.Parsed, error) {
-	root, named, err := parseSource(s)
+	root, named, err := parseSource(s, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -38,11 +38,11 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 
 // ParseType parses an Avro schema like Parse, but returns the root Type, for callers that decode records.
 func ParseType(s schema.Source) (*Type, error) {
-	root, _, err := parseSource(s)
+	root, _, err := parseSource(s, nil)
 	return root, err
 }
 
-func parseSource(s schema.Source) (*Type, map[name]*Type, error) {
+func parseSource(s schema.Source, known flaws) (*Type, map[name]*Type, error) {
 	if err := checkSize(s); err != nil {
 		return nil, nil, err
 	}
@@ -54,7 +54,7 @@ func parseSource(s schema.Source) (*Type, map[name]*Type, error) {
 			return nil, nil, fmt.Errorf("reference %.200q: %w", imported.Name, err)
 		}
 	}
-	p := parser{named: named, defaults: defaults, isLax: s.IsLax}
+	p := parser{named: named, defaults: defaults, isLax: s.IsLax, flaws: known}
 	root, err := p.parseText(s.Text)
 	return root, named, err
 }

@@ -80,6 +80,23 @@ func (t *Type) Name() string { return t.name.String() }
 // lacks the attribute. Numbers are returned as json.Number.
 func (t *Type) Property(key string) any { return t.properties.get(key) }
 
+// DefaultJSON returns the field's default in the JSON form of Avro's specification. It returns nil if the field has
+// no default, or a default that is not a value of the field's type.
+func (f *Field) DefaultJSON() []byte {
+	if f.defaultFit != usable {
+		return nil
+	}
+	var w jsonWriter
+	w.value(f.defaultValue, 0)
+	return w.out
+}
+
+// Position returns the index of a record's field or of an enum's symbol, and whether the type has that name.
+func (t *Type) Position(name string) (int, bool) {
+	at, has := t.positions[name]
+	return at, has
+}
+
 func (t *Type) isNamed() bool { return t.name.short != "" }
 
 func (t *Type) hasSymbol(symbol string) bool {

@@ -278,8 +278,8 @@ func (c *checker) keepsUnknown(r *node, v variant) (found findings) {
 				return unproved
 			}
 			if w.rules.at[keyword].isUnknown && !r.isNothing() && !c.mentions(r, keyword) {
-				found = found.and(find(keywordChanged, r, "the writer has the unknown keyword %s, and the reader does not; "+
-					"keep it as it was", keyword))
+				found = found.and(find(keywordChanged, r, "the writer has the keyword %s, which some validators enforce, and the reader "+
+					"does not; keep it as it was", keyword))
 			}
 		}
 	}

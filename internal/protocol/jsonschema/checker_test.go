@@ -25,6 +25,9 @@ const (
 		"properties":{"next":{"oneOf":[{"type":"null","title":"Not included"},{"$ref":"#/definitions/Home"}]}}}}}`
 	connect = `{"type":"object","title":"db.Value","properties":{"id":{"type":"integer","connect.index":0,"connect.type":"int32"},
 		"price":{"connect.index":1,"oneOf":[{"type":"null"},{"type":"number","connect.type":"bytes","connect.parameters":{"scale":"2"}}]}}}`
+	snowplow = `{"$schema":"http://iglucentral.com/schemas/com.snowplowanalytics.self-desc/schema/jsonschema/1-0-0#",
+		"self":{"vendor":"com.shop","name":"order","version":"1-0-0"},"properties":{"n":{"minimum":0,"exclusiveMinimum":true}},
+		"type":"object","additionalProperties":false}`
 	invopop = `{` + v2020 + `"$id":"https://example.com/user","$ref":"#/$defs/User","$defs":{"User":{"properties":{"id":{"type":"integer"},
 		"friends":{"items":{"$ref":"#/$defs/User"},"type":"array"},"tags":{"additionalProperties":{"type":"string"},"type":"object"}},
 		"additionalProperties":false,"type":"object","required":["id"]}}}`
@@ -69,9 +72,15 @@ var changes = []change{
 	{`{"type":"integer"}`, `{"oneOf":[{"type":"integer"},{"type":"number"}]}`, branchesOverlap, typeMismatch},
 	{`{"oneOf":[{"required":["a"]},{"required":["b"]}]}`, `{"oneOf":[{"required":["b"]},{"required":["a"]}]}`, "", ""},
 	edit(`{"patternProperties":{"(?!a)":{"type":"integer"}},"properties":{"b":{}}}`, `integer`, `number`, "", typeMismatch),
-	edit(`{"type":"integer","unit":"m"}`, `integer`, `number`, "", typeMismatch),
-	edit(`{"type":"integer","unit":"m"}`, `"m"`, `"km"`, `"unit"`, `"unit"`),
-	edit(`{"type":"integer","unit":"m"}`, `,"unit":"m"`, ``, `"unit"`, `"unit"`),
+	edit(`{"type":"integer","nullable":true}`, `integer`, `number`, "", typeMismatch),
+	edit(`{"type":"integer","nullable":true}`, `true`, `false`, `"nullable"`, `"nullable"`),
+	edit(`{"type":"integer","nullable":true}`, `,"nullable":true`, ``, `"nullable"`, `"nullable"`),
+	edit(`{"format":"date","formatMinimum":"2020-01-01"}`, `2020`, `2021`, `"formatMinimum"`, `"formatMinimum"`),
+	edit(`{"type":"integer","connect.optional":true}`, `true`, `false`, `"connect.optional"`, `"connect.optional"`),
+	edit(`{"type":"integer","version":"1.0.0"}`, `1.0.0`, `1.1.0`, "", ""),
+	edit(`{"properties":{"a":{"type":"string","x-pii":true}}}`, `,"x-pii":true`, ``, "", ""),
+	edit(`{"items":{"$ref":"#/components/a"},"components":{"a":{"type":"integer"}}}`, `integer`, `number`, "", typeMismatch),
+	edit(snowplow, `"1-0-0"},"properties":{`, `"1-0-1"},"properties":{"note":{"type":"string"},`, "", propertyMissing),
 	edit(`{"contains":{"$ref":"#/$defs/a"},"$defs":{"a":{"const":1}}}`, `1`, `2`, `"contains"`, `"contains"`),
 	edit(`{`+v2020+`"properties":{"a":{}},"unevaluatedProperties":false}`, `"a"`, `"b"`, "unevaluated", "unevaluated"),
 	{`{"if":true,"then":{"properties":{"a":{"const":1}}}}`, `{"properties":{"a":{"type":"string"}}}`, typeMismatch, `"if"`},

@@ -7,12 +7,25 @@ import (
 
 const nodesMax = 50_000
 
-// annotations are the keywords that the compatibility check ignores. The list has the standard annotations first,
-// followed by keywords that common schema generators write.
-var annotations = strings.Fields(`$schema $id id $anchor $dynamicAnchor $recursiveAnchor $vocabulary $comment title description default
-	examples deprecated readOnly writeOnly contentEncoding contentMediaType contentSchema
-	example discriminator javaType existingJavaType propertyOrder options enumNames markdownDescription confluent:tags
-	connect.index connect.name connect.doc connect.version connect.default`)
+// extensions are the keywords outside the supported drafts that some validator enforces: those of OpenAPI, of draft 3,
+// and of Ajv's plugins.
+var extensions = strings.Fields(`nullable x-nullable divisibleBy disallow extends propertyDependencies
+	formatMinimum formatMaximum formatExclusiveMinimum formatExclusiveMaximum range exclusiveRange regexp transform typeof instanceof
+	uniqueItemProperties allRequired anyRequired oneRequired patternRequired prohibited deepProperties deepRequired
+	select selectCases selectDefault`)
+
+// connectAnnotations are the keywords of Kafka Connect that do not change how Connect converts a value.
+var connectAnnotations = strings.Fields(`connect.index connect.name connect.doc connect.version connect.default`)
+
+// isAnnotation reports whether the compatibility check ignores a keyword, because validators and Kafka Connect do.
+// A subschema below such a keyword is still compared if a $ref points to the subschema.
+func isAnnotation(keyword string) bool {
+	if strings.HasPrefix(keyword, "connect.") {
+		return slices.Contains(connectAnnotations, keyword)
+	}
+	_, isKnown := grammar[keyword]
+	return !isKnown && !slices.Contains(extensions, keyword)
+}
 
 var typeKinds = map[string]kinds{
 	"null": nullKind, "boolean": booleanKind, "integer": integerKind, "number": numberKinds,
@@ -127,7 +140,7 @@ func (b *builder) build(v *value, s *scope) *node {
 func (b *builder) classifyKeyword(n *node, v, object *value, s *scope) {
 	known, isKnown := grammar[v.name]
 	switch {
-	case slices.Contains(annotations, v.name):
+	case isAnnotation(v.name):
 	case v.is(objectKind) && (v.name == "$defs" || v.name == "definitions"):
 		for _, m := range v.members {
 			if m.isSchema() {

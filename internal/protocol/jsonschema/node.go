@@ -88,8 +88,8 @@ type dependency struct {
 type rule struct {
 	fingerprint
 	kinds kinds // kinds are the JSON types that the keyword applies to.
-	// isUnknown is true for an unrecognized keyword. Such a keyword may allow more values, as "nullable" does, so
-	// the reader must not drop it either.
+	// isUnknown is true for a validator's extension, and for a keyword with a malformed value. Such a keyword may
+	// allow more values, as "nullable" does, so the reader must not drop it either.
 	isUnknown bool
 	text      string  // text is the value of the keyword connect.type.
 	inPlace   []*node // inPlace lists the keyword's subschemas that apply to the value itself, not to its members.

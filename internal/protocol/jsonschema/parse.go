@@ -19,8 +19,10 @@ type builder struct {
 	nodes        []*node
 	built        map[*value]*node
 	scopes       map[*value]*scope
+	documents    []*value // documents holds the schema, followed by its imports.
 	refs         []reference
-	names, ids   addresses // names and ids index all documents, by reference name and by $id.
+	targets      map[*value]*node // targets maps each $ref that was resolved to its subschema.
+	names, ids   addresses        // names and ids index all documents, by reference name and by $id.
 	metas        map[draft]*library.Schema
 	sourceDigest digest // sourceDigest is a digest of the schema and all of its imports.
 	err          error  // err is the first error that occurred.
@@ -29,6 +31,22 @@ type builder struct {
 // Parse parses and validates a JSON Schema. A $ref is resolved only within the schema and its imports, and is never
 // fetched.
 func Parse(s schema.Source) (schema.Parsed, error) {
+	b := newBuilder()
+	p, err := b.parse(s)
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+func newBuilder() *builder {
+	return &builder{
+		built: map[*value]*node{}, scopes: map[*value]*scope{}, targets: map[*value]*node{}, metas: map[draft]*library.Schema{},
+		names: addresses{}, ids: addresses{},
+	}
+}
+
+func (b *builder) parse(s schema.Source) (*parsed, error) {
 	size := len(s.Text)
 	for _, i := range s.Imports {
 		size += len(i.Text)
@@ -43,10 +61,7 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 		return nil, err
 	}
 	p := &parsed{form: top.form(), text: d.text}
-	b := builder{
-		built: map[*value]*node{}, scopes: map[*value]*scope{}, metas: map[draft]*library.Schema{},
-		names: addresses{}, ids: addresses{}, sourceDigest: digest{}.with(p.form),
-	}
+	b.sourceDigest = digest{}.with(p.form)
 	d.isLax = true // Imports are parsed leniently, because they are already registered.
 	imports := make([]*value, len(s.Imports))
 	for at, i := range s.Imports {
@@ -55,6 +70,7 @@ func Parse(s schema.Source) (schema.Parsed, error) {
 		}
 		b.sourceDigest = b.sourceDigest.with(i.Name).with(imports[at].form())
 	}
+	b.documents = append([]*value{top}, imports...)
 	p.root = b.buildDocument(top, defaultBase, s.IsLax)
 	for at := 0; at < len(imports) && b.err == nil; at++ {
 		b.buildImport(s.Imports[at].Name, imports[at], b.scopes[top].base)

@@ -84,7 +84,7 @@ func (b *builder) buildImport(name string, v *value, importer *url.URL) {
 func (b *builder) enter(v *value, outer *scope) *scope {
 	d, isKnown := outer.draft, true
 	if named := v.get("$schema"); named.isString() {
-		if d, isKnown = draftAt(named.text); !isKnown {
+		if d, isKnown = dialectAt(named.text); !isKnown {
 			d = outer.draft
 		}
 	}
@@ -143,6 +143,7 @@ func (b *builder) link(r reference) {
 	case err != nil || keyword != "$ref":
 		r.from.rule(keyword, allKinds).mark(string(b.sourceDigest[:]) + text)
 	default:
+		b.targets[r.keyword] = target
 		r.from.allOf = append(r.from.allOf, target)
 		r.from.mark("$ref")
 		r.from.children = append(r.from.children, &target.fingerprint)

@@ -22,12 +22,27 @@ const (
 var drafts = []*library.Draft{library.Draft4, library.Draft6, library.Draft7, library.Draft2019, library.Draft2020}
 
 func draftAt(address string) (draft, bool) {
-	path := strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(address, "https"), "http"), "#")
+	path := withoutScheme(address)
 	if path == "://json-schema.org/schema" {
 		return draft2020, true
 	}
 	at := slices.IndexFunc(drafts, func(d *library.Draft) bool { return d.String() == "http"+path || d.String() == "https"+path })
 	return draft(at), at >= 0
+}
+
+// snowplowMetaSchema is the $schema of Snowplow's self-describing schemas. It is draft 4 with the annotation "self".
+const snowplowMetaSchema = "://iglucentral.com/schemas/com.snowplowanalytics.self-desc/schema/jsonschema/1-0-0"
+
+// dialectAt returns the draft by whose rules a schema with this $schema is read.
+func dialectAt(address string) (draft, bool) {
+	if withoutScheme(address) == snowplowMetaSchema {
+		return draft4, true
+	}
+	return draftAt(address)
+}
+
+func withoutScheme(address string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(address, "https"), "http"), "#")
 }
 
 // validate checks one subschema against its draft's meta-schema, ignoring nested subschemas. The validation library

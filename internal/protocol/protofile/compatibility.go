@@ -38,9 +38,9 @@ func (p *parsed) Reads(writer schema.Parsed, c *schema.Comparison) {
 		r.note(formatMismatch, "", "the reader is Protobuf and the writer is not; use another subject")
 		return
 	}
-	if p.Root.Package() != w.Root.Package() {
-		r.note(packageMismatch, w.Root.Package(), "the reader's package is %q and the writer's %q, which renames every type; "+
-			"keep the package", p.Root.Package(), w.Root.Package())
+	if p.declaredPackage() != w.declaredPackage() {
+		r.note(packageMismatch, w.declaredPackage(), "the reader's package is %q and the writer's %q, which renames every type; "+
+			"keep the package", p.declaredPackage(), w.declaredPackage())
 		return
 	}
 	r.reader, r.writer = r.sideOf(p.Linked), r.sideOf(w.Linked)

@@ -29,14 +29,14 @@ type form struct {
 func formOf(l Linked, maps placement) (_ []byte, err error) {
 	defer recoverAs(&err, "its options cannot be read")
 	f := form{types: dynamicpb.NewTypes(l.Files), maps: maps}
-	f.file(l.Root)
+	f.file(l.Root, l.declaredPackage())
 	f.add("\n")
 	return f.out, f.err
 }
 
 func (f *form) add(format string, args ...any) { f.out = fmt.Appendf(f.out, format, args...) }
 
-func (f *form) file(file protoreflect.FileDescriptor) {
+func (f *form) file(file protoreflect.FileDescriptor, declaredPackage protoreflect.FullName) {
 	switch file.Syntax() {
 	case protoreflect.Proto2:
 		f.add("proto2")
@@ -45,7 +45,7 @@ func (f *form) file(file protoreflect.FileDescriptor) {
 	default:
 		f.add("edition %d", protodesc.ToFileDescriptorProto(file).GetEdition())
 	}
-	f.add(" package=%s", file.Package())
+	f.add(" package=%s", declaredPackage)
 	f.options(file.Options())
 	for _, imported := range sortedBy(file.Imports(), protoreflect.FileImport.Path) {
 		f.add("\nimport %s public=%t", lengthPrefixed(imported.Path()), imported.IsPublic)

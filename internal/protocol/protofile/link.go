@@ -21,6 +21,7 @@ type Linked struct {
 	Root       protoreflect.FileDescriptor
 	Files      *protoregistry.Files // Files contains Root and all imported files.
 	needsPrint bool
+	dashed     dashedPackages
 }
 
 // Link parses and links a .proto file for decoding records, and tolerates errors that do not affect decoding. If
@@ -47,6 +48,7 @@ func Link(name, text string, imports Imports) (Linked, error) {
 func link(name, text string, r strictness, imports Imports) (_ Linked, err error) {
 	defer recoverAs(&err, name+" cannot be parsed")
 	l := loader{root: name, imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}, finished: map[string]loaded{}}
+	l.dashed = dashedPackages{}
 	return l.compile(name, text, r)
 }
 
@@ -64,6 +66,7 @@ type loader struct {
 	files    *protoregistry.Files
 	begun    map[string]bool
 	finished map[string]loaded
+	dashed   dashedPackages
 	searches int64
 	parts    int // parts counts the descriptor elements of the files loaded so far.
 	members  int // members is the size of the largest message or enum loaded so far.
@@ -112,7 +115,10 @@ func (l *loader) compile(name, text string, r strictness) (Linked, error) {
 	if err != nil {
 		return Linked{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return Linked{Root: file, Files: l.files, needsPrint: d.needsPrint}, l.finish(file)
+	if d.dashedPackage != "" {
+		l.dashed[name] = d.dashedPackage
+	}
+	return Linked{Root: file, Files: l.files, needsPrint: d.needsPrint, dashed: l.dashed}, l.finish(file)
 }
 
 func (l *loader) loadImports(d *draft) (imports linker.Files, err error) {

@@ -40,6 +40,8 @@ type draft struct {
 	// skipsLinker is true if a lax file's names are resolved by protodesc instead of the linker. protodesc fails on
 	// a field that has the same name as its type.
 	skipsLinker bool
+	// dashedPackage is the package as the text declares it, if that has a dash. In `file`, each dash is an underscore.
+	dashedPackage string
 }
 
 func parse(name, text string, r strictness) (*draft, error) {
@@ -72,10 +74,16 @@ func parseText(name, text string, r strictness) (*draft, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	tree, err := parser.Parse(name, strings.NewReader(text), reporter.NewHandler(nil))
+	d := &draft{strictness: r}
+	if err != nil { // Only a text that does not parse is rewritten, so that no valid text changes its meaning.
+		if rewritten, dashedPackage := replaceDashes(text); rewritten != text {
+			d.dashedPackage = dashedPackage
+			tree, err = parser.Parse(name, strings.NewReader(rewritten), reporter.NewHandler(nil))
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
-	d := &draft{strictness: r}
 	d.tree, err = parser.ResultFromAST(tree, false, reporter.NewHandler(nil))
 	if err != nil {
 		return nil, err

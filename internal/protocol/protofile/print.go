@@ -44,7 +44,7 @@ func printText(l Linked, names spelling, bytesMax int) (_ string, err error) {
 	if names == fullNames {
 		out.text = regexp.MustCompile(`\[\.([\w.]+\]:)`).ReplaceAll(out.text, []byte("[$1"))
 	}
-	return string(out.text), nil
+	return l.dashed.restore(string(out.text)), nil
 }
 
 // These are the field numbers of message_type and extension in FileDescriptorProto, and of field, nested_type and

@@ -93,6 +93,9 @@ func parseStrictly(text string, refs references) (*parsed, error) {
 func (p *parsed) printed(refs references) (*parsed, error) {
 	var failure error
 	for _, names := range []spelling{shortNames, fullNames} {
+		if names == shortNames && p.importsDashedPackage() {
+			continue // A short name may begin in the middle of a package, where its dashes would not be restored.
+		}
 		text, err := printText(p.Linked, names, schema.BytesMax-refs.bytes)
 		if err != nil {
 			return nil, err

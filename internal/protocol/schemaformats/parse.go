@@ -33,28 +33,33 @@ type Draft struct {
 	ShortSum schema.Sum
 	fullSum  schema.Sum
 	parsed   schema.Parsed
+	sentText string // sentText is the text before it was printed, which removes some errors.
 }
 
 // Read parses a schema and computes its sum. The schema's references must already have their ids and sums filled
 // in.
 func Read(s schema.Schema, find Find) (*Draft, error) {
-	d := &Draft{Schema: s}
+	d := &Draft{Schema: s, sentText: s.Text}
 	var err error
 	if d.Metadata, err = normalizeMetadata(s.Metadata); err != nil {
 		return nil, err
 	}
-	source, err := sourceOf(&d.Schema, find)
+	all, err := sourceOf(&d.Schema, find)
 	if err != nil {
 		return nil, err
 	}
+	source, conflict := chooseVersions(&d.Schema, all, find)
 	if d.parsed, d.StrictErr = parse(s.Type, source); d.StrictErr != nil {
-		source.IsLax = true
+		source.IsLax, d.StrictErr = true, cmp.Or(conflict, d.StrictErr)
 		if d.parsed, err = parse(s.Type, source); err != nil {
 			return nil, d.StrictErr
 		}
 	}
 	form, groups := d.parsed.Form(), protofile.GroupIndexes(d.parsed)
 	d.ShortSum, d.fullSum = sumOf(&d.Schema, form), sumOf(&d.Schema, slices.Concat(form, groups))
+	if len(source.Imports) < len(all.Imports) {
+		d.keepImportedSum(all)
+	}
 	d.Text, d.Sum = d.parsed.Text(), d.fullSum
 	// A mirror link or an import must compute the same sum that it stored earlier, which is the short sum.
 	if s.ID != 0 && s.Sum != d.fullSum && s.ID != firstID(d.fullSum) {
@@ -88,7 +93,7 @@ func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 	if !d.MayBeReprint || s.Type != schema.Protobuf {
 		return false, nil
 	}
-	source, err := sourceOf(s, find)
+	source, err := SourceOf(s, find)
 	if err != nil {
 		return false, err
 	}
@@ -99,7 +104,7 @@ func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 
 // Serialize returns a Protobuf schema as a base64-encoded FileDescriptorProto.
 func Serialize(s *schema.Schema, find Find) (string, error) {
-	source, err := sourceOf(s, find)
+	source, err := SourceOf(s, find)
 	if err != nil {
 		return "", err
 	}

@@ -21,6 +21,7 @@
 //	ids.go       /schemas
 //	subjects.go  reading and deleting under /subjects
 //	register.go  registration, lookup and /compatibility
+//	advice.go    the warnings of /compatibility
 //	settings.go  /config and /mode
 //	transfer.go  export and merge
 package schemaapi

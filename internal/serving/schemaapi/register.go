@@ -41,6 +41,9 @@ func (r *request) draft(ctx context.Context, subject string, scope schemastore.S
 		if d, err = schemaformats.Read(x, r.Schema); err == nil && d.ID == 0 && d.Sum != d.ShortSum {
 			d.AdoptSum(r.idByShortSum(d, subject, scope), r.Schema)
 		}
+		if err == nil {
+			d.TolerateFlawsOf(r.latestSchema(subject), r.Schema)
+		}
 		return err
 	})
 	return d, number, err
@@ -244,7 +247,10 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 	if r.flag("verbose") {
 		verdict["messages"] = append([]string{}, reasons...)
 	}
-	return verdict, err
+	if err != nil {
+		return nil, err
+	}
+	return verdict, r.addWarnings(ctx, verdict, d, subject)
 }
 
 // namedVersion returns the version that the URL path names, as a list with one element. The list is empty for
