@@ -44,6 +44,19 @@ func TestACL_FromGrantToRevoke(t *testing.T) {
 	acl(0, "delete --all", "no ACL matches")
 }
 
+func TestACL_NamesSubjects(t *testing.T) {
+	_, addr := fake(t)
+	acl := func(args string, parts ...string) {
+		t.Helper()
+		hf(t, "", append(append([]string{"acl"}, strings.Fields(args)...), "-b", addr)...).want(t, 0, parts...)
+	}
+	acl("create ci --allow write --subject shop/money.proto", "/subjects/shop/money.proto")
+	acl("grant producer ann --topic orders --subject orders-* --yes", "/subjects/orders-*")
+	acl("list --subject shop/money.proto", "ci")
+	acl("list --subject orders-value", "topic     orders ")
+	acl("delete --subject shop/money.proto --yes", "deleted")
+}
+
 // On a terminal, the ACLs are shown on stderr with the confirmation prompt, and stdout has only results.
 func TestACL_Asks(t *testing.T) {
 	for answer, created := range map[string]bool{"no\n": false, "yes\n": true} {

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 func (a *App) aclCommand() *cobra.Command {
@@ -19,7 +20,8 @@ func (a *App) aclCommand() *cobra.Command {
 }
 
 const aclNamesHelp = `A name is one topic or group; orders-* is every name that begins with orders-, and
-* is every name.`
+* is every name. --subject NAME names a subject of the schema registry, and is stored as the topic
+name /subjects/NAME. The ACLs of the topic T already apply to the subjects T-key and T-value.`
 
 func (a *App) aclNameFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 	cmd.Flags().StringArrayVarP(&n.Topics, "topic", "t", nil, "topic; may be repeated")
@@ -28,6 +30,8 @@ func (a *App) aclNameFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
 	a.CompleteFlag(cmd, "group", a.CompleteGroups)
 	cmd.Flags().StringArrayVar(&n.Ids, "transactional-id", nil, "transactional id of producers; may be repeated")
 	a.CompleteFlag(cmd, "transactional-id", cobra.NoFileCompletions)
+	cmd.Flags().StringArrayVar(&n.Subjects, "subject", nil, "subject of the schema registry; may be repeated")
+	a.CompleteFlag(cmd, "subject", cobra.NoFileCompletions)
 }
 
 func (a *App) aclResourceFlags(cmd *cobra.Command, n *accessadmin.ACLNames) {
@@ -98,6 +102,11 @@ func (a *App) aclListCommand() *cobra.Command {
 			who, err := accessadmin.Principals(args)
 			if err != nil {
 				return err
+			}
+			for _, subject := range n.Subjects { // The ACLs of a subject's topic also apply to the subject.
+				if topic := schema.TopicOf(subject); topic != "" {
+					n.Topics = append(n.Topics, topic)
+				}
 			}
 			places, err := n.Resources()
 			if err != nil {

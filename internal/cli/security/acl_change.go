@@ -88,7 +88,8 @@ func (a *App) aclCreateCommand() *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl create ann --allow read,write --topic 'orders-*'\n" +
 			"  holdfast acl create '*' --deny delete --topic audit             for everybody\n" +
-			"  holdfast acl create ann --allow read --topic orders --host 10.0.0.7",
+			"  holdfast acl create ann --allow read --topic orders --host 10.0.0.7\n" +
+			"  holdfast acl create ci --allow write --subject 'shop/*'          register Protobuf imports",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			rules, err := o.rules(args)
 			if err != nil {
@@ -123,7 +124,7 @@ func (o aclFlags) rules(users []string) (rules []access.Rule, err error) {
 	case len(operations) == 0:
 		return nil, failure.Usagef("say what the user may do: --allow read, for example")
 	case len(places) == 0:
-		return nil, failure.Usagef("say on what: --topic, --group, --transactional-id or --cluster")
+		return nil, failure.Usagef("say on what: --topic, --group, --transactional-id, --subject or --cluster")
 	}
 	hosts := o.hosts
 	if len(hosts) == 0 {

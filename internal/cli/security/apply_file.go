@@ -93,7 +93,7 @@ var withoutFlags = strings.NewReplacer("--topic ", "topic: ", "--group out", "it
 // readRules reads one entry of a user's `acls`, whose fields correspond to the flags of `acl grant` or `acl
 // create`.
 func (w *desiredState) readRules(s *subject, n *command.Node) error {
-	if err := onlyKeys(n, "role", "allow", "deny", "topic", "group", "transactional_id", "cluster", "host"); err != nil {
+	if err := onlyKeys(n, "role", "allow", "deny", "topic", "group", "transactional_id", "subject", "cluster", "host"); err != nil {
 		return err
 	}
 	topics, err1 := texts(n, "topic")
@@ -101,10 +101,11 @@ func (w *desiredState) readRules(s *subject, n *command.Node) error {
 	ids, err3 := texts(n, "transactional_id")
 	cluster, err4 := isSet(n, "cluster")
 	hosts, err5 := texts(n, "host")
-	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
+	subjects, err6 := texts(n, "subject")
+	if err := cmp.Or(err1, err2, err3, err4, err5, err6); err != nil {
 		return err
 	}
-	names, read := accessadmin.ACLNames{Topics: topics, Groups: groups, Ids: ids, Cluster: cluster}, s.explicitRules
+	names, read := accessadmin.ACLNames{Topics: topics, Groups: groups, Ids: ids, Subjects: subjects, Cluster: cluster}, s.explicitRules
 	if n.Get("role") != nil {
 		read = s.roleRules
 	}

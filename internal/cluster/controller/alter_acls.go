@@ -110,6 +110,9 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 	if why := r.WhyUnmatchable(); why != "" {
 		return refuse(kafka.ErrInvalidRequest, "the ACL could match no request: %s", why)
 	}
+	if r.IsForSubjects() { // An older broker that leads __schemas would ignore the ACL, even a DENY.
+		return d.needLevel(meta.LevelGuards, "an ACL for a subject")
+	}
 	if r.IsForNetwork() {
 		return d.needLevel(meta.LevelDeletion, "an ACL for a network")
 	}

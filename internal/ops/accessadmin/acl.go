@@ -21,6 +21,7 @@ import (
 // ACLNames holds the resource names given to an ACL command.
 type ACLNames struct {
 	Topics, Groups, Ids []string
+	Subjects            []string // Subjects are subjects of the schema registry.
 	Cluster             bool
 }
 
@@ -44,10 +45,26 @@ func (n ACLNames) Resources() (list []ACLResource, err error) {
 			list = append(list, ACLResource{kind.resource, name})
 		}
 	}
+	subjects, err := n.subjectNames()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range subjects {
+		list = append(list, ACLResource{access.Topic, name})
+	}
 	if n.Cluster {
 		list = append(list, ACLResource{access.Cluster, access.Name{Pattern: access.Literal, Text: access.ClusterName}})
 	}
 	return list, nil
+}
+
+// subjectNames returns the names of the topic ACLs that apply to n.Subjects.
+func (n ACLNames) subjectNames() ([]access.Name, error) {
+	names, err := parseNames("--subject", n.Subjects)
+	for i := range names {
+		names[i] = names[i].ForSubjects()
+	}
+	return names, err
 }
 
 func parseNames(flag string, texts []string) (names []access.Name, err error) {

@@ -37,6 +37,10 @@ func (n ACLNames) Role(name, user string) ([]access.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
+	subjects, err := n.subjectNames()
+	if err != nil {
+		return nil, err
+	}
 	switch {
 	case len(topics) == 0 && (role == access.Producer || role == access.Consumer):
 		return nil, failure.Usagef("a %s needs topics: --topic NAME; '*' stands for every topic", role)
@@ -49,5 +53,5 @@ func (n ACLNames) Role(name, user string) ([]access.Rule, error) {
 	case len(ids) > 0 && role == access.Consumer:
 		return nil, failure.Usagef("a consumer has no transactional id: a program that also writes needs the role producer, too")
 	}
-	return role.Rules(who[0], topics, groups, ids...), nil
+	return role.Rules(who[0], append(topics, subjects...), groups, ids...), nil
 }

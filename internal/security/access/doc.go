@@ -18,6 +18,7 @@
 //	names.go        the names of resource types, pattern types, operations and permission types
 //	rules.go        an immutable set of ACLs
 //	decide.go       authorization decisions
+//	subject.go      ACLs for subjects of the schema registry
 //	host.go         matching client addresses and networks
 //	unmatchable.go  ACLs that no request can match
 //	role.go         the ACLs that producers, consumers, Kafka Streams and administrators need

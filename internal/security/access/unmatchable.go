@@ -14,8 +14,13 @@ func (s aclKey) whyUnmatchable() string {
 	switch user, ok := strings.CutPrefix(string(s.principal), "User:"); {
 	case !ok || user == "":
 		return "the principal of every client is User:NAME"
+	case s.resource == Topic && strings.HasPrefix(s.name, SubjectPrefix):
+		if s.pattern == Literal && (s.name == SubjectPrefix || strings.HasSuffix(s.name, Wildcard)) {
+			return "the name of a subject follows " + SubjectPrefix + "; a prefix is a pattern type, and has no *"
+		}
 	case s.resource == Topic && !everyName && (len(s.name) > topicNameMax || strings.ContainsFunc(s.name, isIllegalInTopic)):
-		return "the name of a topic has at most 249 letters, digits, '.', '_' and '-'; a prefix is a pattern type, and has no *"
+		return "the name of a topic has at most 249 letters, digits, '.', '_' and '-'; a prefix is a pattern type, and has no *. " +
+			"For a subject of the schema registry, use --subject NAME, or the topic name " + SubjectPrefix + "NAME"
 	}
 	return whyInvalidHost(s.host)
 }

@@ -1,0 +1,48 @@
+package access
+
+import "strings"
+
+// SubjectPrefix begins the name of a topic ACL that applies to subjects of the schema registry, as in
+// /subjects/shop/money.proto. Kafka's protocol has no resource type for subjects. No topic name begins with a slash,
+// so such an ACL applies to no topic, and no topic's prefixed ACL matches such a name.
+const SubjectPrefix = "/subjects/"
+
+// ForSubjects returns the name of the topic ACL that applies to the subjects that n matches.
+func (n Name) ForSubjects() Name {
+	if n == (Name{Literal, Wildcard}) {
+		return Name{Prefixed, SubjectPrefix}
+	}
+	return Name{n.Pattern, SubjectPrefix + n.Text}
+}
+
+// IsForSubjects reports whether the ACL applies to subjects of the schema registry instead of topics.
+func (r Rule) IsForSubjects() bool {
+	return r.Resource == Topic && strings.HasPrefix(r.Name, SubjectPrefix)
+}
+
+// DecideSubject evaluates the ACLs of a subject together with the ACLs of the subject's topic, which q names. A DENY
+// ACL on either name takes precedence.
+func (r *Rules) DecideSubject(q Request, subject string) Decision {
+	c := r.collectSubject(q, subject)
+	return c.decide(q.Operation)
+}
+
+// DeniesSubject reports whether a DENY ACL on the subject, or on the subject's topic that q names, forbids the request.
+func (r *Rules) DeniesSubject(q Request, subject string) bool {
+	return r.collectSubject(q, subject).ops.denied&(q.Operation.bit()|All.bit()) != 0
+}
+
+func (r *Rules) collectSubject(q Request, subject string) collector {
+	c := r.collector(q)
+	c.add(resourcePattern{Topic, Literal, Wildcard})
+	names := []string{SubjectPrefix + subject}
+	// A subject that is itself named /subjects/NAME must not get the ACLs of the subject NAME.
+	if !strings.HasPrefix(q.Name, SubjectPrefix) {
+		names = append(names, q.Name)
+	}
+	for _, name := range names {
+		c.add(resourcePattern{Topic, Literal, name})
+		c.addPrefixes(Topic, name)
+	}
+	return c
+}
