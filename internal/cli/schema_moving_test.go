@@ -119,6 +119,20 @@ func TestSchemaMoving_AnExportHasIDsWithoutVersions_AndIsReadBack(t *testing.T) 
 	}
 }
 
+func TestSchemaMoving_InheritedMetadataGoesIntoAFileOrIsNamed(t *testing.T) {
+	t.Parallel()
+	here, to, file := startOtherRegistry(t), startOtherRegistry(t), filepath.Join(t.TempDir(), "schemas.json")
+	here.must("POST", "/subjects/s/versions", `{"schema":"\"int\"","metadata":{"properties":{"owner":"shop"}}}`)
+	here.must("POST", "/subjects/s/versions", `{"schema":"\"long\""}`)
+	r := here.run("schema export -y --partial "+to.url).want(t, 1, `inherited metadata of 1 version(s) of subject "s"`)
+	if strings.Contains(r.out, "not there") {
+		t.Errorf("more than the metadata is missing: %s", r.out)
+	}
+	here.run("schema export "+file).want(t, 0)
+	to.run("schema import -y "+file).want(t, 0)
+	to.run("schema describe s --version 2").want(t, 0, `"owner":"shop"`)
+}
+
 func TestSchemaMoving_NamesWhatItCannotTake(t *testing.T) {
 	t.Parallel()
 	here, other, file := startOtherRegistry(t), startOtherRegistry(t).fill(), filepath.Join(t.TempDir(), "schemas.json")

@@ -75,6 +75,18 @@ func TestSchema_RegisterTellsAVerdictFromNoAnswer(t *testing.T) {
 	schemaAt(t, kafka)(breaking, piped+" --dry-run").want(t, 1, "has no schema registry built in")
 }
 
+func TestSchema_ADryRunNoticesARevert(t *testing.T) {
+	t.Parallel()
+	schema, narrow := schemaAt(t, broker(t)), orderSchema("")
+	wide := strings.Replace(narrow, "int", "long", 1)
+	const piped = "register s - --type avro"
+	schema(narrow, piped).want(t, 0)
+	schema(wide, piped).want(t, 0)
+	schema(narrow, piped+" --dry-run").want(t, 10, "cannot read version 2", "already version 1")
+	schema(wide, piped+" --dry-run").want(t, 0, "unchanged (version 2")
+	schema(narrow, piped).want(t, 0, "unchanged (version 1")
+}
+
 func TestSchema_ADocStringStaysTextAndSurvivesAFile(t *testing.T) {
 	t.Parallel()
 	addr := broker(t)

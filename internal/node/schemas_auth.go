@@ -17,13 +17,18 @@ import (
 type schemaAuth struct{ n *Node }
 
 // Refusal implements schemaapi.Authorizer.
-func (g schemaAuth) Refusal(by schema.Caller, perm schemaapi.Permission, topic string) string {
-	return g.n.api.SchemaRefusal(by, perm, topic)
+func (g schemaAuth) Refusal(by schema.Caller, perm schemaapi.Permission, subject string) string {
+	return g.n.api.SchemaRefusal(by, perm, subject)
 }
 
 // Has implements schemaapi.Authorizer.
-func (g schemaAuth) Has(by schema.Caller, perm schemaapi.Permission, topic string) bool {
-	return g.n.api.HasSchemaPermission(by, perm, topic)
+func (g schemaAuth) Has(by schema.Caller, perm schemaapi.Permission, subject string) bool {
+	return g.n.api.HasSchemaPermission(by, perm, subject)
+}
+
+// DescribeRight implements schemaapi.Authorizer.
+func (g schemaAuth) DescribeRight(by schema.Caller, subject string) schemaapi.Right {
+	return g.n.api.SchemaDescribeRight(by, subject)
 }
 
 func (g schemaAuth) logIn(ctx context.Context, v schemaapi.HTTPCaller) (schema.Caller, error) {

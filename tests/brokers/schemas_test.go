@@ -73,6 +73,12 @@ func TestSchemas_BadInput(t *testing.T) {
 			{"POST /compatibility/subjects/b/versions/1", good, "!40402"},
 			{"GET /config/a", "", "!40408"}, {"GET /mode/a", "", "!40409"}, {"PUT /config", `{"compatibility":"SOME"}`, "!42203"},
 			{"PUT /config/a", `{"alias":"b"}`, "!42205"}, {"PUT /mode", `{"mode":"SOME"}`, "!42204"},
+			{"PUT /config/a", `{"validateNewSchemas":false}`, "!42205"}, {"PUT /config/a", `{"other":false}`, "!42205"},
+			{"PUT /config/a", `{"validateNewSchemas":true,"validateFields":false,"validateRules":false}`, "{}"},
+			{"PUT /mode", `{"mode":"READONLY","recursive":true}`, "!42205"}, {post, also(good, `"version":-2`), "!42202"},
+			{post, also(good, `"schemaTagsToRemove":[{"tags":["PII"]}]`), "!42210"},
+			{post, also(good, `"propagateSchemaTags":true`), "!42210"},
+			{post, also(good, `"ruleSet":[`+strings.Repeat("[],", 100_000)+"[]]"), "!42209"},
 		} {
 			u.want(x[0], x[1], x[2])
 		}

@@ -94,8 +94,8 @@ type registration struct {
 func (r *registration) run(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
 	err := r.lookUp(ctx, at, body)
 	switch {
-	case err != nil, isDry && r.Result == unchanged:
-	case isDry:
+	case err != nil:
+	case isDry: // Compare a known schema too, because an older version may be unable to read the records of the latest.
 		err = r.compare(ctx, at, body)
 	default: // Register even a schema that is already known, because a recovery may have lost its references.
 		r.fetchWarnings(ctx, at, body)
@@ -170,7 +170,7 @@ func (r *registration) compare(ctx context.Context, at schemainfo.Registry, body
 		return err
 	case !verdict.IsCompatible:
 		r.Result, r.Reasons = incompatible, verdict.Messages
-	case r.Result != newSubject:
+	case r.Result != newSubject && r.Result != unchanged:
 		r.Result = compatible
 	}
 	return nil
@@ -192,5 +192,8 @@ func (r *registration) write(p *connect.Page, _ bool) {
 	}
 	for _, warning := range r.Warnings {
 		p.Line("  warning: %s", warning)
+	}
+	if r.Result == incompatible && r.Version != 0 {
+		p.Line("The schema is already version %d (id %d), but is not safe to deploy again.", r.Version, r.ID)
 	}
 }

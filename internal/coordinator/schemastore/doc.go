@@ -14,4 +14,5 @@
 //  3. A new version is accepted only if its compatibility was checked against exactly the current versions, under
 //     the current settings.
 //  4. Replaying the records of all changes gives the same state, whether or not the log was compacted.
+//  5. A schema's id does not depend on its subject's history. So inherited metadata is stored with the version.
 package schemastore

@@ -153,7 +153,7 @@ func checkShape(s schema.Subject) error {
 		}
 		last = v.Number
 	}
-	return s.Settings.Check()
+	return cmp.Or(checkInherited(s), s.Settings.Check())
 }
 
 // checkVersion returns an error if the merged version v refers to a missing schema or conflicts with a local

@@ -141,7 +141,7 @@ func (s *site) check() error {
 
 func dump(s *State) string {
 	text := fmt.Sprint(maps.Collect(ordered.All(s.versions)), maps.Collect(ordered.All(s.uses)), maps.Collect(ordered.All(s.settings)),
-		maps.Collect(ordered.All(s.guids)), maps.Collect(ordered.All(s.pins)), s.count, s.bytes)
+		maps.Collect(ordered.All(s.guids)), maps.Collect(ordered.All(s.pins)), maps.Collect(ordered.All(s.importers)), s.count, s.bytes)
 	return text + string(encode(maps.Collect(s.SchemasFrom(0))))
 }
 

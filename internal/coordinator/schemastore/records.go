@@ -58,7 +58,11 @@ func (s *State) apply(r effect.Record) error {
 	case schemaKind:
 		return s.applySchema(schema.ID(number), r.Value)
 	case versionKind:
-		grown, err = applyTo(&s.versions, subjectVersion{subject, int32(number)}, r.Value)
+		at := subjectVersion{subject, int32(number)}
+		before, _ := ordered.Get(s.versions, at)
+		grown, err = applyTo(&s.versions, at, r.Value)
+		after, _ := ordered.Get(s.versions, at)
+		s.bytes += int64(len(after.Inherited) - len(before.Inherited))
 	case useKind:
 		grown, err = applyTo(&s.uses, use{schema.ID(number), subject}, r.Value)
 	case settingsKind:
@@ -101,6 +105,7 @@ func (s *State) applySchema(id schema.ID, value []byte) error {
 		}
 		for _, r := range old.References {
 			s.pins = ordered.Delete(s.pins, pin{subjectVersion{r.Subject, r.Version}, id})
+			s.importers = ordered.Delete(s.importers, importer{r.ID, id, r.Subject})
 		}
 		s.count--
 		s.bytes -= weightOf(old)
@@ -112,6 +117,7 @@ func (s *State) applySchema(id schema.ID, value []byte) error {
 	}
 	for _, r := range x.References {
 		s.pins = ordered.Set(s.pins, pin{subjectVersion{r.Subject, r.Version}, id}, schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum})
+		s.importers = ordered.Set(s.importers, importer{r.ID, id, r.Subject}, struct{}{})
 	}
 	s.count++
 	s.bytes += weightOf(x)

@@ -28,10 +28,10 @@ func (s *State) Basis(subject string) Basis {
 	return b
 }
 
-// LookUp returns the newest version of a subject whose schema has the checksum `sum`. A live version is preferred
-// to a soft-deleted one.
-func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schema.Version, ok bool) {
-	for _, v := range s.Versions(subject, scope) {
+// Newest returns the newest of the versions whose schema has the checksum `sum`. A live version is preferred to a
+// soft-deleted one. The versions must be in ascending order.
+func Newest(versions []schema.Version, sum schema.Sum) (found schema.Version, ok bool) {
+	for _, v := range versions {
 		if v.Sum == sum && (!ok || found.IsDeleted || !v.IsDeleted) {
 			found, ok = v, true
 		}
@@ -39,12 +39,35 @@ func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schem
 	return found, ok
 }
 
-// Registered returns the existing version of a schema in a subject. The boolean is true only if registering the
-// schema again would return this version without writing any record.
-func (s *State) Registered(subject string, sum schema.Sum) (schema.Version, bool) {
-	v, ok := s.LookUp(subject, sum, Live)
+// Candidates returns the live versions that a registration may return instead of adding a version. `number` is
+// Registration.Number.
+func (s *State) Candidates(subject string, number int32) []schema.Version {
+	if number == 0 {
+		return s.Versions(subject, Live)
+	}
+	if v, err := s.Version(subject, number, Live); err == nil {
+		return []schema.Version{v}
+	}
+	return nil
+}
+
+// IsIntact reports whether the registry has all records of a version, so that registering the version's schema again
+// would write nothing.
+func (s *State) IsIntact(subject string, v schema.Version) bool {
 	_, isUsed := ordered.Get(s.uses, use{v.ID, subject})
-	return v, ok && isUsed && s.Schema(v.ID) != nil
+	return isUsed && s.Schema(v.ID) != nil
+}
+
+// CheckReferences returns an error if a new version may not have the references, because one of them names a version
+// that was deleted permanently. Such a version stays readable only for the schemas that already reference it.
+func (s *State) CheckReferences(references []schema.Reference) error {
+	for _, r := range references {
+		if _, exists := ordered.Get(s.versions, subjectVersion{r.Subject, r.Version}); !exists && r.Version < firstAliasVersion {
+			return schema.Errorf(schema.InvalidSchema, "Invalid schema: its reference %.200q is version %d of subject %q, which was "+
+				"deleted permanently or lost. Refer to a version that exists", r.Name, r.Version, r.Subject)
+		}
+	}
+	return nil
 }
 
 // Registration is a request to register a schema under a subject. Only in IMPORT mode may the request choose the
@@ -52,7 +75,9 @@ func (s *State) Registered(subject string, sum schema.Sum) (schema.Version, bool
 type Registration struct {
 	Subject string
 	Schema  schema.Schema
-	Number  int32 // the requested version number, or 0 for the next one
+	// Number is the requested version number, or 0 for any. With schema.Latest, the schema becomes the latest version
+	// even if an older version has the same schema.
+	Number int32
 	// Compared holds the settings and versions against which the caller has checked the schema's compatibility.
 	Compared Basis
 }
@@ -68,15 +93,21 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 	if slices.ContainsFunc(x.References, c.isStale) {
 		return schema.Version{}, ErrStale
 	}
-	v, isKnown := c.LookUp(r.Subject, x.Sum, Live)
-	if isKnown && (x.ID == 0 || x.ID == v.ID && (r.Number == 0 || r.Number == v.Number)) {
+	v, isKnown := Newest(c.Candidates(r.Subject, r.Number), x.Sum)
+	if isKnown && (x.ID == 0 || x.ID == v.ID) {
 		x.ID = v.ID
 		return v, c.add(r.Subject, x, v) // add rewrites any records of this version that the log has lost
 	}
 	if err := c.checkRegistration(r); err != nil {
 		return v, err
 	}
-	v = schema.Version{Number: c.nextNumber(r.Subject, x.Sum), ID: x.ID, Sum: x.Sum}
+	v, r.Number = schema.Version{Number: c.nextNumber(r.Subject, x.Sum), ID: x.ID, Sum: x.Sum}, max(r.Number, 0)
+	if x.ID == 0 && len(x.Metadata) == 0 {
+		var err error
+		if v.Inherited, err = c.inherit(r.Subject); err != nil {
+			return v, err
+		}
+	}
 	switch old, isTaken := c.resolveVersion(subjectVersion{r.Subject, r.Number}); {
 	case x.ID == 0 && r.Number != 0 && r.Number != v.Number:
 		return v, schema.Errorf(schema.InvalidSchema, "Invalid schema: it asks for version %d, but the next one is %d", r.Number, v.Number)
@@ -112,10 +143,12 @@ func (c *Change) checkRegistration(r Registration) error {
 		return schema.Errorf(schema.NotPermitted, "subject %q has %d versions: delete some permanently", r.Subject, schema.VersionsMax)
 	case r.Number >= versionLimit:
 		return schema.Errorf(schema.InvalidVersion, "a version is below %d", versionLimit)
-	case !isImporting && (now.Config != r.Compared.Config || !slices.Equal(now.Older, r.Compared.Older)):
+	case isImporting:
+		return nil
+	case now.Config != r.Compared.Config || !slices.Equal(now.Older, r.Compared.Older):
 		return ErrStale
 	}
-	return nil
+	return c.CheckReferences(r.Schema.References)
 }
 
 // versionLimit is the exclusive upper bound for version numbers that a client or another registry supplies. It
@@ -198,8 +231,14 @@ func (c *Change) putUse(id schema.ID, subject string) {
 	}
 }
 
+// putVersion writes the version v if it is new or has changed. A version keeps its inherited metadata if v has none,
+// as in a merge from a registry that does not know such metadata.
 func (c *Change) putVersion(subject string, v schema.Version) {
-	if old, _ := ordered.Get(c.versions, subjectVersion{subject, v.Number}); old != v {
+	old, _ := ordered.Get(c.versions, subjectVersion{subject, v.Number})
+	if v.Inherited == "" && v.Sum == old.Sum {
+		v.Inherited = old.Inherited
+	}
+	if old != v {
 		c.write(effect.Record{Key: keyOf(versionKind, v.Number, subject), Value: encode(v)})
 	}
 }

@@ -26,6 +26,16 @@ type pin struct {
 	by schema.ID
 }
 
+// importer records that the schema with the id `by` references the schema `of` through a version of the subject.
+type importer struct {
+	of, by  schema.ID
+	subject string
+}
+
+func compareImporters(a, b importer) int {
+	return cmp.Or(cmp.Compare(a.of, b.of), cmp.Compare(a.by, b.by), cmp.Compare(a.subject, b.subject))
+}
+
 type use struct {
 	id      schema.ID
 	subject string
@@ -42,8 +52,9 @@ type State struct {
 
 	// The following indexes are derived from the schemas. An imported schema appears in guids twice: under its
 	// imported GUID, and under the GUID derived from its checksum.
-	guids ordered.Map[guidEntry, struct{}]
-	pins  ordered.Map[pin, schema.Version]
+	guids     ordered.Map[guidEntry, struct{}]
+	pins      ordered.Map[pin, schema.Version]
+	importers ordered.Map[importer, struct{}]
 
 	count int
 	bytes int64
@@ -66,7 +77,8 @@ func Empty() *State {
 	return &State{schemas: ordered.New[schema.ID, *schema.Schema](cmp.Compare),
 		versions: ordered.New[subjectVersion, schema.Version](compareSubjectVersions),
 		uses:     ordered.New[use, struct{}](byID), settings: ordered.New[string, schema.Settings](cmp.Compare),
-		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byVersion)}
+		guids: ordered.New[guidEntry, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byVersion),
+		importers: ordered.New[importer, struct{}](compareImporters)}
 }
 
 // Size returns the number of schema ids and the approximate memory of the whole state, in bytes.
@@ -226,16 +238,36 @@ func (s *State) isFreeFor(at subjectVersion, sum schema.Sum) bool {
 	return !isTaken || v.Sum == sum
 }
 
+// PinnedBy iterates over the ids of all schemas that reference the given subject version.
+func (s *State) PinnedBy(subject string, number int32) iter.Seq[schema.ID] {
+	return func(yield func(schema.ID) bool) {
+		at := subjectVersion{subject, number}
+		for p := range ordered.From(s.pins, pin{subjectVersion: at}) {
+			if p.subjectVersion != at || !yield(p.by) {
+				return
+			}
+		}
+	}
+}
+
+// Importers iterates over the references to the schema `id`. It yields the subject that a reference names, and the id
+// of the schema that has the reference.
+func (s *State) Importers(id schema.ID) iter.Seq2[string, schema.ID] {
+	return func(yield func(string, schema.ID) bool) {
+		for x := range ordered.From(s.importers, importer{of: id}) {
+			if x.of != id || !yield(x.subject, x.by) {
+				return
+			}
+		}
+	}
+}
+
 // Referrers returns the ids of the schemas that reference the given subject version and that have a live version
 // themselves.
 func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
-	at := subjectVersion{subject, number}
-	for p := range ordered.From(s.pins, pin{subjectVersion: at}) {
-		if p.subjectVersion != at {
-			break
-		}
-		for range s.VersionsWithID(p.by, Live) {
-			ids = append(ids, p.by)
+	for id := range s.PinnedBy(subject, number) {
+		for range s.VersionsWithID(id, Live) {
+			ids = append(ids, id)
 			break
 		}
 	}

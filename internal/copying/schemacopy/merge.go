@@ -46,7 +46,7 @@ func piecesOf(b schema.Bundle) (pieces []schema.Bundle) {
 		p.Uses = append(p.Uses, u)
 	}
 	for _, s := range b.Subjects {
-		p := withRoom((itemBytes + len(s.Name)) * (1 + len(s.Versions)))
+		p := withRoom((itemBytes+len(s.Name))*(1+len(s.Versions)) + s.InheritedBytes())
 		p.Subjects = append(p.Subjects, s)
 	}
 	return pieces

@@ -56,7 +56,7 @@ func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error
 		for _, v := range s.Versions {
 			placed[v.ID] = true
 		}
-		p.planSubject(s, global)
+		p.planSubject(p.withoutInherited(s), global)
 	}
 	// Other registries keep an id only while some version uses it, so an id without a version gets a soft-deleted
 	// subject of its own.
@@ -141,6 +141,25 @@ func (p *Push) checkSubject(s schema.Subject, unread []schema.Obstacle) error {
 		}
 	}
 	return nil
+}
+
+// withoutInherited returns s without its inherited metadata, and adds an obstacle if the target lacks that metadata.
+// Confluent's API can store metadata only as a part of a schema, and the id would then stand for another schema.
+func (p *Push) withoutInherited(s schema.Subject) schema.Subject {
+	var lacking []int32
+	s.Versions = slices.Clone(s.Versions)
+	for i, v := range s.Versions {
+		if v.Inherited != "" && p.there[versionKey{s.Name, v.Number}].Inherited != v.Inherited {
+			lacking = append(lacking, v.Number)
+		}
+		s.Versions[i].Inherited = ""
+	}
+	if len(lacking) > 0 {
+		p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.Unsupported, Subject: s.Name, Text: fmt.Sprintf(
+			"the inherited metadata of %d version(s) of subject %q, first version %d, cannot go through Confluent's API; "+
+				"an export to a file has it", len(lacking), s.Name, lacking[0])})
+	}
+	return s
 }
 
 func effectiveConfig(own, global schema.Config) schema.Config {

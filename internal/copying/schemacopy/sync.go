@@ -47,10 +47,14 @@ func (h Inventory) Lacking(b schema.Bundle) (due schema.Bundle) {
 	return due
 }
 
-// HasVersions reports whether the inventory has every version of the subject s, in the same state.
+// HasVersions reports whether the inventory has every version of the subject s, in the same state. The inventory
+// may have inherited metadata that s lacks, because a merge never removes it.
 func (h Inventory) HasVersions(s schema.Subject) bool {
 	rest := s.Versions
 	for _, v := range h.subjects[s.Name].Versions {
+		if len(rest) > 0 && rest[0].Inherited == "" {
+			v.Inherited = ""
+		}
 		if len(rest) > 0 && rest[0] == v {
 			rest = rest[1:]
 		}

@@ -20,6 +20,14 @@ type Subject struct {
 	From string `json:"from,omitzero"`
 }
 
+// InheritedBytes returns the size of the metadata that the subject's versions have inherited.
+func (s Subject) InheritedBytes() (n int) {
+	for _, v := range s.Versions {
+		n += len(v.Inherited)
+	}
+	return n
+}
+
 // Use records that a subject has or once had a schema. A principal that may read the subject may therefore fetch
 // the schema by id.
 type Use struct {

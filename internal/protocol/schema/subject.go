@@ -13,6 +13,10 @@ const (
 	VersionsMax     = 10_000
 )
 
+// InheritedBytesMax limits the inherited metadata of all versions of a subject together, because a subject is copied to
+// another registry in one request.
+const InheritedBytesMax = 1 << 20
+
 // Global is the pseudo subject name that selects the settings of the whole registry.
 const Global = ""
 
@@ -48,6 +52,9 @@ type Version struct {
 	ID        ID    `json:"id"`
 	Sum       Sum   `json:"sum,omitzero"`
 	IsDeleted bool  `json:"deleted,omitzero"` // IsDeleted is true if the version is soft-deleted.
+	// Inherited is the metadata, as a JSON object, that a version without metadata of its own has taken over from the
+	// version before it. It is no part of the schema, so the id does not depend on the subject's history.
+	Inherited string `json:"inherited,omitzero"`
 }
 
 // Level is a compatibility level. It determines which versions of a subject must be able to read each other's

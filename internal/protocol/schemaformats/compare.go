@@ -20,6 +20,9 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 	case old.Type != d.Type:
 		return []string{fmt.Sprintf("version %d is %s, and the new schema is %s", older.Number, old.Type, d.Type)}, nil
 	}
+	if err := d.restoreTree(find); err != nil {
+		return nil, err
+	}
 	stored, err := Read(*old, find)
 	if err != nil {
 		return nil, schema.Errorf(schema.InternalError, "version %d cannot be compared: %v", older.Number, err)

@@ -24,16 +24,20 @@ type Draft struct {
 	// StrictErr is the error from strict parsing, or nil. A schema that only passes lax parsing may be looked up
 	// and imported, but not registered.
 	StrictErr error
-	// MayBeReprint is false if IsReprintOf is certain to return false. A schema sent as a Protobuf descriptor is
+	// BareSum is the full sum that the schema would have without metadata.
+	BareSum schema.Sum
+	// mayBeReprint is false if the draft cannot be the Reprinted spelling of another schema. A Protobuf descriptor is
 	// never a reprint, because a descriptor has the same message indexes as its sender's records.
-	MayBeReprint bool
+	mayBeReprint bool
 	// ShortSum is the schema's hash without the positions of proto2 groups, so several schemas can share it.
 	// Imported ids, and ids assigned by earlier builds, use this sum. For a schema without such groups, it equals
 	// the full sum.
 	ShortSum schema.Sum
 	fullSum  schema.Sum
-	parsed   schema.Parsed
-	sentText string // sentText is the text before it was printed, which removes some errors.
+	// form and groups are the parts of the sums that come from the text.
+	form, groups []byte
+	parsed       schema.Parsed // parsed is nil in the result of Compact.
+	sentText     string        // sentText is the text before it was printed, which removes some errors.
 }
 
 // Read parses a schema and computes its sum. The schema's references must already have their ids and sums filled
@@ -65,7 +69,9 @@ func Read(s schema.Schema, find Find) (*Draft, error) {
 	if s.ID != 0 && s.Sum != d.fullSum && s.ID != firstID(d.fullSum) {
 		d.Sum = d.ShortSum
 	}
-	d.MayBeReprint = d.Text == s.Text && (protofile.HasShiftedMessage(d.parsed) || len(groups) > 0)
+	d.form, d.groups = form, groups
+	d.BareSum = sumOf(&schema.Schema{Type: s.Type, References: s.References}, slices.Concat(form, groups))
+	d.mayBeReprint = d.Text == s.Text && (protofile.HasShiftedMessage(d.parsed) || len(groups) > 0)
 	// Check the size limit again, because a Protobuf descriptor grows when it is printed as text.
 	_, err = sourceOf(&d.Schema, find)
 	return d, err
@@ -76,30 +82,6 @@ func firstID(sum schema.Sum) (id schema.ID) {
 		break
 	}
 	return id
-}
-
-// AdoptSum sets the draft's sum to the sum of the stored schema with the given id, if both are the same schema.
-func (d *Draft) AdoptSum(id schema.ID, find Find) {
-	if s := find(id); s != nil {
-		if stored, err := Read(*s, find); err == nil && stored.fullSum == d.fullSum {
-			d.Sum = s.Sum
-		}
-	}
-}
-
-// IsReprintOf reports whether the draft is the Protobuf schema s with its maps and groups moved in front of the
-// nested messages. Confluent's Go client reorders schemas in this way.
-func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
-	if !d.MayBeReprint || s.Type != schema.Protobuf {
-		return false, nil
-	}
-	source, err := SourceOf(s, find)
-	if err != nil {
-		return false, err
-	}
-	source.IsLax = true
-	form, err := protofile.ReprintForm(source)
-	return err == nil && sumOf(s, form) == d.fullSum, err
 }
 
 // Serialize returns a Protobuf schema as a base64-encoded FileDescriptorProto.

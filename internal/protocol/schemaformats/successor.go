@@ -28,8 +28,14 @@ func (d *Draft) TolerateFlawsOf(latest *schema.Schema, find Find) {
 // Warnings returns a message for each thing in the draft that the specification allows but common readers fail on.
 // `latest` is the schema of the subject's latest version, or nil. Warnings never prevent a registration.
 func (d *Draft) Warnings(latest *schema.Schema, level schema.Level, find Find) []string {
+	if d.Type != schema.Avro {
+		return nil
+	}
+	if err := d.restoreTree(find); err != nil {
+		return []string{"the schema was not checked for changes that common readers fail on: " + err.Error()}
+	}
 	warnings := avsc.DefaultWarnings(d.parsed)
-	if latest == nil || d.Type != schema.Avro || latest.Type != schema.Avro {
+	if latest == nil || latest.Type != schema.Avro {
 		return warnings
 	}
 	stored, err := Read(*latest, find)

@@ -15,9 +15,12 @@ import (
 // cluster.
 func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
 	x := permissionFor(key, field)
-	if a.has(c, x, name) {
-		return true
-	}
+	return a.has(c, x, name) || a.admitsWithout(c, x, name)
+}
+
+// admitsWithout reports whether a client that lacks a permission may go on, as in observe mode. It records the request
+// for `acl report` or in the audit log.
+func (a *API) admitsWithout(c *Conn, x *permission, name string) bool {
 	if a.settings().Access.Mode == config.SecurityObserve && !x.administers() && x.extra != guarded && c.Principal != kafka.Operator {
 		a.observe(c, x, name)
 		return true

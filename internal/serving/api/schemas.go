@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/serving/schemaapi"
 )
@@ -52,19 +54,65 @@ func connOf(by schema.Caller) *Conn {
 	return &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: aclCache{closed: true}}
 }
 
-// SchemaRefusal returns why the caller is denied the permission on the topic, or "" if the caller has it. It backs
+// SchemaRefusal returns why the caller is denied the permission on the subject, or "" if the caller has it. It backs
 // schemaapi.Authorizer.Refusal.
-func (a *API) SchemaRefusal(by schema.Caller, perm schemaapi.Permission, topic string) string {
-	if c, row := connOf(by), schemaRows[perm]; !a.may(c, row.key, row.field, topic) {
-		return needs(c, row.key, row.field, topic)
+func (a *API) SchemaRefusal(by schema.Caller, perm schemaapi.Permission, subject string) string {
+	c, row := connOf(by), schemaRows[perm]
+	x := permissionFor(row.key, row.field)
+	if a.hasOnSubject(c, x, subject) {
+		return ""
 	}
-	return ""
+	// Name the ACL that an administrator would create: the topic's for T-key and T-value, and otherwise the subject's.
+	name := schema.TopicOf(subject)
+	asTopic := access.Rule{Resource: access.Topic, Name: name, Principal: access.Everybody, Host: access.Wildcard}
+	isOfTopic := (name != subject || name == kafka.SchemasTopic) && asTopic.WhyUnmatchable() == "" && !a.has(c, x, name)
+	if !isOfTopic {
+		name = access.SubjectPrefix + subject
+	}
+	switch {
+	case a.admitsWithout(c, x, name):
+		return ""
+	case isOfTopic || x.resource != access.Topic:
+		return needs(c, row.key, row.field, name)
+	}
+	return fmt.Sprintf("%s needs the %s permission on subject %q (`holdfast acl create --subject`)", c.Principal, x.op, clipName(subject))
 }
 
-// HasSchemaPermission reports whether the caller has the permission on the topic, without auditing a denial. It
+// HasSchemaPermission reports whether the caller has the permission on the subject, without auditing a denial. It
 // backs schemaapi.Authorizer.Has.
-func (a *API) HasSchemaPermission(by schema.Caller, perm schemaapi.Permission, topic string) bool {
-	return a.sees(connOf(by), schemaRows[perm].key, schemaRows[perm].field, topic)
+func (a *API) HasSchemaPermission(by schema.Caller, perm schemaapi.Permission, subject string) bool {
+	return a.settings().Access.Mode == config.SecurityObserve && by.Principal != kafka.Operator ||
+		a.hasOnSubject(connOf(by), permissionFor(schemaRows[perm].key, schemaRows[perm].field), subject)
+}
+
+// SchemaDescribeRight returns what the ACLs say about describing the subject. It backs
+// schemaapi.Authorizer.DescribeRight.
+func (a *API) SchemaDescribeRight(by schema.Caller, subject string) schemaapi.Right {
+	c, row := connOf(by), schemaRows[schemaapi.Describe]
+	unlessDenied := func(rules *access.Rules, q access.Request) access.Decision {
+		if rules.DeniesSubject(q, subject) {
+			return access.Refused
+		}
+		return access.Allowed
+	}
+	switch {
+	case a.hasOnSubject(c, permissionFor(row.key, row.field), subject):
+		return schemaapi.Allowed
+	case a.ruled(question(c, access.Describe, access.Topic, schema.TopicOf(subject)), unlessDenied):
+		return schemaapi.NotAllowed
+	}
+	return schemaapi.Denied
+}
+
+// hasOnSubject is like has, but decides a permission on a topic by the ACLs of the subject and of its topic together.
+func (a *API) hasOnSubject(c *Conn, x *permission, subject string) bool {
+	topic := schema.TopicOf(subject)
+	if x.resource != access.Topic || c.Principal == kafka.Operator || a.settings().Access.Mode == config.SecurityOff {
+		return a.has(c, x, topic)
+	}
+	decide := func(rules *access.Rules, q access.Request) access.Decision { return rules.DecideSubject(q, subject) }
+	return a.ruled(question(c, x.op, access.Topic, topic), decide) ||
+		x.extra == clusterwide && a.allows(question(c, x.op, access.Cluster, ""))
 }
 
 // CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token

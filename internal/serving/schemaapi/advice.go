@@ -23,7 +23,7 @@ func (r *request) addWarnings(ctx context.Context, verdict map[string]any, d *sc
 	if !r.flag("warnings") {
 		return nil
 	}
-	return r.withCPUSlot(ctx, func() error {
+	return withSlot(ctx, r.s.cpuSlots, func() error {
 		verdict["warnings"] = append([]string{}, d.Warnings(r.latestSchema(subject), r.Basis(subject).Config.Level, r.Schema)...)
 		return nil
 	})

@@ -11,17 +11,21 @@
 //  3. Only a few schemas are parsed at a time, and never under a lock. All requests together hold a bounded number
 //     of bytes.
 //
-// # Files
+// # File map
 //
-//	server.go    the HTTP server and authentication
-//	service.go   forwarding to the leader
-//	cache.go     each broker's cache of schemas by id
-//	routes.go    the route table and its dispatch on the leader
-//	request.go   parameters, bodies and authorization
-//	ids.go       /schemas
-//	subjects.go  reading and deleting under /subjects
-//	register.go  registration, lookup and /compatibility
-//	advice.go    the warnings of /compatibility
-//	settings.go  /config and /mode
-//	transfer.go  export and merge
+//	server.go       the HTTP server and authentication
+//	service.go      forwarding to the leader
+//	cache.go        each broker's cache of schemas by id
+//	parse_cache.go  the leader's cache of what it has parsed
+//	routes.go       the route table and its dispatch on the leader
+//	request.go      parameters, bodies and authorization
+//	imports.go      the permission to read the versions that a readable schema references
+//	ids.go          /schemas
+//	subjects.go     reading and deleting under /subjects
+//	draft.go        the schema in a request body
+//	lookup.go       finding a subject's version by its schema
+//	register.go     registration and /compatibility
+//	advice.go       the warnings of /compatibility
+//	settings.go     /config and /mode
+//	transfer.go     export and merge
 package schemaapi

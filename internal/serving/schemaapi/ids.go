@@ -3,6 +3,7 @@ package schemaapi
 import (
 	"context"
 	"encoding/json"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"holdfast/internal/coordinator/schemastore"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
-	"holdfast/internal/protocol/schemaformats"
 	"holdfast/internal/security/audit"
 )
 
@@ -40,10 +40,7 @@ func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaRespons
 		out.References = append(out.References, schema.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version})
 	}
 	if x.Type == schema.Protobuf && strings.EqualFold(r.query.Get("format"), "serialized") {
-		err = r.withCPUSlot(ctx, func() (err error) {
-			out.Text, err = schemaformats.Serialize(x, r.Schema)
-			return err
-		})
+		out.Text, err = r.serialize(ctx, x)
 	}
 	return out, err
 }
@@ -57,6 +54,7 @@ func (r *request) showVersion(ctx context.Context, subject string, v schema.Vers
 	}
 	out, err := r.show(ctx, x)
 	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.AcceptsGUID
+	out.Metadata = r.Metadata(v)
 	return out, err
 }
 
@@ -69,19 +67,28 @@ func textOf(whole func(context.Context, *request) (any, error)) func(context.Con
 	}
 }
 
+// aclSubjectsOf iterates over the subjects whose ACLs apply to a schema id. An id that no subject uses is authorized as
+// the topic __schemas.
+func (r *request) aclSubjectsOf(id schema.ID) iter.Seq[string] {
+	for range r.SubjectsOf(id) {
+		return r.SubjectsOf(id)
+	}
+	return slices.Values([]string{kafka.SchemasTopic})
+}
+
 // readableSubject returns a subject that uses the schema id and that the caller may describe. The result isSeen is
-// false if there is none. An id that no subject uses is authorized as the topic __schemas.
+// false if there is none.
 func (r *request) readableSubject(id schema.ID) (subject string, isSeen bool) {
-	subject = kafka.SchemasTopic
-	for subject = range r.SubjectsOf(id) {
+	for subject = range r.aclSubjectsOf(id) {
 		if r.mayDescribe(subject) {
 			return subject, true
 		}
 	}
-	return subject, r.mayDescribe(subject)
+	return subject, false
 }
 
-// readable returns the first of the given schemas that the caller may read, and the subject that grants the access.
+// readable returns the first of the given schemas that the caller may read, and the subject that grants the access. The
+// subject is empty if the caller may read the schema only as an import.
 func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, _ error) {
 	ids = slices.DeleteFunc(ids, func(id schema.ID) bool { return r.Schema(id) == nil })
 	if len(ids) == 0 {
@@ -90,6 +97,9 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, 
 	id, isSeen := ids[0], false
 	for i := 0; i < len(ids) && !isSeen; i++ {
 		id = ids[i]
+		if !r.describesUserOf(id) && r.readsIDAsImport(id) {
+			return r.Schema(id), "", nil
+		}
 		subject, isSeen = r.readableSubject(id)
 	}
 	if r.require(Describe, subject) != nil { // Replace the error, because its message would reveal the subject.
@@ -174,7 +184,7 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if size += len(e.subject) + r.Schema(x.ID).Size(); size > listBytesMax {
+		if size += len(e.subject) + r.Schema(x.ID).Size() + len(e.version.Inherited); size > listBytesMax {
 			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20,
 				len(list))
 		}

@@ -1,12 +1,15 @@
 package schemaapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"math"
 	"net/url"
 	"strconv"
 	"strings"
+
+	"golang.org/x/sync/semaphore"
 
 	"holdfast/internal/coordinator/schemastore"
 	"holdfast/internal/coordinator/schemastoresvc"
@@ -28,10 +31,14 @@ type request struct {
 	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
 	// schema.Answer.Subject.
 	grantingSubject string
+	// confirmsDenial is true if a denial depends on the registry's references, which a deposed leader may not know.
+	confirmsDenial bool
+	rights         map[string]Right   // rights holds the results of describeRight.
+	readIDs        map[schema.ID]bool // readIDs holds the results of readsID.
 }
 
 func (s *Service) has(by schema.Caller, perm Permission, subject string) bool {
-	return by.IsBroker || s.o.Authorizer.Has(by, perm, schema.TopicOf(subject))
+	return by.IsBroker || s.o.Authorizer.Has(by, perm, subject)
 }
 
 func (r *request) mayDescribe(subject string) bool { return r.s.has(r.By, Describe, subject) }
@@ -40,7 +47,7 @@ func (r *request) require(perm Permission, subject string) error {
 	if r.By.IsBroker {
 		return nil
 	}
-	if why := r.s.o.Authorizer.Refusal(r.By, perm, schema.TopicOf(subject)); why != "" {
+	if why := r.s.o.Authorizer.Refusal(r.By, perm, subject); why != "" {
 		return schema.Errorf(schema.Forbidden, "%s", why)
 	}
 	return nil
@@ -75,14 +82,22 @@ func (r *request) subject(perm Permission) (string, error) {
 // on the subject.
 func (r *request) subjectVersion(perm Permission) (subject string, number int32, _ error) {
 	subject, err := r.subject(perm)
-	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
-		return subject, schema.Latest, err
+	if err == nil {
+		number, err = r.number()
+	}
+	return subject, number, err
+}
+
+// number returns the version number in the URL path, which may be schema.Latest.
+func (r *request) number() (int32, error) {
+	if strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
+		return schema.Latest, nil
 	}
 	n, err := strconv.ParseInt(r.args[1], 10, 32)
 	if err != nil || n <= 0 {
-		return "", 0, schema.Errorf(schema.InvalidVersion, "%.40q is no version: expected 1 to %d, or latest", r.args[1], math.MaxInt32)
+		return 0, schema.Errorf(schema.InvalidVersion, "%.40q is no version: expected 1 to %d, or latest", r.args[1], math.MaxInt32)
 	}
-	return subject, int32(n), nil
+	return int32(n), nil
 }
 
 func (r *request) flag(name string) bool { return strings.EqualFold(r.query.Get(name), "true") }
@@ -112,21 +127,52 @@ func paged[T any](r *request, list []T) []T {
 	return list
 }
 
+// bodyValuesMax limits the JSON values in a request body. A value of three bytes can take a hundred when it is decoded.
+// The largest merge of one subject has 60,000 values.
+const bodyValuesMax = 100_000
+
+// hasTooManyValues reports whether a JSON text has more than bodyValuesMax commas and opening brackets outside its
+// strings, which bound the number of its values. It allocates nothing.
+func hasTooManyValues(text []byte) bool {
+	// Counting without regard to strings is much faster, and settles nearly every request.
+	if bytes.Count(text, []byte(","))+bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{")) <= bodyValuesMax {
+		return false
+	}
+	n, isQuoted := 0, false
+	for i := 0; i < len(text) && n <= bodyValuesMax; i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			isQuoted = !isQuoted
+		case !isQuoted && (c == ',' || c == '[' || c == '{'):
+			n++
+		}
+	}
+	return n > bodyValuesMax
+}
+
+// decode decodes the request body. A broker's own restore or mirror link is exempt from bodyValuesMax, so that every
+// stored schema can be copied.
 func (r *request) decode(into any) error {
+	if !r.By.IsBroker && hasTooManyValues(r.Body) {
+		return schema.Errorf(schema.TooLarge, "the body has more than %d JSON values, and a schema may have %d references",
+			bodyValuesMax, schema.ReferencesMax)
+	}
 	if err := json.Unmarshal(r.Body, into); err != nil {
 		return schema.Errorf(schema.BadRequest, "the body is not the JSON object that this route takes: %.200s", err)
 	}
 	return nil
 }
 
-// withCPUSlot runs CPU-intensive work, such as parsing, under a concurrency limit. It converts a panic into an
+// withSlot runs CPU-intensive work, such as parsing, under a concurrency limit. It converts a panic into an
 // error, so that a parser bug fails only this request.
-func (r *request) withCPUSlot(ctx context.Context, work func() error) (err error) {
-	if r.s.cpuSlots.Acquire(ctx, 1) != nil {
+func withSlot(ctx context.Context, slots *semaphore.Weighted, work func() error) (err error) {
+	if slots.Acquire(ctx, 1) != nil {
 		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas",
 			leaderWait)
 	}
-	defer r.s.cpuSlots.Release(1)
+	defer slots.Release(1)
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = schema.Errorf(schema.InternalError, "the schema cannot be handled, which is a fault of the broker: %v", cause)

@@ -13,6 +13,13 @@ func (r onlyRight) Has(_ schema.Caller, right Permission, _ string) bool {
 	return right == Permission(r)
 }
 
+func (r onlyRight) DescribeRight(by schema.Caller, subject string) Right {
+	if r.Has(by, Describe, subject) {
+		return Allowed
+	}
+	return NotAllowed
+}
+
 func (r onlyRight) Refusal(by schema.Caller, right Permission, topic string) string {
 	if r.Has(by, right, topic) {
 		return ""

@@ -118,7 +118,8 @@ func (s *Service) serveAsLeader(ctx context.Context, call schema.Call) schema.An
 		return refusal(err)
 	}
 	value, err := x.answer(ctx, r)
-	if status := schema.CodeOf(err).Status(); !r.skipConfirm && status != http.StatusServiceUnavailable && status != http.StatusForbidden {
+	status := schema.CodeOf(err).Status()
+	if !r.skipConfirm && status != http.StatusServiceUnavailable && (status != http.StatusForbidden || r.confirmsDenial) {
 		limited, cancel := context.WithTimeout(ctx, confirmWait)
 		defer cancel()
 		if confirmErr := r.Confirm(limited); confirmErr != nil {

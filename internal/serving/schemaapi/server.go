@@ -94,8 +94,10 @@ func (d *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *httpHandler) answer(r *http.Request) schema.Answer {
+	// A client that names its version is new enough to accept the GUID. Confluent's Python client sends the other
+	// header only in requests with a body.
 	call := schema.Call{Method: r.Method, Target: r.URL.RequestURI(),
-		AcceptsGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != ""}
+		AcceptsGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != "" || r.Header.Get("Confluent-Client-Version") != ""}
 	if r.Method == http.MethodHead {
 		call.Method = http.MethodGet
 	}

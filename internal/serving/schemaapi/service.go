@@ -30,11 +30,11 @@ const (
 	cpuSlotsMax  = 2
 )
 
-// Permission is the ACL operation that a request needs, either on the topic of its subject or on the cluster.
+// Permission is the ACL operation that a request needs, either on its subject or on the cluster.
 type Permission uint8
 
-// These are the permissions that schema registry requests need. All except AlterCluster apply to the subject's
-// topic.
+// These are the permissions that schema registry requests need. All except AlterCluster apply to a subject, through
+// the ACLs of the subject and of the subject's topic.
 const (
 	Describe Permission = iota
 	Write
@@ -43,13 +43,26 @@ const (
 	AlterCluster
 )
 
+// Right is what the ACLs say about one permission of a caller.
+type Right uint8
+
+// These are the values of Right.
+const (
+	NotAllowed Right = iota // NotAllowed means that no ACL allows or denies the permission.
+	Allowed
+	Denied
+)
+
 // Authorizer checks permissions against the broker's ACLs and security.mode.
 type Authorizer interface {
 	// Refusal returns a message that names the permission that the caller lacks, and records the denial in the
 	// audit log. It returns "" if the caller is authorized.
-	Refusal(by schema.Caller, right Permission, topic string) string
+	Refusal(by schema.Caller, right Permission, subject string) string
 	// Has reports whether the caller has the permission, without auditing a denial. It is used to filter responses.
-	Has(by schema.Caller, right Permission, topic string) bool
+	Has(by schema.Caller, right Permission, subject string) bool
+	// DescribeRight returns what the ACLs say about describing the subject. In observe mode it answers as if the ACLs
+	// were enforced, so that `acl report` lists only what enforcing them would deny.
+	DescribeRight(by schema.Caller, subject string) Right
 }
 
 // Options holds the dependencies of a Service. All fields are required.
@@ -64,16 +77,20 @@ type Options struct {
 
 // Service is the schema registry API of one broker. It is safe for concurrent use.
 type Service struct {
-	o        Options
-	cache    cache
-	held     *semaphore.Weighted
-	cpuSlots *semaphore.Weighted
+	o      Options
+	cache  cache
+	held   *semaphore.Weighted
+	parsed parseCache
+	// cpuSlots limits parsing and comparing. decodeSlots limits the decoding of request bodies separately, so that a
+	// request for a cached schema does not wait behind a long parse.
+	cpuSlots, decodeSlots *semaphore.Weighted
 }
 
 // New creates a Service. It starts no goroutines.
 func New(o Options) *Service {
 	turns := min(cpuSlotsMax, max(1, runtime.GOMAXPROCS(0)/2))
-	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns))}
+	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns)),
+		decodeSlots: semaphore.NewWeighted(cpuSlotsMax)}
 }
 
 var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %d MiB on this broker: try again", heldBytesMax>>20)

@@ -36,23 +36,35 @@ func (x configChange) on(c schema.Config) schema.Config {
 	return c
 }
 
-// settingsBytesMax limits the body of a config request, which is decoded without a CPU slot.
+// settingsBytesMax limits the body of a config or mode request, which is decoded without a CPU slot.
 const settingsBytesMax = 16 << 10
 
-func (r *request) configChange() (x configChange, _ error) {
-	var all map[string]any
+// decodeSettings decodes the body into `known`. It also returns all keys of the body, so that the caller can reject the
+// settings that it would otherwise ignore.
+func (r *request) decodeSettings(known any) (all map[string]any, _ error) {
 	if len(r.Body) > settingsBytesMax {
-		return x, schema.Errorf(schema.BodyTooLarge, "settings have at most %d bytes", settingsBytesMax)
+		return nil, schema.Errorf(schema.BodyTooLarge, "settings have at most %d bytes", settingsBytesMax)
 	}
-	if err := cmp.Or(r.decode(&x), r.decode(&all)); err != nil {
+	err := cmp.Or(r.decode(known), r.decode(&all))
+	return all, err
+}
+
+func (r *request) configChange() (x configChange, _ error) {
+	all, err := r.decodeSettings(&x)
+	if err != nil {
 		return x, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		switch value := all[key]; {
 		case key == "compatibilityLevel" && value != nil: // GET /config uses this key, and some clients send it back.
 			x.Level = cmp.Or(x.Level, schema.Level(fmt.Sprint(value)))
-		case key == "compatibility", key == "compatibilityPolicy", key == "normalize", schemaformats.IsEmpty(value),
-			value == "", value == false:
+		case key == "compatibility", key == "compatibilityPolicy", key == "normalize", schemaformats.IsEmpty(value), value == "":
+		// These values ask for what this registry always does.
+		case key == "validateFields" && value == false, key == "validateRules" && value == false,
+			key == "validateNewSchemas" && value == true:
+		case key == "validateNewSchemas":
+			return x, schema.Errorf(schema.NotPermitted, "this registry validates every new schema: leave %q out. To keep a schema that "+
+				"another registry has accepted, use `holdfast schema import`", key)
 		case strings.HasSuffix(key, "RuleSet"):
 			return x, schema.Errorf(schema.InvalidRuleSet, "this registry has no rule sets: leave %.40q out", key)
 		default:
@@ -127,8 +139,14 @@ func putMode(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	var x modeBody
-	if err := r.decode(&x); err != nil {
+	all, err := r.decodeSettings(&x)
+	if err != nil {
 		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if !strings.EqualFold(key, "mode") && !schemaformats.IsEmpty(all[key]) {
+			return nil, schema.Errorf(schema.NotPermitted, "a mode has no setting %.40q: leave it out", key)
+		}
 	}
 	if x.Mode = upper(x.Mode); x.Mode == "" {
 		return nil, schema.Errorf(schema.InvalidMode, "Invalid mode: the body names none")

@@ -1,6 +1,7 @@
 package schemaapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -53,6 +54,9 @@ func listVersions(_ context.Context, r *request) (any, error) {
 func (r *request) version(subject string, number int32, scope schemastore.Scope) (schema.Version, error) {
 	v, err := r.Version(subject, number, scope)
 	if pinned, is := r.Pinned(subject, number); is && err != nil {
+		if deleted, err := r.Version(subject, number, schemastore.OnlyDeleted); err == nil {
+			return deleted, nil
+		}
 		pinned.IsDeleted = true
 		return pinned, nil
 	}
@@ -60,8 +64,12 @@ func (r *request) version(subject string, number int32, scope schemastore.Scope)
 }
 
 func getVersion(ctx context.Context, r *request) (any, error) {
-	subject, number, err := r.subjectVersion(Describe)
-	if err != nil {
+	subject, badName := r.name()
+	number, badNumber := r.number()
+	if err := cmp.Or(badName, badNumber); err != nil {
+		return nil, err
+	}
+	if err := r.requireVersion(subject, number); err != nil {
 		return nil, err
 	}
 	v, err := r.version(subject, number, r.scope())
@@ -93,7 +101,7 @@ func latestWithMetadata(ctx context.Context, r *request) (any, error) {
 		var metadata struct {
 			Properties map[string]string `json:"Properties"`
 		}
-		if x := r.Schema(v.ID); x == nil || json.Unmarshal(x.Metadata, &metadata) != nil {
+		if x := r.Schema(v.ID); x == nil || json.Unmarshal(r.Metadata(v), &metadata) != nil {
 			continue
 		}
 		if slices.EqualFunc(r.query["key"], r.query["value"], func(key, value string) bool { return metadata.Properties[key] == value }) {

@@ -77,7 +77,7 @@ func (e *pageBuilder) fromSubject(first string) {
 		s := schema.Subject{Name: name, Versions: e.r.Versions(name, schemastore.WithDeleted), Settings: e.r.Settings(name)}
 		s.From = e.r.SourceOf(name)
 		e.Subjects = append(e.Subjects, s)
-		e.bytes += itemBytes * len(s.Versions)
+		e.bytes += itemBytes*len(s.Versions) + s.InheritedBytes()
 	}
 	e.fromUse(0, "")
 }
@@ -110,7 +110,7 @@ func (e *pageBuilder) add(x *schema.Schema) {
 		return
 	}
 	e.added[x.ID] = true
-	if _, isSeen := e.r.readableSubject(x.ID); !isSeen {
+	if _, isSeen := e.r.readableSubject(x.ID); !isSeen && !e.r.readsID(x.ID) {
 		e.Hidden++
 		return
 	}

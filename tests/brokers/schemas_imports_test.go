@@ -1,0 +1,140 @@
+package brokers_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+)
+
+// importsRig is a cluster in which ann may write to the topic orders. The schema of orders references version 1 of
+// shop/money, which references version 1 of shop/unit.
+type importsRig struct {
+	*flock
+	admin     *kgo.Client
+	root, ann registryUser
+	unitID    string
+}
+
+const moneyRoute, unitRoute = "/subjects/shop%2Fmoney", "/subjects/shop%2Funit"
+
+func moneySchema(more ...string) string {
+	return referring(avroRecord("Money", append(more, "u:Unit")...), "Unit", "shop/unit", 1)
+}
+
+func orderWithMoney(version int, more ...string) string {
+	return referring(avroRecord("Order", append(more, "m:Money")...), "Money", "shop/money", version)
+}
+
+func withImports(t *testing.T, test func(*testing.T, importsRig)) {
+	busyBubble(t, func(t *testing.T) {
+		f := newFlock(t, 70, 1, "super.users", "User:root", "sasl.enabled.mechanisms", "PLAIN", "sasl.plain.without.encryption", "true",
+			"listeners", "SASL_PLAINTEXT://broker1:9092", "listener.name.sasl_plaintext.plain.sasl.jaas.config",
+			`org.apache.kafka.common.security.plain.PlainLoginModule required user_root="r" user_ann="a" user_bob="b";`).withRegistry()
+		f.startAll()
+		defer f.stopAll()
+		u := f.boxes[0].registry()
+		r := importsRig{flock: f, admin: f.client(kgo.SASL(plain.Auth{User: "root", Pass: "r"}.AsMechanism())),
+			root: u.as("root", "r"), ann: u.as("ann", "a")}
+		defer r.admin.Close()
+		f.setMode(r.admin, "enforce")
+		r.create(kadm.NewACLs().Topics("orders").Allow("User:ann").AllowHosts("*"), kadm.OpWrite)
+		r.unitID = r.root.register("shop%2Funit", avroRecord("Unit"))
+		r.root.register("shop%2Fmoney", moneySchema())
+		r.root.register("shop%2Fmoney", moneySchema("secret:int=0"))
+		r.root.register("orders-value", orderWithMoney(1))
+		test(t, r)
+	})
+}
+
+func (r importsRig) create(acl *kadm.ACLBuilder, op kadm.ACLOperation) {
+	r.t.Helper()
+	acl.ResourcePatternType(kadm.ACLPatternLiteral).Operations(op)
+	if got, err := kadm.NewClient(r.admin).CreateACLs(r.t.Context(), acl); err != nil || got[0].Err != nil {
+		r.t.Fatal(got, err)
+	}
+	<-time.After(time.Second)
+}
+
+func TestSchemas_AReaderMayReadTheExactImports(t *testing.T) {
+	withImports(t, func(t *testing.T, r importsRig) {
+		allowed := [][2]string{{"GET " + moneyRoute + "/versions/1"}, {"GET " + unitRoute + "/versions/1/schema"},
+			{"GET /schemas/ids/" + r.unitID}, {"POST " + unitRoute, avroRecord("Unit")}, {"POST " + moneyRoute, moneySchema()},
+			{"POST " + moneyRoute + "/versions", moneySchema()}, {"POST /subjects/orders-value", orderWithMoney(1)},
+			{"POST /subjects/orders-value/versions", orderWithMoney(1)}}
+		for _, x := range allowed {
+			if status, got := r.ann.ask(x[0], x[1]); status != 200 {
+				t.Errorf("%s: %d %s", x[0], status, got)
+			}
+			r.ann.as("bob", "b").want(x[0], x[1], "!40301")
+		}
+		for _, x := range [][2]string{{"GET " + moneyRoute + "/versions/2"}, {"GET " + moneyRoute + "/versions/3"},
+			{"GET " + unitRoute + "/versions/latest"}, {"GET " + moneyRoute + "/versions"},
+			{"GET " + moneyRoute + "/versions/1/referencedby"}, {"POST " + moneyRoute, moneySchema("secret:int=0")},
+			{"POST " + moneyRoute + "/versions", moneySchema("secret:int=0")},
+			{"POST " + moneyRoute + "/versions", also(moneySchema(), `"version":-1`)},
+			{"POST /subjects/orders-value", orderWithMoney(2)}, {"POST /subjects/orders-key/versions", orderWithMoney(1)},
+			{"POST /subjects/orders-value/versions", orderWithMoney(1, "n:int=0")}} {
+			r.ann.want(x[0], x[1], "!40301")
+		}
+		r.ann.want("GET /subjects", "", `["orders-value"]`)
+		r.ann.want("GET /schemas/ids/"+r.unitID+"/subjects", "", "[]")
+		if _, all := r.ann.ask("GET /holdfast/export", ""); !strings.Contains(all, `"id":`+r.unitID+`,"guid"`) ||
+			strings.Contains(all, "secret") {
+			t.Errorf("the export is %s", all)
+		}
+
+		// The DENY also ends the access to shop/unit, which ann reads only through shop/money.
+		r.create(kadm.NewACLs().Topics("/subjects/shop/money").Deny("User:ann").DenyHosts("*"), kadm.OpDescribe)
+		for _, x := range allowed {
+			r.ann.want(x[0], x[1], "!40301")
+		}
+	})
+}
+
+func TestSchemas_AnACLNamesASubject(t *testing.T) {
+	withImports(t, func(_ *testing.T, r importsRig) {
+		const post = "POST /subjects/orders-value/versions"
+		r.ann.want(post, orderWithMoney(2), `~DESCRIBE permission on subject \"shop/money\"`)
+		r.create(kadm.NewACLs().Topics("/subjects/shop/money").Allow("User:ann").AllowHosts("*"), kadm.OpDescribe)
+		r.ann.want(post, orderWithMoney(2), `~{"id"`)
+		r.ann.want("POST "+moneyRoute+"/versions", moneySchema("n:int=0"), "~WRITE permission on subject")
+		r.ann.want("GET /subjects", "", `["orders-value","shop/money"]`)
+		r.ann.want("GET /subjects/bills-value/versions", "", `~permission on TOPIC \"bills\"`)
+	})
+}
+
+func TestSchemas_ObserveModeReportsNoImport(t *testing.T) {
+	withImports(t, func(t *testing.T, r importsRig) {
+		r.setMode(r.admin, "observe")
+		r.ann.want("POST "+moneyRoute, moneySchema(), `~"version":1`)
+		r.ann.want("GET /schemas/ids/"+r.unitID, "", "~Unit")
+		r.ann.want("GET "+moneyRoute+"/versions/2", "", "~secret")
+		report, err := reportOf(t, r.admin, 1, "/v1/access")
+		if err != nil || !strings.Contains(string(report), "/subjects/shop/money") || strings.Contains(string(report), "shop/unit") {
+			t.Errorf("the report is %s, %v", report, err)
+		}
+	})
+}
+
+func TestSchemas_AnACLForASubjectWaitsForTheUpgrade(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 2, 1, "super.users", "User:ANONYMOUS")
+		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level24/level24.tar.gz")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client()
+		defer c.Close()
+		acl := kadm.NewACLs().Topics("/subjects/a/b").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe).
+			Deny("User:ann").DenyHosts("*")
+		for _, isFinal := range []bool{false, true} {
+			if got, err := kadm.NewClient(c).CreateACLs(t.Context(), acl); err != nil || (got[0].Err == nil) != isFinal {
+				t.Errorf("with the upgrade finalized being %t: %+v, %v", isFinal, got, err)
+			}
+			f.finalize(c)
+		}
+	})
+}
