@@ -19,6 +19,7 @@ const python, golang, javascript, kafkajs, flink = "Python", "Go", "JavaScript",
 // job tells a client program to deserialize Payload or, if there is no payload, to serialize Value.
 type job struct {
 	Registry, Topic     string
+	Login               string // Login is USER:PASSWORD for the registry, or empty.
 	Schema              schemas.Text
 	Whole               string // Whole is the Avro schema with references inlined, as a Flink table has it.
 	Message             string // name of the Protobuf message
@@ -38,7 +39,8 @@ type client struct {
 	command []string
 }
 
-func buildClients(t *testing.T) []client {
+// buildScript compiles the program for the two JavaScript clients, and returns its path.
+func buildScript(t *testing.T) string {
 	dir := rig.TempDir(t)
 	source, err := os.ReadFile("testdata/client.ts")
 	check(t, err)
@@ -47,14 +49,19 @@ func buildClients(t *testing.T) []client {
 	tsc := exec.CommandContext(t.Context(), "node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "client.ts")
 	tsc.Dir = dir
 	output(t, tsc)
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", "testdata/go", "-buildvcs=false", "-o", filepath.Join(dir, "go"))
+	return filepath.Join(dir, "client.js")
+}
+
+func buildClients(t *testing.T) []client {
+	script, program := buildScript(t), filepath.Join(rig.TempDir(t), "go")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", "testdata/go", "-buildvcs=false", "-o", program)
 	build.Env = append(os.Environ(), "CGO_ENABLED=1") // The serializers import the cgo package kafka for its Header type.
 	output(t, build)
 	return []client{
 		{python, schemas.Python(t.Context(), t, "testdata/client.py").Args},
-		{golang, []string{filepath.Join(dir, "go")}},
-		{javascript, []string{"node", filepath.Join(dir, "client.js"), "confluent"}},
-		{kafkajs, []string{"node", filepath.Join(dir, "client.js"), "kafkajs"}},
+		{golang, []string{program}},
+		{javascript, []string{"node", script, "confluent"}},
+		{kafkajs, []string{"node", script, "kafkajs"}},
 		{flink, []string{"java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", schemas.Flink(t), "testdata/Flink.java"}},
 	}
 }

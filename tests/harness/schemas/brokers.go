@@ -22,12 +22,34 @@ type Broker struct {
 // Brokers starts a cluster of n brokers with the schema registry enabled, and waits until all are ready.
 func Brokers(tb testing.TB, n int) []Broker {
 	tb.Helper()
+	return start(tb, n, func(*rig.Place) {})
+}
+
+// BrokersWithACLs is like Brokers, but the brokers enforce ACLs. Each user logs in with SASL/PLAIN or HTTP Basic and
+// the password rig.Password. The user rig.User is a super user.
+func BrokersWithACLs(tb testing.TB, n int, users ...string) []Broker {
+	tb.Helper()
+	jaas := "org.apache.kafka.common.security.plain.PlainLoginModule required"
+	for _, user := range append(users, rig.User) {
+		jaas += fmt.Sprintf(" user_%s=%q", user, rig.Password)
+	}
+	return start(tb, n, func(p *rig.Place) {
+		p.Listeners = "SASL_PLAINTEXT://" + p.Addr
+		p.Set = append(p.Set, "sasl.enabled.mechanisms=PLAIN", "sasl.plain.without.encryption=true", "super.users=User:"+rig.User,
+			"listener.name.sasl_plaintext.plain.sasl.jaas.config="+jaas+";",
+			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+	})
+}
+
+func start(tb testing.TB, n int, configure func(*rig.Place)) []Broker {
+	tb.Helper()
 	places, err := rig.Cluster(rig.TempDir(tb), n)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	var brokers []Broker
 	for _, p := range places {
+		configure(&p)
 		addr := fmt.Sprint("127.0.0.1:", rig.FreePort(tb))
 		p.Set = append(p.Set, "schema.registry.listen="+addr)
 		brokers = append(brokers, Broker{p, rig.StartBroker(tb, rig.Holdfast{}, p), "http://" + addr})

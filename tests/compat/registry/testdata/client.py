@@ -16,6 +16,7 @@ from google.protobuf.message import Message
 
 class Job(TypedDict):
     Registry: str
+    Login: str
     Topic: str
     Schema: dict[str, Any]
     Message: str
@@ -63,7 +64,8 @@ def read(client: sr.SchemaRegistryClient, job: Job, payload: bytes) -> dict[str,
 
 
 def do(job: Job) -> dict[str, str | None]:
-    client = sr.SchemaRegistryClient({"url": job["Registry"]})
+    login = {"basic.auth.user.info": job["Login"]} if job["Login"] else {}
+    client = sr.SchemaRegistryClient({"url": job["Registry"], **login})
     try:
         return read(client, job, b64decode(job["Payload"])) if job["Payload"] else write(client, job)
     except Exception as error:  # the test judges it

@@ -9,6 +9,7 @@ import Ajv2020 from "ajv/dist/2020";
 
 interface Job {
   Registry: string;
+  Login: string;
   Topic: string;
   Schema: { schemaType: "AVRO" | "JSON" | "PROTOBUF"; schema: string; references?: sr.Reference[] };
   Message: string;
@@ -49,7 +50,8 @@ async function write(client: sr.Client, job: Job): Promise<Result> {
 }
 
 async function confluent(job: Job): Promise<Result> {
-  const client = new sr.SchemaRegistryClient({ baseURLs: [job.Registry] });
+  const login = job.Login ? { basicAuthCredentials: { credentialsSource: "USER_INFO" as const, userInfo: job.Login } } : {};
+  const client = new sr.SchemaRegistryClient({ baseURLs: [job.Registry], ...login });
   if (!job.Payload) return write(client, job);
   const kind = { AVRO: sr.AvroDeserializer, JSON: sr.JsonDeserializer, PROTOBUF: sr.ProtobufDeserializer }[job.Schema.schemaType];
   const conf: sr.JsonDeserializerConfig = { validate: true };
