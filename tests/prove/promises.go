@@ -386,7 +386,7 @@ var promises = []promise{
 		text: "Holdfast correctly decodes Avro, Protobuf and JSON Schema records from Confluent's Python serializers, also with " +
 			"Apicurio as the registry",
 		suites: "compat",
-		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio",
+		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio TestConfluentReadsWhatWasEncoded",
 		plain:  true,
 	},
 	{

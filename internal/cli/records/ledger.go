@@ -66,6 +66,9 @@ type ledger struct {
 
 const (
 	stateVersion = 1
+	// stateVersionEncoded is the version of a state with --encode. A release that would resume without encoding does
+	// not know this version.
+	stateVersionEncoded = 2
 	// trimAfter is how many acknowledged bytes at the front of the file make it
 	// worth while to write it anew.
 	trimAfter = 64 << 20
@@ -79,6 +82,13 @@ type stateHeader struct {
 	inputOptions
 }
 
+func headerOf(o inputOptions) stateHeader {
+	if o.Encode.On {
+		return stateHeader{Version: stateVersionEncoded, inputOptions: o}
+	}
+	return stateHeader{Version: stateVersion, inputOptions: o}
+}
+
 // createLedger begins a new pair of files. A file that still holds input is
 // never overwritten.
 func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
@@ -90,7 +100,7 @@ func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	header, err := json.Marshal(stateHeader{Version: stateVersion, inputOptions: o})
+	header, err := json.Marshal(headerOf(o))
 	if err != nil {
 		return nil, err
 	}
@@ -158,9 +168,12 @@ func (l *ledger) load(o *inputOptions) error {
 	l.size = st.Size()
 	first, rest, found := bytes.Cut(text, []byte("\n"))
 	var h stateHeader
-	if found && json.Unmarshal(first, &h) == nil && h.Version == stateVersion {
+	if found && json.Unmarshal(first, &h) == nil && h.Version == headerOf(h.inputOptions).Version {
 		if o.Topic != "" && o.Topic != h.Topic {
 			return failure.Usagef("--resume %s: its records belong to topic %s, not %s", l.path, h.Topic, o.Topic)
+		}
+		if o.Encode.On && !h.Encode.On {
+			return failure.Usagef("--resume %s: its records were read without --encode, and are sent as they are; remove the flag", l.path)
 		}
 		*o, l.header = h.inputOptions, text[:len(first)+1]
 		l.acked, l.ended = parseState(string(rest), l.size)
@@ -172,9 +185,9 @@ func (l *ledger) load(o *inputOptions) error {
 		// The state is gone or was never complete: everything counts as not
 		// acknowledged, and flags have to say what it is.
 		if o.Topic == "" {
-			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, and -f if you used it before", l.path, l.path)
+			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, and -f and --encode if you used them before", l.path, l.path)
 		}
-		header, err := json.Marshal(stateHeader{Version: stateVersion, inputOptions: *o})
+		header, err := json.Marshal(headerOf(*o))
 		if err != nil {
 			return err
 		}

@@ -52,6 +52,11 @@ writes: keys, values, headers and times, and with --keep-partitions the partitio
 that, keys choose the partition as in Java's client, which differs from librdkafka's.
 --csv turns every row into a JSON object.
 
+--encode reads each value as JSON, and writes it as Avro, Protobuf or JSON Schema with the latest
+version of the subject TOPIC-value. Keys are encoded too if the subject TOPIC-key exists. It accepts
+what consume --decode prints, and stops at the first record that does not fit. --schema-id, --message
+and --schema-registry imply --encode.
+
 --unacked-file FILE keeps the input that was not acknowledged. All input is saved to the
 file before it is sent, and the file is removed once everything is acknowledged. After a
 failure it contains exactly the unacknowledged input; after kill -9 of this program it
@@ -74,6 +79,7 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
   echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
   holdfast produce orders --csv --key-column id < orders.csv
+  echo '{"id":7}' | holdfast produce orders --encode  with the topic's schema
   holdfast consume orders --read-committed -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
   holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
   holdfast produce orders --transaction < lines.txt   all lines or none
@@ -116,6 +122,7 @@ func (a *app) produceCommand() *cobra.Command {
 	f.DurationVar(&o.giveUpAfter, "timeout", 0, "the same as --give-up-after")
 	_ = f.MarkHidden("timeout")
 	o.transaction.addFlags(a, cmd)
+	a.encodeFlags(cmd, &o.input.Encode)
 	cmd.MarkFlagsMutuallyExclusive("unacked-file", "resume")
 	cmd.MarkFlagsMutuallyExclusive("csv", "format")
 	cmd.MarkFlagsMutuallyExclusive("keep-partitions", "partition")
@@ -142,6 +149,8 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	if o.compression != "" {
 		c.Compression = o.compression
 	}
+	// The flag --schema-registry asks for encoding, but a registry in the environment or in a profile does not.
+	o.input.Encode.On = o.input.Encode != encodeOptions{} || a.SchemaRegistry != ""
 	txn, err := newTransaction(cmd, o, c.Acks)
 	if err != nil {
 		return err
@@ -279,6 +288,9 @@ func (p *producing) connect(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil:
+			if err := p.loadSchemas(ctx); err != nil {
+				return err
+			}
 			return p.txn.begin(ctx, p.cl)
 		case tries <= looks || connect.IsSecurityError(err):
 			if why := connect.ExplainSecured(ctx, p.client, err); why != nil {

@@ -33,6 +33,8 @@ type inputOptions struct {
 	CSV       bool   `json:"csv,omitempty"`
 	KeyColumn string `json:"key_column,omitempty"`
 	Separator string `json:"separator,omitempty"` // of the columns; empty: the first row tells
+	// Encode says whether and how keys and values are encoded with a schema.
+	Encode encodeOptions `json:"encode,omitzero"`
 }
 
 // asWritten reports whether the input is what consume -f jsonl writes.
@@ -69,7 +71,7 @@ func (o inputOptions) parser(s *source, say func(format string, args ...any)) (r
 		}
 		return &csvParser{in: csvLines{lines: newLineReader(s)}, say: say, key: o.KeyColumn, comma: comma}, nil
 	case o.asWritten():
-		return jsonlParser{newLineReader(s), o.KeepPartitions}, nil
+		return &jsonlParser{lines: newLineReader(s), needsPartition: o.KeepPartitions, readsDecoded: o.Encode.On}, nil
 	}
 	p, err := kgo.NewRecordReader(s, o.Format)
 	if err != nil {
@@ -117,6 +119,8 @@ type input struct {
 	start, end int64  // bytes of the kept input; meaningful with a ledger only
 	where      string // for people: "line 7"
 	from       int32  // the partition that a line of -f jsonl names; -1: none
+	// decoded holds the fields that consume --decode has added to a line of -f jsonl. It is read only for --encode.
+	decoded printedDecoding
 }
 
 // source turns bytes into records and knows where each one begins and ends.
@@ -189,8 +193,8 @@ func (s *source) next() (input, error) {
 			// one record of two.
 			return in, fmt.Errorf("input %s does not match the format given with -f; nothing from there on was sent", in.where)
 		}
-		if _, copied := s.parser.(jsonlParser); copied {
-			in.from = in.record.Partition
+		if jsonl, copied := s.parser.(*jsonlParser); copied {
+			in.from, in.decoded = in.record.Partition, jsonl.decoded
 		}
 		s.records++
 		return in, nil

@@ -56,6 +56,8 @@ func (l lineReader) next() ([]byte, error) {
 type jsonlParser struct {
 	lines          lineReader
 	needsPartition bool
+	readsDecoded   bool
+	decoded        printedDecoding // decoded belongs to the last line that was read, if readsDecoded is true.
 }
 
 // writtenRecord is printedRecord, as far as it says what to write. What a line may lack is
@@ -71,7 +73,7 @@ type writtenRecord struct {
 }
 
 // ReadRecord implements recordParser.
-func (p jsonlParser) ReadRecord() (*kgo.Record, error) {
+func (p *jsonlParser) ReadRecord() (*kgo.Record, error) {
 	for {
 		line, err := p.lines.next()
 		if err != nil {
@@ -79,6 +81,9 @@ func (p jsonlParser) ReadRecord() (*kgo.Record, error) {
 		}
 		if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(command.ByteOrderMark))); len(line) > 0 {
 			r, err := parseWritten(line)
+			if p.decoded = (printedDecoding{}); err == nil && p.readsDecoded {
+				err = json.Unmarshal(line, &p.decoded)
+			}
 			if err == nil && p.needsPartition && r.Partition < 0 {
 				return nil, errors.New(`--keep-partitions needs "partition" in every line, with a number from 0`)
 			}

@@ -36,6 +36,7 @@ type producing struct {
 	cl        *kgo.Client
 	source    *source
 	template  kgo.Record
+	encoder   *recordEncoder // encoder is nil without --encode. connect sets it.
 	ackFormat *kgo.RecordFormatter
 	acksNone  bool
 	waits     *waits
@@ -169,6 +170,10 @@ func (p *producing) send(ctx context.Context) {
 	<-p.begunReading
 	for {
 		in, err := p.source.next()
+		if err == nil {
+			p.dress(in.record)
+			err = p.encoder.encode(ctx, in)
+		}
 		if err != nil {
 			if !errors.Is(err, io.EOF) && p.keep != nil {
 				err = p.keepRest(err)
@@ -181,7 +186,6 @@ func (p *producing) send(ctx context.Context) {
 			p.readEnd <- io.EOF
 			return
 		}
-		p.dress(in.record)
 		p.cl.Produce(ctx, in.record, func(r *kgo.Record, err error) { p.answered(number, in, r, err) })
 	}
 }

@@ -25,6 +25,8 @@ type pages struct {
 	timing  Timing
 	// downloads is a semaphore with one element for each download in progress.
 	downloads chan struct{}
+	// encodings is a semaphore with one element for each key or value that is being encoded with a schema.
+	encodings chan struct{}
 }
 
 // Pages returns the page set for records, which decodes records with the cluster's own schema registry.
@@ -39,7 +41,7 @@ func WithTiming(at Timing) console.PageSet { return newPageSet(at, nil) }
 
 func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, timing: at, downloads: make(chan struct{}, 2),
-		decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
+		encodings: make(chan struct{}, 2), decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
 	return console.PageSet{
 		Templates: templates,
 		Style:     style,
@@ -53,8 +55,8 @@ func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 			"GET /topics/{topic}/records/tail":                        p.tail,
 			"GET /topics/{topic}/records/{partition}/{offset}":        p.showRecord,
 			"GET /topics/{topic}/records/{partition}/{offset}/{part}": p.download,
-			"GET /topics/{topic}/records/write":                       writeForm,
-			"POST /topics/{topic}/records/write":                      write,
+			"GET /topics/{topic}/records/write":                       p.writeForm,
+			"POST /topics/{topic}/records/write":                      p.write,
 		},
 	}
 }

@@ -23,11 +23,12 @@ type writePage struct {
 	Records string // Records is the URL of the topic's record list.
 	Last    int    // Last is the topic's highest partition number.
 	Problem *console.Problem
+	Schemas topicSchemas
 	// Unknown is true if the record may have been stored despite the error.
 	Unknown bool
 }
 
-func showForm(r *console.Request, data writePage, status int) error {
+func (p *pages) showForm(r *console.Request, data writePage, status int) error {
 	topic, err := openTopic(r)
 	// After a failed produce, showing the user's input and that failure matters more than this error.
 	if err != nil && data.Problem == nil {
@@ -36,24 +37,30 @@ func showForm(r *console.Request, data writePage, status int) error {
 	if err == nil {
 		data.Last = len(topic.Partitions) - 1
 	}
+	if data.Schemas = p.topicSchemas(r); data.Values == nil {
+		data.Values = withSchemasSelected(data.Schemas)
+	}
 	data.Records = recordsURL(r.PathValue("topic"))
 	return r.Render(console.Page{Topic: r.PathValue("topic"), Template: "write", Data: data, Status: status})
 }
 
-func writeForm(r *console.Request) error { return showForm(r, writePage{}, http.StatusOK) }
+func (p *pages) writeForm(r *console.Request) error { return p.showForm(r, writePage{}, http.StatusOK) }
 
-func write(r *console.Request) error {
+func (p *pages) write(r *console.Request) error {
 	if !r.PostForm.Has("value") {
 		return failure.Usagef("the form has no value, and nothing was written")
 	}
 	record, err := recordOf(r.PostForm)
+	if err == nil {
+		err = p.encodeParts(r, record)
+	}
 	if err == nil {
 		record.Topic, record.Timestamp = r.PathValue("topic"), r.Conn.Clock.Now()
 		err = produce.ProduceOne(r.Context(), r.Conn.Client, record)
 	}
 	if err != nil {
 		problem := console.Explain(err)
-		return showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownOutcome)},
+		return p.showForm(r, writePage{Values: r.PostForm, Problem: &problem, Unknown: errors.Is(err, produce.ErrUnknownOutcome)},
 			http.StatusUnprocessableEntity)
 	}
 	// A user without read permission is sent back to the form. The record's page would deny access, which would
@@ -102,10 +109,11 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 }
 
 // parseBytes converts the text of a form field to bytes. `as` is the format: text, JSON, hex or tombstone.
+// JSON for a schema is returned as text, and is encoded by encodeParts.
 func parseBytes(field, text, as string) ([]byte, error) {
 	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // Browsers submit each line break as CRLF.
 	switch {
-	case as == "" || as == viewText:
+	case as == "" || as == viewText || as == asSchema:
 		return b, nil
 	case as == viewJSON:
 		if err := json.Unmarshal(b, new(json.RawMessage)); err != nil {

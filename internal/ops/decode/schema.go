@@ -2,7 +2,6 @@ package decode
 
 import (
 	"fmt"
-	"io/fs"
 
 	"holdfast/internal/ops/decode/avro"
 	"holdfast/internal/ops/decode/jsonout"
@@ -32,15 +31,7 @@ func parse(s schemalookup.Schema) (schema, error) {
 type avroSchema struct{ *avro.Schema }
 
 func parseAvro(s schemalookup.Schema) (schema, error) {
-	var texts []string
-	seen := map[string]bool{}
-	for _, r := range s.References {
-		if !seen[r.Text] {
-			texts = append(texts, r.Text)
-		}
-		seen[r.Text] = true
-	}
-	parsed, err := avro.Parse(append(texts, s.Text)...)
+	parsed, err := avro.ParseSource(s.Source())
 	return avroSchema{parsed}, err
 }
 
@@ -54,16 +45,7 @@ func (s avroSchema) write(w *jsonout.Writer, f frame) string {
 type protobufSchema struct{ *protobuf.File }
 
 func parseProtobuf(s schemalookup.Schema) (schema, error) {
-	texts := map[string]string{}
-	for _, r := range s.References {
-		texts[r.Name] = r.Text
-	}
-	file, err := protobuf.Compile("(schema)", s.Text, func(name string) (string, error) {
-		if text, ok := texts[name]; ok {
-			return text, nil
-		}
-		return "", fmt.Errorf("not among the references: %w", fs.ErrNotExist)
-	})
+	file, err := protobuf.CompileSource(s.Source())
 	return protobufSchema{file}, err
 }
 

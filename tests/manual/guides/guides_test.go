@@ -42,6 +42,8 @@ func besideThreeBrokers(t *testing.T) guides.Shell {
 
 func TestWriteAndRead(t *testing.T) { besideThreeBrokers(t).Type(t, "write-and-read.md") }
 
+func TestEncode(t *testing.T) { besideThreeBrokers(t).Type(t, "encode.md") }
+
 //go:embed testdata/connect.xml
 var connect []byte
 

@@ -1,4 +1,4 @@
-// Package avro converts Avro's binary encoding to JSON, for package decode.
+// Package avro converts Avro's binary encoding to JSON for package decode, and back for package encode.
 //
 // Package avsc parses the schemas. The data is read by this package's own code, because the limits must be enforced
 // during reading: ten bytes can encode an array of a billion nulls.

@@ -15,13 +15,14 @@ type Schema struct {
 	name string
 }
 
-// node is an Avro type, compiled for decoding. Recursive types form cycles of nodes.
+// node is an Avro type, compiled for decoding and encoding. Recursive types form cycles of nodes.
 type node struct {
 	kind     avsc.Kind
 	children []*node  // children holds a record's fields, a union's branches, or the element type of an array or map.
 	labels   []string // labels holds JSON-quoted field names, each with its colon, or enum symbols.
 	size     int      // size is the length of a fixed type.
 	logical  logicalType
+	source   *avsc.Type
 }
 
 // Parse parses the last of `texts` as an Avro schema. The earlier texts are the schemas that it references.
@@ -30,9 +31,21 @@ func Parse(texts ...string) (*Schema, error) {
 		return nil, errors.New("no schema")
 	}
 	last := len(texts) - 1
-	source := schema.Source{Text: texts[last], IsLax: true}
+	source := schema.Source{Text: texts[last]}
 	for i, text := range texts[:last] {
 		source.Imports = append(source.Imports, schema.Import{Name: strconv.Itoa(i + 1), Text: text})
+	}
+	return ParseSource(source)
+}
+
+// ParseSource parses a schema that a registry has accepted. A text that is imported more than once is parsed once.
+func ParseSource(s schema.Source) (*Schema, error) {
+	source, seen := schema.Source{Text: s.Text, IsLax: true}, map[string]bool{}
+	for _, imported := range s.Imports {
+		if !seen[imported.Text] {
+			source.Imports = append(source.Imports, imported)
+		}
+		seen[imported.Text] = true
 	}
 	root, err := avsc.ParseType(source)
 	if err != nil {
@@ -50,7 +63,7 @@ func (known nodes) compile(t *avsc.Type) *node {
 	if n := known[t]; n != nil {
 		return n
 	}
-	n := &node{kind: t.Kind, size: t.Size, logical: logicalOf(t)}
+	n := &node{kind: t.Kind, size: t.Size, logical: logicalOf(t), source: t}
 	known[t] = n
 	for _, symbol := range t.Symbols {
 		n.labels = append(n.labels, jsonout.Quote(symbol))

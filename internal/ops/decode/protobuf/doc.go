@@ -1,5 +1,5 @@
-// Package protobuf converts Protobuf messages to JSON, for package decode. Package protofile parses the .proto
-// files.
+// Package protobuf converts Protobuf messages to JSON for package decode, and back for package encode. Package
+// protofile parses the .proto files.
 //
 // The output follows Protobuf's standard JSON mapping. It uses the field names from the .proto file, and includes
 // zero values for fields without presence. The one deviation is that confluent.type.Decimal is written as a string

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -34,18 +35,40 @@ func Compile(name, text string, imports Source) (*File, error) {
 	return &File{root: linked.Root, files: linked.Files, types: dynamicpb.NewTypes(linked.Files)}, nil
 }
 
+// CompileSource compiles a schema from a registry, which may import only its references and the built-in files.
+func CompileSource(s schema.Source) (*File, error) {
+	texts := map[string]string{}
+	for _, imported := range s.Imports {
+		texts[imported.Name] = imported.Text
+	}
+	return Compile("(schema)", s.Text, func(name string) (string, error) {
+		if text, ok := texts[name]; ok {
+			return text, nil
+		}
+		return "", fmt.Errorf("not among the references: %w", fs.ErrNotExist)
+	})
+}
+
 // Named returns the message type with the given full name, or with that name in the file's package. An empty name
 // selects the file's only top-level message.
 func (f *File) Named(name string) (Message, error) {
+	found, err := f.find(name)
+	if err != nil {
+		return Message{}, err
+	}
+	return Message{file: f, descriptor: standardOf(found)}, nil
+}
+
+func (f *File) find(name string) (protoreflect.MessageDescriptor, error) {
 	top := f.root.Messages()
 	if name == "" && top.Len() == 1 {
-		return Message{file: f, descriptor: standardOf(top.Get(0))}, nil
+		return top.Get(0), nil
 	}
 	for _, full := range []string{strings.TrimPrefix(name, "."), string(f.root.Package()) + "." + name} {
-		// The error is ignored; found is nil if there is no match.
-		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(full))
+		// The error is ignored; found is nil if there is no match. A package's dashes are linked as underscores.
+		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(full, "-", "_")))
 		if descriptor, ok := found.(protoreflect.MessageDescriptor); ok {
-			return Message{file: f, descriptor: standardOf(descriptor)}, nil
+			return descriptor, nil
 		}
 	}
 	var have []string
@@ -53,9 +76,9 @@ func (f *File) Named(name string) (Message, error) {
 		have = append(have, string(top.Get(i).FullName()))
 	}
 	if name == "" {
-		return Message{}, fmt.Errorf("name one of the messages of %s: %v", f.root.Path(), have)
+		return nil, fmt.Errorf("name one of the messages of %s: %v", f.root.Path(), have)
 	}
-	return Message{}, fmt.Errorf("%s has no message %s; it has %v", f.root.Path(), name, have)
+	return nil, fmt.Errorf("%s has no message %s; it has %v", f.root.Path(), name, have)
 }
 
 // Indexes identifies a message type by its position in the .proto file, with one index per nesting level.

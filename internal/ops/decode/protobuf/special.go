@@ -13,21 +13,43 @@ import (
 // special returns the function that writes a message type with its own JSON form, such as Timestamp or Any. It
 // returns nil for ordinary types.
 func (p printer) special(of protoreflect.MessageDescriptor) func(protoreflect.Message) {
-	if isDecimal(of) {
+	switch formOf(of) {
+	case decimalForm:
 		return p.decimal
-	}
-	file := of.ParentFile()
-	if file.Package() != "google.protobuf" || protofile.StandardFile(file.Path()) != file || of.IsMapEntry() {
-		return nil
-	}
-	switch file.Path() {
-	case "google/protobuf/any.proto":
+	case anyForm:
 		return p.any
-	case "google/protobuf/timestamp.proto", "google/protobuf/duration.proto", "google/protobuf/wrappers.proto",
-		"google/protobuf/struct.proto", "google/protobuf/field_mask.proto":
+	case wellKnownForm:
 		return p.wellKnown
 	}
 	return nil
+}
+
+// jsonForm says how a message type appears in JSON.
+type jsonForm uint8
+
+const (
+	objectForm jsonForm = iota
+	decimalForm
+	anyForm
+	wellKnownForm
+)
+
+func formOf(of protoreflect.MessageDescriptor) jsonForm {
+	if isDecimal(of) {
+		return decimalForm
+	}
+	file := of.ParentFile()
+	if file.Package() != "google.protobuf" || protofile.StandardFile(file.Path()) != file || of.IsMapEntry() {
+		return objectForm
+	}
+	switch file.Path() {
+	case "google/protobuf/any.proto":
+		return anyForm
+	case "google/protobuf/timestamp.proto", "google/protobuf/duration.proto", "google/protobuf/wrappers.proto",
+		"google/protobuf/struct.proto", "google/protobuf/field_mask.proto":
+		return wellKnownForm
+	}
+	return objectForm
 }
 
 // These are the field numbers of confluent.type.Decimal and google.protobuf.Any.

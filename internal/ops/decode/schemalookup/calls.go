@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"holdfast/internal/protocol/schema"
 )
@@ -21,8 +22,8 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 // describes the registry's location in error messages.
 func NewWithCall(where string, ask CallFunc) *Client { return &Client{address: where, callFunc: ask} }
 
-func (c *Client) call(ctx context.Context, path string, into *schemaResponse) error {
-	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", AcceptsGUID: true})
+func (c *Client) call(ctx context.Context, path string, s scope, into any) error {
+	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=" + strconv.FormatBool(bool(s)), AcceptsGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return err

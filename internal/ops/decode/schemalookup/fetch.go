@@ -1,6 +1,7 @@
 package schemalookup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,9 @@ type Schema struct {
 	// References lists direct and indirect references. Each comes after the schemas that it references itself.
 	References []Reference
 	Bytes      int // Bytes is the total size of all texts.
+	// graph holds the referenced schemas and then the schema itself, if two references have the same name and
+	// different texts. The id in each of its references is a position in graph, counted from 1.
+	graph []schema.Schema
 }
 
 // Reference is a referenced schema, with the name under which it is imported.
@@ -57,11 +61,27 @@ type schemaResponse struct {
 	Type       string               `json:"schemaType"`
 	References []sr.SchemaReference `json:"references"`
 	IsDisputed bool                 `json:"disputed"`
+	ID         uint32               `json:"id"`
+	Version    int                  `json:"version"`
 }
 
+func (a schemaResponse) schemaType() string { return cmp.Or(a.Type, Avro) }
+
+// scope says whether a request to the cluster's registry also finds soft-deleted versions.
+type scope bool
+
+const live, withDeleted scope = false, true
+
 // Fetch returns a schema with its references. The error is ErrNotFound, an *UnavailableError, or another error that
-// says why the schema is unusable.
-func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
+// says why the schema is unusable. For a JSON Schema it returns only the type, because decoding does not validate.
+func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) { return c.fetch(ctx, id, false) }
+
+// FetchWhole is like Fetch, but also returns the text and the references of a JSON Schema.
+func (c *Client) FetchWhole(ctx context.Context, id ID) (Schema, error) {
+	return c.fetch(ctx, id, true)
+}
+
+func (c *Client) fetch(ctx context.Context, id ID, needsJSONText bool) (Schema, error) {
 	path := "/schemas/ids/" + id.String()
 	if id.GUID != "" {
 		path = "/schemas/guids/" + url.PathEscape(id.GUID)
@@ -69,37 +89,44 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	if id.Number > math.MaxInt32 { // Registries cannot parse such an id, and would respond as if the URL were wrong.
 		return Schema{}, ErrNotFound
 	}
-	root, err := c.get(ctx, path)
+	root, err := c.get(ctx, path, withDeleted)
 	if err != nil {
 		return Schema{}, err
 	}
 	if root.IsDisputed {
 		return Schema{}, schema.ErrDisputed
 	}
-	f := referenceFetcher{client: c, schema: Schema{Type: root.Type, Text: *root.Text}, texts: map[version]*string{}}
-	if root.Type == "" {
-		f.schema.Type = Avro
-	}
-	if root.Type == JSON { // JSON payloads are not validated, so the schema's text is not needed.
+	f := referenceFetcher{client: c, schema: Schema{Type: root.schemaType(), Text: *root.Text}, texts: map[version]*string{},
+		positions: map[version]schema.ID{}}
+	if root.Type == JSON && !needsJSONText {
 		return Schema{Type: JSON}, nil
 	}
-	err = f.follow(ctx, root)
+	if err = f.follow(ctx, root); err == nil && f.schema.hasTwoVersions() {
+		f.addToGraph(root)
+		f.schema.graph = f.graph
+	}
 	return f.schema, err
 }
 
-func (c *Client) get(ctx context.Context, path string) (schemaResponse, error) {
+func (c *Client) get(ctx context.Context, path string, s scope) (schemaResponse, error) {
 	var a schemaResponse
-	if c.callFunc != nil {
-		if err := c.call(ctx, path, &a); err != nil {
-			return a, err
-		}
-	} else if err := c.api.Do(ctx, http.MethodGet, path, nil, &a); err != nil {
-		return a, c.classifyError(err)
+	if err := c.getJSON(ctx, path, s, &a); err != nil {
+		return a, err
 	}
 	if a.Text == nil {
 		return a, c.unavailable(Failed, errors.New("its answer holds no schema"))
 	}
 	return a, nil
+}
+
+func (c *Client) getJSON(ctx context.Context, path string, s scope, into any) error {
+	if c.callFunc != nil {
+		return c.call(ctx, path, s, into)
+	}
+	if err := c.api.Do(ctx, http.MethodGet, path, nil, into); err != nil {
+		return c.classifyError(err)
+	}
+	return nil
 }
 
 type version struct {
@@ -112,7 +139,9 @@ type referenceFetcher struct {
 	client *Client
 	schema Schema
 	// A value in texts is nil while that version's references are being fetched, which reveals cycles.
-	texts map[version]*string
+	texts     map[version]*string
+	graph     []schema.Schema
+	positions map[version]schema.ID // positions holds the position of each fetched version in graph.
 }
 
 func (f *referenceFetcher) follow(ctx context.Context, from schemaResponse) error {
@@ -155,7 +184,8 @@ func (f *referenceFetcher) text(ctx context.Context, v version) (string, error) 
 		number = "latest"
 	}
 	// Include soft-deleted versions, because records may still use them.
-	a, err := f.client.get(sr.WithParams(ctx, sr.ShowDeleted), "/subjects/"+url.PathEscape(v.subject)+"/versions/"+number)
+	a, err := f.client.get(sr.WithParams(ctx, sr.ShowDeleted), "/subjects/"+url.PathEscape(v.subject)+"/versions/"+number,
+		withDeleted)
 	if errors.Is(err, ErrNotFound) {
 		return "", fmt.Errorf("it refers to version %d of subject %q, which is not in the registry", v.number, v.subject)
 	}
@@ -165,6 +195,6 @@ func (f *referenceFetcher) text(ctx context.Context, v version) (string, error) 
 	if err := f.follow(ctx, a); err != nil {
 		return "", err
 	}
-	f.texts[v] = a.Text
+	f.texts[v], f.positions[v] = a.Text, f.addToGraph(a)
 	return *a.Text, nil
 }
