@@ -55,7 +55,9 @@ func TestDeadLetters_AgainAndAgain(t *testing.T) {
 	}
 	q.run("group", "resend", q.name, "-y", "--cause", "exhausted").want(t, 0, "Not picked:      1")
 	q.run("group", "resend", q.name, "-y", "--since", "-2h", "--until", "-1h").want(t, 0, "Not picked:      1")
-	q.run("group", "resend", q.name, "-y", "--topic", "other").want(t, 0, "Not picked:      1")
+	q.run("group", "resend", q.name, "-y", "--topic", "other").want(t, 0, "Not picked:      1", "no job was sent")
+	q.run("group", "resend", "misspelt", "-y", "--from", "dlq.again").want(t, 0, "has no dead letters of group misspelt")
+	q.run("group", "resend", q.name, "-y", "--to", "dlq.again").want(t, 11, "name a retry topic")
 	q.run("group", "resend", q.name, "-y", "--topic", q.name, "--cause", "rejected", "--since", "-1h").want(t, 0, "sent 1 job(s)")
 	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
 	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })

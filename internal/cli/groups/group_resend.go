@@ -103,6 +103,12 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 		if dryRun {
 			result = "would-send"
 			defer a.Talk("nothing was changed on %s", a.Target)
+		} else {
+			defer a.Talk("no job was sent on %s", a.Target)
+		}
+		// With --from, no earlier step notices a misspelt group.
+		if order.From != "" && p.IsWhole() && p.Jobs+p.SentBefore+p.NotPicked == 0 {
+			defer a.Talk("topic %s has no dead letters of group %s; check both names", display.Clean(p.DeadLetterTopic), display.Clean(p.Group))
 		}
 		return display.CmpOr(a.Show(resendResult{p.Report, result, a.Target}, planned), statusOf(p.Report))
 	}

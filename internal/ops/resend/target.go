@@ -63,6 +63,8 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 		t.obstacle = &obstacle{Refused, "you may not write to topic " + name}
 	case err != nil:
 		t.obstacle = &obstacle{Refused, err.Error()}
+	case r.plan.To != "" && (name == r.deadLetterTopic.name || name == LedgerOf(r.deadLetterTopic.name)):
+		t.obstacle = &obstacle{Refused, "--to names the dead letter topic or its tracking topic: name a retry topic"}
 	case name == r.deadLetterTopic.name || name == LedgerOf(r.deadLetterTopic.name) || t.partitions == 0:
 		t.obstacle = &obstacle{Refused, "no job can be from that topic"}
 	case r.plan.unwritable[name] != "":
