@@ -62,6 +62,46 @@ func TestArchive_RestoresTheOffsetsOfADeletedGroup(t *testing.T) {
 	a.run("group describe workers -O jsonl").want(t, 0, `"type":"share"`, `"committed":7`)
 }
 
+// A reset to the end also commits offsets in partitions that the group had never read.
+func TestArchive_AGroupRestoreNamesTheOffsetsThatThePointLacks(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create quiet -p 2").want(t, 0)
+	a.run("group seek billing --topic orders --to 4 --yes").want(t, 0)
+	a.point()
+	a.produce("quiet", "x\n").want(t, 0)
+	a.run("group seek billing --topic orders --topic quiet --to end --yes").want(t, 0)
+
+	const kept = "the point has no offset of the group in 1 partition of quiet"
+	a.archive("restore --group billing --dry-run").want(t, 11, kept)
+	said := a.archive("restore --group billing -y").want(t, 11, kept, "in 1 partition.")
+	fix := regexp.MustCompile("`holdfast (group seek .*)`").FindStringSubmatch(said.out + said.err)
+	if fix == nil {
+		t.Fatalf("no command: %s%s", said.out, said.err)
+	}
+	a.run(fix[1]+" --yes").want(t, 0)
+	a.archive("restore --group billing -y").want(t, 0)
+}
+
+func TestArchive_SkipExistingNamesACopyThatIsOlderThanThePoint(t *testing.T) {
+	t.Parallel()
+	old := startArchived(t)
+	old.run("group seek workers --share --topic orders --to 7 --yes").want(t, 0)
+	old.run("group config set workers share.auto.offset.reset=earliest").want(t, 0)
+	hf(t, "", "consume", "orders", "--share-group", "workers", "-n", "1", "-b", old.Addresses[0]).want(t, 0)
+	old.point()
+	a := startOn(t, old.store, consoletest.Options{})
+	a.archive("restore --topic orders -y").want(t, 0, "with the offsets of 1 group")
+	old.produce("orders", numbered(10, 13)).want(t, 0)
+	old.run("topic create rest -p 1").want(t, 0)
+	last := old.point()
+
+	done := a.archive("restore --all --skip-existing -y --point " + last.Point)
+	done.want(t, 0, "left out: orders: it exists here, as an older copy that lacks the newest")
+	// The share group has offsets only in the topic that is left out.
+	done.want(t, 0, "with the offsets of 0 groups")
+}
+
 func TestArchive_AListOfSeveralNamesTheirTopics(t *testing.T) {
 	t.Parallel()
 	first := startArchived(t)

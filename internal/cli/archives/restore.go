@@ -36,7 +36,8 @@ Every restore first adds the schemas of its point to the registry, with their id
 newest point that has offsets of the group. The group must have no members.
 
 The exit status is 11 if --skip-existing or --group leaves a topic out because this cluster has only
-a different topic with that name.
+a different topic with that name. It is also 11 if the group of --group keeps offsets in partitions
+for which the point has none.
 
 The cluster does the work, and goes on if this command is interrupted. Run it again to follow the same
 restore. Deleting its topics cancels it.`

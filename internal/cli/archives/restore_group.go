@@ -3,6 +3,9 @@ package archives
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,6 +25,8 @@ type groupResult struct {
 	restore.Plan
 	Group  string      `json:"group"`
 	Resets []offsetRow `json:"resets"`
+	// keepsOffsets is true if the group keeps committed offsets that the restore point does not have.
+	keepsOffsets bool
 }
 
 // offsetRow is the change of a group's committed offset in one partition.
@@ -77,7 +82,7 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 	if agreed, err := o.confirmPlan(result, o.groupWriter(result), question); err != nil {
 		return err
 	} else if !agreed {
-		return o.missingStatus(found)
+		return o.groupStatus(result)
 	}
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
@@ -100,7 +105,40 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 	if err = display.CmpOr(failed, err); err != nil {
 		return err
 	}
-	return o.missingStatus(found)
+	return o.groupStatus(result)
+}
+
+// groupStatus returns the exit status 11 if some offsets of the group are not those of the restore point.
+func (o *restoreRun) groupStatus(r groupResult) error {
+	if err := o.missingStatus(r.Plan); err != nil || !r.keepsOffsets {
+		return err
+	}
+	o.Say("warning: the group keeps offsets that the point does not have; the plan names their partitions")
+	return command.Exit(command.ExitUnknown)
+}
+
+// warnOfKeptOffsets warns of the partitions in which the group has an offset today, and had none in the restore
+// point. A mistaken reset creates such offsets, but so does a consumer that has since read its first records there.
+// An offset of 0 skips no record.
+func (r *groupResult) warnOfKeptOffsets(current, restored plan.Offsets) {
+	for _, topic := range slices.Sorted(maps.Keys(current)) {
+		if slices.ContainsFunc(r.Skipped, func(x archivecall.SkippedTopic) bool { return x.Name == topic }) {
+			continue
+		}
+		var kept []string
+		for _, partition := range slices.Sorted(maps.Keys(current[topic])) {
+			if _, has := restored[topic][partition]; !has && current[topic][partition] > 0 {
+				kept = append(kept, fmt.Sprint(partition))
+			}
+		}
+		r.keepsOffsets = r.keepsOffsets || len(kept) > 0
+		if len(kept) > 0 && len(r.Warnings) < archivecall.ItemsMax {
+			seek := shell.Holdfast("group seek", r.Group).With("--topic", topic, "--partitions", strings.Join(kept, ","), "--to", "start")
+			r.Warnings = append(r.Warnings, fmt.Sprintf("the point has no offset of the group in %s of %s, so the group keeps its "+
+				"current offsets there. If a mistaken reset has set them, the group skips records; to read those, use `%s`",
+				count(len(kept), "partition"), topic, seek))
+		}
+	}
 }
 
 // planReset plans the reset of the group to the offsets of the restore point, and fills in r.Resets.
@@ -127,6 +165,7 @@ func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset pl
 		return reset, failure.WithFix(fmt.Errorf("group %s is a share group here, and a consumer group in the restore point", name),
 			"Delete the share group first, with `%s`.", shell.Holdfast("group delete", r.Group))
 	}
+	r.warnOfKeptOffsets(plan.Shifted(state.Committed, 0), wanted)
 	reset, err = state.PlanReset(ctx, adm, wanted, nil)
 	for i, s := range reset.Steps {
 		x := saved[s.Topic][s.Partition]

@@ -1,6 +1,8 @@
 package restoresvc
 
 import (
+	"fmt"
+
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
@@ -35,6 +37,11 @@ func (p *restorePlanner) skipExisting(here *meta.Topic, t *archive.Topic) archiv
 	case isPartialCopyOf(here, t):
 		x.Why, x.IsMissing = "it exists here, as a copy that is not known to be whole", !p.hasCopyOf(t)
 	case hasSameRecords(here, t):
+		// The operator may have chosen the older copy on purpose, so the topic does not count as missing.
+		if n := uncopiedOffsets(here, t); n > 0 {
+			x.Why = fmt.Sprintf("it exists here, as an older copy that lacks the newest %d offset(s) of the backup; to get their "+
+				"records, restore the backup under another name with --topic and --as", n)
+		}
 	case t.Offsets() == 0:
 		x.Why = "another topic has its name here, and the backup has no records of it"
 	case p.hasCopyOf(t):
@@ -46,6 +53,21 @@ func (p *restorePlanner) skipExisting(here *meta.Topic, t *archive.Topic) archiv
 		x.Why += fix
 	}
 	return x
+}
+
+// uncopiedOffsets counts the offsets of the backed-up topic `t` that come after the end at which its copy `here` was
+// opened for writes. After a failback, those offsets hold the copy's own records, and do not count.
+func uncopiedOffsets(here *meta.Topic, t *archive.Topic) (n int64) {
+	m := here.Mirror
+	if m == nil || m.SourceID != kafka.TopicID(t.ID) || m.Failback != nil {
+		return 0
+	}
+	for i, p := range t.Partitions {
+		if end := m.End(kafka.PartitionIndex(i)); end != kafka.NoOffset {
+			n += int64(max(0, p.To-max(end, p.From)))
+		}
+	}
+	return n
 }
 
 // hasCopyOf reports whether a topic of any name is a complete copy of the backed-up topic `t`, or is becoming one.

@@ -254,7 +254,10 @@ func (s *Service) commitOffsets(ctx context.Context, r *meta.Restore, groups []m
 				". If its consumers began during the restore, at \"latest\", they have skipped the records in between")
 			fallthrough
 		case m.Error == nil:
-			command.Groups++
+			// A share group may get only its subscriptions back.
+			if len(groups[i].Commits) > 0 {
+				command.Groups++
+			}
 		case m.Error.Cause == mirrorsource.HasMembers, m.Error.Cause == mirrorsource.Refused, command.Force:
 			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group,
 				m.Error.Text, offsetsText(groups[i].Commits)))
