@@ -230,7 +230,7 @@ func (b Broker) isUnavailable() bool {
 
 // topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
-	var leaderless, suspended, behind []kafka.PartitionIndex
+	var leaderless, unwritable, suspended, behind []kafka.PartitionIndex
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
 		inSync := InSync(p.Present(), h.absent)
@@ -238,9 +238,9 @@ func (h *Health) topic(partitions []Partition) {
 		switch {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
 			leaderless = append(leaderless, p.Partition)
-		// The leader cannot store records. The message about its broker already explains why writes are refused.
+		// The leader cannot store records. The message about its broker explains why.
 		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
-			h.Refusing++
+			unwritable = append(unwritable, p.Partition)
 		case len(inSync) < p.MinISR:
 			why := belowMinISR(p, inSync)
 			refusing[why] = append(refusing[why], p.Partition)
@@ -258,7 +258,7 @@ func (h *Health) topic(partitions []Partition) {
 		}
 	}
 	h.Leaderless += len(leaderless)
-	h.Refusing += len(suspended)
+	h.Refusing += len(unwritable) + len(suspended)
 	add := func(list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
 			h.addOfTopic(partitions[0].Topic, list, text)
@@ -275,6 +275,7 @@ func (h *Health) topic(partitions []Partition) {
 	for _, why := range slices.Sorted(maps.Keys(refusing)) {
 		add(refusing[why], "writes are refused: "+why+stops)
 	}
+	add(unwritable, "writes are refused: the leader cannot store records"+stops)
 	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")
 	add(behind, "a replica is not in sync; writes go on")
 }

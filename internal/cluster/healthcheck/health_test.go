@@ -55,8 +55,9 @@ func TestHealth_Partitions(t *testing.T) {
 		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
 			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
 				"topic t, partition 0: writes are refused: 1 replica(s) in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
-		{"a full disk has a line of its own", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
-			"topic t, partition 1: a replica is not in sync; writes go on"},
+		{"the leader's disk is full", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
+			"topic t, partition 0: writes are refused: the leader cannot store records; " +
+				"topic t, partition 1: a replica is not in sync; writes go on"},
 	} {
 		cluster := healthcheck.Cluster{Brokers: c.brokers, Partitions: c.partitions}
 		h := cluster.Health()

@@ -17,10 +17,10 @@ const minISRHeadroom = "spare copies"
 func MinISRHeadroom(image *meta.Image) Check {
 	c := Check{Name: minISRHeadroom, OK: true}
 	var names []string
-	what, enough := "writes", 0
+	what, minISR := "writes", 0
 	for t := range image.NeedingAllReplicas() {
 		if names = append(names, t.Name); len(names) == 1 {
-			enough = t.Partitions[0].MinISR + 1
+			minISR = t.Partitions[0].MinISR
 		}
 		switch t.Name {
 		case kafka.OffsetsTopic:
@@ -30,9 +30,19 @@ func MinISRHeadroom(image *meta.Image) Check {
 		}
 	}
 	if len(names) > 0 {
-		c.Reason = fmt.Sprintf("%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. "+
-			"With %d brokers, `%s` adds a replica", what, ListNames(names), enough,
-			shell.Holdfast("topic alter", names[0]).With("-r", enough))
+		c.Reason = fmt.Sprintf("%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. %s",
+			what, ListNames(names), headroomAdvice(names[0], minISR))
 	}
 	return c
+}
+
+// headroomAdvice says how a topic with `minISR` replicas can survive a broker restart. It never proposes a min ISR
+// below 2, with which one failure can lose acknowledged records.
+func headroomAdvice(topic string, minISR int) string {
+	alter := shell.Holdfast("topic alter", topic)
+	advice := fmt.Sprintf("With %d brokers, `%s` adds a replica", minISR+1, alter.With("-r", minISR+1))
+	if minISR > 2 {
+		advice += fmt.Sprintf("; or `%s` requires one replica fewer", alter.With("--set", fmt.Sprintf("%s=%d", meta.MinISRKey, minISR-1)))
+	}
+	return advice
 }
