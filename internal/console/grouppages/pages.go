@@ -67,6 +67,7 @@ var labels = map[lag.Reason]label{
 	lag.PendingRevocation:   {"revocation pending", "warn"},
 	lag.Rebalancing:         {"rebalancing", "info"},
 	lag.Unassigned:          {"not assigned", "warn"},
+	lag.Undiscovered:        {"not discovered", "warn"},
 	lag.SlowMember:          {"slow member", "warn"},
 	lag.ExpiredUnread:       {"expired unread", "bad"},
 	lag.MayHaveExpired:      {"may have expired", "bad"},

@@ -127,7 +127,8 @@ func slowMembers(d fixture) {
 		d.topic(protocol)
 		d.commit(protocol, protocol, 2)
 		d.client(append(opts, kgo.ClientID("snail"), kgo.ConsumerGroup(protocol), kgo.ConsumeTopics(protocol), kgo.DisableAutoCommit())...)
-		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol)
+		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol,
+			"as throttled, raise its quota")
 		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 8 d slow member")
 	}
 }

@@ -22,9 +22,12 @@ const (
 	PendingOffsets
 	PendingRevocation // PendingRevocation means that a member has not revoked the partitions yet. It sets Member.
 	Rebalancing       // Rebalancing means that the members are waiting for their assignments. It sets Records.
-	// Unassigned means that the group has members, but the partitions are assigned to none of them. It sets
+	// Unassigned means that the group has members, but no partition of the topics is assigned to them. It sets
 	// Records.
 	Unassigned
+	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
+	// added after the last rebalance. It sets Records.
+	Undiscovered
 	// SlowMember means that a member commits slowly or not at all. It sets Member, Records and BehindMs.
 	SlowMember
 	ExpiredUnread // ExpiredUnread means that records were deleted before the group read them. It sets Records.
@@ -61,9 +64,14 @@ const NormalDelay = 10 * time.Second
 
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
-	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}}
+	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{}}
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
+	}
+	for _, p := range g.Offsets {
+		if c.members[p.Member] != nil {
+			c.isRead[p.Topic] = true
+		}
 	}
 	for _, p := range g.Offsets {
 		if g.IsShare() {
@@ -91,6 +99,7 @@ type causeCollector struct {
 	list    []Cause
 	at      map[causeKey]int
 	members map[string]*Member
+	isRead  map[string]bool // isRead holds the topics of which a member has a partition.
 }
 
 type causeKey struct {
@@ -133,6 +142,8 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	case left == 0:
 	case member == nil && g.State != "Stable":
 		c.add(p, Cause{Reason: Rebalancing, Records: left})
+	case member == nil && c.isRead[p.Topic]:
+		c.add(p, Cause{Reason: Undiscovered, Records: left})
 	case member == nil:
 		c.add(p, Cause{Reason: Unassigned, Records: left})
 	case p.BehindMs >= NormalDelay.Milliseconds():

@@ -34,7 +34,8 @@ func heldAt(stable, ageMs int64) func(*PartitionLag) {
 
 func TestGroup_Causes(t *testing.T) {
 	names := map[Reason]string{NoMembers: "nobody", OpenTransaction: "transaction", Rebalancing: "rebalancing", Unassigned: "unassigned",
-		SlowMember: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent"}
+		SlowMember: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent",
+		Undiscovered: "undiscovered"}
 	for _, c := range []struct {
 		name, state string
 		positions   []PartitionLag
@@ -56,6 +57,7 @@ func TestGroup_Causes(t *testing.T) {
 		{"beyond the end", "Stable", []PartitionLag{at(0, 101)}, 0, "beyond:0"},
 		{"rebalancing", "PreparingRebalance", []PartitionLag{at(0, 90, unowned)}, 10, "rebalancing:10"},
 		{"no longer subscribed", "Stable", []PartitionLag{at(0, 90, unowned)}, 10, "unassigned:10"},
+		{"added to a topic that is read", "Stable", []PartitionLag{at(0, 100), at(1, 90, unowned)}, 10, "undiscovered:10"},
 		{"no commit and no records", "Stable", []PartitionLag{at(0, -1, empty)}, 0, ""},
 		{"no commit", "Stable", []PartitionLag{at(0, -1), at(1, 100)}, Unknown, "uncommitted:0"},
 		{"no commit beside a lag", "Stable", []PartitionLag{at(0, -1), at(1, 90, young)}, 10, "uncommitted:0"},
