@@ -37,7 +37,8 @@ func (a *app) describeCommand() *cobra.Command {
 			r := reportOf(seen)
 			if len(r.Producers)+len(r.MissingTopics) == 0 && r.Complete {
 				return failure.WithFix(fmt.Errorf("no broker of %s remembers such a producer with client id %q", a.Target, *f.ClientID),
-					"`holdfast producer list` shows the producers that they know.")
+					"`holdfast producer list` shows the producers that they know. A client that cannot log in, or whose user has no "+
+						"permission on the topic, may never send a record. Look for its user in audit.log in each broker's data directory.")
 			}
 			return a.printListing(r, func(bool) error {
 				var blocks []string

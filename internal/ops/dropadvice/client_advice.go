@@ -20,19 +20,19 @@ var (
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
 		retries:  "Set `delivery.timeout.ms=2147483647` and a large `max.block.ms`, and leave `retries` unset",
 		errors:   "Check the exception in the callback of every `send()`, and call `close()` at the end",
-		size:     "The client's own limit is `max.request.size`",
+		size:     "The client limits batches with `batch.size`, and records with `max.request.size`",
 	}
 	librdkafka = clientAdvice{
 		delivery: "Set `acks=all` and `enable.idempotence=true`",
 		retries:  "Set `message.timeout.ms=0`, and leave `retries` unset",
 		errors:   "Check every delivery report, and flush at the end",
-		size:     "The client's own limit is `message.max.bytes`",
+		size:     "The client limits batches with `batch.size`, and records with `message.max.bytes`",
 	}
 	franzGo = clientAdvice{
 		delivery: "Use `kgo.RequiredAcks(kgo.AllISRAcks())`, and remove `kgo.DisableIdempotentWrite()`",
 		retries:  "Remove `kgo.RecordDeliveryTimeout`, `kgo.RecordRetries` and the context's deadline, and add `kgo.AlwaysRetryEOF()`",
 		errors:   "Check the error in every promise of `Produce`, and call `Flush` at the end",
-		size:     "The client's own limit is `kgo.ProducerBatchMaxBytes`",
+		size:     "The client limits batches with `kgo.ProducerBatchMaxBytes`",
 	}
 	sarama = clientAdvice{
 		delivery: "Set `Producer.RequiredAcks = sarama.WaitForAll`, `Producer.Idempotent = true` and `Net.MaxOpenRequests = 1`",
@@ -44,14 +44,14 @@ var (
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
 		retries:  "Set a large `delivery_timeout_ms` and `max_block_ms`, and leave `retries` unset",
 		errors:   "Call `get()` on every future or add an errback, and call `flush()` at the end",
-		size:     "The client's own limit is `max_request_size`",
+		size:     "The client limits batches with `batch_size`, and records with `max_request_size`",
 	}
 	aiokafka = clientAdvice{
 		delivery: "Set `acks='all'` and `enable_idempotence=True`",
 		retries: "Without `enable_idempotence=True` the client gives up after `request_timeout_ms`. With it, make a new producer " +
 			"after any error: the old one may fail all later records",
 		errors: "Await the future that `send()` returns, or use `send_and_wait()`",
-		size:   "The client's own limit is `max_request_size`",
+		size:   "The client limits batches with `max_batch_size`, and records with `max_request_size`",
 	}
 	kafkaJS = clientAdvice{
 		delivery: "Set `acks: -1`, and give all records of one `send()` the same key or partition: otherwise a retry can skip some",
@@ -69,7 +69,7 @@ var (
 		delivery: "Set the client's acks to all, and switch idempotence on if it has that",
 		retries:  "Let the client retry without a limit on time or attempts",
 		errors:   "Check the result of every write, and flush at the end",
-		size:     "The limit holds for a whole batch",
+		size:     "Check the client's own limits for batches and records",
 	}
 )
 

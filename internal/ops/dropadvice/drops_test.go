@@ -43,6 +43,37 @@ func TestExplain_CuresInTheWordsOfTheClient(t *testing.T) {
 	}
 }
 
+// A broker refuses a batch of many small records with the same error as one large record.
+func TestExplain_TooLargeMayMeanTheBatch(t *testing.T) {
+	refused := evidenceOf(drop.Refused, 100, true)
+	refused.Code = kafka.ErrMessageTooLarge
+	for software, setting := range map[string]string{"apache-kafka-java": "`batch.size`", "librdkafka": "`batch.size`",
+		"kafka-python": "`batch_size`"} {
+		p := producer("User:a", "x", refused)
+		p.Software = software
+		if fix := explained(p).Problems[0].Fix; !strings.Contains(fix, "smaller batches") || !strings.Contains(fix, setting) {
+			t.Errorf("%s: %s", software, fix)
+		}
+	}
+}
+
+func TestExplain_TheGrantNamesOnlyPlainNames(t *testing.T) {
+	refused := evidenceOf(drop.Refused, 1, false)
+	refused.Code = kafka.ErrTopicAuthorizationFailed
+	for _, c := range []struct{ user, topic, want string }{
+		{"User:billing", "orders.eu-1", "billing --topic orders.eu-1"},
+		{"User:billing", "orders*", "billing --topic TOPIC"},
+		{"User:*", "--yes", "USER --topic TOPIC"},
+		{"User:CN=a b", "", "USER --topic TOPIC"},
+	} {
+		p := producer(kafka.Principal(c.user), "x", refused)
+		p.Topic = c.topic
+		if fix := explained(p).Problems[0].Fix; !strings.Contains(fix, "`holdfast acl grant producer "+c.want+"`") {
+			t.Errorf("%v: %s", c, fix)
+		}
+	}
+}
+
 func TestErrors_KeepsKindsApart(t *testing.T) {
 	p := explained(producer("User:a", "x", evidenceOf(drop.Refused, 3, true), evidenceOf(drop.Refused, 4, true),
 		evidenceOf(drop.Reported, 7, true)))
@@ -83,7 +114,8 @@ func TestMissingTopics_AreBoundedAndOfferOnlyFixesThatHelp(t *testing.T) {
 		t.Fatalf("%d warnings and %d more", len(got), more)
 	}
 	if w := got[0]; !strings.Contains(w.What, "and 2 more keep asking for topic logs") || strings.Contains(w.What, "\n") ||
-		w.CreateCommand != "holdfast topic create logs" || !strings.Contains(w.Alternative, "auto.create.topics.enable=true") {
+		w.CreateCommand != "holdfast topic create logs" || !strings.Contains(w.Alternative, "auto.create.topics.enable=true") ||
+		!strings.Contains(w.Alternative, "CREATE permission") {
 		t.Errorf("%+v", w)
 	}
 	if got[1].Alternative != "" {

@@ -2,6 +2,7 @@ package dropadvice
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ var meanings = map[drop.Kind]string{
 	drop.Reported:   "the program may have repeated the sends, and a record that timed out may be stored",
 }
 
-func (d clientAdvice) explainEvidence(s drop.Evidence) Finding {
+func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) Finding {
 	text := Amount(s.Kind, s.InTransaction, s.Records)
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"
@@ -50,7 +51,7 @@ func (d clientAdvice) explainEvidence(s drop.Evidence) Finding {
 		text += unauthorizedSuffix
 	}
 	if s.InTransaction {
-		steps := append(d.fixForError(s.Code), transactionsAreRepeated)
+		steps := append(d.fixForError(w, s.Code), transactionsAreRepeated)
 		return Finding{Severity: trouble.Passing, Cause: Cause(s.Kind), Text: text, Fix: sentences(steps...)}
 	}
 	var steps []string
@@ -66,20 +67,20 @@ func (d clientAdvice) explainEvidence(s drop.Evidence) Finding {
 			steps = []string{d.delivery}
 		}
 	}
-	steps = append(steps, d.fixForError(s.Code)...)
+	steps = append(steps, d.fixForError(w, s.Code)...)
 	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Fix: sentences(append(steps, d.errors)...)}
 }
 
 // fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
 // advice, such as retriable errors.
-func (d clientAdvice) fixForError(code kafka.ErrorCode) []string {
+func (d clientAdvice) fixForError(w drop.Writer, code kafka.ErrorCode) []string {
 	switch code {
 	case kafka.ErrMessageTooLarge:
-		return []string{"Send smaller records, or raise the topic's `max.message.bytes`", d.size}
+		return []string{"Send smaller batches or smaller records, or raise the topic's `max.message.bytes`, which limits a whole batch", d.size}
 	case kafka.ErrRecordListTooLarge:
 		return []string{"Send smaller batches, or raise the topic's `segment.bytes`", d.size}
 	case kafka.ErrTopicAuthorizationFailed:
-		return []string{"If this user should write there, run `holdfast acl grant producer USER --topic TOPIC`"}
+		return []string{"If this user should write there, run `" + grantCommand(w) + "`"}
 	case kafka.ErrTransactionalIDAuthorizationFailed:
 		return []string{"If this user should write there, allow it WRITE on its transactional id"}
 	case kafka.ErrUnknownTopicOrPartition, kafka.ErrUnknownTopicID:
@@ -91,6 +92,22 @@ func (d clientAdvice) fixForError(code kafka.ErrorCode) []string {
 	default:
 		return nil
 	}
+}
+
+// plainName matches the names that mean only themselves to a shell and to `holdfast acl grant`.
+var plainName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// grantCommand returns the command that lets the writer's user write to the writer's topic. The command has a
+// placeholder for each unusual name, because the client chooses the topic, and "*" would grant every topic.
+func grantCommand(w drop.Writer) string {
+	user, topic := strings.TrimPrefix(string(w.User), "User:"), w.Topic
+	if !plainName.MatchString(user) {
+		user = "USER"
+	}
+	if !plainName.MatchString(topic) {
+		topic = "TOPIC"
+	}
+	return "holdfast acl grant producer " + user + " --topic " + topic
 }
 
 func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {

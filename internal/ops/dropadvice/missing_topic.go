@@ -59,7 +59,8 @@ func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
 			"; a producer cannot write to the topic, and a consumer gets no records",
 		CreateCommand: shell.Holdfast("topic create", topic).String()}
 	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation }) {
-		w.Alternative = "To create topics on demand, as Kafka does by default, run `holdfast cluster config set auto.create.topics.enable=true`"
+		w.Alternative = "To create topics on demand, as Kafka does by default, run " +
+			"`holdfast cluster config set auto.create.topics.enable=true`; if ACLs are enforced, the user also needs the CREATE permission"
 	}
 	return w
 }

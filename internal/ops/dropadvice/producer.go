@@ -27,7 +27,7 @@ func Explain(seen []drop.Producer) []Producer {
 		p, d := &all[i], adviceFor(&seen[i])
 		p.Producer = seen[i]
 		for _, s := range p.Evidence {
-			p.Problems = append(p.Problems, d.explainEvidence(s))
+			p.Problems = append(p.Problems, d.explainEvidence(p.Writer, s))
 		}
 		p.Problems = append(p.Problems, d.risks(&seen[i])...)
 	}
