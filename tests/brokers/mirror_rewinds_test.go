@@ -162,6 +162,21 @@ func TestRewind_WithoutARecordToCompareIsUncertain(t *testing.T) {
 	}
 }
 
+// The records may go at any time between two polls of the source, so the test tries several delays.
+func TestRewind_RecordsThatGoRightAfterThePromotionAreNotUncertain(t *testing.T) {
+	for _, delay := range []time.Duration{0, 5 * time.Second} {
+		bubble(t, func(t *testing.T) {
+			s := startOrders(t, 1)
+			<-time.After(delay)
+			s.wantPromoted(planned)
+			<-time.After(time.Second)
+			s.here.mustTrim("orders", 10)
+			<-time.After(30 * time.Second)
+			s.wantCleanRestart()
+		})
+	}
+}
+
 func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPromoted(t, 1)

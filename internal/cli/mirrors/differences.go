@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"slices"
 	"strings"
 
 	"holdfast/internal/copying/mirrorsource"
@@ -27,6 +28,16 @@ func writeRedeliveries(p *page, list ...mirrorsource.Redelivery) {
 			p.Line("  If those records are no jobs, skip them before the workers start here: " +
 				"`holdfast group seek GROUP --share --topic TOPIC -p PARTITION --to end`.")
 		}
+	}
+}
+
+// writeRedeliveriesFromSource is writeRedeliveries for groups that come from the source. Kafka leaves a start offset
+// below the jobs that were acknowledged last, so finishing every job is not enough there.
+func writeRedeliveriesFromSource(p *page, list ...mirrorsource.Redelivery) {
+	writeRedeliveries(p, list...)
+	if slices.ContainsFunc(list, func(r mirrorsource.Redelivery) bool { return r.Finished > 0 }) {
+		p.Line("Kafka's start offsets can stay below finished jobs, even at a lag of 0. If the producers have stopped and the lag " +
+			"is 0, run this at the source before the group moves: `holdfast group seek GROUP --share --topic TOPIC -p PARTITION --to end`.")
 	}
 }
 

@@ -238,7 +238,7 @@ func writeSpans(p *page, plan failbacksteps.Plan, rows [][]any, wide bool) {
 	})
 	switch {
 	case differs:
-		p.Line("Offsets differ at the source: markers, aborted records and skipped offsets take none there.")
+		p.Line("Offsets differ at the source: markers, aborted or compacted records and skipped offsets take none there.")
 	case len(plan.Topics) > 0:
 		p.Line("The records keep their offsets at the source.")
 	}

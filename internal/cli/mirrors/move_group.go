@@ -115,7 +115,7 @@ func writeMoves(p *page, moves []cutover.GroupMigration, wide bool) {
 		if m.Streams {
 			p.Line("warning: group %s is a streams group. %s.", m.Group, cutover.StreamsFix)
 		}
-		writeRedeliveries(p, m.Redelivery)
+		writeRedeliveriesFromSource(p, m.Redelivery)
 	}
 	writeChanges(p, moves, nil)
 }

@@ -207,7 +207,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeMoves(p, plan.Groups, wide)
-		writeRedeliveries(p, plan.Redeliveries...)
+		writeRedeliveriesFromSource(p, plan.Redeliveries...)
 		writeSettings(p, plan.Settings...)
 		return
 	}
@@ -233,7 +233,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
 	}
 	writeMoves(p, plan.Groups, wide)
-	writeRedeliveries(p, plan.Redeliveries...)
+	writeRedeliveriesFromSource(p, plan.Redeliveries...)
 	writeSettings(p, plan.Settings...)
 	writeRemaining(p, plan.Partial, wide)
 	if plan.Unmirrored.Count > 0 {

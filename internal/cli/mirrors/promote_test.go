@@ -29,3 +29,14 @@ func TestPlan_ShowsEveryRangeAndLoweredOffset(t *testing.T) {
 		}
 	}
 }
+
+// At Kafka, a group that has finished every job can still have its start offset below them.
+func TestPlan_SaysHowToAdvanceTheStartOffsetOfADrainedQueue(t *testing.T) {
+	for r, want := range map[*mirrorsource.Redelivery]bool{{Finished: 10}: true, {Unfinished: 10}: false} {
+		var p page
+		(&promoteRun{}).writePlan(&p, cutover.PromotionPlan{Redeliveries: []mirrorsource.Redelivery{*r}}, false)
+		if strings.Contains(p.String(), "even at a lag of 0") != want {
+			t.Errorf("%+v: want the advice: %t, got:\n%s", *r, want, p.String())
+		}
+	}
+}

@@ -235,6 +235,9 @@ type Topic struct {
 	Partitions []Progress        `json:"partitions,omitzero"` // set only while the topic is being copied
 	Ends       []kafka.Offset    `json:"ends,omitzero"`       // end offsets at the promotion; set only after it
 	Failback   FailbackState     `json:"back,omitzero"`       // set only after the promotion
+	// PartitionCount includes the partitions that were added since the promotion. It is set only after the promotion,
+	// and older brokers do not set it.
+	PartitionCount int `json:"partition_count,omitzero"`
 	// WasCompacted is true if the topic was compacted while it was a mirror, and its cleanup policy has changed
 	// since.
 	WasCompacted bool            `json:"was_compacted,omitzero"`

@@ -43,12 +43,13 @@ type linkController struct {
 	promoted           promotedWatch
 	hasNotedTombstones bool
 
-	mu        sync.Mutex
-	pattern   string
-	status    mirrorcall.ControllerStatus
-	polledAt  time.Time
-	widestAt  time.Time
-	watchedAt time.Time
+	mu         sync.Mutex
+	pattern    string
+	promotions int // promotions counts the link's topics that are no longer being copied.
+	status     mirrorcall.ControllerStatus
+	polledAt   time.Time
+	widestAt   time.Time
+	watchedAt  time.Time
 }
 
 func newLinkController(s *Service, name string) *linkController {
@@ -64,6 +65,24 @@ func (k *linkController) updatePattern(l *meta.Link) {
 		k.pattern = l.Pattern
 		clock.Signal(k.changed)
 	}
+}
+
+// notePromotions wakes the polling goroutine if a topic has been promoted, so that the sentinel records are stored at
+// once. Compaction or DeleteRecords can remove the local records within seconds, and without either those records
+// or a sentinel, the first poll would report the source's offsets as uncertain.
+func (k *linkController) notePromotions(image *meta.Image) {
+	n := 0
+	for t := range image.TopicsOf(k.name) {
+		if !t.Mirror.IsCopying() {
+			n++
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if n > k.promotions {
+		clock.Signal(k.changed)
+	}
+	k.promotions = n
 }
 
 func (k *linkController) updateStatus(change func(*mirrorcall.ControllerStatus)) {

@@ -62,6 +62,7 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 			s.controllers[name] = s.startLinkController(ctx, group, name)
 		}
 		s.controllers[name].updatePattern(image.Link(name))
+		s.controllers[name].notePromotions(image)
 	}
 	return copiers
 }

@@ -139,6 +139,9 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 		topic := mirrorcall.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
 			WasCompacted: t.Mirror.WasCompacted, Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil, Losses: lossesOf(t), Since: t.Mirror.Since}
 		topic.Failback = failbackStateOf(t)
+		if !t.Mirror.IsCopying() {
+			topic.PartitionCount = len(t.Partitions)
+		}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {

@@ -173,6 +173,7 @@ func (g *Group) applyShareOffsets(topics []wire.DescribeShareGroupOffsetsRespons
 	for _, t := range topics {
 		for _, reported := range t.Partitions {
 			p := m.withoutCommit(TopicPartition{t.Topic, reported.Partition})
+			p.route, p.asOf = m.routes[p.TopicPartition], asOf // FindAges needs both if the leader reports no age, as in Kafka.
 			p.applyShareStats(g.Group, reported, asOf)
 			all[p.TopicPartition] = p
 		}

@@ -161,3 +161,12 @@ func TestCommandsForTheSourceAreNotAimedHere(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAPromotedTopicCountsItsAddedPartitions(t *testing.T) {
+	for reported, want := range map[int]int{4: 4, 0: 2} { // An older broker reports no count.
+		topic := mirrorcall.Topic{Phase: "promoted", Ends: []kafka.Offset{5, 5}, PartitionCount: reported}
+		if got := totalsOf(topic).Partitions; got != want {
+			t.Errorf("the broker reports %d partitions: got %d, want %d", reported, got, want)
+		}
+	}
+}

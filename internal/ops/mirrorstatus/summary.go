@@ -151,7 +151,7 @@ func (l *Link) estimate() {
 
 func totalsOf(t mirrorcall.Topic) Totals {
 	if !t.IsCopying() {
-		return Totals{State: Promoted, Partitions: len(t.Ends)}
+		return Totals{State: Promoted, Partitions: max(len(t.Ends), t.PartitionCount)}
 	}
 	var sum Totals
 	for _, p := range t.Partitions {
