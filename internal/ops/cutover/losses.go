@@ -130,7 +130,7 @@ func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ e
 		ago := l.Conn.Clock.Since(began)
 		status, err = l.Status(ctx)
 		switch w := status.Controller; {
-		case w == nil, w.LateCheckAge == 0, w.LateCheckAge > ago:
+		case w == nil, w.LateCheckAge == 0, w.LateCheckAge >= ago: // A poll of the same instant may have come first.
 			return "the controller looks at the source every 10 seconds", err
 		case w.Uncompared > 0 && w.UncomparedFor == nil:
 			return fmt.Sprintf("%d partition(s) are being compared with the source", w.Uncompared), err
