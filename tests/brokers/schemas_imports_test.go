@@ -95,6 +95,24 @@ func TestSchemas_AReaderMayReadTheExactImports(t *testing.T) {
 	})
 }
 
+func TestSchemas_AResolvedSchemaContainsOnlyReadableImports(t *testing.T) {
+	withImports(t, func(_ *testing.T, r importsRig) {
+		const resolved = `{"type":"record","name":"Order","fields":[{"name":"m","type":{"type":"record","name":"Money",` +
+			`"fields":[{"name":"u","type":{"type":"record","name":"Unit","fields":[]}}]}}]}`
+		byID := "GET /schemas/ids/" + r.root.register("orders-value", orderWithMoney(1)) + "/schema"
+		routes := []string{byID, "GET /subjects/orders-value/versions/latest/schema"}
+		for _, route := range routes {
+			r.ann.want(route+"?format=resolved", "", resolved)
+		}
+		r.create(kadm.NewACLs().Topics("/subjects/shop/unit").Deny("User:ann").DenyHosts("*"), kadm.OpDescribe)
+		for _, route := range routes {
+			r.root.want(route+"?format=resolved", "", resolved)
+			r.ann.want(route+"?format=resolved", "", "!40301")
+			r.ann.want(route, "", `~"type":"Money"`)
+		}
+	})
+}
+
 func TestSchemas_AnACLNamesASubject(t *testing.T) {
 	withImports(t, func(_ *testing.T, r importsRig) {
 		const post = "POST /subjects/orders-value/versions"

@@ -173,3 +173,39 @@ func TestSchemas_ANewSchemaCannotReferToAPermanentlyDeletedVersion(t *testing.T)
 		u.want("GET /subjects/money/versions/1", "", "~Money")
 	})
 }
+
+func TestSchemas_ALookupMayOmitOrAddTheVersionProperty(t *testing.T) {
+	withSchemas(t, 1, func(_ *testing.T, f *flock) {
+		u := f.boxes[0].registry()
+		with := func(properties string) string {
+			return also(avroRecord("A"), `"metadata":{"properties":{`+properties+`}}`)
+		}
+		id := u.register("plain", avroRecord("A"))
+		u.want("POST /subjects/plain", with(`"confluent:version":"1"`), `~"id":`+id)
+		u.want("POST /subjects/plain", with(`"confluent:version":"2"`), "!40403")
+		u.want("POST /subjects/plain", with(`"confluent:version":"1","owner":"shop"`), "!40403")
+
+		id = u.register("numbered", with(`"confluent:version":"7","owner":"shop"`))
+		u.want("POST /subjects/numbered", with(`"owner":"shop"`), `~"id":`+id)
+		u.want("POST /subjects/numbered/versions", with(`"owner":"shop"`), `{"id":`+id+"}")
+		u.want("POST /subjects/numbered", with(`"owner":"bank"`), "!40403")
+		u.want("POST /subjects/numbered", with(`"confluent:version":"1","owner":"shop"`), "!40403")
+	})
+}
+
+func TestSchemas_QueryParametersTakeEffectOrAreRefused(t *testing.T) {
+	withSchemas(t, 1, func(_ *testing.T, f *flock) {
+		u, proto := f.boxes[0].registry(), proto2Message(messageA)
+		u.want("POST /subjects/p/versions?format=ignore_extensions", proto, "!42205")
+		u.want("GET /subjects", "", "[]")
+		id := u.register("p", proto)
+		u.want("GET /schemas/ids/"+id+"?format=ignore_extensions", "", "!42205")
+		u.want("GET /schemas/ids/"+id+"?format=resolved", "", "~message A")
+		u.want("GET /schemas?ruleType=ENCRYPT", "", "[]")
+
+		u.register("s", avroRecord("A"))
+		u.register("s", avroRecord("A", "n:int=0"))
+		u.want("DELETE /subjects/s/versions/1", "", "1")
+		u.want("GET /subjects/s/versions?deleted=true&deletedAsNegative=true", "", "[-1,2]")
+	})
+}

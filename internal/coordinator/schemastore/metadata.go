@@ -1,8 +1,11 @@
 package schemastore
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 
 	"holdfast/internal/protocol/schema"
@@ -20,6 +23,20 @@ func (s *State) Metadata(v schema.Version) json.RawMessage {
 	return json.RawMessage(v.Inherited)
 }
 
+// MatchesMetadata reports whether a client that sends this metadata can mean the version. The client may leave out all
+// metadata, or only the property versionProperty. The client may also add that property, with the version's number.
+func (s *State) MatchesMetadata(v schema.Version, sent json.RawMessage) bool {
+	own := s.Metadata(v)
+	if len(sent) == 0 || bytes.Equal(sent, own) {
+		return true
+	}
+	if number := versionNumberIn(sent); number != "" && number != cmp.Or(versionNumberIn(own), strconv.Itoa(int(v.Number))) {
+		return false
+	}
+	rest := withoutVersionNumber(sent)
+	return len(rest) == 0 || bytes.Equal(rest, withoutVersionNumber(own))
+}
+
 // inherit returns the metadata that a new version without metadata takes over from the subject's latest version.
 func (s *State) inherit(subject string) (string, error) {
 	live := s.Versions(subject, Live)
@@ -34,15 +51,30 @@ func (s *State) inherit(subject string) (string, error) {
 	return string(metadata), nil
 }
 
-// withoutVersionNumber removes the property in which Confluent's registry records the number of a version. The
-// property would be wrong in a later version.
+// versionProperty is the metadata property in which Confluent's registry records the number of a version.
+const versionProperty = "confluent:version"
+
+// splitMetadata returns the top-level parts of the metadata, and its properties. Both are nil if they cannot be decoded.
+func splitMetadata(metadata json.RawMessage) (parts, properties map[string]json.RawMessage) {
+	if json.Unmarshal(metadata, &parts) != nil || json.Unmarshal(parts["properties"], &properties) != nil {
+		return nil, nil
+	}
+	return parts, properties
+}
+
+// versionNumberIn returns the value of versionProperty, or "" if the metadata lacks the property.
+func versionNumberIn(metadata json.RawMessage) string {
+	_, properties := splitMetadata(metadata)
+	return strings.Trim(string(properties[versionProperty]), `"`)
+}
+
+// withoutVersionNumber removes versionProperty, which would be wrong in a later version.
 func withoutVersionNumber(metadata json.RawMessage) json.RawMessage {
-	const property = "confluent:version"
-	var parts, properties map[string]json.RawMessage
-	if json.Unmarshal(metadata, &parts) != nil || json.Unmarshal(parts["properties"], &properties) != nil || properties[property] == nil {
+	parts, properties := splitMetadata(metadata)
+	if properties[versionProperty] == nil {
 		return metadata
 	}
-	delete(properties, property)
+	delete(properties, versionProperty)
 	if parts["properties"] = encode(properties); len(properties) == 0 {
 		delete(parts, "properties")
 	}

@@ -94,6 +94,16 @@ func Serialize(s *schema.Schema, find Find) (string, error) {
 	return protofile.Serialize(source)
 }
 
+// Resolve returns the text of an Avro schema with the definitions of its imported types.
+func Resolve(s *schema.Schema, find Find) (string, error) {
+	source, err := SourceOf(s, find)
+	if err != nil {
+		return "", err
+	}
+	source.IsLax = true
+	return avsc.InlinedText(source)
+}
+
 func parse(t schema.Type, source schema.Source) (parsed schema.Parsed, err error) {
 	switch t {
 	case schema.Avro:

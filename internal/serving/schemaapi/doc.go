@@ -21,6 +21,7 @@
 //	request.go      parameters, bodies and authorization
 //	imports.go      the permission to read the versions that a readable schema references
 //	ids.go          /schemas
+//	format.go       the parameter `format`
 //	subjects.go     reading and deleting under /subjects
 //	draft.go        the schema in a request body
 //	lookup.go       finding a subject's version by its schema

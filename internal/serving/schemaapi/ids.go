@@ -29,7 +29,7 @@ type schemaResponse struct {
 }
 
 func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaResponse, err error) {
-	out = schemaResponse{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.AcceptsGUID}
+	out = schemaResponse{Metadata: x.Metadata, IsDisputed: x.IsDisputed && r.AcceptsGUID}
 	if x.Type != schema.Avro {
 		out.Type = x.Type
 	}
@@ -39,9 +39,7 @@ func (r *request) show(ctx context.Context, x *schema.Schema) (out schemaRespons
 	for _, to := range x.References {
 		out.References = append(out.References, schema.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version})
 	}
-	if x.Type == schema.Protobuf && strings.EqualFold(r.query.Get("format"), "serialized") {
-		out.Text, err = r.serialize(ctx, x)
-	}
+	out.Text, err = r.formatted(ctx, x)
 	return out, err
 }
 
@@ -168,6 +166,9 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 		subject string
 		version schema.Version
 	}
+	if r.query.Get("ruleType") != "" { // No schema in this registry has a rule.
+		return []schemaResponse{}, nil
+	}
 	var all []entry
 	for _, name := range r.names() {
 		versions := r.Versions(name, r.scope())
@@ -184,7 +185,7 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if size += len(e.subject) + r.Schema(x.ID).Size() + len(e.version.Inherited); size > listBytesMax {
+		if size += len(e.subject) + max(r.Schema(x.ID).Size(), len(x.Text)) + len(e.version.Inherited); size > listBytesMax {
 			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20,
 				len(list))
 		}

@@ -97,6 +97,31 @@ func (r *request) requireReferences(x *schema.Schema) error {
 	return nil
 }
 
+// requireImports returns an error unless the caller, who may read x, may also read every schema that x references,
+// directly or indirectly. `seen` holds the schemas whose references were already checked.
+func (r *request) requireImports(x *schema.Schema, seen map[schema.ID]bool) error {
+	seen[x.ID] = true
+	for _, to := range x.References {
+		if r.describeRight(to.Subject) == Denied {
+			if err := r.require(Describe, to.Subject); err != nil {
+				return schema.Errorf(schema.Forbidden, "%v, because the schema refers to that subject", err)
+			}
+		}
+		target := r.Schema(to.ID)
+		if target == nil || target.Sum != to.Sum {
+			r.skipConfirm = false // A deposed leader may not know that the import was registered again.
+			return schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
+				to.ID, to.Version, to.Subject)
+		}
+		if !seen[to.ID] {
+			if err := r.requireImports(target, seen); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // findImport looks the request's schema up among the versions that the caller may read only as imports. The caller
 // learns nothing about the subject's other versions.
 func (r *request) findImport(ctx context.Context, subject string, p purpose) (_ schema.Version, ok bool, _ error) {

@@ -1,7 +1,6 @@
 package schemaapi
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -90,7 +89,7 @@ func (r *request) isEquivalent(ctx context.Context, d *schemaformats.Draft, v sc
 	if x == nil || x.Sum != v.Sum {
 		return false, schemastore.NoSchema(v.ID)
 	}
-	if len(d.Metadata) > 0 && !bytes.Equal(d.Metadata, r.Metadata(v)) {
+	if !r.MatchesMetadata(v, d.Metadata) {
 		return false, nil
 	}
 	for _, how := range d.Spellings(x) {

@@ -29,6 +29,7 @@ type (
 		targets string // targets identifies the versions and schemas that the body's references lead to.
 	}
 	serializedKey storedKey
+	resolvedKey   storedKey
 	bareSumKey    struct {
 		storedKey
 		how schemaformats.Spelling
@@ -137,6 +138,14 @@ func (r *request) bareSum(ctx context.Context, x *schema.Schema, how schemaforma
 func (r *request) serialize(ctx context.Context, x *schema.Schema) (string, error) {
 	return parseOnce(ctx, &r.s.parsed, r.s.cpuSlots, serializedKey{x.ID, x.Sum}, func() (string, int, error) {
 		text, err := schemaformats.Serialize(x, r.Schema)
+		return text, len(text), err
+	})
+}
+
+// inlineImports is schemaformats.Resolve with the cache.
+func (r *request) inlineImports(ctx context.Context, x *schema.Schema) (string, error) {
+	return parseOnce(ctx, &r.s.parsed, r.s.cpuSlots, resolvedKey{x.ID, x.Sum}, func() (string, int, error) {
+		text, err := schemaformats.Resolve(x, r.Schema)
 		return text, len(text), err
 	})
 }

@@ -42,6 +42,9 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	if err != nil {
 		return v, err
 	}
+	if err := r.checkFormat(d.Type); err != nil {
+		return v, err
+	}
 	candidates := r.Candidates(subject, d.number)
 	if d.ID == 0 {
 		switch found, err := r.find(ctx, d.Draft, candidates, toRegister); {

@@ -41,6 +41,9 @@ func listVersions(_ context.Context, r *request) (any, error) {
 	}
 	var numbers []int32
 	for _, v := range r.Versions(subject, r.scope()) {
+		if v.IsDeleted && r.flag("deletedAsNegative") {
+			v.Number = -v.Number
+		}
 		numbers = append(numbers, v.Number)
 	}
 	if len(r.Versions(subject, min(r.scope(), schemastore.WithDeleted))) == 0 {
