@@ -58,3 +58,12 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusal_ARegistrationNamesWrite(t *testing.T) {
+	t.Parallel()
+	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"})
+	hf(t, "", "cluster", "config", "set", "security.mode=enforce", "-b", addr, "-X", "broker.secret.file="+secret).want(t, 0)
+	register := []string{"schema", "register", "orders-value", "-", "--type", "avro", "-b", addr}
+	hf(t, `"int"`, register...).want(t, 1, "needs the WRITE permission")
+	hf(t, `"int"`, append(register, "--dry-run")...).want(t, 1, "needs the DESCRIBE permission")
+}

@@ -94,8 +94,9 @@ func (p *producing) loadSchemas(ctx context.Context) error {
 	}
 	if e.value.encoder == nil && e.key.encoder == nil {
 		return failure.WithFix(fmt.Errorf("--encode: the schema registry at %s has no subject %s-value", registry, topic),
-			"Register a schema with `%s`, choose one with --schema-id ID, or name another registry with --schema-registry URL.",
-			shell.Holdfast("schema register", topic+"-value", "FILE"))
+			"If the subject is named after the record type, find its id with `%s`, and add --schema-id ID. "+
+				"Otherwise register a schema with `%s`, or name another registry with --schema-registry URL.",
+			shell.Holdfast("schema list"), shell.Holdfast("schema register", topic+"-value", "FILE"))
 	}
 	if e.value.encoder == nil {
 		p.app.Talk("warning: the registry has no subject %s-value, so values are sent as they are", topic)

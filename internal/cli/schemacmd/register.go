@@ -94,6 +94,8 @@ type registration struct {
 func (r *registration) run(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
 	err := r.lookUp(ctx, at, body)
 	switch {
+	case schema.CodeOf(err) == schema.Forbidden && !isDry: // The refusal of a registration names WRITE, which includes DESCRIBE.
+		err = r.register(ctx, at, body)
 	case err != nil:
 	case isDry: // Compare a known schema too, because an older version may be unable to read the records of the latest.
 		err = r.compare(ctx, at, body)

@@ -120,7 +120,7 @@ func TestEncode_RefusesWithTheField(t *testing.T) {
 		{all, "", `[]`, "expected an object"},
 		{all, "google.type.Date", `{}`, "imported"},
 		{old, "", `{}`, "field id: it is missing"},
-		{old, "Third", `{}`, "has no message Third"},
+		{old, "Third", `{}`, "has no message Third; it has [db_1.t.First db_1.t.Second]. Name a nested message as Outer.Inner"},
 	} {
 		if _, err := c.file.encode(c.message, c.document); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: got %v, want %q", c.document, err, c.want)

@@ -35,13 +35,16 @@ func Compile(name, text string, imports Source) (*File, error) {
 	return &File{root: linked.Root, files: linked.Files, types: dynamicpb.NewTypes(linked.Files)}, nil
 }
 
+// registeredName is the file name of a schema from a registry, which has no name of its own.
+const registeredName = "(schema)"
+
 // CompileSource compiles a schema from a registry, which may import only its references and the built-in files.
 func CompileSource(s schema.Source) (*File, error) {
 	texts := map[string]string{}
 	for _, imported := range s.Imports {
 		texts[imported.Name] = imported.Text
 	}
-	return Compile("(schema)", s.Text, func(name string) (string, error) {
+	return Compile(registeredName, s.Text, func(name string) (string, error) {
 		if text, ok := texts[name]; ok {
 			return text, nil
 		}
@@ -75,10 +78,11 @@ func (f *File) find(name string) (protoreflect.MessageDescriptor, error) {
 	for i := range top.Len() {
 		have = append(have, string(top.Get(i).FullName()))
 	}
+	file := strings.Replace(f.root.Path(), registeredName, "the schema", 1)
 	if name == "" {
-		return nil, fmt.Errorf("name one of the messages of %s: %v", f.root.Path(), have)
+		return nil, fmt.Errorf("name one of the messages of %s: %v", file, have)
 	}
-	return nil, fmt.Errorf("%s has no message %s; it has %v", f.root.Path(), name, have)
+	return nil, fmt.Errorf("%s has no message %s; it has %v. Name a nested message as Outer.Inner", file, name, have)
 }
 
 // Indexes identifies a message type by its position in the .proto file, with one index per nesting level.
