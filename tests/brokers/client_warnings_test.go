@@ -1,6 +1,7 @@
 package brokers_test
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -8,13 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/doctor"
+	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/telemetry/pushtest"
 )
@@ -72,9 +76,9 @@ func (s dropRig) wantClientWarnings(count int, texts ...string) {
 
 func TestMissingTopic_IsReportedWhileAClientKeepsAsking(t *testing.T) {
 	withDropRig(t, func(s dropRig) {
-		shipper, admin := s.client(kgo.ClientID("shipper")), s.client(kgo.ClientID("deployer"))
+		shipper, deployer := s.client(kgo.ClientID("shipper")), s.client(kgo.ClientID("deployer"))
 		defer shipper.Close()
-		defer admin.Close()
+		defer deployer.Close()
 		ask := func(c *kgo.Client, create bool, topics ...string) {
 			q := kmsg.NewPtrMetadataRequest()
 			q.AllowAutoTopicCreation = create
@@ -88,7 +92,7 @@ func TestMissingTopic_IsReportedWhileAClientKeepsAsking(t *testing.T) {
 		keepAsking := func(times int) {
 			for range times {
 				ask(shipper, true, "orders", "logs", "typo", "not a name", kafka.OffsetsTopic)
-				ask(admin, false, "planned")
+				ask(deployer, false, "planned")
 				<-time.After(5 * time.Second)
 			}
 		}
@@ -101,6 +105,49 @@ func TestMissingTopic_IsReportedWhileAClientKeepsAsking(t *testing.T) {
 		s.wantClientWarnings(1, "topic typo")
 		<-time.After(2 * time.Minute)
 		s.wantClientWarnings(0)
+	})
+}
+
+func TestMissingTopic_IsReportedIfTheACLsRefuseAUserWhoHasLoggedIn(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		r := newRig(t, 94, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://broker:9093", "super.users", "User:ANONYMOUS")
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		setup := r.client()
+		defer setup.Close()
+		r.createTopic(setup, "orders", 1)
+		user := kadm.UpsertSCRAM{User: "ann", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of ann"}
+		if _, err := kadm.NewClient(setup).AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{user}); err != nil {
+			t.Fatal(err)
+		}
+		ann := r.client(kgo.SeedBrokers("broker:9093"), kgo.SASL(scram.Auth{User: user.User, Pass: user.Password}.AsSha256Mechanism()))
+		defer ann.Close()
+		(&flock{t: t}).setForAll(setup, "security.mode", "enforce")
+		for range 8 {
+			q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true}
+			for _, name := range []string{"orders", "odrers", "not a name"} {
+				q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+			}
+			for _, topic := range request[*kmsg.MetadataResponse](t, ann, q).Topics {
+				if code := kafka.ErrorCode(topic.ErrorCode); code != kafka.ErrTopicAuthorizationFailed {
+					t.Fatalf("the client learns %v of topic %s", code, *topic.Topic)
+				}
+			}
+			<-time.After(5 * time.Second)
+		}
+		var report drop.Report
+		body, err := reportOf(t, setup, kafka.NoBroker, admin.ProducersRoute)
+		if err != nil || json.Unmarshal(body, &report) != nil {
+			t.Fatalf("%v: %s", err, body)
+		}
+		warnings, _ := dropadvice.MissingTopics(report.MissingTopics)
+		if len(warnings) != 1 {
+			t.Fatalf("want a warning about one topic: %+v", warnings)
+		}
+		advice := strings.Join(warnings[0].FurtherAdvice(), ". ")
+		if !strings.Contains(advice, "holdfast acl grant producer ann --topic odrers") || strings.Contains(advice, "auto.create") {
+			t.Errorf("the advice is %q", advice)
+		}
 	})
 }
 

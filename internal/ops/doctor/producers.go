@@ -66,8 +66,8 @@ func missingTopicFindings(all []drop.MissingTopic) (list []risk.Finding) {
 	missing, more := dropadvice.MissingTopics(all)
 	for _, m := range missing {
 		advice := "Correct the name in the client, or create the topic."
-		if m.Alternative != "" {
-			advice += " " + m.Alternative + "."
+		for _, further := range m.FurtherAdvice() {
+			advice += " " + further + "."
 		}
 		list = append(list, risk.Finding{Level: risk.Warning, Cause: risk.MissingTopic, What: m.What, Why: m.Why, Advice: advice,
 			Commands: []string{m.CreateCommand}})

@@ -21,8 +21,15 @@ type MissingTopic struct {
 	Why           string
 	CreateCommand string
 	// Alternative is the other fix, as a sentence without its final period. It is empty if no client asks the brokers to
-	// create the topic.
+	// create the topic, or if the ACLs refuse all those clients.
 	Alternative string
+	// Denial says that the ACLs refuse a client too, in sentences without the final period. It is empty if they refuse none.
+	Denial string
+}
+
+// FurtherAdvice returns the advice that follows the two usual fixes, as sentences without their final periods.
+func (m MissingTopic) FurtherAdvice() []string {
+	return slices.DeleteFunc([]string{m.Denial, m.Alternative}, func(s string) bool { return s == "" })
 }
 
 // MissingTopics returns the warnings about the topics that have been missing longest, and the number of further topics.
@@ -58,9 +65,13 @@ func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
 		Why: "requests for the topic have failed since " + clients[0].First.UTC().Format(time.RFC3339) +
 			"; a producer cannot write to the topic, and a consumer gets no records",
 		CreateCommand: shell.Holdfast("topic create", topic).String()}
-	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation }) {
+	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation && !c.IsDenied }) {
 		w.Alternative = "To create topics on demand, as Kafka does by default, run " +
 			"`holdfast cluster config set auto.create.topics.enable=true`; if ACLs are enforced, the user also needs the CREATE permission"
+	}
+	if at := slices.IndexFunc(clients, func(c drop.MissingTopic) bool { return c.IsDenied }); at >= 0 {
+		w.Denial = "The ACLs refuse requests for this name, so the client sees TOPIC_AUTHORIZATION_FAILED. " +
+			"If the name is right, the user also needs an ACL; for a producer, run `" + grantCommand(clients[at].Writer) + "`"
 	}
 	return w
 }

@@ -39,8 +39,8 @@ func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
 	missing, more := dropadvice.MissingTopics(r.MissingTopics)
 	for _, m := range missing {
 		text := "missing topic: " + m.What + ". Correct the name in the client, or run `" + m.CreateCommand + "`"
-		if m.Alternative != "" {
-			text += ". " + m.Alternative
+		for _, further := range m.FurtherAdvice() {
+			text += ". " + further
 		}
 		warn(text)
 	}

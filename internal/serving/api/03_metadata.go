@@ -47,7 +47,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 			a.autoCreate(ctx, r, missing)
 			answer := a.describeNamed(r.Conn, &q, v)
-			a.noteMissingTopics(who, answer, false)
+			a.noteMissingTopics(who, answer, true)
 			return answer
 		})
 	}
@@ -55,13 +55,13 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		return a.respondWithAll(r, &q), nil
 	}
 	answer := a.describeNamed(r.Conn, &q, v)
-	if i := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName); i >= 0 {
-		expectsCreation := wantsCreation(&q, v) && !a.settings().AutoCreateTopics
-		if expectsCreation {
-			a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
-				"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
-		}
-		a.noteMissingTopics(r.sender(), answer, expectsCreation)
+	unknown := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName)
+	if unknown >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
+		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[unknown].name(), "the topic does not exist: create it, or set "+
+			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
+	}
+	if unknown >= 0 || slices.ContainsFunc(answer.topics.topics, listedTopic.isDeniedName) {
+		a.noteMissingTopics(r.sender(), answer, wantsCreation(&q, v))
 	}
 	if answer.topics.partitions <= ownPartitionsMax {
 		return respond(r, answer), nil

@@ -25,8 +25,11 @@ const (
 type MissingTopic struct {
 	Writer
 	Host string `json:"host"`
-	// ExpectsCreation is true if the client asks the broker to create the topic, and auto.create.topics.enable is false.
+	// ExpectsCreation is true if the client asks the broker to create the topic, and auto.create.topics.enable is false
+	// or the ACLs refuse the request.
 	ExpectsCreation bool `json:"expects_creation"`
+	// IsDenied is true if the ACLs refused the latest request, so that the client was not told that the topic is missing.
+	IsDenied bool `json:"denied,omitempty"`
 	Period
 }
 
@@ -34,7 +37,7 @@ func (m MissingTopic) owner() Owner { return OwnerOf(m.Writer, Client{Host: m.Ho
 
 func (m *MissingTopic) include(more MissingTopic) {
 	if !more.Last.Before(m.Last) {
-		m.Host = more.Host
+		m.Host, m.IsDenied = more.Host, more.IsDenied
 	}
 	m.ExpectsCreation = m.ExpectsCreation || more.ExpectsCreation
 	m.Period.include(more.Period)
