@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,13 +43,24 @@ type watchedConn struct {
 	all     *Links
 	address string
 	since   time.Time // a read began and nothing has come; zero: nobody waits. Guarded by links.mu
+	// hasAnswered is true once the broker has sent a byte.
+	hasAnswered atomic.Bool
 }
 
 // Read implements net.Conn.
 func (l *watchedConn) Read(b []byte) (int, error) {
 	l.waits(l.all.clock.Now())
 	defer l.waits(time.Time{})
-	return l.Conn.Read(b)
+	n, err := l.Conn.Read(b)
+	if n > 0 {
+		l.hasAnswered.Store(true)
+	}
+	if errors.Is(err, io.EOF) && !l.hasAnswered.Load() {
+		// A broker at its connection limit closes new connections. A plain EOF would fail the request. After an OpError,
+		// the client tries another broker if any broker can serve the request, and the error names the address.
+		return n, &net.OpError{Op: "read", Net: "tcp", Addr: l.RemoteAddr(), Err: err}
+	}
+	return n, err
 }
 
 func (l *watchedConn) waits(since time.Time) {

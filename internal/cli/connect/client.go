@@ -159,9 +159,9 @@ func (a *App) asked(ctx context.Context, cmd *cobra.Command, f func(ctx context.
 	err = a.explainOperator(f(ctx, adm))
 	a.learnBrokers(ctx, c.Brokers)
 	if cmd.Name() == "health" || !a.brokersFault(ctx, err) {
-		return Explain(c.Brokers, err)
+		return explainConnected(c.Brokers, err)
 	}
-	return withTroubles(Explain(c.Brokers, err), a.Troubles(context.WithoutCancel(ctx)))
+	return withTroubles(explainConnected(c.Brokers, err), a.Troubles(context.WithoutCancel(ctx)))
 }
 
 // explainSilence says that an answer is waited for, and who may be to blame.

@@ -93,6 +93,15 @@ func Explain(brokers []string, err error) error {
 	return err
 }
 
+// explainConnected is Explain for a command that has already reached the cluster. If a broker has then closed a
+// connection, the error names only that broker, and none of the other bootstrap addresses.
+func explainConnected(brokers []string, err error) error {
+	if at := refusedAddress(err); at != "" && (errors.Is(err, io.EOF) || vnet.IsReset(err)) {
+		brokers = []string{at}
+	}
+	return Explain(brokers, err)
+}
+
 // explainCode adds advice to an error code of the protocol.
 func explainCode(err error, code *kerr.Error) error {
 	fixes := map[*kerr.Error]string{
