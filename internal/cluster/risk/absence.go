@@ -52,9 +52,23 @@ func (m members) connectionFindings() []Finding {
 // them back.
 func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	var whys, steps []string
-	if stopped := slices.DeleteFunc(slices.Clone(down), m.hasDiskFault); len(stopped) > 0 {
+	var stopped, fenced []kafka.BrokerID
+	for _, id := range down {
+		switch {
+		case m.hasDiskFault(id):
+		case m[id].IsFencedButRunning:
+			fenced = append(fenced, id)
+		default:
+			stopped = append(stopped, id)
+		}
+	}
+	if len(stopped) > 0 {
 		whys = append(whys, brokersAre(stopped, "down"))
 		steps = append(steps, "start "+brokers(stopped, "and"))
+	}
+	if len(fenced) > 0 {
+		whys = append(whys, brokersAre(fenced, "running, but fenced"))
+		steps = append(steps, "read the log of "+brokers(fenced, "and")+"; restart a broker that is frozen or stays fenced")
 	}
 	for _, id := range down {
 		if fault, has := diskFaults[m[id].Impairment]; has {

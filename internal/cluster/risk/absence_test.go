@@ -49,6 +49,16 @@ func TestAssess_ReportsWhatHealthReports(t *testing.T) {
 	}
 }
 
+func TestAssess_DoesNotAdviseStartingABrokerThatRuns(t *testing.T) {
+	found := risk.Assess(three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+		c.Members[2].Down, c.Members[2].IsFencedButRunning = true, true
+	})).Topics[0].Findings
+	if len(found) == 0 || found[0].Why != "broker 3 is running, but fenced" ||
+		!strings.HasPrefix(found[0].Advice, "read the log of broker 3") {
+		t.Errorf("%+v", found)
+	}
+}
+
 func TestAssess_AdvisesARestartBeforeANewBroker(t *testing.T) {
 	thirdDown := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[2].Down = true }
 	for cause, c := range map[risk.Cause]risk.Cluster{
