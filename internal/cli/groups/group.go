@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -97,11 +98,18 @@ func (a *app) source(patience time.Duration) lag.Source {
 
 // lags waits for coordinators that are being replaced.
 func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
-	for began := a.Streams.Clock.Now(); ; {
+	for began, isFirst := a.Streams.Clock.Now(), true; ; isFirst = false {
 		lags := a.source(describeMax).Lags(ctx, names)
 		var gone error
 		for _, l := range lags {
 			gone = display.CmpOr(gone, l.Err)
+		}
+		if isFirst && ctx.Err() == nil && (errors.Is(gone, context.DeadlineExceeded) || errors.Is(gone, os.ErrDeadlineExceeded)) {
+			// A frozen coordinator has been replaced by now, but the client keeps asking it until the broker list is refreshed.
+			a.SkipUnresponsive(ctx)
+			if _, err := ops.ListBrokers(ctx, a.Client); err == nil {
+				continue
+			}
 		}
 		if !ops.IsUnavailable(gone) && !errors.Is(gone, kerr.CoordinatorNotAvailable) && !errors.Is(gone, kerr.NotCoordinator) {
 			return lags, nil
@@ -169,12 +177,21 @@ func recordsText(n int64) string {
 	return fmt.Sprintf("%d record(s)", n)
 }
 
+// totalText formats one of a group's total lags. The total is only a lower bound if it omits partitions that hold
+// records but have no committed offset.
+func totalText(g lag.Group, total int64) string {
+	if g.HasUnstarted && total != lag.Unknown {
+		return "at least " + recordsText(total)
+	}
+	return recordsText(total)
+}
+
 func lagText(g lag.Group) string {
 	switch {
-	case g.Lag != lag.Unknown && g.IsLagAtMost():
+	case g.IsLagWhole() && g.IsLagAtMost():
 		return fmt.Sprintf("at most %s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
-	case g.Lag != lag.Unknown:
-		return fmt.Sprintf("%s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
+	case g.Lag != lag.Unknown && !g.IsLagAtMost():
+		return fmt.Sprintf("%s, %s behind", totalText(g, g.Lag), spell(g.BehindMs))
 	case g.LeastLag > 0 && !g.IsLagAtMost():
 		return "unknown, at least " + recordsText(g.LeastLag)
 	}

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -86,11 +87,8 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 			header = append(header, shareHeader...)
 		}
 		var grid [][]any
-		for _, g := range list {
-			row := []any{display.Clean(g.Group), g.State, command.Offset(g.Lag)}
-			if g.Lag > 0 && g.Queue != nil && g.Queue.WaitingAtMost {
-				row[2] = boundCell(g.Lag, true)
-			}
+		for i, g := range list {
+			row := []any{display.Clean(g.Group), g.State, lagCell(found[i])}
 			if wide {
 				row = append(row, g.Protocol, g.Coordinator, g.Type)
 			}
@@ -104,6 +102,19 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		return err
 	}
 	return command.Exit(command.ExitUnknown)
+}
+
+// lagCell formats a group's lag for the table, and marks a lag that is only an upper or a lower bound.
+func lagCell(g lag.Group) any {
+	switch {
+	case g.Lag <= 0, g.IsLagWhole() && !g.IsLagAtMost():
+		return command.Offset(g.Lag)
+	case g.IsLagWhole():
+		return boundCell(g.Lag, true)
+	case g.IsLagAtMost():
+		return command.Offset(lag.Unknown)
+	}
+	return fmt.Sprint(">=", g.Lag)
 }
 
 func (g listedGroup) queueCells() []any {

@@ -34,7 +34,7 @@ func blockingTxnsText(g lag.Group) string {
 		return ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Stable lag:      %s, for readers of committed records\n", recordsText(g.StableLag))
+	fmt.Fprintf(&b, "Stable lag:      %s, for readers of committed records\n", totalText(g, g.StableLag))
 	for _, who := range order {
 		fmt.Fprintf(&b, "Held back by:    %s: %s\n", who, display.SomeNames(places[who]))
 	}
