@@ -59,7 +59,7 @@ func TestRetention_AsksBeforeItDeletesWhatWasNotCounted(t *testing.T) {
 		call.inTTY = true
 		code := call.run(t, append(strings.Fields(line), "-b", addr)...)
 		said := call.err.String()
-		asked := strings.Contains(said, "perhaps records of t, which could not be counted")
+		asked := strings.Contains(said, "an unknown number of records of t")
 		if code != 1 || !asked || !strings.Contains(said, "nothing was changed") {
 			t.Errorf("%s: status %d: %s%s", line, code, call.out, said)
 		}

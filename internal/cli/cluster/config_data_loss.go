@@ -100,7 +100,7 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 			continue
 		}
 		if counted++; t.Err != nil || counted > lossTopicsCounted {
-			losses = append(losses, fmt.Sprintf("perhaps records of %s, which were not counted", display.Clean(t.Name)))
+			losses = append(losses, fmt.Sprintf("an unknown number of records of %s", display.Clean(t.Name)))
 			continue
 		}
 		if expires {

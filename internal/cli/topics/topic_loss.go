@@ -18,7 +18,7 @@ import (
 func ExpiryText(topic string, e plan.Expiry) string {
 	const shown = 5
 	if e.Records == 0 && e.Unknown != nil {
-		return fmt.Sprintf("perhaps records of %s, which could not be counted", display.Clean(topic))
+		return fmt.Sprintf("an unknown number of records of %s", display.Clean(topic))
 	}
 	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, display.Clean(topic))
 	var details []string
