@@ -92,7 +92,8 @@ func featuresFromLevel15(level int) []string {
 	case 25:
 		return []string{
 			"consumer groups begin at the start of a partition that is added to their topic",
-			"the cluster can refuse topics with too few replicas or weak durability",
+			"the cluster can refuse topics with too few replicas or weak durability (topic.floor.*)",
+			"an ACL can name a subject of the schema registry: `holdfast acl create --subject`",
 		}
 	}
 	return nil

@@ -194,7 +194,8 @@ const LevelScale FeatureLevel = 23
 // LevelSchemas allows the topic __schemas, and SchemaErased in the loss ledger. An older broker would let clients write there.
 const LevelSchemas FeatureLevel = 24
 
-// LevelGuards allows the guards against everyday mistakes, which an older broker would not enforce.
+// LevelGuards allows AddedPartitions, the floor for topics, and ACLs for subjects. An older broker would enforce
+// none of them.
 const LevelGuards FeatureLevel = 25
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
