@@ -157,9 +157,20 @@ func (f *txnFlock) seekShare(group, topic string, at int64) {
 	f.t.Helper()
 	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: at}}}}}
-	if answer, err := q.RequestWith(f.t.Context(), f.admin); err != nil || answer.ErrorCode != 0 {
-		f.t.Fatal(answer, err)
+	if answer := f.alterShareOffsets(q); answer.ErrorCode != 0 {
+		f.t.Fatal(answer)
 	}
+}
+
+// alterShareOffsets repeats the request until the group's coordinator is ready. The first request for a coordinator
+// creates __consumer_offsets, and franz-go does not retry this kind of request while the broker opens that topic.
+func (f *txnFlock) alterShareOffsets(q *kmsg.AlterShareGroupOffsetsRequest) (answer *kmsg.AlterShareGroupOffsetsResponse) {
+	f.t.Helper()
+	f.within(20*time.Second, "the group has a coordinator", func() bool {
+		answer = request[*kmsg.AlterShareGroupOffsetsResponse](f.t, f.admin, q)
+		return answer.ErrorCode != kerr.NotCoordinator.Code && answer.ErrorCode != kerr.CoordinatorLoadInProgress.Code
+	})
+	return answer
 }
 
 func (f *txnFlock) shareStart(group string) int64 {

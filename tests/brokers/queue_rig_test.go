@@ -133,11 +133,7 @@ func (y shareRig) wantFigures(want string) {
 func (y shareRig) seek(to int64) kafka.ErrorCode {
 	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "work", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
 		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: to}}}}}
-	var answer *kmsg.AlterShareGroupOffsetsResponse
-	y.within(20*time.Second, "the group has a coordinator", func() bool {
-		answer = request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q)
-		return kafka.ErrorCode(answer.ErrorCode) != kafka.ErrNotCoordinator
-	})
+	answer := y.alterShareOffsets(q)
 	if answer.ErrorCode != 0 {
 		return kafka.ErrorCode(answer.ErrorCode)
 	}
