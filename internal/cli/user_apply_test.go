@@ -107,6 +107,19 @@ func TestUserApply_TheFileOfTheGuide(t *testing.T) {
 	x.apply("{name: billing, password: hunter, mechanisms: SCRAM-SHA-256}").want(t, 2, "--set-passwords")
 }
 
+func TestUserApply_SaysThatAUserWithoutAPasswordIsNotCreated(t *testing.T) {
+	x := newApplyRig(t)
+	const note = "such as user ghost, have no SCRAM password"
+	x.apply("{name: ghost}").want(t, 0, "user ghost | absent", note)
+	const withACL = "{name: ghost, acls: [{allow: read, topic: t}]}"
+	x.apply(withACL).want(t, 0, "user ghost | created", note)
+	x.apply(withACL).want(t, 0, "user ghost | unchanged", note)
+	x.apply("{name: known, password: hunter}").want(t, 0, "created")
+	if r := x.apply("{name: known}").want(t, 0, "user known | unchanged"); strings.Contains(r.err, "no SCRAM password") {
+		t.Errorf("a user with a password gets the note: %s", r.err)
+	}
+}
+
 func TestUserApply_PasswordsOfStrimzi(t *testing.T) {
 	user := func(name, more string) string {
 		return "- {apiVersion: kafka.strimzi.io/v1beta2, kind: KafkaUser, metadata: {name: " + name + ", namespace: prod}, " +

@@ -104,7 +104,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 		}
 		err = cluster.run(ctx, p.changes)
 	}
-	printErr := a.printApplied(appliedRows(w.subjects, p.changes, o.dryRun))
+	printErr := a.printApplied(appliedRows(w.subjects, p.changes, has, o.dryRun))
 	if err != nil {
 		a.Talk("%s", stopText(err, p.changes))
 		return err
@@ -131,6 +131,10 @@ func (p *planner) notes() (list []string) {
 	} else if p.unchecked > 0 {
 		list = append(list, fmt.Sprintf("%d user(s) keep their password unchecked; --set-passwords replaces it", p.unchecked))
 	}
+	if n := len(p.passwordless); n > 0 {
+		list = append(list, fmt.Sprintf("%d user(s), such as %s, have no SCRAM password in the file or in the cluster; unless they log "+
+			"in with mTLS or OIDC, add password_file or password_env", n, p.passwordless[0]))
+	}
 	if p.unpruned > 0 {
 		list = append(list, fmt.Sprintf("warning: users or clients in the file have %d ACL(s), quota(s) or mechanism(s) that it does "+
 			"not list; --prune --dry-run shows them", p.unpruned))
@@ -156,13 +160,13 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 type appliedRow struct {
 	For    string `json:"for"`
 	Change string `json:"change,omitempty"`
-	Result string `json:"result"` // Result is "created", "altered", "deleted", "would-...", "unchanged", "failed" or "skipped".
+	Result string `json:"result"` // Result is "created", "altered", "deleted", "would-...", "unchanged", "absent", "failed" or "skipped".
 	Error  string `json:"error,omitempty"`
 }
 
 var pastTense = map[string]string{"create": "created", "alter": "altered", "delete": "deleted"}
 
-func appliedRows(subjects []*subject, changes []*change, dryRun bool) (rows []appliedRow) {
+func appliedRows(subjects []*subject, changes []*change, has currentState, dryRun bool) (rows []appliedRow) {
 	bySubject := map[*subject][]appliedRow{}
 	for _, c := range changes {
 		row := appliedRow{For: c.of.String(), Change: c.text, Result: "skipped"}
@@ -177,7 +181,12 @@ func appliedRows(subjects []*subject, changes []*change, dryRun bool) (rows []ap
 		bySubject[c.of] = append(bySubject[c.of], row)
 	}
 	for _, s := range subjects {
-		if rows = append(rows, bySubject[s]...); len(bySubject[s]) == 0 {
+		switch {
+		case len(bySubject[s]) > 0:
+			rows = append(rows, bySubject[s]...)
+		case s.isUser && !has.knowsUser(s):
+			rows = append(rows, appliedRow{For: s.String(), Result: "absent"})
+		default:
 			rows = append(rows, appliedRow{For: s.String(), Result: "unchanged"})
 		}
 	}

@@ -57,6 +57,11 @@ type currentState struct {
 	mechanisms map[string][]kadm.ScramMechanism
 }
 
+// knowsUser reports whether the cluster has a password, an ACL or a quota for the user.
+func (c currentState) knowsUser(s *subject) bool {
+	return len(c.mechanisms[s.name()]) > 0 || len(c.rules[s.principal()]) > 0 || c.quotas[s.entity] != quota.Values{}
+}
+
 // planner compares the files with the cluster and collects the changes to make.
 type planner struct {
 	has       currentState
@@ -66,6 +71,8 @@ type planner struct {
 	changes   []*change
 	unpruned  int // unpruned counts the removals that were skipped because --prune is not set.
 	unchecked int // unchecked counts the existing passwords that are kept, and may differ from those in the files.
+	// passwordless holds the users that have a password neither in the files nor in the cluster.
+	passwordless []*subject
 }
 
 func (p *planner) add(c change) {
@@ -82,6 +89,8 @@ func (p *planner) plan(subjects []*subject) error {
 			if err := p.planLogin(s); err != nil {
 				return err
 			}
+		} else if s.isUser && s.name() != "*" && len(p.has.mechanisms[s.name()]) == 0 {
+			p.passwordless = append(p.passwordless, s)
 		}
 		if s.isUser {
 			p.planRules(s)
