@@ -55,7 +55,8 @@ func TestAddPartitions_WarnsOfUnprotectedGroupsAndCountsTheLagOfOthers(t *testin
 	for _, line := range []string{"alter t -p 2 --dry-run", "apply -f - --dry-run", "add-partitions t -n 1"} {
 		r := b.run("name: t\npartitions: 2\nconfigs:\n  retention.groups: listed\n", "topic "+line).want(t, 0,
 			"group fresh may skip the first records of the new partitions: the group has not committed",
-			"group assigner may skip the first records of the new partitions: the group has never had members")
+			"group assigner may skip the first records of the new partitions: no member is known to have joined",
+			"Consumers that subscribe to the topic are protected")
 		if strings.Count(r.err, "may skip") != 2 {
 			t.Errorf("topic %s warns of other groups too: %s", line, r.err)
 		}

@@ -15,8 +15,9 @@ import (
 
 // skipReasons explains each lag.SkipCause, in the order of the causes.
 var skipReasons = [...]string{
-	lag.NotCommitted:  "the group has not committed in this topic yet",
-	lag.NoMembership:  "the group has never had members, so its consumers probably assign partitions themselves",
+	lag.NotCommitted: "the group has not committed in this topic yet",
+	lag.NoMembership: "no member is known to have joined the group in this cluster. Consumers that subscribe to the topic are " +
+		"protected, but consumers that assign partitions themselves are not",
 	lag.NotGuaranteed: "only a Holdfast cluster that `holdfast cluster upgrade` has brought to feature level 25 prevents that",
 }
 

@@ -92,7 +92,7 @@ type SkipCause int
 // These are the causes. In each case auto.offset.reset decides where the group begins.
 const (
 	NotCommitted  SkipCause = iota // NotCommitted means that members subscribe to the topic, but the group has not committed there.
-	NoMembership                   // NoMembership means that the group has offsets in the topic, but has never had members.
+	NoMembership                   // NoMembership means that the group has offsets in the topic, but no member is known to have joined.
 	NotGuaranteed                  // NotGuaranteed means that the cluster is below meta.LevelGuards, or is not Holdfast.
 )
 
