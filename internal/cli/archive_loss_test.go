@@ -17,15 +17,26 @@ import (
 // A partition loses its last five records, and other records take their offsets in the later restore points.
 func TestArchive_TheRecordsOfALossStayWithinReach(t *testing.T) {
 	t.Parallel()
+	restoreAfterLoss(t, false)
+}
+
+// A restore point that is made while the partition has no leader is incomplete, but has the lost records.
+func TestArchive_RecoverAdvisesAnIncompletePoint(t *testing.T) {
+	t.Parallel()
+	restoreAfterLoss(t, true)
+}
+
+func restoreAfterLoss(t *testing.T, withIncompletePoint bool) {
 	dir, store := t.TempDir(), t.TempDir()
 	secret := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secret, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	b, running := txnBroker{t: t}, map[int]*exec.Cmd{}
+	interval := map[bool]string{false: "3600000", true: "10000"}[withIncompletePoint] // A point waits that long for a leader.
 	start := func(id int, more ...string) (address string) {
 		running[id], address = brokerProcess(t, filepath.Join(dir, fmt.Sprint(id)), "127.0.0.1:0", append(more, "--node-id", fmt.Sprint(id),
-			"--set", "broker.secret.file="+secret, "--set", "archive.url="+store)...)
+			"--set", "broker.secret.file="+secret, "--set", "archive.url="+store, "--set", "archive.interval.ms="+interval)...)
 		return address
 	}
 	join := func(id int) { start(id, "--bootstrap", b.address, "--set", "process.roles=broker") }
@@ -53,6 +64,9 @@ func TestArchive_TheRecordsOfALossStayWithinReach(t *testing.T) {
 	before := point()
 	stop(3)
 	join(2)
+	if withIncompletePoint {
+		before = decoded[struct{ Point archive.Head }](t, operate("archive point --timeout 3m -O json").want(t, 10)).Point.Point
+	}
 	var recovered result
 	await(t, "the recovery is accepted", func() bool {
 		recovered = b.run("", "topic recover orders -p 0 --from 2 --reason test --execute")
@@ -62,8 +76,14 @@ func TestArchive_TheRecordsOfALossStayWithinReach(t *testing.T) {
 	point()
 	point()
 
-	operate("archive restore --topic orders --as newest --dry-run").want(t, 0, "orders-0 lost records", "offsets 0 to 9", "--point "+before)
+	newest := operate("archive restore --topic orders --as newest --dry-run").want(t, 0, "orders-0 lost records", "offsets 0 to 9")
+	if !withIncompletePoint { // With a short interval, a scheduled point may be the last one before the loss.
+		newest.want(t, 0, "--point "+before)
+	}
 	advised := regexp.MustCompile("archive restore [^`\n]*").FindString(recovered.out)
+	if strings.Contains(advised, "--allow-incomplete") != withIncompletePoint {
+		t.Errorf("the advice is %q", advised)
+	}
 	if r := operate(advised+" -y").want(t, 0, "From point "+before); strings.Contains(r.out+r.err, "lost records") {
 		t.Errorf("the point from before the loss gets a warning: %s", r.out)
 	}
