@@ -157,6 +157,7 @@ func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
 	}
 	// start at the end, as a new share consumer would
 	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "end", "--execute").want(t, 0)
+	q.run("group", "describe", q.name).want(t, 0, "Dead letters:    0", "  In the topic:  1, because", "  Not resent:    1")
 	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
 	if got := q.take("1"); got[0][0] != 1 {
 		t.Errorf("the worker gets %v", got)
@@ -202,7 +203,10 @@ func TestDeadLetters_ThoseThatAreLeftAndExpiredAreCounted(t *testing.T) {
 	t.Parallel()
 	q := queue{t, broker(t), "expiring"}
 	q.rejectOne()
-	q.run("group", "describe", q.name).want(t, 0, "  Not resent:    1", "  Expired:       0")
+	described := q.run("group", "describe", q.name).want(t, 0, "  Not resent:    1", "  Expired:       0").out
+	if strings.Contains(described, "In the topic") {
+		t.Error(described)
+	}
 	if out := q.run("doctor", "--topic", q.name).out; !strings.Contains(out, "1 dead letter is left") {
 		t.Error(out)
 	}

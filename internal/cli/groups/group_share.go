@@ -74,6 +74,9 @@ func shareSummaryText(g lag.Group) string {
 	line("Accepted", figure(g.LeastQueue.Accepted))
 	line("Dead letters", figure(g.LeastQueue.DeadLetters)+deadLetterTopicText(g))
 	if c := g.DeadLetterCounts; c != nil {
+		if text := c.SurplusText(g.LeastQueue.DeadLetters); text != "" && g.Queue.IsKnown() {
+			line("  In the topic", text)
+		}
 		line("  Not resent", c.UnsentText())
 		line("  Expired", c.ExpiredText())
 	}

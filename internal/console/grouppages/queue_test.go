@@ -44,6 +44,29 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows(page, "Dead letters 1", "Redeliveries 0", "Expired locks 0")
 }
 
+// A failover or a restore brings the dead letters, but not the group's total.
+func TestPages_CountTheDeadLettersInTheTopic(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{})
+	d.topic("jobs")
+	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{config.DeadLettersKey: new("true")}, "dlq.jobs")
+	d.must(err)
+	letter := &kgo.Record{Topic: "dlq.jobs", Value: []byte("job")}
+	for name, value := range map[string]string{"group": "workers", "topic": "jobs", "partition": "0", "offset": "0"} {
+		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(value)})
+	}
+	d.must(d.Client.ProduceSync(t.Context(), letter).FirstErr())
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("jobs", 0, 0, -1)
+	d.Await("the group is created", func() bool {
+		_, err := d.Admin.AlterShareGroupOffsets(t.Context(), "workers", offsets)
+		return err == nil
+	})
+	d.must(setLetters(d, "workers", "dlq.jobs"))
+	d.shows("/group?name=workers", "Dead letters 0", "Dead letters that are not resent: 1", "In the dead letter topic: 1, because",
+		"Expired from the dead letter topic: 0")
+}
+
 func TestPages_CallAnUpperBoundThat(t *testing.T) {
 	t.Parallel()
 	d := start(t, consoletest.Options{})

@@ -337,6 +337,22 @@ func resending(d fixture) {
 	if ends, err := d.Admin.ListEndOffsets(d.t.Context(), "tasks"); err != nil || ends["tasks"][0].Offset != 1 {
 		d.t.Errorf("%v, %v", ends, err)
 	}
+
+	post("tasks", "2", []byte("v"))
+	_, err := d.Admin.CreateTopic(d.t.Context(), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "task-table")
+	d.must(err)
+	_, err = d.Admin.CreateTopic(d.t.Context(), 1, 1, nil, "task-retries")
+	d.must(err)
+	starts.AddOffset("task-table", 0, 0, -1)
+	starts.AddOffset("task-retries", 0, 0, -1)
+	_, err = d.Admin.AlterShareGroupOffsets(d.t.Context(), "doers", starts)
+	d.must(err)
+	d.get(form+"&plan&from=dlq.tasks&to=task-table", "There is nothing to send",
+		"holdfast group resend doers --from dlq.tasks --to task-table --force")
+	d.done(d.get(form+"&plan&from=dlq.tasks&to=task-retries", "sends 1 job again", "--to task-retries"), "", "/group")
+	if ends, err := d.Admin.ListEndOffsets(d.t.Context(), "task-retries"); err != nil || ends["task-retries"][0].Offset != 1 {
+		d.t.Errorf("%v, %v", ends, err)
+	}
 }
 
 func members(d fixture) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,6 +28,8 @@ type resendPlan struct {
 	resend.Report
 	Named []resend.Unsent
 	Pager console.Pager
+	// Forced is the same resend as a command with --force, which the form lacks. It is empty unless that flag would help.
+	Forced string
 }
 
 func resendDeadLetters(r *console.Request) (dialog, error) {
@@ -57,6 +60,10 @@ func proposeResend(r *console.Request, group string, words resend.Args) (proposa
 	}
 	shown := resendPlan{Report: p.Report}
 	shown.Named, shown.Pager = console.Paginate(r, p.LeftLetters)
+	needsForce := func(l resend.Unsent) bool { return l.Reason == resend.Compacted || l.Reason == resend.Uncommitted }
+	if slices.ContainsFunc(p.LeftLetters, needsForce) {
+		shown.Forced = line.With("--force").String()
+	}
 	notice := new(string)
 	return proposal{plan: shown, lossKinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group),
 		resultNotice: notice, apply: func() error {

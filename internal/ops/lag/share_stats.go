@@ -256,6 +256,15 @@ func (c DeadLetterCounts) UnsentText() string {
 	return fmt.Sprint(c.Unsent)
 }
 
+// SurplusText explains why the dead letter topic has more of the group's dead letters than `total`, the group's own
+// count. It returns "" if the topic has no more than that, or if one of the numbers is unknown.
+func (c DeadLetterCounts) SurplusText(total int64) string {
+	if c.Unknown != "" || total == Unknown || c.Unsent+c.Resent <= total {
+		return ""
+	}
+	return fmt.Sprintf("%d, because the group's total omits some, such as those from before a failover or a restore", c.Unsent+c.Resent)
+}
+
 // ExpiredText describes how many dead letters have left the dead letter topic.
 func (c DeadLetterCounts) ExpiredText() string {
 	text := fmt.Sprint(c.Expired)

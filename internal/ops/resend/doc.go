@@ -17,4 +17,21 @@
 //     again. The one exception is a copy of a dead letter topic, such as a promoted mirror; see copied.go.
 //  4. A run holds in memory one fetch response, one decompressed batch and the records of one claim (twice that
 //     while it finishes another run's batch), and at most Limits.DeadLetters fingerprints.
+//
+// # File map
+//
+//	args.go            a request as given in flags or in a web form
+//	plan.go            the plan, and a pass over the dead letter topic
+//	send.go            claiming and sending dead letters
+//	report.go          what a resend would do or has done, and its warnings
+//	counts.go          the numbers of dead letters that are left, resent and expired
+//	dead_letter.go     parsing and filtering dead letters, and building a batch of their jobs
+//	origin.go          the topics from which jobs came, and the outcomes of their transactions
+//	target.go          the destination topics, and why a job cannot go there
+//	group_start.go     whether the group will receive a resent job
+//	ledger.go          the entries of the resend ledger, and the state built from them
+//	ledger_topic.go    reading and writing the ledger topic
+//	copied.go          claims in a ledger that was mirrored or restored
+//	other_ledgers.go   claims in the ledgers of other dead letter topics
+//	cluster.go         requests to partition leaders, with retries
 package resend

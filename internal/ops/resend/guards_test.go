@@ -133,3 +133,27 @@ func copiedDeadLetters(o dlqFixture) {
 	o.remove(resend.LedgerOf(o.dlq))
 	want(resend.Request{}, 2, 0, 2)
 }
+
+// Copies the dead letters into a second topic of the same cluster, as `archive restore --as` does.
+func copyUnderAnotherName(o dlqFixture) {
+	restored := o
+	restored.dlq += "-restored"
+	o.create(restored.dlq, 2)
+	letter := func(in dlqFixture, offset int) *kgo.Record {
+		return withHeaders(in.deadLetter(offset, "job"), "topic.id", o.topicID(), "timestamp", "1")
+	}
+	want := func(from dlqFixture, jobs, maybe int64) {
+		o.t.Helper()
+		p := from.plan(resend.Request{})
+		if p.Jobs != jobs || p.MaybeSent != maybe || strings.Contains(fmt.Sprint(p.Warnings()), "sent before is not known") != (maybe > 0) {
+			o.t.Fatalf("%+v", p.Report)
+		}
+	}
+	o.post(letter(o, 0), letter(restored, 0), letter(restored, 1))
+	want(restored, 2, 0)
+	o.sendAs(resend.Request{})
+	want(restored, 2, 1)
+	restored.sendAs(resend.Request{})
+	o.post(letter(o, 1))
+	want(o, 1, 1)
+}

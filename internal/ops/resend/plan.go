@@ -77,6 +77,7 @@ func Prepare(ctx context.Context, conn *ops.Conn, o Request) (*Plan, error) {
 			return nil, err
 		}
 	}
+	r.searchOtherLedgers(ctx)
 	p.Report = r.report
 	p.Counts = r.counts(total)
 	p.findGroups(ctx)
@@ -158,8 +159,8 @@ type run struct {
 	// resent and unsent count all dead letters of the group that were read, whether or not the filter selects them.
 	resent, unsent int64
 
-	// planned holds the fingerprints of the dead letters that would be sent. Only a planning run uses it.
-	planned map[fingerprint]struct{}
+	// planned holds, by fingerprint, the dead letters that would be sent. Only a planning run uses it.
+	planned map[fingerprint]plannedLetter
 	// claiming is the claim that is being written. won is the same claim as read back from the ledger, or nil
 	// unless it is valid.
 	claiming, won *claimSet
@@ -170,7 +171,7 @@ func (p *Plan) newRun() *run {
 	ledger := newLedger(p.offsets)
 	ledger.copied.room = p.limits.DeadLetters
 	return &run{cluster: c, plan: p, deadLetterTopic: topicRef{p.DeadLetterTopic, p.offsets.id},
-		ledger: ledger, targets: map[string]*target{}, planned: map[fingerprint]struct{}{},
+		ledger: ledger, targets: map[string]*target{}, planned: map[fingerprint]plannedLetter{},
 		origins: map[string]*originTopic{}, windows: map[topicPartition][]batchOutcome{},
 		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, To: p.To, Topics: []Topic{}, LeftLetters: []Unsent{},
 			Unread: []Unread{}}}
@@ -251,11 +252,10 @@ func (r *run) countPlanned(ctx context.Context, l *deadLetter) error {
 		r.report.noteUnsent(*o, l)
 		return nil
 	}
-	r.planned[l.fingerprint] = struct{}{}
+	r.planned[l.fingerprint] = plannedLetter{written: l.written}
 	r.report.countRecords(r.destination(l), 1)
 	if r.mayBeSentElsewhere(ctx, l) {
-		r.report.MaybeSent++
-		r.report.MaybeSentUntil = max(r.report.MaybeSentUntil, l.written)
+		r.noteMaybeSent(l.fingerprint)
 	}
 	if r.outcomeOf(ctx, l) == unknownOutcome {
 		r.report.Unchecked++

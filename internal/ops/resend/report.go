@@ -30,10 +30,12 @@ type Report struct {
 	GroupsUnknown string `json:"groups_unknown,omitempty"`
 	// StartUnknown says why it could not be checked that the group will receive the resent records.
 	StartUnknown string `json:"start_unknown,omitempty"`
-	// MaybeSent counts the planned jobs that another cluster may have resent already. MaybeSentUntil is the time at
-	// which the newest of their dead letters was written.
+	// MaybeSent counts the planned jobs that may have been resent from a copy of their dead letters. MaybeSentUntil is
+	// the time at which the newest of their dead letters was written.
 	MaybeSent      int64           `json:"maybe_sent_before,omitempty"`
 	MaybeSentUntil kafka.Timestamp `json:"maybe_sent_until,omitempty"`
+	// OtherLedgersUnknown says why it could not be checked whether jobs were resent from another dead letter topic.
+	OtherLedgersUnknown string `json:"other_topics_unknown,omitempty"`
 	// Unchecked counts the planned jobs that may belong to aborted transactions.
 	Unchecked int64 `json:"transaction_unknown,omitempty"`
 	// Counts describes all dead letters of the group before the run, whether or not the filter selects them.
@@ -49,8 +51,12 @@ func (r Report) Warnings() (list []string) {
 	}
 	if r.MaybeSent > 0 {
 		list = append(list, fmt.Sprintf("Whether %d of the jobs were sent before is not known: their dead letters are from another "+
-			"cluster, from a backup, or from an earlier topic of the same name. To leave them out, add --since %s.", r.MaybeSent,
+			"cluster, from a backup, or from an earlier topic of the same name, or equal those that were resent from another topic. "+
+			"To leave them out, add --since %s.", r.MaybeSent,
 			time.UnixMilli(int64(r.MaybeSentUntil)+1).UTC().Format("2006-01-02T15:04:05.000Z")))
+	}
+	if r.OtherLedgersUnknown != "" {
+		list = append(list, "Whether jobs were sent before from another dead letter topic is not known: "+r.OtherLedgersUnknown)
 	}
 	if r.Unchecked > 0 {
 		list = append(list, fmt.Sprintf("Whether %d of the jobs belong to aborted transactions is not known, because their original "+
