@@ -158,6 +158,9 @@ func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
 	// start at the end, as a new share consumer would
 	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "end", "--execute").want(t, 0)
 	q.run("group", "describe", q.name).want(t, 0, "Dead letters:    0", "  In the topic:  1, because", "  Not resent:    1")
+	if out := q.run("doctor", "--topic", q.name).out; !strings.Contains(out, "1 dead letter is left") {
+		t.Errorf("the doctor omits a dead letter that the group's total lacks: %s", out)
+	}
 	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
 	if got := q.take("1"); got[0][0] != 1 {
 		t.Errorf("the worker gets %v", got)

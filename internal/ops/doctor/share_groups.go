@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -52,8 +53,9 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 			if t := r.topics[topic]; t != nil {
 				q := shareProblemsOf(&part, settings)
 				q.MissingTopic = missing[g.Group]
-				// The counts cover all topics of the group, so only the first topic with dead letters reports them.
-				if counts != nil && part.LeastQueue.DeadLetters > 0 {
+				// The counts cover all topics of the group, so only one topic reports them: the first topic with dead
+				// letters, or the first topic if the group's total omits all dead letters.
+				if counts != nil && (part.LeastQueue.DeadLetters > 0 || g.LeastQueue.DeadLetters == 0) {
 					q.DeadLetterTopic, q.UnsentLetters, q.ExpiredLetters = settings.DeadLetterTopic, counts.Unsent, counts.ExpiredUnsent
 					q.LettersUnknown, counts = counts.Unknown, nil
 				}
@@ -63,12 +65,13 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 	}
 }
 
-// countDeadLetters counts what has become of the dead letters of those groups that have any.
+// countDeadLetters counts what has become of the dead letters of all groups with a dead letter topic. A group's own
+// total omits the dead letters from before a failover or a restore, so a total of 0 does not exempt the group. The
+// time for counting is limited, so the function sorts the groups with the highest totals first.
 func (r *groupCollector) countDeadLetters(ctx context.Context, groups []lag.Group, all map[string]sharesettings.Settings) {
+	slices.SortStableFunc(groups, func(a, b lag.Group) int { return cmp.Compare(b.LeastQueue.DeadLetters, a.LeastQueue.DeadLetters) })
 	for i := range groups {
-		if g := &groups[i]; g.LeastQueue.DeadLetters > 0 {
-			g.Settings = new(all[g.Group])
-		}
+		groups[i].Settings = new(all[groups[i].Group])
 	}
 	resend.AddCounts(ctx, r.conn, groups)
 }
