@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -63,7 +64,7 @@ func TestTransactions_ACommitIsGivenUp(t *testing.T) {
 		if d.State != "Ongoing" {
 			t.Fatalf("the coordinator has guessed: %s", d.State)
 		}
-		f.wantRefusal(f.operatorEnds(f.boxes[0], d, "a", true), "")
+		f.wantRefusal(f.sendMarker(f.boxes[0], d, "a", true, txnmarker.CoordinatorOnly), "")
 		f.producer("shop").commit("2", "a")
 		f.wantCommitted([]string{"1", "2"}, "a")
 	})

@@ -72,7 +72,7 @@ func TestTransactions_AStaleSurvivorKeepsItsDecision(t *testing.T) {
 		f, d := halfMarked(t, version)
 		left := f.recoverFromFirst(2, true)
 		<-time.After(3 * time.Second)
-		f.wantRefusal(f.operatorEnds(left, d, "c", false), "its commit is decided")
+		f.wantRefusal(f.operatorEnds(left, d, "c", false), "is in doubt, and may be committed")
 		f.wantRefusal(f.sendMarker(left, d, "c", false, txnmarker.CoordinatorOnly), "its commit is decided")
 		f.wantRefusal(f.sendMarker(left, d, "d", false, txnmarker.PartitionOnly), "")
 		f.wantRefusal(f.sendMarker(left, d, "c", true, txnmarker.CoordinatorOnly), "")

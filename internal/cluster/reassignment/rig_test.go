@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"time"
 
@@ -210,7 +211,7 @@ func (c *cluster) planOnce() bool {
 	if len(plan.Moves) > 0 && !reassignment.HasWork(in) {
 		failf("the planner has no work, and %d moves", len(plan.Moves))
 	}
-	if c.r.IntN(20) == 0 && fmt.Sprint(plan.Status()) != fmt.Sprint(c.plan().Status()) {
+	if c.r.IntN(20) == 0 && !reflect.DeepEqual(plan.Status(), c.plan().Status()) {
 		failf("equal inputs give different plans")
 	}
 	for _, s := range plan.Stuck {
