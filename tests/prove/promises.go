@@ -386,7 +386,13 @@ var promises = []promise{
 		text: "Holdfast correctly decodes Avro, Protobuf and JSON Schema records from Confluent's Python serializers, also with " +
 			"Apicurio as the registry",
 		suites: "compat",
-		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio TestConfluentReadsWhatWasEncoded",
+		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio",
+		plain:  true,
+	},
+	{
+		text:   "Confluent's Python deserializers read the Avro, Protobuf and JSON Schema records that `holdfast produce --encode` writes",
+		suites: "compat",
+		tests:  "TestConfluentReadsWhatWasEncoded",
 		plain:  true,
 	},
 	{
