@@ -159,7 +159,8 @@ func TestFailedSends_WarnOnlyOutsideTransactions(t *testing.T) {
 			defer c.Close()
 			given := request[*kmsg.GetTelemetrySubscriptionsResponse](s.t, c, kmsg.NewPtrGetTelemetrySubscriptionsRequest())
 			request[*kmsg.PushTelemetryResponse](s.t, c,
-				&kmsg.PushTelemetryRequest{ClientInstanceID: given.ClientInstanceID, SubscriptionID: given.SubscriptionID, Metrics: metrics})
+				&kmsg.PushTelemetryRequest{ClientInstanceID: given.ClientInstanceID, SubscriptionID: given.SubscriptionID,
+					Metrics: metrics})
 		}
 		push("enrich", pushtest.OfTransactional(s.t, "orders", 9))
 		wantDrops(s.t, s.c, 0, "orders/enrich: 9 reported")

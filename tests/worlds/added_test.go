@@ -84,7 +84,8 @@ func (s *stream) readFromLatest(group string, more ...kgo.Opt) (judge func()) {
 	})
 	return func() {
 		w.during(member, func() {
-			w.insist("group "+group+" skips no record", func(context.Context) error { return done.covers(s.acknowledgedBefore(time.Now())) })
+			w.insist("group "+group+" skips no record",
+				func(context.Context) error { return done.covers(s.acknowledgedBefore(time.Now())) })
 		})
 	}
 }

@@ -93,7 +93,8 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 	for i, s := range reset.Steps {
 		if s.Err != nil {
 			result.Resets[i].Error = s.Err.Error()
-			failed = display.CmpOr(failed, failure.WithFix(fmt.Errorf("the offset in %s-%d is not restored: %w", s.Topic, s.Partition, s.Err),
+			failed = display.CmpOr(failed, failure.WithFix(
+				fmt.Errorf("the offset in %s-%d is not restored: %w", s.Topic, s.Partition, s.Err),
 				"Other offsets of the group may be restored. Run the command again."))
 		}
 	}

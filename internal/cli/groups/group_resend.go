@@ -108,7 +108,8 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 		}
 		// With --from, no earlier step notices a misspelt group.
 		if order.From != "" && p.IsWhole() && p.Jobs+p.SentBefore+p.NotPicked == 0 {
-			defer a.Talk("topic %s has no dead letters of group %s; check both names", display.Clean(p.DeadLetterTopic), display.Clean(p.Group))
+			defer a.Talk("topic %s has no dead letters of group %s; check both names",
+				display.Clean(p.DeadLetterTopic), display.Clean(p.Group))
 		}
 		return display.CmpOr(a.Show(resendResult{p.Report, result, a.Target}, planned), statusOf(p.Report))
 	}

@@ -300,7 +300,8 @@ func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 			if m.Share {
 				noun = "job"
 			}
-			p.Line("group %s has no offset here for %s, and gets every %s that the source has there", m.Group, display.SomeNames(places), noun)
+			p.Line("group %s has no offset here for %s, and gets every %s that the source has there",
+				m.Group, display.SomeNames(places), noun)
 		}
 		if len(m.Subscribed) > 0 {
 			p.Line("group %s waits for %s, which the source does not have, and is subscribed to that there", m.Group,

@@ -185,7 +185,8 @@ func (l *ledger) load(o *inputOptions) error {
 		// The state is gone or was never complete: everything counts as not
 		// acknowledged, and flags have to say what it is.
 		if o.Topic == "" {
-			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, and -f and --encode if you used them before", l.path, l.path)
+			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, "+
+				"and -f and --encode if you used them before", l.path, l.path)
 		}
 		header, err := json.Marshal(headerOf(*o))
 		if err != nil {

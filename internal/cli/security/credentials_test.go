@@ -50,7 +50,8 @@ func TestAlterCredentials_SendsKafkaOneChangeAtATime(t *testing.T) {
 		upsert  []kadm.UpsertSCRAM
 		want    mechanisms
 	}{
-		"create": {kafkaCredentials{has: mechanisms{}}, nil, []kadm.UpsertSCRAM{set(short), set(long)}, mechanisms{short: true, long: true}},
+		"create": {kafkaCredentials{has: mechanisms{}}, nil, []kadm.UpsertSCRAM{set(short), set(long)},
+			mechanisms{short: true, long: true}},
 		"delete": {kafkaCredentials{has: mechanisms{short: true, long: true}}, []kadm.DeleteSCRAM{drop(short), drop(long)}, nil, nil},
 		"a refused password leaves the old one": {kafkaCredentials{mechanisms{short: true}, true}, []kadm.DeleteSCRAM{drop(short)},
 			[]kadm.UpsertSCRAM{set(long)}, mechanisms{short: true}},

@@ -278,7 +278,8 @@ func (a *App) printThrottled(lines []accessadmin.ThrottledLine) error {
 	}
 	var grid [][]any
 	for _, l := range lines {
-		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), l.Address, l.Quota, l.Limit, display.Dash(l.Delay), l.Last})
+		grid = append(grid, []any{display.Dash(l.User), display.Dash(l.ClientID), l.Address, l.Quota, l.Limit,
+			display.Dash(l.Delay), l.Last})
 	}
 	fmt.Fprintf(a.Streams.Out, "\nThrottled in the last %.0f minutes:\n", drop.ThrottledFor.Minutes())
 	return a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE", "DELAYED", "LAST"}, grid)

@@ -35,7 +35,9 @@ func (a *App) topicAlterCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "alter NAME...", Aliases: []string{"alter-config"},
 		Short: "Change the settings, partition count or replication factor of topics",
 		Args:  command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteTopics,
-		Example: "  holdfast topic alter orders --set retention.ms=7d --set retention.bytes=1GiB\n  holdfast topic alter orders --delete retention.ms\n  holdfast topic alter orders -p 12 --dry-run\n  holdfast topic alter orders --replicas 3       copy it to more brokers",
+		Example: "  holdfast topic alter orders --set retention.ms=7d --set retention.bytes=1GiB\n" +
+			"  holdfast topic alter orders --delete retention.ms\n  holdfast topic alter orders -p 12 --dry-run\n" +
+			"  holdfast topic alter orders --replicas 3       copy it to more brokers",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("replicas") {
 				if o.replicas < 1 || len(o.Set)+len(o.Del)+len(o.add)+len(o.sub)+o.partitions > 0 {

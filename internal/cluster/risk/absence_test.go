@@ -39,8 +39,9 @@ func TestAssess_ReportsWhatHealthReports(t *testing.T) {
 		change func(*risk.Cluster, *risk.Topic, *risk.Partition)
 		level  risk.Level
 	}{
-		risk.UnreadRecords:   {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, risk.Stopped},
-		risk.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true }, risk.Warning},
+		risk.UnreadRecords: {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, risk.Stopped},
+		risk.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true },
+			risk.Warning},
 	} {
 		got := risk.Assess(three(c.change)).Topics[0]
 		if got.Level != c.level || len(got.Findings) != 1 || got.Findings[0].Cause != cause {

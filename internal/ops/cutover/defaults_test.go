@@ -46,7 +46,8 @@ func TestFailbackWindow_SaysWhatWillEndItAndWhatHas(t *testing.T) {
 		at("reaped", 0): {Compaction: failback.Reaped}, at("trimmed", 0): {Start: 11}, at("silent", 0): {Compaction: failback.Unreported}}
 	var topics []mirrorcall.Topic
 	for _, name := range []string{"compacted", "reaped", "silent", "trimmed", "written"} {
-		topics = append(topics, mirrorcall.Topic{Name: name, Ends: []kafka.Offset{10}, Settings: map[string]string{"cleanup.policy": "compact"},
+		topics = append(topics, mirrorcall.Topic{Name: name, Ends: []kafka.Offset{10},
+			Settings: map[string]string{"cleanup.policy": "compact"},
 			Failback: mirrorcall.FailbackState{Epochs: []kafka.LeaderEpoch{1}}})
 	}
 	topics[4].Losses = []mirrorcall.Loss{{Cause: mirrorcall.LateWrites, State: "saved"}}

@@ -76,7 +76,8 @@ func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) Finding {
 func (d clientAdvice) fixForError(w drop.Writer, code kafka.ErrorCode) []string {
 	switch code {
 	case kafka.ErrMessageTooLarge:
-		return []string{"Send smaller batches or smaller records, or raise the topic's `max.message.bytes`, which limits a whole batch", d.size}
+		return []string{"Send smaller batches or smaller records, or raise the topic's `max.message.bytes`, which limits a whole batch",
+			d.size}
 	case kafka.ErrRecordListTooLarge:
 		return []string{"Send smaller batches, or raise the topic's `segment.bytes`", d.size}
 	case kafka.ErrTopicAuthorizationFailed:

@@ -79,7 +79,8 @@ func TestEncode_FollowsReferencesInEveryFormat(t *testing.T) {
 	}
 	fake.Fake.SeedSchema("n", 1, decodetest.FreeID, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"integer"}`})
 	fake.Fake.SeedSchema("counts-value", 1, decodetest.FreeID+1, sr.Schema{Type: sr.TypeJSON,
-		Schema: `{"properties":{"a":{"items":{"$ref":"n.json"}}}}`, References: []sr.SchemaReference{{Name: "n.json", Subject: "n", Version: 1}}})
+		Schema:     `{"properties":{"a":{"items":{"$ref":"n.json"}}}}`,
+		References: []sr.SchemaReference{{Name: "n.json", Subject: "n", Version: 1}}})
 	_, err := open(t, registry, "counts").Encode([]byte("{\"a\":[1,\n\"2\"]}"), "")
 	if e, ok := errors.AsType[*jsonin.Error](err); !ok || e.Line != 2 || e.Error() != "field a[1]: got string, want integer" {
 		t.Errorf("got %#v", err)

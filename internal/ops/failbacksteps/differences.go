@@ -242,7 +242,8 @@ func (d *differences) compareAccess(here, there mirrorsource.Access) {
 			d.add(x.about, "only the source has these, and they apply again", x.onlyThere)
 		}
 	}
-	both := slices.DeleteFunc(slices.Sorted(slices.Values(here.Users)), func(name string) bool { return !slices.Contains(there.Users, name) })
+	both := slices.DeleteFunc(slices.Sorted(slices.Values(here.Users)),
+		func(name string) bool { return !slices.Contains(there.Users, name) })
 	d.add("users", "passwords cannot be compared or copied, so these need the password that they have at the source", both)
 	if here.Broker == nil || there.Broker == nil {
 		return

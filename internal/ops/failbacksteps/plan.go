@@ -111,8 +111,8 @@ var fixes = map[mirrorsource.Cause]string{
 		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
 	failback.Diverged: "The two logs do not fit together. " + keepOrCopy,
 	failback.Removed:  "The time for a failback is over. " + keepOrCopy,
-	failback.Recompacted: "Each replica compacts by itself, so if the partition has a new leader here, let the earlier leader lead again. " +
-		"Otherwise the rest cannot follow. " + keepOrCopy,
+	failback.Recompacted: "Each replica compacts by itself, so if the partition has a new leader here, let the earlier leader " +
+		"lead again. Otherwise the rest cannot follow. " + keepOrCopy,
 	failback.Expires:    "Raise that setting of the topic at the source",
 	failback.Trimmed:    "This cluster still has them. Keep the topic here",
 	failback.Unfit:      "Change that at the source",
@@ -369,7 +369,8 @@ func (w Failback) survey(ctx context.Context, s *failbackSnapshot, x part, posit
 	for _, g := range positions {
 		if g.There = found.Matches[g.Here]; found.LastExpired != kafka.NoOffset && g.Here <= found.LastExpired {
 			f.obstacles = append(f.obstacles, failback.Obstaclef(failback.Unread, "group "+g.group,
-				"it has not read the tombstone at offset %d of %s, which the source has already removed", found.LastExpired, x.topicPartition()))
+				"it has not read the tombstone at offset %d of %s, which the source has already removed",
+				found.LastExpired, x.topicPartition()))
 		}
 		first, err := p.FirstOnlyHere(g.Here)
 		if f.err = cmp.Or(f.err, err); first != kafka.NoOffset {

@@ -39,7 +39,8 @@ func AddCounts(ctx context.Context, conn *ops.Conn, list []lag.Group) {
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
 			counts = lag.UnknownDeadLetters("you may not read the dead letter topic, or the topic that notes what was resent")
 		case errors.Is(err, ErrTooMany), err != nil && ctx.Err() != nil:
-			counts = lag.UnknownDeadLetters("they are too many or too slow to read here; `holdfast group resend GROUP --dry-run` counts them")
+			counts = lag.UnknownDeadLetters("they are too many or too slow to read here; " +
+				"`holdfast group resend GROUP --dry-run` counts them")
 		case err != nil:
 			counts = lag.UnknownDeadLetters(display.Clean(err.Error()))
 		}

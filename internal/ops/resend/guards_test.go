@@ -78,15 +78,16 @@ func retryTopic(o dlqFixture) {
 }
 
 func abortedJobNeedsForce(o dlqFixture) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Addresses...), kgo.TransactionalID("aborting"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Addresses...), kgo.TransactionalID("aborting"),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	o.must(err)
 	defer cl.Close()
 	write := func(value string) *kgo.Record {
 		job := &kgo.Record{Topic: o.topic, Value: []byte(value)}
 		o.must(cl.BeginTransaction())
 		o.must(cl.ProduceSync(o.t.Context(), job).FirstErr())
-		return withHeaders(o.deadLetter(int(job.Offset), value), "topic.id", o.topicID(), "timestamp", fmt.Sprint(job.Timestamp.UnixMilli()),
-			"transactional", "true")
+		return withHeaders(o.deadLetter(int(job.Offset), value), "topic.id", o.topicID(),
+			"timestamp", fmt.Sprint(job.Timestamp.UnixMilli()), "transactional", "true")
 	}
 	aborted := write("aborted")
 	o.must(cl.EndTransaction(o.t.Context(), kgo.TryAbort))

@@ -102,7 +102,8 @@ func (r *run) batchAt(ctx context.Context, at topicPartition, offset int64) (bat
 		}
 		r.windows[at] = nil
 		for _, b := range batches {
-			r.windows[at] = append(r.windows[at], batchOutcome{int64(b.BaseOffset), int64(b.End()), b.BaseTimestamp, b.MaxTimestamp, b.Outcome})
+			r.windows[at] = append(r.windows[at],
+				batchOutcome{int64(b.BaseOffset), int64(b.End()), b.BaseTimestamp, b.MaxTimestamp, b.Outcome})
 		}
 	}
 	if i := slices.IndexFunc(r.windows[at], has); i >= 0 {
@@ -132,7 +133,8 @@ func (r *run) outcomeOf(ctx context.Context, l *deadLetter) scan.Outcome {
 func (r *run) transactionObstacle(ctx context.Context, l *deadLetter) *obstacle {
 	switch outcome := r.outcomeOf(ctx, l); {
 	case outcome == scan.Aborted:
-		return &obstacle{Uncommitted, "the job's transaction was aborted, and a resent job would count as committed: --force sends it anyway"}
+		return &obstacle{Uncommitted,
+			"the job's transaction was aborted, and a resent job would count as committed: --force sends it anyway"}
 	case outcome == scan.Open || outcome == scan.Unstable:
 		return &obstacle{Uncommitted, "the job's transaction, or an earlier one in its partition, is still open: try again later"}
 	case outcome == unknownOutcome && l.job.isTransactional:

@@ -48,7 +48,8 @@ func avroRecord(name, fields string) string {
 
 func avroDiamond(money2 string) diamond {
 	return diamond{schema.Avro, avroRecord("Money", `{"name":"cents","type":"long"}`), money2,
-		avroRecord("Item", `{"name":"price","type":"Money"}`), avroRecord("Order", `{"name":"sum","type":"Money"},{"name":"i","type":"Item"}`)}
+		avroRecord("Item", `{"name":"price","type":"Money"}`),
+		avroRecord("Order", `{"name":"sum","type":"Money"},{"name":"i","type":"Item"}`)}
 }
 
 func jsonDiamond(properties string) diamond {

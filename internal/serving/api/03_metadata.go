@@ -57,8 +57,9 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 	answer := a.describeNamed(r.Conn, &q, v)
 	unknown := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName)
 	if unknown >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
-		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[unknown].name(), "the topic does not exist: create it, or set "+
-			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
+		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[unknown].name(),
+			"the topic does not exist: create it, or set "+
+				"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
 	}
 	if unknown >= 0 || slices.ContainsFunc(answer.topics.topics, listedTopic.isDeniedName) {
 		a.noteMissingTopics(r.sender(), answer, wantsCreation(&q, v))

@@ -32,7 +32,8 @@ func (p Part) Limit(rows int) Part {
 		return cmp.Or(trueFirst(x.TimedOut, y.TimedOut), worstFirst(x.Evidence, y.Evidence))
 	})
 	p.Activities = selectFairly(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
-	p.MissingTopics = selectFairly(p.MissingTopics, rows, MissingTopic.owner, func(x, y MissingTopic) int { return x.First.Compare(y.First) })
+	p.MissingTopics = selectFairly(p.MissingTopics, rows, MissingTopic.owner,
+		func(x, y MissingTopic) int { return x.First.Compare(y.First) })
 	p.Throttled = selectFairly(p.Throttled, rows, Throttling.owner, Throttling.longestFirst)
 	return p
 }

@@ -23,7 +23,8 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 func NewWithCall(where string, ask CallFunc) *Client { return &Client{address: where, callFunc: ask} }
 
 func (c *Client) call(ctx context.Context, path string, s scope, into any) error {
-	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=" + strconv.FormatBool(bool(s)), AcceptsGUID: true})
+	got, err := c.callFunc(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=" + strconv.FormatBool(bool(s)),
+		AcceptsGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return err
