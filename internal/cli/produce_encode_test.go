@@ -16,7 +16,7 @@ import (
 )
 
 func TestProduceEncode_UsesTheTopicsSchemas(t *testing.T) {
-	t.Parallel()
+	// The test is not parallel, because a process that another test forks would briefly keep the unacked file locked.
 	addr := broker(t)
 	run := func(input string, args ...string) result {
 		t.Helper()
