@@ -71,7 +71,11 @@ func (d *decision) growTopic(t *meta.Topic, m *MorePartitions, result *TopicResu
 		if m.Assignments != nil {
 			chosen = m.Assignments[index-len(t.Partitions)]
 		}
-		d.emit(placer{t.ID, factor, minISR}.partition(d, index, chosen))
+		p := placer{t.ID, factor, minISR}.partition(d, index, chosen)
+		if first.Regrow > factor { // The topic still lacks replicas after `cluster recover`, and the partition gets them too.
+			p.Regrow, p.MinISR = first.Regrow, first.MinISR
+		}
+		d.emit(p)
 	}
 	d.added += m.Count - len(t.Partitions)
 	result.ID, result.Partitions, result.ReplicationFactor = t.ID, m.Count, factor

@@ -22,3 +22,17 @@ func TestCreatePartitions_RecordsTheFirstPartitionAddedAtItsLevel(t *testing.T) 
 		t.Errorf("the first added partition is %d, and then %d", first, later)
 	}
 }
+
+// After `cluster recover`, a topic has fewer replicas until brokers join. A partition that is added meanwhile must not
+// keep the low replication factor.
+func TestCreatePartitions_APartitionAddedAfterARecoveryRegrowsToo(t *testing.T) {
+	w := levelled(t, meta.FeatureLevelMax, meta.FeatureLevelMax, meta.FeatureLevelMax, meta.FeatureLevelMax)
+	recovered := &meta.PartitionChange{Fields: meta.SetRegrow}
+	recovered.TopicID, recovered.PartitionEpoch, recovered.Regrow = w.placed("a", 1), 1, 3
+	w.apply([]meta.Record{recovered})
+	w.mustDo(controller.CreatePartitions{Topics: []controller.MorePartitions{{Topic: "a", Count: 2}}})
+	w.mustDo(controller.EnsureReplication{})
+	if p := w.image.TopicByName("a").Partitions[1]; len(p.Replicas) != 3 {
+		t.Errorf("the added partition has the replicas %v, and regrows to %d", p.Replicas, p.Regrow)
+	}
+}
