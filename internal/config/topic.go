@@ -100,6 +100,8 @@ type Topic struct {
 
 	LeaderThrottled, FollowerThrottled ReplicaList
 
+	Tiering Tiering
+
 	Unarchived  bool // archive.enable is false
 	DeadLetters bool // share groups may write their dead letters to it
 
@@ -215,6 +217,7 @@ func typedTopic(v map[string]Value) Topic {
 		SegmentMs:          v["segment.ms"].Int,
 		SegmentJitter:      millis(v["segment.jitter.ms"].Int),
 		Preallocate:        v["preallocate"].Bool,
+		Tiering:            typedTiering(v),
 		Unarchived:         !v[ArchiveEnableKey].Bool,
 		DeadLetters:        v[DeadLettersKey].Bool,
 		RetentionMs:        v["retention.ms"].Int,

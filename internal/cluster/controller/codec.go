@@ -84,6 +84,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"PromoteBroker":       decodeBody[PromoteBroker],
 	"PromoteMirrors":      decodeBody[PromoteMirrors],
 	"PurgeTopics":         decodeBody[PurgeTopics],
+	"RaiseStarts":         decodeBody[RaiseStarts],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
@@ -130,7 +131,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges:
+		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges, RaiseStarts:
 		return true
 	}
 	return false

@@ -95,6 +95,8 @@ func featuresFromLevel15(level int) []string {
 			"the cluster can refuse topics with too few replicas or weak durability (topic.floor.*)",
 			"an ACL can name a subject of the schema registry: `holdfast acl create --subject`",
 		}
+	case 26:
+		return []string{"topics can keep their old records in the backup store only (remote.storage.enable)"}
 	}
 	return nil
 }

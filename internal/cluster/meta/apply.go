@@ -61,6 +61,7 @@ type applier struct {
 	incidents bool
 	rules     *access.Edit                         // nil: none changed
 	manifests map[kafka.TopicIDPartition]*Manifest // changed ones; nil: removed
+	tiers     map[kafka.TopicIDPartition]*Tier     // the same
 }
 
 func (a *applier) apply(r Record) error {
@@ -143,6 +144,8 @@ func (a *applier) applyCopying(r Record) error {
 		return a.applyLossRanges(r)
 	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *DamagedObject, *RemoveDamage:
 		return a.applyBackup(r)
+	case *Tier:
+		return a.applyTier(r)
 	case *Restore:
 		return a.applyRestore(r)
 	}
@@ -164,6 +167,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindTier, kind == KindManifest && version > 2:
+		return LevelTiering
 	case kind >= KindAddedPartitions:
 		return LevelGuards
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:
@@ -408,6 +413,9 @@ func (a *applier) applyRemoveTopic(r *RemoveTopic) error {
 	}
 	for n := range t.Partitions {
 		a.note(r.ID, kafka.PartitionIndex(n))
+		if a.old.tiers.Len()+len(a.tiers) > 0 {
+			a.setTier(kafka.TopicIDPartition{TopicID: r.ID, Partition: kafka.PartitionIndex(n)}, nil)
+		}
 		if a.next.backups.archive != nil {
 			a.setManifest(kafka.TopicIDPartition{TopicID: r.ID, Partition: kafka.PartitionIndex(n)}, nil)
 		}
@@ -544,6 +552,9 @@ func (a *applier) finish() error {
 	}
 	a.next.topicsByID = ordered.With(a.next.topicsByID, byID)
 	a.next.topics = ordered.With(a.next.topics, byName)
+	if len(a.tiers) > 0 {
+		a.finishTiers()
+	}
 	if len(a.manifests) > 0 {
 		a.finishManifests()
 	}

@@ -100,6 +100,9 @@ type Manifest struct {
 	// DamageCount counts the damaged objects found so far in the partition's manifests. A leader repeats the count
 	// in its next manifest to prove that it knew about all of them.
 	DamageCount int64 `json:"Flaws"`
+	// OldestAge is the time from which retention counts the age of the first listed chunk. It is 0 unless every
+	// entry of the manifest has an age and a largest timestamp, which tiered partitions need.
+	OldestAge kafka.Timestamp `json:"OldestAge,omitzero"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of

@@ -38,8 +38,9 @@ var versions = map[Kind]uint8{
 
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
-	KindArchive: 1, KindManifest: 2, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 2,
+	KindArchive: 1, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 2,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 1, KindRemoveFlaw: 1, KindAddedPartitions: 1,
+	KindTier: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -188,7 +189,7 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeOmission(r)
 	case KindLossRanges:
 		return decodeLossRanges(r)
-	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore, KindWalk, KindFlaw, KindRemoveFlaw:
+	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore, KindWalk, KindFlaw, KindRemoveFlaw, KindTier:
 		return decodeBackup(kind, version, r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass
 		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}

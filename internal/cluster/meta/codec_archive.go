@@ -39,6 +39,9 @@ func (x *Restore) version() uint8 {
 }
 
 func (m *Manifest) version() uint8 {
+	if m.OldestAge != 0 {
+		return 3
+	}
 	if m.DamageCount > 0 {
 		return 2
 	}
@@ -61,6 +64,8 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeManifest(version, r)
 	case KindPoint:
 		return decodePoint(version, r)
+	case KindTier:
+		return decodeTier(r)
 	case KindWalk:
 		return decodeWalk(r)
 	case KindFlaw:
@@ -108,6 +113,9 @@ func (m *Manifest) body(dst []byte) []byte {
 	if m.version() >= 2 {
 		dst = appendNaturals(dst, m.DamageCount)
 	}
+	if m.version() >= 3 {
+		dst = bin.AppendVarlong(dst, int64(m.OldestAge))
+	}
 	return dst
 }
 
@@ -119,6 +127,9 @@ func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 		WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
 	if version >= 2 {
 		m.DamageCount = natural(r)
+	}
+	if version >= 3 {
+		m.OldestAge = timestamp(r)
 	}
 	if r.OK() && (m.version() != version || m.State == PartlyDamaged && m.DamageCount == 0) {
 		r.Fail(errValue)

@@ -45,7 +45,8 @@ func (d Delta) IsEmpty() bool {
 	}
 	return len(d.topics) == 0 && len(d.brokers) == 0 && !d.configs && !d.cluster && !d.producerIDs && !d.security && !d.quotas &&
 		!d.incidents && !d.groups && isSameDepartures(d.from, d.to) && isSameLinks(d.from, d.to) &&
-		slices.Equal(d.from.restores, d.to.restores) && slices.Equal(d.from.backups.appendRecords(nil), d.to.backups.appendRecords(nil))
+		slices.Equal(d.from.restores, d.to.restores) && slices.Equal(d.from.backups.appendRecords(nil), d.to.backups.appendRecords(nil)) &&
+		slices.Equal(d.from.appendTiers(nil), d.to.appendTiers(nil))
 }
 
 // TopicIDs lists the topics that were made, removed or changed in a partition, a

@@ -56,6 +56,7 @@ type Image struct {
 	links     ordered.Map[string, *Link]
 	omissions ordered.Map[omissionKey, *Omission]
 	backups   backups
+	tiers     ordered.Map[kafka.TopicIDPartition, *Tier]
 	restores  []*Restore
 }
 
@@ -113,6 +114,7 @@ func Empty() *Image {
 		links:       ordered.New[string, *Link](cmp.Compare[string]),
 		omissions:   ordered.New[omissionKey, *Omission](omissionKey.compare),
 		backups:     newBackups(nil),
+		tiers:       ordered.New[kafka.TopicIDPartition, *Tier](comparePartitions),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
@@ -277,7 +279,7 @@ func (i *Image) Records() []Record {
 	for t := range ordered.Values(i.topics) {
 		out = t.appendRecords(out)
 	}
-	out = i.backups.appendRecords(out)
+	out = i.appendTiers(i.backups.appendRecords(out))
 	for _, r := range i.restores {
 		out = append(out, r)
 	}

@@ -83,7 +83,7 @@ func (i *Image) String() string {
 }
 
 func (i *Image) pictureBackups(b *strings.Builder) {
-	for _, r := range i.backups.appendRecords(nil) {
+	for _, r := range i.appendTiers(i.backups.appendRecords(nil)) {
 		fmt.Fprintf(b, "%s %+v\n", r.Kind(), r)
 	}
 	for _, r := range i.restores {

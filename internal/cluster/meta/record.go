@@ -65,6 +65,8 @@ const (
 	KindOmission   Kind = 39
 
 	KindAddedPartitions Kind = 40 // for LevelGuards
+
+	KindTier Kind = 41 // for LevelTiering
 )
 
 var kindNames = map[Kind]string{
@@ -82,6 +84,7 @@ var kindNames = map[Kind]string{
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
 	KindLossRanges: "loss-ranges", KindOmission: "omission", KindAddedPartitions: "added-partitions",
+	KindTier: "tier",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -114,7 +117,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelGuards
+	FeatureLevelMax FeatureLevel = LevelTiering
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -197,6 +200,9 @@ const LevelSchemas FeatureLevel = 24
 // LevelGuards allows AddedPartitions, the floor for topics, and ACLs for subjects. An older broker would enforce
 // none of them.
 const LevelGuards FeatureLevel = 25
+
+// LevelTiering allows tiered partitions. An older leader would tell clients that evicted records were deleted.
+const LevelTiering FeatureLevel = 26
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

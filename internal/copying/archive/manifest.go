@@ -35,6 +35,10 @@ type Entry struct {
 	Blocks int          `json:"blocks,omitzero"` // Blocks is the number of blocks in a chunk, and 0 for a page.
 	// Bytes is set only for a page: the total size of its chunks that are still part of the manifest.
 	Bytes int64 `json:"bytes,omitzero"`
+	// MaxTimestamp is the largest record timestamp in the entry, and Age is the time from which retention counts the
+	// age of the entry's newest records. MaxTimestamp is valid only if Age is not 0.
+	MaxTimestamp kafka.Timestamp `json:"max_timestamp,omitzero"`
+	Age          kafka.Timestamp `json:"age,omitzero"`
 }
 
 // ChunkList is the content of a manifest or of a page. A page is a separately stored part of a manifest's chunk

@@ -166,6 +166,8 @@ type Broker struct {
 	readings      readChecks
 	// sending and copying bound what replicas copy that are not in sync.
 	sending, copying *partition.Throttle
+	// newest is the newest metadata that this broker has, which may not be reconciled yet.
+	newest atomic.Pointer[meta.Image]
 	// forPartitions is what the options of all partitions have in common: ten thousand of them
 	// share its functions.
 	forPartitions partition.Options
@@ -227,7 +229,7 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.Fills = partition.NewDiskFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: renewStorage{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults,
-		Totals:        &b.Totals,
+		Totals: &b.Totals, TierOf: b.tierOf,
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: InitialBlindSpot(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,

@@ -38,6 +38,7 @@ func compareTopicIDs(x, y kafka.TopicID) int { return bytes.Compare(x[:], y[:]) 
 func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
 	b.mu.Lock()
 	b.mu.next = image
+	b.newest.Store(image)
 	if b.renamed.Load() != nil || isRenaming(delta) {
 		b.renamed.Store(image)
 	}
@@ -77,6 +78,7 @@ func (b *Broker) Start(ctx context.Context, image *meta.Image) {
 	// The metadata may have moved on since the caller looked.
 	if b.mu.next == nil || b.mu.next.Offset() < image.Offset() {
 		b.mu.next = image
+		b.newest.Store(image)
 	}
 	b.mu.all = true
 	b.mu.Unlock()

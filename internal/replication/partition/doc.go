@@ -69,6 +69,7 @@
 //	removal.go    what coordinators are told of a raised log start
 //	disk_fill.go  how full the disks are, for topics that name groups
 //	mirror.go     what a link appends and trims; what others may not
+//	tier.go       the offsets of a tiered partition
 //	upkeep.go     retention, expiry
 //	yield.go      leaderships that are given up; acknowledgements above the high watermark
 //	faults*.go    planted faults, for proving the rigs

@@ -112,6 +112,8 @@ type Options struct {
 	Yields *Yields
 	// Listener, when set, hears what retention and trims take while this replica leads.
 	Listener Listener
+	// TierOf, when set, returns the tier offsets of a partition. It must not wait.
+	TierOf func(kafka.TopicIDPartition) Tier
 	// Totals, when set, are those of all partitions on this broker.
 	Totals *Totals
 
@@ -207,6 +209,7 @@ type outward struct {
 	yields     *Yields
 	listener   Listener
 	totals     *Totals
+	tierOf     func(kafka.TopicIDPartition) Tier
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -285,7 +288,7 @@ func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
 			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
-			totals: o.Totals, yields: o.Yields}
+			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf}
 	}
 	return o
 }
@@ -416,7 +419,10 @@ func complete(wake []*purgatory.Waiter) {
 
 // Offsets are the marks of a partition at one moment.
 type Offsets struct {
+	// LogStart is the log start offset that clients see. LocalStart is the start of the log on this broker's disk,
+	// which is higher if records were evicted to the store.
 	LogStart      kafka.Offset
+	LocalStart    kafka.Offset
 	LastStable    kafka.Offset
 	HighWatermark kafka.Offset // a follower's own: what it knows to be committed
 	Durable       kafka.Offset
@@ -437,9 +443,10 @@ func (p *Partition) Offsets() Offsets {
 }
 
 func (p *Partition) offsetsLocked() Offsets {
-	o := Offsets{LogStart: p.log.Start(), Durable: p.mu.durable, LogEnd: p.log.End(), Epoch: kafka.NoLeaderEpoch,
+	o := Offsets{LocalStart: p.log.Start(), Durable: p.mu.durable, LogEnd: p.log.End(), Epoch: kafka.NoLeaderEpoch,
 		Leading: p.mu.role == leads, Following: p.mu.role == follows}
-	o.HighWatermark = max(p.highLocked(), o.LogStart)
+	o.LogStart = p.Tier().logStart(o.LocalStart)
+	o.HighWatermark = max(p.highLocked(), o.LocalStart)
 	switch p.mu.role {
 	case leads:
 		o.Epoch, o.EpochStart = p.mu.epoch, p.mu.lead.EpochStart()
