@@ -76,6 +76,10 @@ const (
 
 	BackupBehind     Cause = "backup-behind"
 	BackupSharesDisk Cause = "backup-shares-disk"
+
+	BackupLifecycleRule Cause = "backup-lifecycle-rule"
+	TierUnversioned     Cause = "tier-unversioned"
+	TierRulesUnchecked  Cause = "tier-rules-unchecked"
 )
 
 // Finding describes one risk and how to fix it.

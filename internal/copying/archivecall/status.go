@@ -28,6 +28,8 @@ type Summary struct {
 	Points int `json:"points"` // Points counts the restore points stored under the current ownership claim.
 	// Adopted is true if the store may also have restore points from before this cluster claimed the archive.
 	Adopted bool `json:"adopted,omitzero"`
+	// IsTiered is true if any partition is tiered, so that the store may have the only copy of some records.
+	IsTiered bool `json:"tiered,omitzero"`
 	// OldestAge, Age and CompleteAge are the times since the oldest restore point, the newest point, and the newest
 	// complete and undamaged point began. Each is Never if there is no such point.
 	OldestAge   time.Duration `json:"oldest_age_ns"`
@@ -85,6 +87,8 @@ type BrokerStatus struct {
 	ReadRequests int64 `json:"read_requests"`
 	// SharesDisk is true if the store is a directory on the same disk as the broker's data directory.
 	SharesDisk bool `json:"shares_disk,omitzero"`
+	// Rules is what the broker has last learned about the store's lifecycle rules and versioning.
+	Rules objects.Rules `json:"rules,omitzero"`
 }
 
 // DeletionKind says what is being deleted from the archive. The values appear in reports to users.

@@ -320,6 +320,7 @@ func (s *Service) checkLocal(ctx context.Context, id, sentinel string) archiveca
 	}
 	if checked.Error = objects.ErrorOf(err); err == nil {
 		checked.Warnings = append(checked.Warnings, a.Store.(objects.Warner).Warnings(ctx)...)
+		s.lifecycle.readSoon()
 	}
 	return checked
 }

@@ -24,6 +24,7 @@
 //	service.go            the service, and helpers that all its parts share
 //	run.go                all goroutines
 //	store_monitor.go      whether this broker can use the store
+//	lifecycle.go          the daily reading of the store's lifecycle rules
 //	uploader.go           which partitions are uploaded next
 //	upload_retry.go       the upload state of a partition, and its backoff after failures
 //	pending_upload.go     resuming a failed upload

@@ -38,6 +38,7 @@ func (s *Service) Run(ctx context.Context) {
 		})
 	}
 	every(s.monitor.probe, nil)
+	every(s.pollLifecycle, nil)
 	group.Go(func() { s.uploader.run(ctx, &group) })
 	every(s.uploader.manifests.send, s.uploader.manifests.kick)
 	every(s.sweeper.poll, nil)

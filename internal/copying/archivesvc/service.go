@@ -58,6 +58,7 @@ type Options struct {
 type Service struct {
 	o         Options
 	monitor   *storeMonitor
+	lifecycle lifecycleWatch
 	reads     *backgroundReads
 	uploader  *uploader
 	sweeper   *sweeper

@@ -39,6 +39,7 @@ func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 	now := s.clusterTime()
 	age := func(at kafka.Timestamp) time.Duration { return time.Duration(max(0, now-at)) * time.Millisecond }
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
+	o.IsTiered = image.TierCount() > 0
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
 	o.Interval, o.History, o.ExpiryBlocked = settings.Archive.Interval, settings.Archive.History, controller.ExpiryBlocker(image, settings)
 	verification := image.Verification()
@@ -69,6 +70,7 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	w, image := archivecall.BrokerStatus{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
 	w.ReadBytes, w.ReadRequests = s.reader.bytes.Load(), s.reader.requests.Load()
 	s.monitor.fillStatus(&w)
+	s.lifecycle.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
 	for _, c := range []*deletionRetry{s.expirer.expireRetry, s.expirer.deleteRetry, s.purger.retry, s.sweeper.retry, s.orphans.retry} {

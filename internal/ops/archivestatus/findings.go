@@ -99,7 +99,7 @@ func backupFindings(s archivecall.Status) []Finding {
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Fix:  "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
-	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s))
+	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s), lifecycleFindings(s))
 }
 
 func pointFindings(s archivecall.Status) (all []Finding) {

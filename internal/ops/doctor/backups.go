@@ -19,6 +19,12 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 		switch {
 		case x.Cause == archivestatus.SharesDisk:
 			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"
+		case x.Cause == archivestatus.LifecycleRule:
+			f.Cause, f.What = risk.BackupLifecycleRule, "the bucket removes objects that the archive needs"
+		case x.Cause == archivestatus.Unversioned:
+			f.Cause, f.What = risk.TierUnversioned, "a mistaken deletion in the bucket loses old records of tiered topics"
+		case x.Cause == archivestatus.RulesUnchecked:
+			f.Cause, f.What = risk.TierRulesUnchecked, "a lifecycle rule could remove old records of tiered topics unnoticed"
 		case x.Cause == archivestatus.Unanswered:
 			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
 			continue

@@ -332,6 +332,49 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
+func TestRules(t *testing.T) {
+	rule := func(inside string) http.HandlerFunc {
+		return reply(200, "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>"+inside+"</Rule></LifecycleConfiguration>")
+	}
+	const expires, deletes = "<Expiration><Days>30</Days></Expiration>", `the bucket's lifecycle rule "r" deletes old objects`
+	none, plain := refuse(404, "NoSuchLifecycleConfiguration", ""), reply(200, "<VersioningConfiguration/>")
+	versioned := reply(200, "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+	for name, c := range map[string]struct {
+		rules, versions http.HandlerFunc
+		want            objects.Rules
+	}{
+		"no rules":      {none, versioned, objects.Rules{}},
+		"no versioning": {none, plain, objects.Rules{Unversioned: true}},
+		"expiry":        {rule(expires), versioned, objects.Rules{Hazard: deletes}},
+		"elsewhere":     {rule(expires + "<Prefix>logs/</Prefix>"), versioned, objects.Rules{}},
+		"by size": {rule(expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), versioned,
+			objects.Rules{Hazard: deletes}},
+		"Glacier": {rule("<Transition><StorageClass>GLACIER</StorageClass></Transition>"), versioned,
+			objects.Rules{Hazard: `the bucket's lifecycle rule "r" moves old objects to a class that cannot be read at once`}},
+		"by tag":         {rule(expires + "<Filter><Tag><Key>k</Key></Tag></Filter>"), versioned, objects.Rules{Unchecked: "by tag"}},
+		"no XML":         {reply(200, "{}"), versioned, objects.Rules{Unchecked: "not understood"}},
+		"hidden version": {rule(expires), refuse(403, "", ""), objects.Rules{Hazard: deletes, Unchecked: "s3:GetBucketVersioning"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				w.fail(1, c.rules, c.versions)
+				got, err := objects.NewGuard(w.open(), w.env().Clock).Rules(t.Context())
+				if c.want.Unchecked != "" && strings.Contains(got.Unchecked, c.want.Unchecked) {
+					got.Unchecked = c.want.Unchecked
+				}
+				if err != nil || got != c.want {
+					t.Errorf("got %+v and error %v, want %+v", got, err, c.want)
+				}
+			})
+		})
+	}
+	inWorld(t, func(t *testing.T, w *world) {
+		w.fail(1, refuse(403, "AccessDenied", ""))
+		_, err := w.open().(objects.RuleReader).Rules(t.Context())
+		fails(t, err, objects.Denied, "s3:GetLifecycleConfiguration")
+	})
+}
+
 func FuzzJudgeRules(f *testing.F) {
 	f.Add([]byte("<LifecycleConfiguration><Rule><ID>a&#10;b</ID><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"))
 	f.Add([]byte("<LifecycleConfiguration><Rule><Filter><And><Tag>k</Tag></And></Filter><Other/></Rule></LifecycleConfiguration>"))

@@ -15,6 +15,9 @@ const warnedMax = 20
 type lifecycle struct {
 	warnings      []string
 	dropsVersions bool
+	// hazard describes the first rule that harms the archive, and unchecked is the first warning about a rule whose
+	// effect is unknown.
+	hazard, unchecked string
 }
 
 // element is a generic XML element. Rules are parsed generically, because other servers have rule types that Amazon
@@ -31,7 +34,8 @@ func checkRules(document []byte, prefix, url string) (l lifecycle) {
 	const lookYourself = "; see for yourself that nothing below %s expires or moves to a class that cannot be read at once"
 	var root element
 	if xml.Unmarshal(document, &root) != nil || !strings.HasSuffix(root.XMLName.Local, "LifecycleConfiguration") {
-		return lifecycle{warnings: []string{fmt.Sprintf("the bucket's lifecycle rules are not understood"+lookYourself, url)}}
+		l.warnUnchecked("the bucket's lifecycle rules are not understood"+lookYourself, url)
+		return l
 	}
 	for i, e := range root.Children {
 		r := ruleOf(e)
@@ -42,12 +46,16 @@ func checkRules(document []byte, prefix, url string) (l lifecycle) {
 		switch {
 		case r.harm != "" && r.narrowedBy == "":
 			l.warn("%s %s, also those that the newest restore point needs; remove it, or keep it away from %s", name, r.harm, url)
-		case r.harm != "":
+			l.hazard = cmp.Or(l.hazard, printable(name+" "+r.harm))
+		case r.harm != "" && r.narrowedBy == "tag":
+			l.warnUnchecked("%s %s, and its filter by tag is not understood"+lookYourself, name, r.harm, url)
+		case r.harm != "": // Holdfast's objects have every size, so assume that the filter matches some of them.
 			l.warn("%s %s, and its filter by %s is not understood"+lookYourself, name, r.harm, r.narrowedBy, url)
+			l.hazard = cmp.Or(l.hazard, printable(name+" "+r.harm))
 		case r.unknown != "":
-			l.warn("%s is not understood, because it has %.100s"+lookYourself, name, r.unknown, url)
+			l.warnUnchecked("%s is not understood, because it has %.100s"+lookYourself, name, r.unknown, url)
 		case r.status != "Enabled":
-			l.warn("%s is not understood, because it is neither enabled nor disabled"+lookYourself, name, url)
+			l.warnUnchecked("%s is not understood, because it is neither enabled nor disabled"+lookYourself, name, url)
 		}
 		isForAll := r.status == "Enabled" && r.narrowedBy == "" && strings.HasPrefix(prefix, r.prefix)
 		l.dropsVersions = l.dropsVersions || r.dropsVersions && isForAll
@@ -59,6 +67,12 @@ func (l *lifecycle) warn(format string, args ...any) {
 	if len(l.warnings) < warnedMax {
 		l.warnings = append(l.warnings, printable(fmt.Sprintf(format, args...)))
 	}
+}
+
+// warnUnchecked adds a warning about a rule whose effect on the archive is unknown.
+func (l *lifecycle) warnUnchecked(format string, args ...any) {
+	l.warn(format, args...)
+	l.unchecked = cmp.Or(l.unchecked, printable(fmt.Sprintf(format, args...)))
 }
 
 // rule is one parsed lifecycle rule of a bucket. A string field is empty if it does not apply.

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"holdfast/internal/storage/objects"
 )
 
 // Warnings implements objects.Warner.
@@ -33,6 +36,26 @@ func (s *store) Warnings(ctx context.Context) []string {
 			"expires all noncurrent versions, without NewerNoncurrentVersions")
 	}
 	return rules.warnings
+}
+
+// Rules implements objects.RuleReader.
+func (s *store) Rules(ctx context.Context) (objects.Rules, error) {
+	document, err := s.rules(ctx)
+	if objects.CauseOf(err) == objects.Denied {
+		return objects.Rules{}, objects.Errorf(objects.Denied, "%s denies access to them; allow s3:GetLifecycleConfiguration", s.url(""))
+	}
+	if err != nil {
+		return objects.Rules{}, err
+	}
+	var found lifecycle
+	if document != nil {
+		found = checkRules(document, s.prefix(""), s.url(""))
+	}
+	versioned, err := s.isVersioned(ctx)
+	if err != nil {
+		found.unchecked = cmp.Or(found.unchecked, "the bucket's versioning was not checked, which needs s3:GetBucketVersioning: "+err.Error())
+	}
+	return objects.Rules{Hazard: found.hazard, Unchecked: found.unchecked, Unversioned: err == nil && !versioned}, nil
 }
 
 // rules returns the bucket's lifecycle configuration, or nil if it has none. The result is the raw XML, because the
