@@ -346,11 +346,12 @@ func TestArchive_ARestoreOfAlteredBytesOffersChoices(t *testing.T) {
 		"`holdfast archive finish 1 -b ")
 
 	a.archive("finish 2 -y").want(t, 1, "restore 2 is not running")
-	a.archive("finish 1 --dry-run").want(t, 0, "missing: copy-0: offsets 10 to 19", "nothing was changed")
+	a.archive("finish 1 --now --dry-run").want(t, 0, "missing: copy-0: offsets 10 to 19", "nothing was changed")
+	a.archive("finish 1 --dry-run").want(t, 0, "copy-0: offsets 10 to 19", "gives up only those of damaged objects")
 	a.archive("finish 1").want(t, 2, "cannot be taken back")
 	c, wait := a.begin("restore --topic orders --as copy", 0)
 	c.err.wait(t, "waiting: ")
-	a.archive("finish 1 -y").want(t, 0, "open for writes")
+	a.archive("finish 1 -y").want(t, 0, "copy-0 offsets 10 to 19 were given up", "open for writes")
 	wait().want(t, 1, "restore 1 was cut short", "loss list")
 	a.has("copy", numbered(0, 10))
 

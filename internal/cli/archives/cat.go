@@ -29,7 +29,7 @@ Name the store with --url, with --config and the file of a broker, or with HOLDF
 from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.
 
 -o, -f and --decode are those of "consume"; the schemas come from the point.
-A missing or corrupt object ends the command with status 1.`
+A missing or corrupt chunk ends the command with status 1. A lost list of chunks is rebuilt, with a warning.`
 
 // cat holds the flags and state of one run of `archive cat`.
 type cat struct {
@@ -148,7 +148,10 @@ func (o *cat) printTopic(ctx context.Context, c *archivestore.ChosenPoint, t *ar
 		default:
 			o.Say("warning: of %s-%d, this point has only the offsets from %d to below %d", t.Name, i, part.From, part.To)
 		}
-		from := restore.Partition{Archive: c.Archive, Topic: t, Index: kafka.PartitionIndex(i)}
+		from := restore.Partition{Archive: c.Archive, Topic: t, Index: kafka.PartitionIndex(i), Point: c.ID,
+			Rebuilt: func(damage error) {
+				o.Say("warning: %s-%d: %v; its chunks are read without that list", t.Name, i, damage)
+			}}
 		err := from.Records(ctx, span, func(r *kgo.Record) error { return o.print(out, r) })
 		if errors.Is(err, errLimitReached) {
 			return nil

@@ -9,12 +9,20 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/shell"
 )
 
-const finishLong = `End a restore that cannot complete, because an object is missing or corrupt, and open its topics for
-writes as they are. Each partition keeps the records that were restored so far. The point's later
-records are missing, and new records get offsets after them. "loss list" keeps a note of them.
+const finishLong = `End a restore that cannot complete, and open its topics for writes. "loss list" keeps a note of
+the records that they lack.
+
+If a missing or corrupt object has stopped the restore, only the records of damaged objects are given up.
+The restore copies all other records to their offsets, and the command waits for that.
+
+Otherwise, or with --now, the restore ends at once. Each partition keeps the records that were restored so
+far. The point's later records are missing, and new records get offsets after them.
 
 "archive status" shows the number of the restore, and why it does not go on.`
 
@@ -23,12 +31,13 @@ func finishCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "finish NUMBER", Short: "Open the topics of a stuck restore, without what is missing", Long: finishLong,
 		Args: command.ArgRange(1, 1), Example: "  holdfast archive finish 3 --dry-run"}
 	o.planFlags(cmd)
+	now := cmd.Flags().Bool("now", false, "end at once, and give up the intact records that are not copied yet, too")
 	return o.setHandler(cmd, func(cmd *cobra.Command, args []string) error {
 		number, err := parseNumber(args[0])
 		if err != nil {
 			return err
 		}
-		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number) })
+		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number, *now) })
 	})
 }
 
@@ -41,10 +50,16 @@ type finishResult struct {
 }
 
 func newFinishResult(number int64, a archivecall.Reply) finishResult {
-	return finishResult{number, append([]archivecall.PartitionError{}, a.Lacking...), a.Shortfall}
+	return finishResult{Number: number, Lacking: append([]archivecall.PartitionError{}, a.Lacking...), Total: a.Shortfall}
 }
 
 func (f finishResult) write(p *page, _ bool) {
+	if f.Total.GoesOn {
+		writeNotes(p, "to do", f.Lacking, true)
+		p.Line("Of the %s in %s, the restore gives up only those of damaged objects, and copies the others.",
+			count(f.Total.Offsets, "offset"), count(f.Total.Partitions, "partition"))
+		return
+	}
 	writeNotes(p, "missing", f.Lacking, true)
 	if more := f.Total.Partitions - len(f.Lacking); more > 0 {
 		p.Line("missing: records of %s more", count(more, "partition"))
@@ -60,22 +75,56 @@ func (f finishResult) write(p *page, _ bool) {
 	}
 }
 
-func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error {
-	plan, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, DryRun: true})
+func (r *run) finish(ctx context.Context, c restore.Cluster, number int64, now bool) error {
+	plan, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, DryRun: true, SkipDamage: !now})
 	if err != nil {
 		return err
 	}
 	shown := newFinishResult(number, plan)
+	how := "as they are"
+	if plan.Shortfall.GoesOn {
+		how = "without the records of damaged objects"
+	}
 	agreed, err := r.confirmPlan(shown, shown.write,
-		fmt.Sprintf("This opens the topics of restore %d on %s as they are, and cannot be taken back.", number, r.Target))
+		fmt.Sprintf("This opens the topics of restore %d on %s %s, and cannot be taken back.", number, r.Target, how))
 	if !agreed {
 		return err
 	}
-	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: plan.Shortfall.GoesOn})
 	if err != nil {
 		return err
 	}
+	if a.Shortfall.GoesOn {
+		return r.awaitFinished(ctx, c, number)
+	}
 	return r.Show(newFinishResult(number, a), func(p *page, _ bool) {
+		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
+	})
+}
+
+// awaitFinished waits until a restore that skips damaged objects has ended, and shows what the restore has given up.
+func (r *run) awaitFinished(ctx context.Context, c restore.Cluster, number int64) error {
+	f := &restoreWait{watcher: restore.Watcher{Clock: r.Clock, Number: number}}
+	f.plan.Number = number
+	atOnce := fmt.Sprintf("`%s` ends it at once, without all that is not copied yet.",
+		shell.Holdfast("archive finish", fmt.Sprint(number)).With("--now"))
+	err := connect.Follow(ctx, r.App, connect.NoTimeout, func(ctx context.Context) (connect.Progress, error) { return f.poll(ctx, c) })
+	switch {
+	case err != nil:
+		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and ends by itself. %s", number, atOnce))
+	case f.stage == restore.Damaged:
+		return failure.WithFix(fmt.Errorf("restore %d cannot go on: %s", number, display.Clean(restore.Damage(f.seen)[0].Text)), "%s", atOnce)
+	case f.stage == restore.Cancelled:
+		return f.failure()
+	}
+	result := finishResult{Number: number, Lacking: append([]archivecall.PartitionError{}, f.seen.Skipped...),
+		Total: archivecall.Shortfall{Partitions: f.seen.SkippedPartitions, Offsets: f.seen.SkippedOffsets}}
+	return r.Show(result, func(p *page, _ bool) {
+		writeRestoreNotes(p, f.seen)
+		if f.stage == restore.Restored {
+			p.Line("Restore %d has copied every record after all, and its topics are open for writes.", number)
+			return
+		}
 		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
 	})
 }

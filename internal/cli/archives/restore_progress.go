@@ -69,7 +69,14 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 	if left := f.plan.SecondsLeft(f.seen); left > 0 {
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}
+	if f.seen.SkippedOffsets > 0 {
+		progress.Figures += ", " + count(f.seen.SkippedOffsets, "offset") + " given up"
+	}
 	for _, t := range restore.Errors(f.seen) {
+		if f.seen.SkipsDamage && t.Cause.IsDamage() { // The operator has already decided about damage.
+			progress.Waits = t.Text
+			break
+		}
 		// Every new partition waits briefly for a leader, so a short wait is not reported as a problem.
 		if t.Cause != archivecall.Retriable || f.seen.Stopped >= ops.WaitNoticeDelay {
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, archivestatus.Fix(t.Cause))
@@ -95,7 +102,7 @@ func (f *restoreWait) failure() error {
 				"- Put the object back, as from an older version in the bucket. The restore goes on by itself.\n"+
 				"- Delete the topics that have stopped, and restore them from another point that `holdfast archive verify --point "+
 				"POINT` passes. The other topics then open.\n"+
-				"- `%s` opens the topics without what is missing.", shell.Holdfast("archive finish", fmt.Sprint(n)))
+				"- `%s` gives up the damaged records, copies the others, and opens the topics.", shell.Holdfast("archive finish", fmt.Sprint(n)))
 	case restore.CutShort:
 		return failure.WithFix(fmt.Errorf("restore %d was cut short, so its topics lack records", n), "`holdfast loss list` names them.")
 	case restore.Cancelled:

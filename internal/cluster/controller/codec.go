@@ -53,6 +53,8 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"DistrustManifests":   decodeBody[DistrustManifests],
 	"ElectLeaders":        decodeBody[ElectLeaders],
 	"EndHolds":            decodeBody[EndHolds],
+	"SkipDamage":          decodeBody[SkipDamage],
+	"SkipRestored":        decodeBody[SkipRestored],
 	"ThrottleRestore":     decodeBody[ThrottleRestore],
 	"EndRestore":          decodeBody[EndRestore],
 	"EndRound":            decodeBody[EndRound],

@@ -118,6 +118,7 @@
 //	omissions.go         what the loss window of a standby does not hold for
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
+//	restore_skips.go         the offsets that a restore gives up
 //	point_expiry.go, damaged_objects.go  which points expire; which are damaged
 //	failback.go          the way back of promoted topics: closing, ending, opening again
 //	links.go             links, the rounds of a standby, promotions

@@ -57,6 +57,9 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	case PromoteMirrors:
 		c.By, old = by, c.By
 		return c, old
+	case SkipDamage:
+		c.By, old = by, c.By
+		return c, old
 	case EndRestore:
 		c.By, old = by, c.By
 		return c, old

@@ -182,6 +182,7 @@ func (c EndRestore) decide(d *decision) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
+	skipped := c.addSkipped(d.image, r)
 	asked := map[kafka.TopicID]PromotedTopic{}
 	for _, t := range c.Topics {
 		asked[t.ID] = t
@@ -201,7 +202,7 @@ func (c EndRestore) decide(d *decision) (Reply, error) {
 	switch r.Ended, r.Topics, r.Groups, r.NoteCount = c.At, len(reply.Topics), max(c.Groups, 0), len(c.Notes); {
 	case r.Topics == 0:
 		r.Phase = meta.Cancelled
-	case c.Force:
+	case c.Force || skipped > 0:
 		r.Phase = meta.EndedEarly
 		d.emit(c.incident(r, d.in.Now))
 	case r.Phase == meta.Creating:

@@ -29,9 +29,12 @@ func (*Archive) version() uint8     { return 1 }
 func (*RemovePoint) version() uint8 { return 1 }
 func (*Retired) version() uint8     { return 1 }
 
-// version returns 2 if NoGroups is set. Both versions have the same body, so the version number alone encodes the
-// flag.
+// version returns 3 if SkipsDamage is set, and otherwise 2 if NoGroups is set. Versions 1 and 2 have the same body, so
+// the version number alone encodes that flag.
 func (x *Restore) version() uint8 {
+	if x.SkipsDamage {
+		return 3
+	}
 	if x.NoGroups {
 		return 2
 	}
@@ -177,6 +180,13 @@ func (x *Restore) body(dst []byte) []byte {
 	for _, line := range x.Notes {
 		dst = bin.AppendString(dst, line, true)
 	}
+	if !x.SkipsDamage {
+		return dst
+	}
+	dst = appendNaturals(bin.AppendString(bin.AppendBool(dst, x.NoGroups), string(x.GaveUpBy), true), int64(len(x.Skipped)))
+	for _, s := range x.Skipped {
+		dst = appendNaturals(appendPartitionID(dst, s.ID), int64(s.From), int64(s.To))
+	}
 	return dst
 }
 
@@ -187,6 +197,13 @@ func decodeRestore(version uint8, r *bin.Reader) *Restore {
 		Topics: int(bounded(r, math.MaxInt32)), Groups: int(bounded(r, math.MaxInt32)), NoteCount: int(bounded(r, math.MaxInt32))}
 	for range count(r, math.MaxInt32, 1) {
 		x.Notes = append(x.Notes, text(r, textMax))
+	}
+	if x.SkipsDamage = version >= 3; !x.SkipsDamage {
+		return x
+	}
+	x.NoGroups, x.GaveUpBy = flag(r), kafka.Principal(text(r, textMax))
+	for range count(r, math.MaxInt32, 19) {
+		x.Skipped = append(x.Skipped, SkippedRange{ID: decodePartitionID(r), From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r))})
 	}
 	return x
 }

@@ -47,6 +47,32 @@ type Restore struct {
 	// restored. NoteCount counts the notes about data that was not restored; Notes holds the first of them.
 	Topics, Groups, NoteCount int
 	Notes                     []string
+
+	// SkipsDamage is true once an operator has told the restore to go on after damaged objects, and GaveUpBy is that
+	// operator. Skipped lists the offsets that were given up in this way. All three require LevelTiering.
+	SkipsDamage bool
+	GaveUpBy    kafka.Principal
+	Skipped     []SkippedRange
+}
+
+// SkippedRange is the offsets [From, To) of a restored partition, which get a gap in place of their records.
+type SkippedRange struct {
+	ID   kafka.TopicIDPartition `json:"ID"`
+	From kafka.Offset           `json:"From"`
+	To   kafka.Offset           `json:"To"`
+}
+
+// NextSkipped returns the partition's lowest skipped range that ends after `offset`. r may be nil.
+func (r *Restore) NextSkipped(id kafka.TopicIDPartition, offset kafka.Offset) (next SkippedRange, found bool) {
+	if r == nil {
+		return next, false
+	}
+	for _, x := range r.Skipped {
+		if x.ID == id && x.To > offset && (!found || x.From < next.From) {
+			next, found = x, true
+		}
+	}
+	return next, found
 }
 
 // RestoresKept is the number of finished restores that an image remembers. It is part of the metadata format.

@@ -104,13 +104,15 @@ type Call struct {
 	// Beside allows creating a new archive in a store that already has archives.
 	Beside bool `json:"beside,omitzero"`
 	// Force allows claiming an archive even if the cluster lacks some of the archive's records.
-	Force    bool            `json:"force,omitzero"`
-	After    kafka.Timestamp `json:"after,omitzero"`
-	Position VerifyPosition  `json:"place,omitzero"`
-	Page     Page            `json:"page,omitzero"`
-	Restore  RestoreOptions  `json:"restore,omitzero"`
-	Number   int64           `json:"number,omitzero"`
-	Metadata kafka.Offset    `json:"metadata,omitzero"`
+	Force bool `json:"force,omitzero"`
+	// SkipDamage asks Finish to copy the records after damaged objects before the restore ends.
+	SkipDamage bool            `json:"skip_damage,omitzero"`
+	After      kafka.Timestamp `json:"after,omitzero"`
+	Position   VerifyPosition  `json:"place,omitzero"`
+	Page       Page            `json:"page,omitzero"`
+	Restore    RestoreOptions  `json:"restore,omitzero"`
+	Number     int64           `json:"number,omitzero"`
+	Metadata   kafka.Offset    `json:"metadata,omitzero"`
 	// Sentinel names an object that the sender has just stored. A receiver that finds the object uses the same
 	// store.
 	Sentinel string            `json:"witness,omitzero"`
@@ -361,6 +363,9 @@ type Shortfall struct {
 	// ReadError says why the restore point cannot be read. In that case the end offsets are unknown, and no group
 	// gets its committed offsets.
 	ReadError string `json:"unread,omitzero"`
+	// GoesOn is true if the restore does not end at once. It gives up only the records of damaged objects, copies the
+	// others, and then ends by itself.
+	GoesOn bool `json:"goes_on,omitzero"`
 }
 
 // PlannedTopic describes a topic that a restore will create.

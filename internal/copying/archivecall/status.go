@@ -168,6 +168,13 @@ type RestoreStatus struct {
 	// Stalled says why the restore cannot finish, if the reason is not specific to a partition.
 	Stalled *objects.Error `json:"stalled,omitzero"`
 
+	// SkipsDamage is true if `archive finish` has told the restore to go on after damaged objects. Skipped lists up to ItemsMax
+	// ranges that the restore has given up since, of SkippedOffsets offsets in SkippedPartitions partitions.
+	SkipsDamage       bool             `json:"skips_damage,omitzero"`
+	Skipped           []PartitionError `json:"skipped,omitzero"`
+	SkippedPartitions int              `json:"skipped_partitions,omitzero"`
+	SkippedOffsets    int64            `json:"skipped_offsets,omitzero"`
+
 	// Groups, Notes and NoteCount are set when the restore has ended. Groups counts the groups whose committed
 	// offsets were restored. Notes has the first of NoteCount messages about anything that was not restored.
 	Groups    int      `json:"groups,omitzero"`

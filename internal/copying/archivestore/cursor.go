@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sort"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -15,6 +16,7 @@ import (
 // it read last, and is not safe for concurrent use.
 type Cursor struct {
 	a    Archive
+	id   kafka.TopicIDPartition
 	dir  string
 	part archive.Partition
 
@@ -22,12 +24,17 @@ type Cursor struct {
 	page     archive.ChunkList
 	chunk    archive.Entry
 	blocks   []archive.Block // blocks is the block index from the footer of `chunk`.
+
+	// point and rebuilt are the arguments of Rebuilding. listDamage is why a list was last rebuilt.
+	point      meta.PointID
+	rebuilt    func(damage error)
+	listDamage error
 }
 
 // Cursor returns a cursor for one partition of a topic in a restore point. It sends no request to the store.
 func (a Archive) Cursor(topic *archive.Topic, index kafka.PartitionIndex) *Cursor {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(topic.ID), Partition: index}
-	return &Cursor{a: a, dir: archive.Dir(id), part: topic.Partition(index)}
+	return &Cursor{a: a, id: id, dir: archive.Dir(id), part: topic.Partition(index)}
 }
 
 // Piece is a run of record batches with contiguous offsets. The first batch may begin below the requested offset.
@@ -102,7 +109,8 @@ func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset
 	return piece, nil
 }
 
-// find returns the manifest entry of the chunk that contains `offset`.
+// find returns the manifest entry of the chunk that contains `offset`. For a hole in a rebuilt list, it returns
+// the hole together with an error.
 func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e archive.Entry, err error) {
 	if offset < c.part.From || offset >= c.part.To {
 		return e, fmt.Errorf("the point has the offsets from %d to below %d, and not %d", c.part.From, c.part.To, offset)
@@ -113,24 +121,39 @@ func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e archive.Entry
 			err = c.a.corruptError(c.dir+"/"+c.part.Manifest.Name, errors.New("it has other offsets than its point says"))
 		}
 		if err != nil {
+			l, err = c.orRebuilt(ctx, archive.Entry{Object: c.part.Manifest, To: c.part.To}, err)
+		}
+		if err != nil {
 			return e, err
 		}
 		c.manifest = &l
 	}
-	page, isPaged := entryAt(c.manifest.Pages, offset)
-	if !isPaged {
-		e, _ = entryAt(c.manifest.Chunks, offset)
-		return e, nil
-	}
-	if _, has := entryAt(c.page.Chunks, offset); !has {
-		l, err := c.a.readPage(ctx, c.dir, page, c.manifest.Start)
-		if err != nil {
+	chunks := c.manifest.Chunks
+	if page, isPaged := entryAt(c.manifest.Pages, offset); isPaged {
+		if err := c.openPage(ctx, page, offset); err != nil {
 			return e, err
 		}
+		chunks = c.page.Chunks
+	}
+	if e, _ = entryAt(chunks, offset); e.IsHole() {
+		return e, c.holeError(e)
+	}
+	return e, nil
+}
+
+// openPage loads the page that covers `offset`, unless that page is cached.
+func (c *Cursor) openPage(ctx context.Context, page archive.Entry, offset kafka.Offset) error {
+	if _, has := entryAt(c.page.Chunks, offset); has {
+		return nil
+	}
+	l, err := c.a.readPage(ctx, c.dir, page, c.manifest.Start)
+	if err != nil {
+		l, err = c.orRebuilt(ctx, page, err)
+	}
+	if err == nil {
 		c.page = l
 	}
-	e, _ = entryAt(c.page.Chunks, offset)
-	return e, nil
+	return err
 }
 
 func entryAt(list []archive.Entry, offset kafka.Offset) (archive.Entry, bool) {
@@ -168,6 +191,15 @@ func (c *Cursor) open(ctx context.Context, name string, e archive.Entry) (whole 
 // pieceOf verifies the checksums of `blocks`, and that their batches are contiguous up to the offset `end`. The
 // result omits batches that lie entirely below `from`.
 func pieceOf(content []byte, blocks []archive.Block, from, end kafka.Offset) (Piece, error) {
+	piece, err := checkBlocks(content, blocks, from)
+	if err == nil && piece.End != end {
+		return Piece{}, fmt.Errorf("a block ends at offset %d, and not at %d", piece.End, end)
+	}
+	return piece, err
+}
+
+// checkBlocks is pieceOf for blocks whose end offset is not known.
+func checkBlocks(content []byte, blocks []archive.Block, from kafka.Offset) (Piece, error) {
 	rest := content
 	for _, b := range blocks {
 		if len(rest) < b.Size || archive.Sum(rest[:b.Size]) != b.Sum {
@@ -186,9 +218,6 @@ func pieceOf(content []byte, blocks []archive.Block, from, end kafka.Offset) (Pi
 		} else if !h.Attributes.Control() {
 			piece.Records += min(int64(h.Count), int64(piece.End-from))
 		}
-	}
-	if piece.End != end {
-		return Piece{}, fmt.Errorf("a block ends at offset %d, and not at %d", piece.End, end)
 	}
 	return piece, nil
 }

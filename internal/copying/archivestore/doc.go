@@ -23,6 +23,9 @@
 //	upload.go           uploading a leader's chunks and manifest
 //	repair.go           uploading damaged chunks and pages again
 //	cursor.go           reading the records of a partition
+//	cursor_ahead.go     reading several small chunks at once
+//	cursor_damage.go    reading on although an object is damaged
+//	rebuild.go          replacing a lost manifest or page
 //	schemas.go          reading the schemas of a restore point
 //	contents.go         whether a manifest lists an object
 //	reader.go           the read-only calls, and the list of restore points

@@ -22,9 +22,9 @@ func (c *ChosenPoint) Schemas(ctx context.Context) (schema.Bundle, error) {
 	if t == nil {
 		return schema.Bundle{}, nil
 	}
-	part, cursor, m := t.Partition(0), c.Archive.Cursor(t, 0), schemastore.New()
+	part, cursor, m := t.Partition(0), c.Archive.Cursor(t, 0).Rebuilding(c.ID, func(error) {}), schemastore.New()
 	for at := part.From; at < part.To; {
-		piece, err := cursor.Read(ctx, at, verifyBytes)
+		piece, err := cursor.ReadAhead(ctx, at, verifyBytes)
 		if err == nil {
 			err = replay(m, piece.Batches)
 		}

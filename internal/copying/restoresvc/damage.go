@@ -50,19 +50,24 @@ func (p *restorePlanner) warnOfDamage() {
 	for _, t := range p.topics {
 		planned[t.SourceID] = true
 	}
-	count := 0
+	count, outcome := 0, "may not"
 	for f := range p.image.DamagedObjects() {
 		part := topics[f.ID.TopicID].Partition(f.ID.Partition)
 		isBelowStart := !f.IsManifest() && f.To <= part.From
 		if !planned[f.ID.TopicID] || !f.MayBeListedBy(p.point.ID) || isBelowStart {
 			continue
 		}
+		// A restore rebuilds a damaged manifest or page, and stops only if it finds no chunk for some offsets.
+		if f.IsChunk() {
+			outcome = "cannot"
+		}
 		if count++; count <= damageWarningsMax {
-			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition, stopsText(f.IsListedBy(p.point.ID)), f.Text)
+			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition,
+				stopsText(f.IsChunk() && f.IsListedBy(p.point.ID)), f.Text)
 		}
 	}
 	if count > 0 {
-		p.warn("with %d damaged object(s), the restore cannot end by itself. %s", count, p.verifiedPointHint())
+		p.warn("with %d damaged object(s), the restore %s end by itself. %s", count, outcome, p.verifiedPointHint())
 	}
 }
 

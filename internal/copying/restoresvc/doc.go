@@ -29,5 +29,6 @@
 //	schemas.go          merging the restore point's schemas into the registry
 //	throttle.go         the rate limit of a restore
 //	source.go           a restore point as the source of a mirror link
+//	skip.go             going on after damaged objects
 //	finish.go           committing the offsets of groups, and ending a restore
 package restoresvc

@@ -113,7 +113,7 @@ func (e *restoreWatcher) poll(ctx context.Context, r *meta.Restore) (err error) 
 }
 
 // Finish implements `archive finish`. It ends a restore early, opens the topics with the records copied so far, and
-// returns what they lack.
+// returns what they lack. If the call asks for that, a restore that damage has stopped skips the damage instead.
 func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) (a archivecall.Reply, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
@@ -139,8 +139,12 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 			a.Lacking = append(a.Lacking, x.describeMissing(r))
 		}
 	}
-	if call.DryRun {
+	if a.Shortfall.GoesOn = call.SkipDamage && point != nil && s.canSkipDamage(x); call.DryRun {
 		return a, nil
+	}
+	if a.Shortfall.GoesOn {
+		_, err := submit(ctx, controller.SkipDamage{Number: call.Number})
+		return a, err
 	}
 	command.Lacking = x.lacking[:min(len(x.lacking), controller.ArchiveStep)]
 	return a, s.end(ctx, point, x, command, submit)

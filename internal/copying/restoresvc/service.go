@@ -100,7 +100,8 @@ func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivec
 	for _, r := range image.Restores() {
 		x := archivecall.RestoreStatus{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(),
 			Phase: r.Phase.String(), Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
-			Notes: r.Notes, NoteCount: r.NoteCount}
+			Notes: r.Notes, NoteCount: r.NoteCount, SkipsDamage: r.SkipsDamage}
+		addSkipped(image, r, &x)
 		if r.IsRunning() {
 			s.addProgress(ctx, image, r, &x)
 		}

@@ -109,6 +109,9 @@ type pointFetcher struct {
 	// full fetch only to check its log end, and then requests the same batches again.
 	cached map[pieceKey]archivestore.Piece
 
+	// rereadAt is when each partition that damage has stopped next reads its lists again.
+	rereadAt map[kafka.TopicIDPartition]time.Time
+
 	hasExpired bool // hasExpired is true if the restore point had expired at the last check.
 	checkedAt  time.Time
 }
@@ -202,13 +205,11 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.
 			var err error
 			piece, isRead := cached[pieceKey{idOf(w), from}]
 			if !isRead {
-				piece, err = l.readPiece(ctx, l.cursor(point, w), from, room)
+				piece, err = l.readOrSkip(ctx, point, w, from, room)
 			}
 			if archivestore.IsDamage(err) {
-				took := now.Since(asked)
-				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
 				err = l.orExpired(ctx, point, err)
-				l.noteDamage(w, err, took)
+				l.noteDamage(w, err, now.Since(asked))
 				if answer.Batches == nil { // If batches were already read, return them now; the next fetch reports the error.
 					answer.Error = errorOf(err)
 				}
@@ -241,7 +242,7 @@ func (l *pointFetcher) Fetch(ctx context.Context, f mirrorsvc.Fetch) (mirrorsvc.
 func (l *pointFetcher) readPiece(ctx context.Context, cursor *archivestore.Cursor, from kafka.Offset, room int) (archivestore.Piece,
 	error) {
 	began := l.s.o.Clock.Now()
-	piece, err := cursor.Read(ctx, from, min(room, archive.BlockBytes+l.step))
+	piece, err := cursor.ReadAhead(ctx, from, min(room, archive.BlockBytes+l.step))
 	switch took := l.s.o.Clock.Since(began); {
 	case err != nil || took > fetchFor:
 		l.step /= 4
@@ -258,7 +259,7 @@ func join(first, second []byte) []byte {
 	return append(first, second...)
 }
 
-func (l *pointFetcher) cursor(point *loadedPoint, w mirrorsource.FetchPartition) *archivestore.Cursor {
+func (l *pointFetcher) cursor(ctx context.Context, point *loadedPoint, w mirrorsource.FetchPartition) *archivestore.Cursor {
 	id := idOf(w)
 	if l.cursors[id] == nil {
 		if l.cursors == nil || len(l.cursors) >= cursorsMax {
@@ -266,5 +267,9 @@ func (l *pointFetcher) cursor(point *loadedPoint, w mirrorsource.FetchPartition)
 		}
 		l.cursors[id] = point.archive.Cursor(point.topics[w.ID], w.Partition)
 	}
-	return l.cursors[id]
+	return l.cursors[id].Rebuilding(l.restore.Point, func(damage error) {
+		l.s.o.Log.Warn("a restore reads the chunks of a partition without their list, which is damaged", "restore", l.restore.Number,
+			"topic", w.Topic, "partition", w.Partition, "error", damage)
+		l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, damage})
+	})
 }

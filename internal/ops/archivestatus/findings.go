@@ -183,7 +183,7 @@ func brokerFindings(s archivecall.Status) (all []Finding) {
 // reject writes and have only some of their records.
 func restoreFinding(r archivecall.RestoreStatus) Finding {
 	name := fmt.Sprintf("restore %d", r.Number)
-	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
+	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or give up what is lost with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
 		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Fix: ExpiryFix(r.Number)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops/position"
@@ -26,17 +27,23 @@ type Partition struct {
 	Archive archivestore.Archive
 	Topic   *archive.Topic
 	Index   kafka.PartitionIndex
+	// If Rebuilt is set, a damaged manifest or page is rebuilt; see archivestore.Cursor.Rebuilding.
+	Point   meta.PointID
+	Rebuilt func(damage error)
 }
 
 // Records calls `each` for every record in the range `span`, in offset order. It stops at the first error that
 // `each` returns.
 func (p Partition) Records(ctx context.Context, span position.OffsetRange, each func(*kgo.Record) error) error {
-	part, cursor := p.Topic.Partition(p.Index), p.Archive.Cursor(p.Topic, p.Index)
+	part, cursor := p.Topic.Partition(p.Index), p.Archive.Cursor(p.Topic, p.Index).Rebuilding(p.Point, p.Rebuilt)
 	start, end := int64(part.From), int64(part.To)
 	r := recordReader{topic: p.Topic.Name, index: p.Index, each: each, since: span.From.Time(), until: span.To.Time(),
 		from: kafka.Offset(span.From.Between(start, end, start)), to: kafka.Offset(span.To.Between(start, end, end))}
 	for at := r.from; at < r.to; {
-		piece, err := cursor.Read(ctx, at, pieceBytes)
+		piece, err := cursor.ReadAhead(ctx, at, pieceBytes)
+		if archivestore.IsDamage(err) {
+			piece, err = readBeforeDamage(ctx, cursor, at, part.To)
+		}
 		if err == nil {
 			err = r.batches(piece.Batches)
 		}
@@ -51,6 +58,19 @@ func (p Partition) Records(ctx context.Context, span position.OffsetRange, each 
 		at = piece.End
 	}
 	return nil
+}
+
+// readBeforeDamage reads one block after a larger read has failed, so that a corrupt block does not hide the blocks
+// before it. If that block is the damaged one, the error names the offset at which reading can continue.
+func readBeforeDamage(ctx context.Context, cursor *archivestore.Cursor, at, end kafka.Offset) (archivestore.Piece, error) {
+	to, err := cursor.Unreadable(ctx, at)
+	switch {
+	case err == nil:
+		return cursor.Read(ctx, at, 0)
+	case at < to && to < end:
+		err = fmt.Errorf("%w; later records begin at offset %d", err, to)
+	}
+	return archivestore.Piece{}, err
 }
 
 // recordReader decodes the batches of one partition, and delivers the records within a range. As in Kafka's

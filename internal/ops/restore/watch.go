@@ -16,6 +16,10 @@ import (
 // read, or NFS's cached lookup of a missing file, clears up sooner.
 const DamageFor = 8 * time.Second
 
+// skippingFor replaces DamageFor for a restore that skips damaged objects. Such a restore reads a damaged object several
+// times before it gives the records up, and each read of a failing object may take a minute.
+const skippingFor = 5 * time.Minute
+
 // Stage is the state of a restore, as seen by a command that waits for the restore to end.
 type Stage uint8
 
@@ -61,12 +65,16 @@ func (w *Watcher) Observe(s archivecall.Status) (archivecall.RestoreStatus, Stag
 }
 
 func (w *Watcher) running(r archivecall.RestoreStatus) Stage {
+	limit := DamageFor
+	if r.SkipsDamage {
+		limit = skippingFor
+	}
 	switch {
 	case len(Damage(r)) == 0:
 		w.damagedSince = time.Time{}
 	case w.damagedSince.IsZero():
 		w.damagedSince = w.Clock.Now()
-	case w.Clock.Since(w.damagedSince) >= DamageFor:
+	case w.Clock.Since(w.damagedSince) >= limit:
 		return Damaged
 	}
 	return Running

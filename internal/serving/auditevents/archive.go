@@ -21,6 +21,8 @@ func changedArchive(command controller.Command, reply *controller.Reply, add fun
 		}
 	case controller.ThrottleRestore:
 		add(audit.Cluster, "alter", fmt.Sprint("restore ", c.Number), fmt.Sprint("throttle=", c.Throttle), kafka.ErrNone)
+	case controller.SkipDamage:
+		add(audit.Cluster, "alter", fmt.Sprint("restore ", c.Number), "skip_damage=true", kafka.ErrNone)
 	case controller.EndRestore:
 		add(audit.Cluster, "promote", fmt.Sprint("restore ", c.Number), fmt.Sprint("force=", c.Force), kafka.ErrNone)
 	}

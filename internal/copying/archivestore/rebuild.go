@@ -1,0 +1,195 @@
+package archivestore
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// earlierManifestsMax is how many manifests of earlier restore points are tried in place of a lost manifest.
+	earlierManifestsMax = 3
+	// footersAtOnce is how many footers are read before a rebuild checks whether the list is complete.
+	footersAtOnce = 16 * readsAtOnce
+)
+
+// listRebuilder replaces a manifest or page that cannot be read. It only reads the store.
+type listRebuilder struct {
+	a    Archive
+	id   kafka.TopicIDPartition
+	lost archive.LostList
+	// before is the restore point whose predecessors may have an earlier manifest. It is zero for a page.
+	before meta.PointID
+}
+
+// rebuild returns the chunks of the lost list, with holes where it finds none; see archive.LostList.Rebuild. It takes
+// what it can from the manifest of an earlier restore point, and the rest from the footers of the chunks.
+func (r listRebuilder) rebuild(ctx context.Context) ([]archive.Entry, error) {
+	roll, err := r.a.Inventory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// Two clusters have written chunks with the same versions, and nothing in a chunk tells who wrote it.
+	if roll.IsContested(r.lost.Version / meta.VersionsPerGeneration) {
+		return r.lost.Rebuild(nil, nil), nil
+	}
+	listed, listedVersion, err := r.earlierChunks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := r.a.Store.List(ctx, r.a.path(archive.Dir(r.id)))
+	if err != nil {
+		return nil, err
+	}
+	var unread, found []archive.Entry
+	for _, x := range stored {
+		e := archive.Entry{Object: archive.Object{Name: x.Name, Size: int(x.Size)}}
+		if v := e.Version(); strings.HasSuffix(x.Name, archive.KindChunk) && v > listedVersion && v >= r.lost.FirstVersion() &&
+			v <= r.lost.Version {
+			unread = append(unread, e)
+		}
+	}
+	slices.SortFunc(unread, func(x, y archive.Entry) int { return cmp.Compare(y.Version(), x.Version()) })
+	for {
+		// Whole versions are read, so that the chunks of a failed upload are compared with the accepted ones. The
+		// number doubles, so that a long list is rebuilt only a few times.
+		n := min(max(footersAtOnce, len(found)), len(unread))
+		for n < len(unread) && unread[n].Version() == unread[n-1].Version() {
+			n++
+		}
+		more, err := r.readFooters(ctx, unread[:n])
+		if err != nil {
+			return nil, err
+		}
+		found, unread = append(found, more...), unread[n:]
+		if all := r.lost.Rebuild(listed, found); len(unread) == 0 || !slices.ContainsFunc(all, archive.Entry.IsHole) {
+			return all, nil
+		}
+	}
+}
+
+// earlierChunks returns the chunks and the version of the newest readable manifest that an earlier restore point has
+// for the same records. The version is 0 if there is no such manifest.
+func (r listRebuilder) earlierChunks(ctx context.Context) ([]archive.Entry, int64, error) {
+	version, point := r.lost.Version, ChosenPoint{Archive: r.a, ID: r.before}
+	for range earlierManifestsMax {
+		p, err := point.BeforeVersion(ctx, r.id, version)
+		if version = p.Version; err != nil || version < r.lost.FirstVersion() || p.Manifest.Name == "" {
+			return nil, 0, err
+		}
+		if chunks, err := r.a.allChunks(ctx, archive.Dir(r.id), p.Manifest); !IsDamage(err) {
+			return chunks, version, err
+		}
+	}
+	return nil, 0, nil
+}
+
+// allChunks returns the chunks that a manifest lists, including those in its pages.
+func (a Archive) allChunks(ctx context.Context, dir string, manifest archive.Object) ([]archive.Entry, error) {
+	l, err := a.readManifest(ctx, dir, manifest)
+	if err != nil {
+		return nil, err
+	}
+	pages := make([][]archive.Entry, len(l.Pages))
+	err = inParallel(len(pages), func(i int) error {
+		page, err := a.readPage(ctx, dir, l.Pages[i], l.Start)
+		pages[i] = page.Chunks
+		return err
+	})
+	return append(slices.Concat(pages...), l.Chunks...), err
+}
+
+// readFooters completes entries that have only a name and a size. It leaves out damaged chunks, chunks that the lost
+// list cannot have had, and chunks that contradict each other.
+func (r listRebuilder) readFooters(ctx context.Context, chunks []archive.Entry) ([]archive.Entry, error) {
+	found := make([]archive.Entry, len(chunks))
+	err := inParallel(len(chunks), func(i int) (err error) {
+		if found[i], err = r.a.describeChunk(ctx, archive.Dir(r.id), chunks[i].Object); IsDamage(err) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	found = slices.DeleteFunc(found, func(e archive.Entry) bool { return e.To <= r.lost.From || e.From >= r.lost.To })
+	return r.withoutContradictions(ctx, found)
+}
+
+// describeChunk returns the manifest entry of a chunk, from its footer and its last block.
+func (a Archive) describeChunk(ctx context.Context, dir string, o archive.Object) (archive.Entry, error) {
+	name, at := dir+"/"+o.Name, max(o.Size-archive.FooterBytesMax, 0)
+	if o.Size == objects.SizeUnknown {
+		return archive.Entry{}, objects.Errorf(objects.Failing, "the store lists %s without a size", a.path(name))
+	}
+	tail, err := a.get(ctx, name, at, o.Size-at+1)
+	if err != nil {
+		return archive.Entry{}, err
+	}
+	e, blocks, err := archive.FindFooter(tail, o.Size)
+	if err != nil || len(tail) != o.Size-at {
+		return archive.Entry{}, a.corruptError(name, archive.ErrChecksum)
+	}
+	last := blocks[len(blocks)-1]
+	content := tail[max(last.Position-at, 0):][:max(min(last.Size, last.Position+last.Size-at), 0)]
+	if last.Position < at {
+		if content, err = a.get(ctx, name, last.Position, last.Size); err != nil {
+			return archive.Entry{}, err
+		}
+	}
+	piece, err := checkBlocks(content, blocks[len(blocks)-1:], last.From)
+	if err != nil {
+		return archive.Entry{}, a.corruptError(name, err)
+	}
+	e.Name, e.To = o.Name, piece.End
+	return e, nil
+}
+
+// withoutContradictions removes the chunks of which two have the same version and different records at the same
+// offsets. One of the two is left from a failed upload, and only the lost list told which.
+func (r listRebuilder) withoutContradictions(ctx context.Context, chunks []archive.Entry) ([]archive.Entry, error) {
+	slices.SortFunc(chunks, func(x, y archive.Entry) int {
+		return cmp.Or(cmp.Compare(x.Version(), y.Version()), cmp.Compare(x.From, y.From))
+	})
+	doubtful := map[string]bool{}
+	for i, x := range chunks {
+		for _, y := range chunks[i+1:] {
+			if y.Version() != x.Version() || y.From >= x.To {
+				break
+			}
+			ours, err := r.samples(ctx, x, y.From, min(x.To, y.To))
+			theirs, other := r.samples(ctx, y, y.From, min(x.To, y.To))
+			for _, err := range []error{err, other} {
+				if err != nil && !IsDamage(err) {
+					return nil, err
+				}
+			}
+			if err != nil || other != nil || !slices.Equal(ours, theirs) {
+				doubtful[x.Name], doubtful[y.Name] = true, true
+			}
+		}
+	}
+	return slices.DeleteFunc(chunks, func(e archive.Entry) bool { return doubtful[e.Name] }), nil
+}
+
+// samples returns a fingerprint of each batch with records that the chunk `e` has in the offsets [from, to).
+func (r listRebuilder) samples(ctx context.Context, e archive.Entry, from, to kafka.Offset) (all []archivecall.Sample, _ error) {
+	piece, err := (&Cursor{a: r.a, dir: archive.Dir(r.id)}).readChunk(ctx, e, from, math.MaxInt)
+	for rest := piece.Batches; len(rest) > 0; {
+		h, _ := record.ParseHeader(rest) // readChunk has validated the batches.
+		if s, _ := sampleOf(rest); s.Count > 0 && s.From < to {
+			all = append(all, s)
+		}
+		rest = rest[h.Size():]
+	}
+	return all, err
+}

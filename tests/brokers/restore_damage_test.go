@@ -1,0 +1,55 @@
+package brokers_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+)
+
+// ledger returns the loss ledger as JSON.
+func (v archiveRig) ledger() string {
+	report, err := reportOf(v.t, v.admin, v.boxes[0].id, "/v1/losses")
+	v.must(err)
+	return string(report)
+}
+
+func TestRestore_GoesOnAfterALostChunk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		want := slices.Delete(v.records("orders"), 3, 6)
+		w := v.successor("")
+		w.must(w.store.Remove(w.stored(".chunk")[1]))
+		number := w.restoreHalf(restoreOrders)
+		w.awaitTrouble(objects.Missing, trouble.Problem)
+		if a := w.call(archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: true}); !a.Shortfall.GoesOn {
+			t.Fatalf("the restore ends at once: %+v", a)
+		}
+		w.stopAll()
+		w.startAll()
+		r := w.awaitRestore(number)
+		if got := w.records("orders"); !slices.Equal(got, want) || r.Phase != "cut-short" || r.SkippedOffsets != 3 {
+			t.Errorf("got %q, want %q: %+v", got, want, r)
+		}
+		if losses := w.ledger(); !strings.Contains(losses, "orders-0 offsets 3 to 5") {
+			t.Errorf("the ledger has %s", losses)
+		}
+	})
+}
+
+func TestRestore_NeedsNoManifest(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		want := v.records("orders")
+		w := v.successor("")
+		for _, name := range w.stored(".manifest")[1:] {
+			w.must(w.store.Remove(name))
+		}
+		w.wantRestored("orders", "", want)
+	})
+}
