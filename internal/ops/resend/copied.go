@@ -60,10 +60,10 @@ func (r *run) isSent(ctx context.Context, l *deadLetter) bool {
 
 // isSentElsewhere reports whether a copied ledger proves that the dead letter was resent. The timestamps alone are
 // no proof, because they come from two clocks. So the job's topic must have another id here, too: then the job cannot
-// have failed again in this cluster.
+// have failed again in this cluster. A topic that cannot be described proves nothing.
 func (r *run) isSentElsewhere(ctx context.Context, l *deadLetter) bool {
 	p := r.ledger.copied.covering(l)
-	return p != nil && p.state == sent && r.isFromOtherTopic(ctx, l)
+	return p != nil && p.state == sent && r.isFromOtherTopic(ctx, l) && r.originOf(ctx, l.origin.topic).isKnown
 }
 
 // mayBeSentElsewhere reports whether a dead letter that is not known to be resent shows signs of having been copied

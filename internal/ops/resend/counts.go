@@ -23,8 +23,8 @@ const (
 
 var countLimits = Limits{DeadLetters: 100_000, Unpacked: scan.UnpackedMax, Timeout: countTimeout}
 
-// AddCounts sets DeadLetterCounts in each share group of the list that has or had dead letters. It skips a group
-// whose Settings are nil or name no dead letter topic.
+// AddCounts sets DeadLetterCounts in each share group of the list that has or had dead letters, or whose dead letters
+// cannot be counted. It skips a group whose Settings are nil or name no dead letter topic.
 func AddCounts(ctx context.Context, conn *ops.Conn, list []lag.Group) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -44,7 +44,10 @@ func AddCounts(ctx context.Context, conn *ops.Conn, list []lag.Group) {
 		case err != nil:
 			counts = lag.UnknownDeadLetters(display.Clean(err.Error()))
 		}
-		if g.LeastQueue.DeadLetters > 0 || counts.Unsent > 0 || counts.Resent > 0 {
+		// A total of 0 omits the dead letters from before a failover, so a failed count is reported even then. Only a
+		// topic that does not exist is known to have none.
+		hasFailed := counts.Unknown != "" && !isGone(err)
+		if g.LeastQueue.DeadLetters > 0 || counts.Unsent > 0 || counts.Resent > 0 || hasFailed {
 			g.DeadLetterCounts = &counts
 		}
 	}

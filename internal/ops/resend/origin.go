@@ -24,7 +24,8 @@ const unknownOutcome = scan.Outcome(255)
 
 // originTopic holds what a run knows about a topic from which jobs came.
 type originTopic struct {
-	id string // id is empty if the topic does not exist, or was not described.
+	id      string // id is empty if the topic does not exist, or was not described.
+	isKnown bool   // isKnown is true if the topic was described, or is known not to exist.
 	// readable holds the offsets of each partition that can be fetched. It is nil until the first lookup.
 	readable map[int32]span
 }
@@ -45,11 +46,11 @@ func (r *run) originOf(ctx context.Context, name string) *originTopic {
 	}
 	o := &originTopic{}
 	r.origins[name] = o
-	// The error is ignored, because an empty id tells the callers that the topic is unknown.
-	_ = r.withTopic(ctx, name, func(_ context.Context, t *scan.Topic) error {
+	err := r.withTopic(ctx, name, func(_ context.Context, t *scan.Topic) error {
 		o.id = kafka.TopicID(t.ID).String()
 		return nil
 	})
+	o.isKnown = err == nil || isGone(err)
 	return o
 }
 

@@ -202,7 +202,7 @@ func TestSend(t *testing.T) {
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
 		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,
 		"skipped": skippedJobsAreLeft, "compacted": compactedTopicNeedsForce, "retry": retryTopic, "aborted": abortedJobNeedsForce,
-		"copied": copiedDeadLetters, "renamed": copyUnderAnotherName} {
+		"copied": copiedDeadLetters, "renamed": copyUnderAnotherName, "uncounted": failedCountIsReported} {
 		t.Run(name, func(t *testing.T) { test(newDLQFixture(t, c, name)) })
 	}
 }
