@@ -2,7 +2,6 @@ package plan
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -13,17 +12,13 @@ import (
 	"holdfast/internal/config"
 )
 
-// Floor returns the cluster's floor for topics. A user who may not describe the cluster's settings gets a floor that
-// refuses nothing.
+// Floor returns the cluster's floor for topics. With an error, it returns a floor that refuses nothing.
 func Floor(ctx context.Context, adm *kadm.Client) (config.Floor, error) {
 	all, err := adm.DescribeBrokerConfigs(ctx)
 	if err == nil && len(all) > 0 {
 		err = all[0].Err
 	}
-	switch {
-	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return config.Floor{}, nil
-	case err != nil:
+	if err != nil {
 		return config.Floor{}, fmt.Errorf("describe the cluster's settings: %w", err)
 	}
 	values := map[string]string{}
