@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/sharesettings"
 )
 
 var shareHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
@@ -184,7 +185,11 @@ func (a *app) deleteShareOffsets(ctx context.Context, adm *kadm.Client, p shareD
 	if err := a.Confirm(yes, question); err != nil {
 		return err
 	}
-	answers, err := adm.DeleteShareGroupOffsets(ctx, p.group, p.topics...)
+	var answers kadm.DeleteShareGroupOffsetsResponses
+	err := sharesettings.AtCoordinator(ctx, adm, p.group, func() (err error) {
+		answers, err = adm.DeleteShareGroupOffsets(ctx, p.group, p.topics...)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("group %s: %w", display.Clean(p.group), err)
 	}

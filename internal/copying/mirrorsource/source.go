@@ -134,8 +134,8 @@ type Group struct {
 
 // GroupSettings holds the config overrides of one group.
 type GroupSettings struct {
-	Values map[string]string
-	Error  *Error // set if the settings could not be read
+	Values map[string]string // nil if the cluster has not answered
+	Error  *Error            // set if the settings could not be read
 }
 
 // Writers holds the producers that a source remembers for a topic. The source keeps no state for non-idempotent

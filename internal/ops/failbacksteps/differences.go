@@ -176,10 +176,12 @@ func (w Failback) compareTopicSettings(ctx context.Context, d *differences, s *f
 // compareGroupSettings compares the config overrides of the groups that fail back, and of the groups that have
 // overrides in this cluster.
 func (w Failback) compareGroupSettings(ctx context.Context, d *differences, p *Plan) {
-	// If the login may not list the groups with overrides, the plan's own groups are still compared.
-	names, _ := queryCluster(ctx, w.here(), func(ctx context.Context, r *mirrorclient.Source) ([]string, error) {
+	names, err := queryCluster(ctx, w.here(), func(ctx context.Context, r *mirrorclient.Source) ([]string, error) {
 		return r.GroupsWithSettings(ctx)
 	})
+	if err != nil { // The plan's own groups are still compared.
+		d.unknown("settings", "the settings of the groups that do not move back are", err)
+	}
 	for _, m := range p.Groups {
 		names = append(names, m.Group)
 	}
@@ -191,9 +193,13 @@ func (w Failback) compareGroupSettings(ctx context.Context, d *differences, p *P
 		return all
 	}
 	here, there := read(w.here()), read(w.there())
-	var unknown []string
+	var unknown, unanswered []string
 	for _, name := range names {
 		h, t := here[name], there[name]
+		if h.Values == nil || t.Values == nil {
+			unanswered = append(unanswered, name)
+			continue
+		}
 		// A source before Kafka 4.0 refuses the request, and has no group settings.
 		if h.Error != nil || t.Error != nil && t.Error.Cause == mirrorsource.Forbidden {
 			unknown = append(unknown, name)
@@ -203,6 +209,7 @@ func (w Failback) compareGroupSettings(ctx context.Context, d *differences, p *P
 		d.add("settings", "group "+name+" has other settings", changedSettings(h.Values, t.Values, slices.Values(keys)))
 	}
 	d.add("settings", "these groups are not compared, which needs DESCRIBE_CONFIGS on them in both clusters", unknown)
+	d.add("settings", "these groups are not compared, because a cluster has not answered", unanswered)
 }
 
 // changedSettings describes each of the given configs whose value differs between the clusters.

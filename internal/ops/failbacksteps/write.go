@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -102,16 +103,17 @@ func (s clusterClient) commit(ctx context.Context, m failback.GroupReset) error 
 	}
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
-	commit := s.commitOffsets
-	if m.Share {
-		commit = s.commitStarts
-	}
+	adm := kadm.NewClient(s.client)
 	var err error
-	if len(due) > 0 {
-		err = commit(ctx, m.Group, due)
+	switch {
+	case len(due) == 0:
+	case m.Share:
+		err = sharesettings.AtCoordinator(ctx, adm, m.Group, func() error { return s.commitStarts(ctx, m.Group, due) })
+	default:
+		err = s.commitOffsets(ctx, m.Group, due)
 	}
 	if err == nil && len(m.Subscribed) > 0 {
-		err = s.subscribe(ctx, m.Group, m.Subscribed)
+		err = sharesettings.AtCoordinator(ctx, adm, m.Group, func() error { return s.subscribe(ctx, m.Group, m.Subscribed) })
 	}
 	switch code, isCode := errors.AsType[*kerr.Error](err); {
 	case err == nil:

@@ -233,7 +233,11 @@ func (m OffsetReset) store(ctx context.Context, adm *kadm.Client, offsets kadm.O
 	if !m.IsShare {
 		return adm.CommitOffsets(ctx, m.Group, offsets)
 	}
-	altered, err := adm.AlterShareGroupOffsets(ctx, m.Group, offsets)
+	var altered kadm.AlterShareGroupOffsetsResponses
+	err := sharesettings.AtCoordinator(ctx, adm, m.Group, func() (err error) {
+		altered, err = adm.AlterShareGroupOffsets(ctx, m.Group, offsets)
+		return err
+	})
 	answers := kadm.OffsetResponses{}
 	for topic, partitions := range altered {
 		for number, err := range partitions {
