@@ -63,7 +63,7 @@ type GroupReset struct {
 	// source has other records.
 	Unmatched []string `json:"unmatched,omitzero"`
 	// Starts holds the source's log start offsets for the partitions in which the group would otherwise have no
-	// offset there. For a consumer group, these are only the partitions that were added after the promotion.
+	// offset there.
 	Starts []Offset `json:"starts,omitzero"`
 	// Subscribed names the topics that a share group reads and that the source does not have. The failback
 	// subscribes the group to them at the source.

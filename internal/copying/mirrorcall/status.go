@@ -112,7 +112,7 @@ func (n Note) Resource() string {
 const Crowded mirrorsource.Cause = "crowded"
 
 // Limited is the cause of a note about a committed offset that a sync round has lowered to the end of the mirror
-// partition.
+// partition, or has set to the log start offset because the group has no offset there at the source.
 const Limited mirrorsource.Cause = "limited"
 
 // SettingsDiffer is the cause of a note about a group whose local settings differ from its settings at the source.
@@ -181,8 +181,8 @@ type Status struct {
 	Window time.Duration `json:"window_ns"`
 	// Omitted lists everything of which a standby has no complete copy, or had none at its failover.
 	Omitted []Omitted `json:"omitted,omitzero"`
-	// Limited lists the committed offsets that the last sync round lowered to the end of their partitions. They do
-	// not increase Window.
+	// Limited lists the committed offsets that the last sync round lowered to the end of their partitions, or set
+	// to a log start offset. They do not increase Window.
 	Limited []Note `json:"limited,omitzero"`
 	// SettingsDiffer lists the groups whose settings could not be copied, so that they would behave differently
 	// than at the source. They do not increase Window.

@@ -12,6 +12,8 @@ package mirrorrounds
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
@@ -28,7 +30,7 @@ const (
 	// busy transactional application always has one pending.
 	ReadOffsets  Step = iota
 	FollowTopics      // create the topics and partitions that the source has
-	ReadEnds          // read the source's high watermarks
+	ReadEnds          // read the source's log start offsets, and then its high watermarks
 	AwaitEnds
 	// CopySchemas copies the source's schemas. A schema is registered before its first record is written, so at
 	// this step the source has every schema that the copied records need.
@@ -53,7 +55,7 @@ type Round struct {
 	step           Step
 	groups         []mirrorsource.Group
 	topics         []Topic
-	ends           mirrorsource.Offsets
+	starts, ends   mirrorsource.Offsets
 	began          time.Time // a time before the committed offsets were read
 	wasInterrupted bool      // true if a partition has resumed copying since the round began
 	readAt         time.Time // a time after the source's high watermarks were read
@@ -128,6 +130,10 @@ func (r *Round) Groups() []mirrorsource.Group { return r.groups }
 // Topics returns the mirrors that were passed to SetTopics.
 func (r *Round) Topics() []Topic { return r.topics }
 
+// SetStarts sets the source's log start offsets. Read them before the high watermarks, because they serve as committed
+// offsets.
+func (r *Round) SetStarts(starts mirrorsource.Offsets) { r.starts = starts }
+
 // SetEnds finishes the ReadEnds step with the source's high watermarks.
 func (r *Round) SetEnds(ends mirrorsource.Offsets, now time.Time) {
 	r.ends, r.readAt, r.step = ends, now, AwaitEnds
@@ -181,6 +187,8 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 		return nil, false
 	case end == kafka.NoOffset:
 		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its end"), true
+	case len(r.starts[topic]) > 0 && r.starts.Of(topic, id.Partition) == kafka.NoOffset:
+		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its start"), true
 	// Read the high watermarks again. The source may have deleted the skipped records because an application had
 	// processed them, and that application's output may lie beyond the high watermarks that were read.
 	case p.Epoch != s.epoch || p.Skipped != s.skipped:
@@ -233,7 +241,7 @@ func (r *Round) Commits() (groups []mirrorsource.Group) {
 	}
 	for _, g := range r.groups {
 		copied := mirrorsource.Group{Name: g.Name, Error: g.Error}
-		for _, c := range g.Commits {
+		for _, c := range r.withStarts(g, ids) {
 			id := kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}
 			if s := r.seen[id]; s != nil && s.state == reached {
 				c.Offset = r.limit(g.Name, c, id, s.end)
@@ -246,6 +254,35 @@ func (r *Round) Commits() (groups []mirrorsource.Group) {
 	}
 	r.step = Ended
 	return groups
+}
+
+// withStarts returns the group's offsets, and the source's log start offset for each partition in which the group has
+// not started (see mirrorsource.Unstarted). It adds one note per topic in which such partitions have records.
+func (r *Round) withStarts(g mirrorsource.Group, ids map[string]kafka.TopicID) []mirrorsource.Commit {
+	if g.Error != nil {
+		return g.Commits
+	}
+	commits, first, count := slices.Clone(g.Commits), []kafka.TopicPartition{}, map[string]int{}
+	for _, at := range mirrorsource.Unstarted(g.Commits, func(topic string) int { return len(r.starts[topic]) }) {
+		start := r.starts.Of(at.Topic, at.Partition)
+		commits = append(commits, mirrorsource.Commit{Topic: at.Topic, Partition: at.Partition, Offset: start})
+		s := r.seen[kafka.TopicIDPartition{TopicID: ids[at.Topic], Partition: at.Partition}]
+		if s != nil && s.state == reached && s.end > start {
+			if count[at.Topic]++; count[at.Topic] == 1 {
+				first = append(first, at)
+			}
+		}
+	}
+	for _, at := range first {
+		why := mirrorsource.Errorf(mirrorcall.Limited, "it has no offset at the source, and reads the partition from its start here")
+		if more := count[at.Topic] - 1; more > 0 {
+			why.Text += fmt.Sprintf("; the same holds for %d more partition(s) of the topic", more)
+		}
+		r.limited = append(r.limited, mirrorcall.Note{Group: g.Name, Topic: at.Topic, Partition: at.Partition, Error: *why})
+	}
+	// Sort by topic, because an OffsetCommit request must list each topic only once.
+	slices.SortStableFunc(commits, func(a, b mirrorsource.Commit) int { return cmp.Compare(a.Topic, b.Topic) })
+	return commits
 }
 
 // Listed returns the partitions and groups that the round has not copied completely.
@@ -268,5 +305,6 @@ func (r *Round) limit(group string, c mirrorsource.Commit, id kafka.TopicIDParti
 	return min(c.Offset, end)
 }
 
-// Limited returns a note for each offset that Commits has lowered to the local high watermark.
+// Limited returns a note for each offset that Commits has lowered to the local high watermark, and notes on the groups
+// that begin at a log start offset.
 func (r *Round) Limited() []mirrorcall.Note { return r.limited }

@@ -236,8 +236,8 @@ func (k *linkController) readOffsetsAgain(ctx context.Context, from Source, r *m
 	return err
 }
 
-// readEnds reads the source's high watermarks by topic name. The local leaders verify the topic ids, using a fetch
-// response that is newer than these high watermarks.
+// readEnds reads the source's log start offsets and high watermarks by topic name. The local leaders verify the topic
+// ids, using a fetch response that is newer than these high watermarks.
 func (k *linkController) readEnds(ctx context.Context, from Source, r *mirrorrounds.Round) error {
 	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
@@ -245,6 +245,11 @@ func (k *linkController) readEnds(ctx context.Context, from Source, r *mirrorrou
 	for _, t := range r.Topics() {
 		counts[t.Name] = t.Partitions
 	}
+	starts, err := from.Offsets(ctx, mirrorsource.Start, counts)
+	if err != nil {
+		return err
+	}
+	r.SetStarts(starts)
 	ends, err := from.Offsets(ctx, mirrorsource.End, counts)
 	r.SetEnds(ends, k.s.o.Clock.Now())
 	return err

@@ -61,6 +61,8 @@ const (
 	// Unproven means that the offset was inherited from a deleted mirror, and the new mirror ends too early to
 	// confirm it.
 	Unproven ChangeKind = "unproven"
+	// Unstarted means that the group has no offset in a partition with records, and gets the log start offset.
+	Unstarted ChangeKind = "unstarted"
 )
 
 // Change describes one committed offset that is adjusted or dropped during a migration.
@@ -80,6 +82,8 @@ var changeTexts = map[ChangeKind]string{
 	Diverged:    "offset %d becomes %d, because the two sides may have different records between them",
 	Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
 		"skips those that took their place: to be sure, `group seek` it to the start",
+	Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d. " +
+		"To skip these records, `group seek` it before its consumers start",
 }
 
 // String describes the change in one line.
@@ -206,7 +210,7 @@ func (c topicSet) behind(g mirrorsource.Group, ends mirrorsource.Offsets, ago ti
 			return mirrorsource.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
 		}
 	}
-	return nil
+	return c.awaitedStart(g, ends)
 }
 
 // whyNotMigratable returns why a group's offsets cannot be copied no matter how long the command waits, or nil if
@@ -288,6 +292,9 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 		return nil, err
 	}
 	l.capToSharedHistory(ctx, here, migrations)
+	if err := l.addUnstarted(ctx, here, migrations, active); err != nil {
+		return nil, err
+	}
 	l.attachGroupSettings(ctx, migrations, true)
 	err = l.raiseOffsets(ctx, migrations, true)
 	for i, g := range groups {

@@ -87,7 +87,8 @@ type PromotionPlan struct {
 	PartialWindow time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing lists the data that a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
-	// Limited lists the committed offsets that the standby has lowered to the end of their partitions.
+	// Limited lists the committed offsets that the standby has lowered to the end of their partitions, and the groups
+	// that it lets begin at a log start offset.
 	Limited []mirrorcall.Note `json:"limited,omitzero"`
 	// Settings says which group settings are copied and which cannot be. For a forced promotion, it lists the
 	// settings that the standby could not copy.
@@ -292,10 +293,16 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	p.Groups, p.overdue = p.groupMigrations(), l.overdue(ctx, p.scope.topics, p.snapshot)
 	l.capToSharedHistory(ctx, topicSetOf(p.scope.status.Topics), p.Groups)
+	active, err := l.activeHere(ctx)
+	if err != nil {
+		return err
+	}
+	if err := l.addUnstarted(ctx, topicSetOf(p.scope.status.Topics), p.Groups, active); err != nil {
+		return err
+	}
 	if err := l.raiseOffsets(ctx, p.Groups, true); err != nil {
 		return err
 	}
-	active, err := l.activeHere(ctx)
 	for i, m := range p.Groups {
 		// A group with local members is an error only if it still needs offsets. A group that was migrated earlier
 		// needs none.
@@ -307,7 +314,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	p.Redeliveries = p.redeliveries()
 	p.Settings = l.copyGroupSettings(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0, DryRun: true})
 	p.Obstacles = migrationObstacles(p.Groups)
-	return err
+	return nil
 }
 
 // awaitCaughtUp waits until the source is idle and the mirrors have all of its records. It stores any remaining

@@ -259,7 +259,7 @@ func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
 }
 
 func (w Failback) addStarts(ctx context.Context, groups failback.Groups, migrations []failback.GroupReset) error {
-	topics := groups.ShareTopics(migrations)
+	topics := groups.StartTopics(migrations)
 	if len(topics) == 0 {
 		return nil
 	}
@@ -270,13 +270,24 @@ func (w Failback) addStarts(ctx context.Context, groups failback.Groups, migrati
 	counts := map[string]int{}
 	for name, t := range cluster.Topics {
 		if t.Error != nil {
-			return fmt.Errorf("topic %s, which a share group reads: %w", name, w.there().reworded(t.Error))
+			return fmt.Errorf("topic %s, which a group reads: %w", name, w.there().reworded(t.Error))
 		}
 		counts[name] = len(t.Partitions)
 	}
 	starts, err := w.there().offsets(ctx, mirrorsource.Start, counts)
+	if err != nil {
+		return err
+	}
 	groups.AddStarts(migrations, starts)
-	return err
+	for _, m := range migrations {
+		for _, x := range m.Starts {
+			if x.There == kafka.NoOffset {
+				return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell the start of %s-%d, which group %s needs",
+					x.Topic, x.Partition, m.Group)
+			}
+		}
+	}
+	return nil
 }
 
 // checkGroupPermissions adds an obstacle for each group that the user may not commit for at the source. Otherwise
