@@ -22,6 +22,7 @@ const (
 	ArchiveReadBytesKey    = "archive.read.bytes.per.second"
 	ArchiveReadRequestsKey = "archive.read.requests.per.second"
 	ArchiveScrubKey        = "archive.scrub.interval.ms"
+	ArchiveSettleKey       = "archive.settle.ms"
 
 	// StorePrefix is the key prefix of additional backup stores, which are used only for restores:
 	// archive.store.NAME.url, and so on.
@@ -73,11 +74,16 @@ var archiveTable = []Key{
 		Doc: "How many requests each broker makes for that in a second, at most."},
 	{Name: ArchiveScrubKey, Type: Long, Default: "604800000", Rule: between(1000, 31_536_000_000), Importance: Medium, Dynamic: true,
 		Doc: "How often all objects of the kept restore points are read again. The value on the controller applies."},
+	{Name: ArchiveSettleKey, Type: Long, Default: "120000", Rule: between(0, 3_600_000), Importance: Low, Dynamic: true,
+		Doc: "How old a restore point must be before it is read back, in a cluster with tiered topics. The wait lets a store that does " +
+			"not sync write its cache to disk before records leave the brokers' disks. The value on the controller applies."},
 }
 
 // Archive holds the backup settings.
 type Archive struct {
 	Interval, History, ScrubInterval time.Duration
+	// Settle is how old a restore point must be before it is read back, if the cluster has tiered partitions.
+	Settle time.Duration
 	// ReadBytes and ReadRequests limit how many bytes and requests per second one broker may use to verify and
 	// scrub backups.
 	ReadBytes, ReadRequests int64
@@ -195,7 +201,8 @@ func storeRow(key string) (name string, _ Key, ok bool) {
 
 func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 	b.Archive = Archive{Interval: millis(v[ArchiveIntervalKey].Int), History: millis(v[ArchiveHistoryKey].Int), stores: map[string]Store{},
-		ScrubInterval: millis(v[ArchiveScrubKey].Int), ReadBytes: v[ArchiveReadBytesKey].Int, ReadRequests: v[ArchiveReadRequestsKey].Int}
+		ScrubInterval: millis(v[ArchiveScrubKey].Int), ReadBytes: v[ArchiveReadBytesKey].Int, ReadRequests: v[ArchiveReadRequestsKey].Int,
+		Settle: millis(v[ArchiveSettleKey].Int)}
 	prefixes := map[string]string{}
 	if strings.TrimSpace(b.layers.static[ArchiveURLKey]) != "" {
 		prefixes[""] = archivePrefix

@@ -253,7 +253,7 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"metadata.max.idle.interval.ms", Int, "500", "how often an idle metadata log grows", metadataLog},
 	{"metadata.log.max.record.bytes.between.snapshots", Long, "20971520", "when metadata is snapshotted", metadataLog},
 	{"metadata.log.max.snapshot.interval.ms", Long, "3600000", "how often metadata is snapshotted", metadataLog},
-	{"remote.log.storage.system.enable", Bool, "false", "remote storage", notTiered},
+	{"remote.log.storage.system.enable", Bool, "false", "remote storage", "a topic can be tiered in any cluster that owns an archive"},
 })
 
 // brokerIgnoredTable is what only the Java broker can use.

@@ -104,7 +104,8 @@ func TestResolveTopic_Defaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := config.Topic{
-		Delete: true, MaxCompactionLagMs: 1<<63 - 1, DeleteRetentionMs: 86400000, MinDirtyRatio: 0.5,
+		Tiering: config.Tiering{LocalMs: -2, LocalBytes: -2},
+		Delete:  true, MaxCompactionLagMs: 1<<63 - 1, DeleteRetentionMs: 86400000, MinDirtyRatio: 0.5,
 		SegmentBytes: 1 << 30, SegmentMs: 604_800_000, RetentionMs: 604_800_000, RetentionBytes: -1, GroupsMaxMs: -1,
 		FileDeleteDelay: time.Minute, IndexIntervalBytes: 4096, SegmentIndexBytes: 10 << 20, MaxMessageBytes: 1_048_588,
 		TimestampBeforeMax: config.Unbounded, TimestampAfterMax: time.Hour, CompressionType: config.CompressionProducer,
@@ -190,7 +191,7 @@ func TestValidateTopic_RefusesInPlainWords(t *testing.T) {
 		{"preallocate", "yes", "true or false"},
 		{"min.cleanable.dirty.ratio", "1.5", "from 0 to 1"},
 		{"min.cleanable.dirty.ratio", "NaN", "a number"},
-		{"remote.storage.enable", "true", "remote storage is not supported yet"},
+		{"local.retention.ms", "-3", "at least -2"},
 		{"leader.replication.throttled.replicas", "0:1,x", "partition:broker"},
 		{"min.compaction.lag.ms", maxLong, ""},
 		{"retention.mss", "1", "did you mean retention.ms?"},

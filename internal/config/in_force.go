@@ -129,6 +129,7 @@ func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []InvalidSett
 // unchanged, because the policy also decides which records the topic accepts.
 func (t *Topic) pauseDeletion() {
 	t.RetentionMs, t.RetentionBytes, t.GroupsMaxMs = -1, -1, -1
+	t.Tiering.LocalMs, t.Tiering.LocalBytes = -1, -1
 	t.MinCompactionLagMs, t.MaxCompactionLagMs, t.DeleteRetentionMs = math.MaxInt64, math.MaxInt64, math.MaxInt64
 }
 

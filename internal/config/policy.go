@@ -25,7 +25,7 @@ const (
 // compaction and durability.
 func PolicyKeys() []string {
 	return []string{DurabilityKey, DeleteRetentionKey, MaxCompactionLagKey, MinCompactionLagKey, CleanupPolicyKey,
-		RetentionBytesKey, RetentionMsKey, MinISRKey, OffsetsRetentionKey}
+		LocalRetentionBytesDefaultKey, LocalRetentionMsDefaultKey, RetentionBytesKey, RetentionMsKey, MinISRKey, OffsetsRetentionKey}
 }
 
 // IsPolicy reports whether a broker setting is one of PolicyKeys.
@@ -106,10 +106,10 @@ func TopicKeyOf(name string) string { return topicKeyOf(name).Name }
 
 // WithPolicy returns a copy of b in which the cluster-wide values `inForce` override b's own values of PolicyKeys.
 // `stored` holds the defaults stored in the metadata, which are only displayed. Both maps hold canonical values
-// (see PolicyValue) for every key except a derived min.insync.replicas.
+// (see PolicyValue) for every key except a derived min.insync.replicas and a built-in local retention.
 func (b *Broker) WithPolicy(inForce, stored map[string]string) *Broker {
 	next := *b
-	next.layers.agreed, next.layers.stored = inForce, stored
+	next.layers.agreed, next.layers.stored = withLocalRetention(inForce), withLocalRetention(stored)
 	minutes, err := strconv.ParseInt(inForce[OffsetsRetentionKey], 10, 32)
 	if next.OffsetsRetention = Unbounded; err == nil && !b.holdsOffsets() {
 		next.OffsetsRetention = minutesOf(minutes)

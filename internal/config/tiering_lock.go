@@ -8,5 +8,5 @@ func tieringRule() Rule {
 	if tieringUnlocked != "" {
 		return Rule{}
 	}
-	return onlyWith("false", notTiered)
+	return onlyWith("false", "remote storage is not supported yet")
 }

@@ -3,7 +3,7 @@ package config
 // Texts that several rows share.
 const (
 	flushedAnyway = "every append is part of the next flush round; nothing is acknowledged before it is durable"
-	notTiered     = "remote storage is not supported yet"
+	notTiered     = "tiered topics use the store of archive.url, and the archive.* settings apply"
 	maxLong       = "9223372036854775807"
 )
 
@@ -53,9 +53,9 @@ var topicTable = []Key{
 	{Name: "leader.replication.throttled.replicas", Type: List, Rule: throttled(),
 		Doc: "PARTITION:BROKER,... or *: leaders whose sending to replicas that are not in sync is limited by leader.replication.throttled.rate of their broker."},
 	{Name: "local.retention.bytes", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.bytes"),
-		Doc: "How many bytes stay local once they are in remote storage; -2 follows retention.bytes."},
+		Doc: "The size of a tiered partition on a broker's disk above which its oldest segments are evicted; -2 follows retention.bytes."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.ms"),
-		Doc: "How long records stay local once they are in remote storage; -2 follows retention.ms."},
+		Doc: "How long the records of a tiered topic stay on the brokers' disks; -2 follows retention.ms."},
 	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Rule: atLeast(1), Importance: Medium,
 		Broker: one("log.cleaner.max.compaction.lag.ms"),
 		Doc:    "The longest time before a record is compacted."},
@@ -84,11 +84,11 @@ var topicTable = []Key{
 	{Name: "preallocate", Type: Bool, Default: "false", Importance: Medium, Broker: one("log.preallocate"),
 		Doc: "Whether to reserve the disk space of a segment when it is created."},
 	{Name: "remote.log.copy.disable", Type: Bool, Default: "false",
-		Doc: "Stop copying segments to remote storage."},
+		Doc: "Whether a tiered topic stops evicting records. Backups continue, and evicted records stay readable."},
 	{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",
-		Doc: "Delete what is in remote storage when it is switched off."},
+		Doc: "Whether remote.storage.enable=false deletes the evicted records. Otherwise they stay readable until retention deletes them."},
 	{Name: "remote.storage.enable", Type: Bool, Default: "false", Rule: tieringRule(), Importance: Medium,
-		Doc: "Keep older segments in remote storage."},
+		Doc: "Whether old records may leave the brokers' disks and be read from the store of archive.url."},
 	{Name: "retention.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium, Broker: one("log.retention.bytes"),
 		Doc: "The size of a partition above which its oldest segments are deleted; -1 means no limit."},
 	{Name: GroupsKey, Type: List, Rule: groupNames(), Importance: Medium,

@@ -26,7 +26,7 @@ func TestUnknown_OnlyWhatIsNotKnownAnywhere(t *testing.T) {
 			t.Errorf("%q, want %q", c[0], c[1])
 		}
 	}
-	for _, said := range []string{inFile("num.io.thread"), running("num.io.thread"), ofTopic("remote.log.copy.disabled")} {
+	for _, said := range []string{inFile("num.io.thread"), running("num.io.thread"), ofTopic("flush.message")} {
 		if strings.Contains(said, "did you mean") || !strings.Contains(said, "has no effect") {
 			t.Errorf("a suggestion without effect: %s", said)
 		}

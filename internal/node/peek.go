@@ -51,3 +51,6 @@ func (p Peeked) Batches(from kafka.Offset, maxBytes int) ([]byte, error) {
 	_, err = found.Source.ReadAt(batches, found.Position)
 	return batches, err
 }
+
+// PeekMetadata returns the newest metadata that this node has. Tests use it to see records that no request shows.
+func (n *Node) PeekMetadata() *meta.Image { return n.quorum.Image() }

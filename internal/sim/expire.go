@@ -28,7 +28,7 @@ func (n *node) reportDefaults() {
 		return
 	}
 	n.stating = true
-	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.StaticPolicy()}
+	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: policy.FileValues(n.file, image)}
 	n.submit(command, func(controller.Reply, error) { n.stating = false })
 }
 

@@ -45,7 +45,7 @@ func (a *app) firstDefaults(ctx context.Context, adm *kadm.Client, l featureLeve
 	first := seen.Settled(minISR)
 	inForce := first.InForce()
 	lines := []string{intro + ":"}
-	for _, key := range config.PolicyKeys() {
+	for _, key := range slices.DeleteFunc(config.PolicyKeys(), config.IsLocalRetentionDefault) {
 		line := fmt.Sprintf("  - %s: %s", key, policy.Text(key, first.Stored[key]))
 		if key == config.MinISRKey && !agreed {
 			line = fmt.Sprintf("  - %s: the controller's, because the files differ", key)

@@ -232,8 +232,13 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 	if err := checkMirroredSettings(t, before, after); err != nil {
 		return err
 	}
+	tiering := tieringChange{name: r.Name, before: before, after: after, hasRecord: HasTierRecord(d.image, t)}
+	tiering.pin(d)
 	settings, err := d.checkTopicSettings(before, after)
 	if err != nil {
+		return err
+	}
+	if err := tiering.check(d, settings); err != nil {
 		return err
 	}
 	if err := d.checkInternal(r.Name, settings); err != nil {

@@ -139,9 +139,11 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 	for _, m := range c.Manifests {
 		p, exists := d.image.Partition(m.ID)
 		old := d.image.Manifest(m.ID)
-		if exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old) && !keepsDamage(old, m) && isWellFormed(m) {
+		isNext := exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old)
+		if isNext && !keepsDamage(old, m) && isWellFormed(m) && d.suitsTier(&m) {
 			seen[m.ID] = true
 			d.emit(&m)
+			d.noteRewrite(old, &m)
 		}
 	}
 	return Reply{}, nil

@@ -35,6 +35,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.ArchiveReadBytesKey:    meta.LevelSound,
 	config.ArchiveReadRequestsKey: meta.LevelSound,
 	config.ArchiveScrubKey:        meta.LevelSound,
+	config.ArchiveSettleKey:       meta.LevelTiering,
 	config.GroupsFillKey:          meta.LevelUnread,
 	config.DeadLettersKey:         meta.LevelShareGroups,
 	config.FloorReplicasKey:       meta.LevelGuards,
@@ -51,6 +52,11 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		}
 		if config.CapWarning(key, set[key]) != "" {
 			if err := d.needLevel(meta.LevelKeepsKnown, "so high a "+key); err != nil {
+				return err
+			}
+		}
+		if key == config.RemoteStorageKey && config.TieringSwitches(set).Enabled {
+			if err := d.needLevel(meta.LevelTiering, "tiered storage"); err != nil {
 				return err
 			}
 		}

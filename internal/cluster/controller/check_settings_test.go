@@ -67,6 +67,9 @@ func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 		if strings.HasSuffix(k.Name, "cleanup.policy") {
 			value = ""
 		}
+		if k.Name == config.RemoteStorageKey {
+			value = "true"
+		}
 		if k.Most > 0 {
 			value = fmt.Sprint(k.Most + 1)
 		}

@@ -59,6 +59,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"EndRestore":          decodeBody[EndRestore],
 	"EndRound":            decodeBody[EndRound],
 	"EnsureReplication":   decodeBody[EnsureReplication],
+	"EndTiers":            decodeBody[EndTiers],
 	"ExpirePoints":        decodeBody[ExpirePoints],
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
@@ -86,6 +87,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"PromoteBroker":       decodeBody[PromoteBroker],
 	"PromoteMirrors":      decodeBody[PromoteMirrors],
 	"PurgeTopics":         decodeBody[PurgeTopics],
+	"RaiseEvictable":      decodeBody[RaiseEvictable],
 	"RaiseStarts":         decodeBody[RaiseStarts],
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
@@ -133,7 +135,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges, RaiseStarts:
+		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges, RaiseStarts, RaiseEvictable, EndTiers:
 		return true
 	}
 	return false

@@ -99,11 +99,13 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		return err
 	}
 	d.pinDurability(t.Name, overrides)
+	tiering := tieringChange{name: t.Name, after: overrides, isCopy: !n.needsFloor}
+	tiering.pin(d)
 	settings, err := d.checkTopicSettings(nil, overrides)
 	if err != nil {
 		return err
 	}
-	if err := d.checkInternal(t.Name, settings); err != nil {
+	if err := cmp.Or(tiering.check(d, settings), d.checkInternal(t.Name, settings)); err != nil {
 		return err
 	}
 	plan, err := d.plan(t)

@@ -176,7 +176,7 @@ func (d *decision) follow(t *meta.Topic, link string, source SourceTopic) *Error
 	m := *t.Mirror
 	m.SourceID = cmp.Or(m.SourceID, source.SourceID)
 	if source.Settings != nil {
-		after := WithSourceSettings(t, source.Settings)
+		after := WithSourceSettings(d.image, t, source.Settings)
 		m.WasCompacted = m.WasCompacted || Compacts(t.Configs) && !Compacts(after)
 		d.emitDifference(meta.TopicResource(t.Name), t.Configs, after)
 	}
@@ -196,14 +196,18 @@ func Compacts(settings map[string]string) bool {
 }
 
 // WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
-// source topic.
-func WithSourceSettings(t *meta.Topic, ofSource map[string]string) map[string]string {
+// source topic. A tiered mirror stays uncompacted, because its evicted records cannot be compacted.
+func WithSourceSettings(image *meta.Image, t *meta.Topic, ofSource map[string]string) map[string]string {
 	after := config.MirrorSettings(ofSource, t.Mirror.IsStandby())
 	followed := config.MirroredKeys(t.Mirror.IsStandby())
 	for key, value := range t.Configs {
 		if !slices.Contains(followed, key) {
 			after[key] = value
 		}
+	}
+	if Compacts(after) && isTiered(image, t) {
+		others := slices.DeleteFunc(listOf(after[cleanupPolicyKey]), func(p string) bool { return p == "compact" })
+		after[cleanupPolicyKey] = strings.Join(others, ",")
 	}
 	return after
 }

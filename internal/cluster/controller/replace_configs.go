@@ -32,6 +32,8 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 // protects reports whether removing the setting `key` from the resource would weaken security or put data at risk.
 func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
 	switch {
+	case r.Type == meta.ResourceTopic && isTieringSetting(key) && isTiered(d.image, d.image.TopicByName(r.Name)):
+		return true
 	case r.Type == meta.ResourceTopic: // Otherwise a tool that sets only segment.ms could cause unread records to be deleted.
 		return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey || key == config.DeadLettersKey
 	case r.Type == meta.ResourceGroup: // Otherwise a tool that sets only the lock duration could disable the dead letter topic.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -168,7 +169,10 @@ func (d *decision) createRestored(r *meta.Restore, t RestoredTopic, n *naming, r
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replicas}
 	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
-		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
+		// Below this feature level, a tiered topic is restored as a topic that keeps all records on the disks.
+		if key != config.RemoteStorageKey || d.image.FeatureLevel() >= meta.LevelTiering {
+			topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
+		}
 	}
 	if err := d.createTopic(&topic, n, result); err != nil {
 		return err

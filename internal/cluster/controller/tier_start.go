@@ -34,7 +34,7 @@ func (c RaiseStarts) decide(d *decision) (Reply, error) {
 			continue
 		}
 		seen[x.ID] = true
-		next := meta.Tier{ID: x.ID}
+		next := newTier(d.image, x.ID)
 		if old != nil {
 			next = *old
 		}

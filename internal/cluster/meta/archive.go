@@ -103,6 +103,8 @@ type Manifest struct {
 	// OldestAge is the time from which retention counts the age of the first listed chunk. It is 0 unless every
 	// entry of the manifest has an age and a largest timestamp, which tiered partitions need.
 	OldestAge kafka.Timestamp `json:"OldestAge,omitzero"`
+	// Chunks estimates the number of listed chunks, by counting each page as full. It is 0 if OldestAge is 0.
+	Chunks int64 `json:"Chunks,omitzero"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of

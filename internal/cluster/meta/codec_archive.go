@@ -117,7 +117,7 @@ func (m *Manifest) body(dst []byte) []byte {
 		dst = appendNaturals(dst, m.DamageCount)
 	}
 	if m.version() >= 3 {
-		dst = bin.AppendVarlong(dst, int64(m.OldestAge))
+		dst = appendNaturals(bin.AppendVarlong(dst, int64(m.OldestAge)), m.Chunks)
 	}
 	return dst
 }
@@ -132,7 +132,7 @@ func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 		m.DamageCount = natural(r)
 	}
 	if version >= 3 {
-		m.OldestAge = timestamp(r)
+		m.OldestAge, m.Chunks = timestamp(r), natural(r)
 	}
 	if r.OK() && (m.version() != version || m.State == PartlyDamaged && m.DamageCount == 0) {
 		r.Fail(errValue)

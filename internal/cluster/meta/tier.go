@@ -19,6 +19,11 @@ type Tier struct {
 	// Evictable is the offset below which replicas may delete their local records, because the offsets
 	// [Start, Evictable) were read back from the store. It only rises, and is never below Start.
 	Evictable kafka.Offset `json:"Evictable"`
+	// Rewritten is the last manifest version that replaced listed objects, by a repair or a new upload. Reading back an
+	// earlier version proves nothing about the present objects. Unread is true from that version on, until a restore
+	// point with that version or a later version was read back.
+	Rewritten int64 `json:"Rewritten,omitzero"`
+	Unread    bool  `json:"Unread,omitzero"`
 	// Attached is set while the records below Evictable are read from a restore point of an archive that this cluster
 	// does not own. Otherwise the partition's Manifest record lists them.
 	Attached Attachment `json:"Attached,omitzero"`
@@ -48,6 +53,7 @@ func (*Tier) version() uint8 { return 1 }
 
 func (t *Tier) body(dst []byte) []byte {
 	dst = appendNaturals(bin.AppendUUID(dst, t.ID.TopicID), int64(t.ID.Partition), int64(t.Start), int64(t.Evictable))
+	dst = bin.AppendBool(appendNaturals(dst, t.Rewritten), t.Unread)
 	dst = bin.AppendBool(bin.AppendBool(dst, t.Ended), t.IsAttached())
 	if !t.IsAttached() {
 		return dst
@@ -58,7 +64,8 @@ func (t *Tier) body(dst []byte) []byte {
 }
 
 func decodeTier(r *bin.Reader) *Tier {
-	t := &Tier{ID: decodePartitionID(r), Start: kafka.Offset(natural(r)), Evictable: kafka.Offset(natural(r)), Ended: flag(r)}
+	t := &Tier{ID: decodePartitionID(r), Start: kafka.Offset(natural(r)), Evictable: kafka.Offset(natural(r)),
+		Rewritten: natural(r), Unread: flag(r), Ended: flag(r)}
 	isAttached := flag(r)
 	if isAttached {
 		t.Attached = Attachment{Origin: Origin{Store: text(r, textMax), Archive: text(r, textMax), Point: decodePointID(r)},

@@ -53,12 +53,14 @@ type Defaults struct {
 	// lowered lists the settings whose stored default may become less safe, because a broker has lowered its value
 	// since Read or Settled.
 	lowered []string
+	// isBelowTiering is true below meta.LevelTiering; see withoutLocalRetention.
+	isBelowTiering bool
 }
 
 // Read returns the Defaults in a metadata image.
 func Read(image *meta.Image) Defaults {
 	cluster := image.Config(meta.ClusterResource())
-	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster)}
+	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster), isBelowTiering: image.FeatureLevel() < meta.LevelTiering}
 	if stored := image.Stored(); stored != nil {
 		d.Stored = Values{}
 		maps.Copy(d.Stored, stored.Values)
@@ -68,9 +70,28 @@ func Read(image *meta.Image) Defaults {
 		if stated := image.Stated(b.ID); stated != nil {
 			h.Unreported, h.File = false, stated.Values
 		}
+		if d.isBelowTiering {
+			h.Dynamic = withoutLocalRetention(h.Dynamic)
+		}
 		d.Hosts = append(d.Hosts, h)
 	}
 	return d
+}
+
+// withoutLocalRetention returns the values without the defaults of local retention. These defaults count only from
+// meta.LevelTiering on, because an older controller refuses a report that has them, and does not store them.
+func withoutLocalRetention(values Values) Values {
+	values = maps.Clone(values)
+	maps.DeleteFunc(values, func(key, _ string) bool { return config.IsLocalRetentionDefault(key) })
+	return values
+}
+
+// FileValues returns the values in a broker's configuration file that the broker reports to the controller.
+func FileValues(file *config.Broker, image *meta.Image) Values {
+	if image.FeatureLevel() < meta.LevelTiering {
+		return withoutLocalRetention(file.StaticPolicy())
+	}
+	return file.StaticPolicy()
 }
 
 // WithFile returns d as it is after broker `id` has reported the values in its configuration file.
@@ -91,7 +112,10 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*BrokerValues)) Defaul
 	}
 	next := d
 	next.Hosts, next.Stored = slices.Clone(d.Hosts), maps.Clone(d.Stored)
-	change(&next.Hosts[i])
+	h := &next.Hosts[i]
+	if change(h); d.isBelowTiering {
+		h.File, h.Dynamic = withoutLocalRetention(h.File), withoutLocalRetention(h.Dynamic)
+	}
 	for _, key := range next.Hosts[i].changedSince(d.Hosts[i]) {
 		if next.filesKeepLess(key, d) {
 			next.lowered = append(slices.Clip(next.lowered), key)
@@ -169,7 +193,7 @@ func (d Defaults) configuredValues(key string) (values []string) {
 }
 
 // InForce returns the defaults that every broker applies once stored defaults exist. Min ISR is omitted if it is
-// derived from the replication factor.
+// derived from the replication factor, and a local retention if it is -2.
 func (d Defaults) InForce() Values {
 	values := Values{}
 	for _, key := range config.PolicyKeys() {
@@ -213,8 +237,10 @@ func (d Defaults) stored(key string) string {
 	return keepsAll(key)
 }
 
+// put sets a value, unless the value is a derived min ISR or the built-in local retention.
 func put(values Values, key, value string) {
-	if key != config.MinISRKey || value != "" {
+	isImplied := key == config.MinISRKey && value == "" || config.IsLocalRetentionDefault(key) && value == keepsAll(key)
+	if !isImplied {
 		values[key] = value
 	}
 }
@@ -231,9 +257,10 @@ func (d Defaults) Settled(minISR string) Defaults {
 	}
 	next := Values{}
 	for _, key := range config.PolicyKeys() {
-		put(next, key, d.next(key))
-		decided := d.allConfigure(key) && !slices.ContainsFunc(d.configuredValues(key), func(v string) bool { return v != next[key] })
-		if before, noted := d.Stored[previousPrefix+key]; noted && !decided && next[key] == d.stored(key) {
+		value := d.next(key)
+		put(next, key, value)
+		decided := d.allConfigure(key) && !slices.ContainsFunc(d.configuredValues(key), func(v string) bool { return v != value })
+		if before, noted := d.Stored[previousPrefix+key]; noted && !decided && value == d.stored(key) {
 			next[previousPrefix+key] = before
 		}
 	}

@@ -28,7 +28,8 @@ func RecordsForDeparture(image *meta.Image, ids ...kafka.BrokerID) (records []me
 			set(key, with.inForce(key))
 		}
 		if stored != nil && key != config.MinISRKey && without.fromFiles(key) != with.fromFiles(key) {
-			stored[key] = with.fromFiles(key)
+			delete(stored, key)
+			put(stored, key, with.fromFiles(key))
 		}
 	}
 	if !maps.Equal(stored, with.Stored) {

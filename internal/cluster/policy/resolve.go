@@ -34,6 +34,9 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 		if t.Deleted == nil && !settings.Compact {
 			held.RetentionBytes = settings.RetentionBytes
 		}
+		if t.Deleted == nil { // Eviction deletes no record.
+			held.Tiering = settings.Tiering
+		}
 		settings = held
 	}
 	if t.Mirror.IsFailingBack() {
@@ -96,7 +99,7 @@ func MustReportFile(file *config.Broker, self kafka.BrokerID, image *meta.Image)
 
 func isFileUnreported(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	stated := image.Stated(self)
-	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.StaticPolicy()))
+	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, FileValues(file, image)))
 }
 
 func isHost(image *meta.Image, id kafka.BrokerID) bool {

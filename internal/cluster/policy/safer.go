@@ -50,13 +50,13 @@ func saferMinISR(x, y string) string {
 }
 
 // limit parses a retention limit so that a larger result keeps more data. The value -1 means unlimited, and yields
-// the largest result.
+// the largest result. The local retention -2, which evicts nothing either, yields the next smaller result.
 func limit(text string) uint64 {
-	n, err := strconv.ParseUint(text, 10, 64)
+	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		return math.MaxUint64
 	}
-	return n
+	return uint64(n)
 }
 
 func canonicalOrSafest(key, text string) string {
@@ -75,6 +75,8 @@ func keepsAll(key string) string {
 		return ""
 	case config.RetentionMsKey, config.RetentionBytesKey:
 		return "-1"
+	case config.LocalRetentionMsDefaultKey, config.LocalRetentionBytesDefaultKey:
+		return strconv.Itoa(config.FollowsRetention)
 	case config.OffsetsRetentionKey:
 		return strconv.Itoa(math.MaxInt32)
 	}

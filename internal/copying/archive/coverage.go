@@ -26,6 +26,8 @@ type Coverage struct {
 	// or 0 if no leader reported it.
 	Before *meta.Manifest
 	Start  kafka.Offset
+	// Tier is the record that a tiered partition had when the restore point began, or nil.
+	Tier *meta.Tier
 	// End holds the leader's offsets, fetched after the committed offsets of the groups. It is nil until a leader
 	// has reported them.
 	End *LeaderOffsets
@@ -95,6 +97,24 @@ func (c Coverage) Evaluate(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partit
 		p.Lacks, isFinal = fmt.Sprintf("offsets %d to %d were deleted before they were uploaded", start, min(m.Start, end.High)-1), true
 	case p.To < end.High:
 		p.Lacks = fmt.Sprintf("offsets %d to %d are not uploaded, or wait for an open transaction", p.To, end.High-1)
+	}
+	if c.Tier == nil {
+		return p, isFinal
+	}
+	return c.withTier(p, m, lostAt, isFinal)
+}
+
+// withTier completes the result of Evaluate for a tiered partition.
+func (c Coverage) withTier(p Partition, m *meta.Manifest, lostAt kafka.LeaderEpoch, isFinal bool) (Partition, bool) {
+	p.Tiered, p.Evictable, p.From = true, c.Tier.Evictable, max(p.From, c.Tier.Start)
+	if p.To = max(p.From, p.To); m != nil {
+		p.OldestAge = m.OldestAge
+	}
+	// A log that matched must not have been uploaded anew since, and a log that did not match must have been.
+	p.MatchesLog = c.End != nil && lostAt <= c.End.Epoch && c.End.Matches == (breakOf(m) <= c.End.Version)
+	if p.Lacks == "" && c.Tier.MayHaveEvicted() && (p.From > c.Tier.Start && c.Tier.IsAttached() || p.To < c.Tier.Evictable) {
+		p.Lacks = fmt.Sprintf("the evicted offsets %d to %d are not in this archive", c.Tier.Start, c.Tier.Evictable-1)
+		return p, true
 	}
 	return p, isFinal
 }

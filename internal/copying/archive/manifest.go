@@ -39,6 +39,8 @@ type Entry struct {
 	// age of the entry's newest records. MaxTimestamp is valid only if Age is not 0.
 	MaxTimestamp kafka.Timestamp `json:"max_timestamp,omitzero"`
 	Age          kafka.Timestamp `json:"age,omitzero"`
+	// Uploader is 1 plus the id of the broker that uploaded a chunk, or 0 if that is unknown.
+	Uploader int64 `json:"uploader,omitzero"`
 }
 
 // ChunkList is the content of a manifest or of a page. A page is a separately stored part of a manifest's chunk

@@ -110,6 +110,14 @@ type Partition struct {
 	Break int64 `json:"break,omitzero"`
 	// Lacks says why the partition is incomplete. It is empty for a complete partition.
 	Lacks string `json:"incomplete,omitzero"`
+	// Tiered is true if the partition was tiered when the restore point began. From is then at least its
+	// meta.Tier.Start, and Evictable is its meta.Tier.Evictable of that time. The owner raises Evictable to To later.
+	Tiered    bool         `json:"tiered,omitzero"`
+	Evictable kafka.Offset `json:"evictable,omitzero"`
+	// OldestAge is the meta.Manifest.OldestAge of a tiered partition.
+	OldestAge kafka.Timestamp `json:"oldest_age,omitzero"`
+	// MatchesLog is true for a tiered partition whose leader's log had the same records as the manifest.
+	MatchesLog bool `json:"matches_log,omitzero"`
 }
 
 // Group holds the committed offsets of one consumer group or share group.

@@ -15,6 +15,18 @@ type LogState struct {
 	Excluded                 bool   // Excluded is true if the topic has archive.enable=false.
 	Matches                  bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
 	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
+
+	// Start is the log start offset that clients see, and LocalStart is the start of the log on the disk.
+	LocalStart kafka.Offset
+	// Tiered is true if the partition has a meta.Tier record. The manifest may have the only copy of the offsets
+	// [Start, Evictable).
+	Tiered    bool
+	Evictable kafka.Offset
+	// IsDated is true if the feature level allows ages in the manifest. Now is the cluster's time, and Leader is the
+	// uploading broker.
+	IsDated bool
+	Now     kafka.Timestamp
+	Leader  kafka.BrokerID
 }
 
 // MatchesLog reports whether the log has not diverged from the manifest `m`, which may be nil. `lostAt` is the
@@ -36,11 +48,14 @@ func (l LogState) Backlog(m *meta.Manifest) int64 {
 	from := l.Start
 	if !l.needsFullUpload(m) {
 		from = m.End
+	} else if l.mayHaveEvicted() {
+		from = l.Evictable
 	}
 	if l.Excluded || from >= l.Stable {
 		return 0
 	}
-	return int64(float64(l.Bytes) * float64(l.Stable-from) / float64(l.End-l.Start))
+	local := max(l.Start, l.LocalStart)
+	return int64(float64(l.Bytes) * float64(l.Stable-from) / float64(max(l.End-local, l.Stable-from)))
 }
 
 // needsFullUpload reports whether the manifest `m` cannot be extended, so that the log must be uploaded from its
@@ -48,7 +63,7 @@ func (l LogState) Backlog(m *meta.Manifest) int64 {
 // deleted value forever. And if compaction has reached the offsets of a damaged object, the log may lack some of
 // that object's records.
 func (l LogState) needsFullUpload(m *meta.Manifest) bool {
-	return m == nil || !l.Matches || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
+	return m == nil || !l.Matches || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End || l.lacksAges(m) ||
 		m.State == meta.PartlyDamaged && max(l.used(), l.reaped()) > l.Repair.From
 }
 
@@ -95,6 +110,14 @@ const (
 // and the target `w`. `isQuiet` is true if no restore point is being created, so that a long upload would not delay
 // one.
 func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now kafka.Timestamp) Task {
+	t := nextTask(m, l, w, isQuiet, now)
+	if t.Action == NoAction || !l.mayHaveEvicted() {
+		return t
+	}
+	return t.keepingEvicted(m)
+}
+
+func nextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now kafka.Timestamp) Task {
 	t := Task{Action: Replace, Start: l.Start, From: l.Start, Until: l.Stable, Chunks: chunksAtOnce, Log: l}
 	full := int(min(l.Backlog(m)/ChunkBytes, chunksAtOnce))
 	switch {
@@ -103,7 +126,7 @@ func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now ka
 	// The partition is excluded, or a new leader does not know yet what is committed.
 	case l.Excluded, l.Stable < max(l.used(), l.Start):
 		return Task{}
-	case m != nil && (!l.Matches || m.State == meta.Damaged):
+	case m != nil && (!l.Matches || m.State == meta.Damaged || l.lacksAges(m)):
 		return t
 	case m != nil && m.State == meta.PartlyDamaged && l.Repair.waits(now):
 		return Task{}
@@ -114,7 +137,8 @@ func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now ka
 		}
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
 		return t
-	case m != nil && isQuiet && l.used() > m.Used && l.Stable >= m.End && (m.Bytes > 2*l.Bytes || now-m.WholeAt > replaceEvery):
+	case m != nil && isQuiet && !l.mayHaveEvicted() && l.used() > m.Used && l.Stable >= m.End &&
+		(m.Bytes > 2*l.Bytes || now-m.WholeAt > replaceEvery):
 		t.Floor = m.End
 		return t
 	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, l.Start) > m.Start):
@@ -168,9 +192,11 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 	switch {
 	case t.Action == Exclude:
 		next.State = meta.Excluded
+		return next
 	case t.Action == Extend:
 		next.Whole, next.WholeAt, next.Used = m.Whole, m.WholeAt, m.Used
-	case !t.Log.Matches:
+	}
+	if !t.Log.Matches {
 		next.Break = version
 	}
 	return next

@@ -17,6 +17,20 @@ type ReadTask struct {
 	Baseline archive.Object `json:"beside,omitzero"`
 	// KnownDamaged names the partition's objects that are already recorded as damaged.
 	KnownDamaged []string `json:"flawed,omitzero"`
+	// Tier is zero unless the partition is tiered.
+	Tier TierRead `json:"tier,omitzero"`
+}
+
+// TierRead holds the stricter rules for reading back a tiered partition, whose objects may become the only copy.
+type TierRead struct {
+	// Raises is true if the reading is to raise the offset Evictable. The objects above that offset are then read even
+	// if the baseline lists them, because the baseline may have been read before the partition was tiered.
+	Raises    bool         `json:"raises,omitzero"`
+	Evictable kafka.Offset `json:"evictable,omitzero"`
+	// NeedsOther is true if the broker Reader, which gets the task, must leave the chunks that it uploaded to another
+	// broker. Its own cache of the store could answer in place of the store.
+	NeedsOther bool           `json:"needs_other,omitzero"`
+	Reader     kafka.BrokerID `json:"reader,omitzero"`
 }
 
 // ReadResult reports the progress of a ReadTask. If Error is set, the progress made before the error is still
@@ -24,6 +38,8 @@ type ReadTask struct {
 type ReadResult struct {
 	Next kafka.Offset `json:"next"`
 	Done bool         `json:"done,omitzero"`
+	// Declined is true if the broker stopped at a chunk that it had uploaded; see TierRead.NeedsOther.
+	Declined bool `json:"declined,omitzero"`
 	// Damaged lists the damaged objects of the task's manifest. DamagedBaseline lists the damaged objects of the
 	// baseline manifest.
 	Damaged         []Damage       `json:"damaged,omitzero"`
@@ -80,6 +96,8 @@ type ReadBackStatus struct {
 	// of that point has been read.
 	Next        string `json:"next,omitzero"`
 	NextPercent int    `json:"next_percent,omitzero"`
+	// Settle is how old a restore point must be before it is read back. It is 0 without tiered partitions.
+	Settle time.Duration `json:"settle_ns,omitzero"`
 
 	// ScrubAge is an upper bound on the time since any verified object was last read. It is Never before the first
 	// read-back.
@@ -111,5 +129,6 @@ func (o Summary) VerifiedExposure() time.Duration {
 }
 
 // VerifiedAgeMax returns the highest healthy age of the newest verified restore point. It is one interval more than
-// AgeMax, because reading a point back may take an interval.
-func (o Summary) VerifiedAgeMax() time.Duration { return o.AgeMax() + o.Interval }
+// AgeMax, because reading a point back may take an interval, plus the wait before that reading. `o.Reading` must not
+// be nil.
+func (o Summary) VerifiedAgeMax() time.Duration { return o.AgeMax() + o.Interval + o.Reading.Settle }

@@ -21,6 +21,7 @@
 //	damage.go           errors that identify a damaged object
 //	check.go            checking that a store works, and that all brokers use the same store
 //	upload.go           uploading a leader's chunks and manifest
+//	upload_tier.go      the ages in a manifest, and keeping the entries of evicted records
 //	repair.go           uploading damaged chunks and pages again
 //	cursor.go           reading the records of a partition
 //	cursor_ahead.go     reading several small chunks at once

@@ -22,7 +22,7 @@ func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, may
 	_ = inParallel(len(tasks), func(i int) error { // Errors are returned per task, in its result.
 		task := tasks[i]
 		r := manifestReader{a: a, dir: archive.Dir(task.ID), knownDamaged: slices.Clone(task.KnownDamaged), mayContinue: mayContinue}
-		r.Next = task.From
+		r.Next, r.tier = task.From, task.Tier
 		if task.Baseline.Name != "" && !slices.Contains(task.KnownDamaged, task.Baseline.Name) {
 			r.baseline = &manifestLookup{a: a, dir: r.dir, object: task.Baseline}
 		}
@@ -42,6 +42,7 @@ type manifestReader struct {
 	baseline     *manifestLookup // baseline is a manifest whose objects were already verified and can be skipped, or nil.
 	knownDamaged []string
 	mayContinue  func() bool
+	tier         archivecall.TierRead
 	archivecall.ReadResult
 }
 
@@ -81,6 +82,9 @@ func (r *manifestReader) entries(ctx context.Context, all []archive.Entry, start
 			continue
 		}
 		wasRead, err := r.wasRead(ctx, e, start)
+		if r.Declined = err == nil && !wasRead && r.tier.NeedsOther && e.IsUploadedBy(r.tier.Reader); r.Declined {
+			return errPaused
+		}
 		if err == nil && !wasRead {
 			err = r.recordDamage(r.entry(ctx, e, start))
 		}
@@ -97,7 +101,7 @@ func (r *manifestReader) entries(ctx context.Context, all []archive.Entry, start
 // wasRead reports whether the entry `e` can be skipped because the already verified baseline manifest covers all of
 // it that is needed here.
 func (r *manifestReader) wasRead(ctx context.Context, e archive.Entry, start kafka.Offset) (bool, error) {
-	if r.baseline == nil {
+	if r.baseline == nil || r.tier.Raises && e.To > r.tier.Evictable {
 		return false, nil
 	}
 	lists, err := r.baseline.lists(ctx, e, r.knownDamaged)

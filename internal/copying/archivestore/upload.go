@@ -27,8 +27,8 @@ func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) 
 		_, end := p.Log().EpochFloor(epoch)
 		return end
 	})
-	l = archive.LogState{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd,
-		Bytes: p.Log().Size(), Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
+	l = archive.LogState{Epoch: o.Epoch, Start: o.LogStart, LocalStart: o.LocalStart, Stable: o.LastStable, High: o.HighWatermark,
+		End: o.LogEnd, Bytes: p.Log().Size(), Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
 	if o.HighWatermark < o.EpochStart {
 		l.High = kafka.NoOffset
 	}
@@ -85,6 +85,8 @@ type Upload struct {
 	saved          uploadProgress // saved is the progress as of the last stored chunk.
 	copy           mirror.AppendBuffer
 	blocks         []archive.Block
+	age            kafka.Timestamp // age is the highest age of the blocks.
+	oldestAge      kafka.Timestamp // oldestAge is the age of the first chunk in the first page, or 0 if it is not known.
 	scratch        []byte
 	large          *buffer
 	// parts holds the nested uploads that replace damaged objects, keyed by the damaged object's name. Each nested
@@ -152,6 +154,9 @@ func (u *Upload) End(ctx context.Context) (meta.Manifest, error) {
 	if m.Start == m.End {
 		return m, nil
 	}
+	if err := u.date(ctx, &m); err != nil {
+		return m, err
+	}
 	m.Random = archive.Random(u.Rand.Uint64())
 	content, o := u.list.Encode()
 	m.Size, m.Sum = o.Size, o.Sum
@@ -189,13 +194,21 @@ func (u *Upload) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u.list = l.From(t.Start)
+	u.list, u.oldestAge = l.From(t.Start), 0
+	if t.Start == l.Start {
+		u.oldestAge = u.Previous.OldestAge
+	}
+	if err := u.cutList(ctx, t.From); err != nil {
+		return err
+	}
 	if err := u.repair(ctx); err != nil {
 		return err
 	}
 	if len(u.list.Pages) > 0 && t.Start > l.Start {
 		first, err := u.readPage(ctx, u.dir(), u.list.Pages[0], t.Start)
-		u.list.Pages[0].Bytes = first.Bytes()
+		if u.list.Pages[0].Bytes = first.Bytes(); err == nil {
+			u.oldestAge = first.Chunks[0].Age
+		}
 		return err
 	}
 	return nil
@@ -269,7 +282,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	case end == u.end:
 		return ErrLogChanged
 	}
-	u.blocks = append(u.blocks, archive.BlockOf(u.copy.Batches, position, u.copy.Headers))
+	u.addBlock(archive.BlockOf(u.copy.Batches, position, u.copy.Headers), result)
 	u.end = end
 	ahead := u.chunks
 	if u.isFull() {
@@ -307,6 +320,7 @@ func (u *Upload) read() (f mirrorsource.Fetched, _ partition.ReadResult, err err
 func (u *Upload) putChunk(ctx context.Context) error {
 	content, e := archive.Seal(u.copy.Batches, u.blocks, u.end)
 	e.Name = u.name(archive.KindChunk)
+	u.dateChunk(&e)
 	if err := u.put(ctx, e.Name, content); err != nil {
 		return err
 	}
@@ -331,5 +345,8 @@ func (u *Upload) putPage(ctx context.Context, chunks []archive.Entry) (archive.E
 	page := archive.ChunkList{Start: chunks[0].From, Chunks: chunks}
 	content, o := page.Encode()
 	o.Name = u.name(archive.KindPage)
-	return archive.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()}, u.put(ctx, o.Name, content)
+	if page.Start <= u.list.Start && u.list.Start < page.End() {
+		u.oldestAge = page.From(u.list.Start).Chunks[0].Age
+	}
+	return page.PageEntry(o), u.put(ctx, o.Name, content)
 }

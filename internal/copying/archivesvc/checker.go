@@ -67,6 +67,7 @@ type checkerState struct {
 	// stored.
 	unconfirmed []int64
 	rounds      int
+	selectedAt  time.Time // selectedAt is when the read-back chose its current restore point.
 	yield       restoreYield
 
 	// rechecked is the damaged object that was retried last, and recheckAt is when the next retries are due.

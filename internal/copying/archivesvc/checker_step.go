@@ -27,12 +27,16 @@ type pointReadPlan struct {
 	// total is the size of the restore point in bytes, and waitingBytes is the size of the tasks that have not
 	// started.
 	total, waitingBytes int64
+	// raises holds the tiered partitions whose records may be evicted once the restore point has been read back.
+	raises plannedRaises
 }
 
 type partitionTask struct {
 	archivecall.ReadTask
 	topic string
 	part  archive.Partition
+	// declinedBy is the broker that last left a chunk of this task to another broker, or NoBroker.
+	declinedBy kafka.BrokerID
 }
 
 // bytesLeft estimates how many bytes of the partition have not been read back yet.
@@ -55,21 +59,26 @@ func comparePartitions(x, y kafka.TopicIDPartition) int {
 }
 
 // newReadPlan plans the reads of a restore point, resuming from the progress saved in `w`. It skips partitions
-// whose manifest is the same in the already verified point `beside`.
-func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Walk) *pointReadPlan {
-	s, others, resumeAt := &pointReadPlan{baseline: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
+// whose manifest is the same in the already verified point `beside`, unless the reading is to raise their
+// Evictable offset.
+func newReadPlan(point, beside *archive.Point, besideID meta.PointID, w meta.Walk, raises plannedRaises) *pointReadPlan {
+	s := &pointReadPlan{baseline: besideID, total: point.Bytes, raises: raises}
+	others, resumeAt := beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
 	for _, p := range w.Open {
 		resumeAt[p.ID] = p.Offset
 	}
 	for id, t := range point.ByID() {
 		for i, p := range t.Partitions {
 			index := kafka.PartitionIndex(i)
-			j := partitionTask{topic: t.Name, part: p,
+			j := partitionTask{topic: t.Name, part: p, declinedBy: kafka.NoBroker,
 				ReadTask: archivecall.ReadTask{ID: kafka.TopicIDPartition{TopicID: id, Partition: index},
 					Manifest: manifestOf(t, index), Baseline: manifestOf(others[id], index)}}
+			if raise, is := raises[j.ID]; is && raise.evictable < p.To {
+				j.Tier = archivecall.TierRead{Raises: true, Evictable: raise.evictable}
+			}
 			from, isOpen := resumeAt[j.ID]
 			switch j.From = from; {
-			case j.Manifest.Name == "" || j.Manifest == j.Baseline:
+			case j.Manifest.Name == "" || j.Manifest == j.Baseline && !j.Tier.Raises:
 			case isOpen:
 				s.open = append(s.open, j)
 			case comparePartitions(j.ID, w.Next) >= 0:
@@ -152,7 +161,13 @@ func (w *walker) applyResults(outcomes []archivecall.ReadResult) (failed error) 
 		if o.Error != nil {
 			failed = cmp.Or(failed, fmt.Errorf("read %s-%d of point %s: %w", j.topic, j.ID.Partition, w.Point, o.Error))
 		}
+		if o.Declined && j.declinedBy == j.Tier.Reader {
+			failed = cmp.Or(failed, errNoSecondMember)
+		}
 		hasGotOn = hasGotOn || o.Done || o.Next > j.From
+		if o.Declined {
+			j.declinedBy = j.Tier.Reader
+		}
 		if j.From = max(j.From, o.Next); !o.Done {
 			open = append(open, j)
 		}
@@ -169,7 +184,7 @@ func (c *checkerState) dispatch(ctx context.Context, image *meta.Image, readers 
 	c.rounds++
 	shares := map[kafka.BrokerID][]int{}
 	for i := range w.plan.open {
-		to := readers[(i+c.rounds)%len(readers)]
+		to := c.chooseReader(image, readers, w, i)
 		shares[to] = append(shares[to], i)
 	}
 	sentinel, err := c.sentinelPoint(ctx, image, w.Point)

@@ -43,11 +43,11 @@ func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 // stepReadBack performs one step of reading back new restore points, and reports whether it did any work.
 func (c *checkerState) stepReadBack(ctx context.Context) (bool, error) {
 	c.selectReadBack(c.image())
-	if c.readBack.Stage == meta.WalkIdle {
+	if mayRead, err := c.mayReadBack(ctx); !mayRead {
 		if c.s.checkers.isReadingBack.Swap(false) {
 			clock.Signal(c.s.checkers.readBackEnded)
 		}
-		return false, nil
+		return false, err
 	}
 	c.s.checkers.isReadingBack.Store(true)
 	return c.advance(ctx, &c.readBack)
@@ -94,7 +94,7 @@ func (c *checkerState) selectReadBack(image *meta.Image) {
 	w.moveTo(meta.WalkIdle, meta.PointID{})
 	if p := c.nextUnread(image); p != nil {
 		w.moveTo(meta.ReadsChanges, p.ID)
-		w.Began = cmp.Or(w.Began, c.s.clusterTime())
+		w.Began, c.selectedAt = cmp.Or(w.Began, c.s.clusterTime()), c.s.now()
 		if p.Stored == 0 && !slices.Contains(c.unconfirmed, p.ID.Number) {
 			c.unconfirmed = append(c.unconfirmed, p.ID.Number)
 		}
@@ -274,11 +274,11 @@ func (c *checkerState) finishPoint(ctx context.Context, w *walker) error {
 	} else {
 		w.moveTo(meta.WalkIdle, meta.PointID{})
 	}
-	err := c.checkpoint(ctx, w, through.Point)
-	if err != nil {
+	if err := c.checkpoint(ctx, w, through.Point); err != nil {
 		*w = through
+		return err
 	}
-	return err
+	return c.raiseEvictable(ctx, through.Point, through.plan.raises)
 }
 
 // markScrubbed records in the store that the scrub has read a restore point of an earlier owner. If the write
@@ -315,10 +315,14 @@ func (c *checkerState) planPoint(ctx context.Context, w *walker) error {
 			return err
 		}
 	}
-	if c.s.o.Faults.Plants(c.s.o.Faults.ChunksUnread) {
-		beside = point
+	raises := c.planRaises(point, w.Walk)
+	w.plan, w.latest, w.latestID = newReadPlan(point, beside, id, w.Walk, raises), point, w.Point
+	if w.Of == meta.ReadBack {
+		w.plan.skipEvicted(c.image())
 	}
-	w.plan, w.latest, w.latestID = newReadPlan(point, beside, id, w.Walk), point, w.Point
+	if c.s.o.Faults.Plants(c.s.o.Faults.ChunksUnread) {
+		w.plan.open, w.plan.waiting, w.plan.waitingBytes = nil, nil, 0
+	}
 	return nil
 }
 

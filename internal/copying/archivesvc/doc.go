@@ -18,6 +18,7 @@
 //  5. The controller's in-memory state may be lost at any time.
 //  6. The damaged objects of a restore point are recorded before the point counts as read back.
 //  7. No restore point waits for a deletion, and no deletion waits for another deletion that the store refuses.
+//  8. A restore point counts as read back only if two members of the cluster find it, unless the cluster has only one.
 //
 // # File map
 //
@@ -43,6 +44,8 @@
 //	checker_walk.go       which restore point is read back or scrubbed next
 //	checker_step.go       distributing the reads of one restore point over the brokers
 //	checker_damage.go     tracing and rechecking damaged objects
+//	checker_tier.go       the second broker of a read-back, and what a read-back lets tiered partitions evict
+//	tier_end.go           a leader ends the tiering of a partition
 //	reader.go             a broker reads objects back, within its rate limits
 //	yield.go              pausing the read-back while restores run
 //	audit.go              a leader compares its manifests with a directory listing

@@ -83,7 +83,7 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archivestore.Archive) 
 	}
 	m.open, m.schemas = map[kafka.TopicIDPartition]*archive.Coverage{}, map[kafka.TopicIDPartition]*archive.Coverage{}
 	for id := range k.s.backedUp(listed) {
-		m.open[id] = &archive.Coverage{Before: first.Manifest(id), Start: starts[id]}
+		m.open[id] = &archive.Coverage{Before: first.Manifest(id), Start: starts[id], Tier: first.Tier(id)}
 		if hasSchemas(listed.TopicByID(id.TopicID)) && !k.s.o.Faults.Plants(k.s.o.Faults.SchemasSettledEarly) {
 			m.schemas[id] = m.open[id]
 		}

@@ -24,7 +24,7 @@ func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timest
 		return time.Duration(max(0, now-at)) * time.Millisecond
 	}
 	scrub, verification, verified := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
-	r := &archivecall.ReadBackStatus{ScrubInterval: settings.Archive.ScrubInterval}
+	r := &archivecall.ReadBackStatus{ScrubInterval: settings.Archive.ScrubInterval, Settle: settleWait(image, settings)}
 	r.ScrubAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
 	for p := range image.PointsFrom(0) {
 		switch {

@@ -24,6 +24,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer s.reads.cancelParked()
 	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
 	for s.o.Quorum.Image().Archive() == nil {
+		s.endTiers(ctx) // A restored topic can be tiered in a cluster without an archive.
 		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, pollInterval), nil) {
 			return
 		}
@@ -45,6 +46,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.orphans.poll, nil)
 	every(s.checkers.readBack.poll, nil)
 	every(s.checkers.scrub.poll, s.checkers.readBackEnded)
+	every(s.endTiers, nil)
 	every(s.expirer.poll, nil)
 	every(s.purger.poll, nil)
 	every(s.scheduler.poll, s.scheduler.kick)

@@ -110,6 +110,7 @@ func (s *Service) viewOf(image *meta.Image, state meta.Partition) (x partitionVi
 	// Cluster health reports replicas that fail to open.
 	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil {
 		x.log, leads = archivestore.LogStateOf(x.replica, state, x.manifest)
+		x.log = x.log.WithTier(image, state, s.clusterTime())
 	}
 	if x.manifest != nil && x.manifest.State == meta.PartlyDamaged {
 		x.log.Repair, x.damaged = archive.RepairOf(x.manifest, image.DamagedObjectsOf(idOf(state)))

@@ -270,7 +270,7 @@ func (k *linkController) alter(ctx context.Context, l meta.Link, v topicSnapshot
 		if adopts && !hasPassed(t, progress) {
 			continue
 		}
-		isAltered := x.Settings != nil && !maps.Equal(t.Configs, controller.WithSourceSettings(t, x.Settings))
+		isAltered := x.Settings != nil && !maps.Equal(t.Configs, controller.WithSourceSettings(image, t, x.Settings))
 		if adopts || isAltered || x.Partitions > len(t.Partitions) {
 			changed = append(changed, x)
 		}

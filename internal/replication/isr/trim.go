@@ -59,3 +59,13 @@ func (l *Leader) TrimState(t Trim) TrimState {
 // lacksTrim reports whether the replica's log starts before the leader's, so that it could serve deleted records.
 // The leader does not expand the ISR with such a replica.
 func (l *Leader) lacksTrim(r *replica) bool { return r.start < l.replica(l.self).start }
+
+// FollowersStartAt reports whether the log of every follower, in sync or not, is known to start at or above `start`.
+func (l *Leader) FollowersStartAt(start kafka.Offset) bool {
+	for _, r := range l.replicas {
+		if r.id != l.self && r.start < start {
+			return false
+		}
+	}
+	return true
+}

@@ -70,6 +70,7 @@
 //	disk_fill.go  how full the disks are, for topics that name groups
 //	mirror.go     what a link appends and trims; what others may not
 //	tier.go       the offsets of a tiered partition
+//	tier_end.go   whether the tiering of a partition may end
 //	upkeep.go     retention, expiry
 //	yield.go      leaderships that are given up; acknowledgements above the high watermark
 //	faults*.go    planted faults, for proving the rigs

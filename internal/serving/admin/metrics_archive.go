@@ -37,7 +37,7 @@ func (e emitter) archiveReading(o *archivecall.Summary, r *archivecall.ReadBackS
 	e.gauge("holdfast_archive_sound_point_age_seconds", "How long ago the newest complete point began that was read back, and has no "+
 		"known damage. Before the first, how long ago the archive was begun or claimed.", o.VerifiedExposure().Seconds())
 	e.gauge("holdfast_archive_sound_point_age_max_seconds", "The highest age that is healthy: four times archive.interval.ms, and a "+
-		"minute.", o.VerifiedAgeMax().Seconds())
+		"minute. With tiered topics, archive.settle.ms is added.", o.VerifiedAgeMax().Seconds())
 	e.gauge("holdfast_archive_point_read_ratio", "How much of the newest point was read back, from 0 to 1.", float64(r.Percent)/100)
 	e.gauge("holdfast_archive_unread_points", "Kept points that wait to be read back.", float64(r.Unread))
 	e.gauge("holdfast_archive_scrub_age_seconds", "The longest time for which an object that was read back may not have been read "+

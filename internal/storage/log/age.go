@@ -28,10 +28,16 @@ func (s *segmentState) ageFromLocked(now kafka.Timestamp) kafka.Timestamp {
 	if s.firstAppend == kafka.NoTimestamp {
 		return s.maxTimestamp
 	}
-	if s.maxTimestamp < s.firstAppend-plausibleBefore || s.maxTimestamp > max(s.lastAppend, now)+plausibleAfter {
-		return s.lastAppend
+	return AgeFrom(s.maxTimestamp, s.firstAppend, s.lastAppend, now)
+}
+
+// AgeFrom returns the time from which retention counts the age of records with the largest timestamp `maxTimestamp`,
+// in a segment with the given first and last append times. See segmentState.ageFromLocked.
+func AgeFrom(maxTimestamp, firstAppend, lastAppend, now kafka.Timestamp) kafka.Timestamp {
+	if maxTimestamp < firstAppend-plausibleBefore || maxTimestamp > max(lastAppend, now)+plausibleAfter {
+		return lastAppend
 	}
-	return s.maxTimestamp
+	return maxTimestamp
 }
 
 // dateLocked updates the segment's first and last append times for an append. The parameter `from` holds the

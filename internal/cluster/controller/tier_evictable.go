@@ -1,0 +1,156 @@
+package controller
+
+import (
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// A partition stops evicting when the store has this much of it. The sweep cannot list a directory with more than
+// objects.ListMax entries, and the directory also has the objects of earlier restore points.
+const (
+	TierBytesMax  = 8 << 40
+	TierChunksMax = 500_000
+)
+
+// RaiseEvictable is the command that lets replicas evict the records of a restore point that was read back. A
+// partition whose present manifest does not continue the point's manifest is skipped without an error.
+type RaiseEvictable struct {
+	Claim
+	Point      meta.PointID      `json:"Point"`
+	Partitions []VerifiedOffsets `json:"Partitions"`
+}
+
+// VerifiedOffsets says that the offsets [From, To) of a partition's manifest with the version Version were read back.
+type VerifiedOffsets struct {
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Version int64                  `json:"Version"`
+	From    kafka.Offset           `json:"From"`
+	To      kafka.Offset           `json:"To"`
+}
+
+func (c RaiseEvictable) decide(d *decision) (Reply, error) {
+	if _, err := d.ownedArchive(c.Claim, len(c.Partitions)); err != nil {
+		return Reply{}, err
+	}
+	if p := d.image.Point(c.Point.Number); p == nil || p.ID != c.Point || p.Read == 0 {
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "point %s has not been read back", c.Point)
+	}
+	seen := map[kafka.TopicIDPartition]bool{}
+	for _, x := range c.Partitions {
+		if seen[x.ID] || RaiseBlocker(d.image, d.settings(), x.ID) != "" || !c.isContinued(d.image, x) {
+			continue
+		}
+		old := d.image.Tier(x.ID)
+		next := *old
+		// Until the first raise, clients see the local log start if that is higher. The records below must not return.
+		if !old.MayHaveEvicted() {
+			next.Start = max(old.Start, x.From, d.image.Manifest(x.ID).Start)
+		}
+		if next.Evictable, next.Unread = max(old.Evictable, x.To, next.Start), false; next != *old {
+			seen[x.ID] = true
+			d.emit(&next)
+		}
+	}
+	return Reply{}, nil
+}
+
+// isContinued reports whether the objects that were read back are intact, and are still the objects that the
+// partition's manifest lists for those offsets.
+func (c RaiseEvictable) isContinued(image *meta.Image, x VerifiedOffsets) bool {
+	tier, m := image.Tier(x.ID), image.Manifest(x.ID)
+	isInPoint := func(f *meta.DamagedObject) bool { return f.MayBeListedBy(c.Point) }
+	return tier.Rewritten <= x.Version && x.Version <= m.Version && x.From <= x.To && x.To <= m.End &&
+		(!tier.MayHaveEvicted() || x.From <= tier.Evictable) && !slices.ContainsFunc(image.DamagedObjectsOf(x.ID), isInPoint)
+}
+
+// RaiseBlocker returns the reason why reading back a restore point would not raise the partition's Evictable offset,
+// or "" if there is none. `settings` are the effective broker settings.
+func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) string {
+	tier, m := image.Tier(id), image.Manifest(id)
+	if tier == nil {
+		return "the partition is not tiered"
+	}
+	t := image.TopicByID(id.TopicID)
+	p, _ := image.Partition(id) // A partition with a record exists.
+	switch tiering, paused := config.TieringSwitches(t.Configs), ExpiryBlocker(image, settings); {
+	case t.Deleted != nil:
+		return "the topic is deleted"
+	case !tiering.Enabled:
+		return "tiering is switched off (" + config.RemoteStorageKey + "=false)"
+	case tiering.CopyDisabled:
+		return "eviction is switched off (" + config.RemoteCopyDisableKey + "=true)"
+	case image.Archive() == nil:
+		return "the cluster has no archive; run `holdfast archive init`"
+	case paused != "":
+		return paused
+	case tier.IsAttached():
+		return "the partition's history is read from another cluster's restore point; see `holdfast archive claim`"
+	case m == nil || m.State == meta.Excluded || m.Size == 0:
+		return "no records of the partition are uploaded yet"
+	case m.State != meta.Following || image.DamagedObject(meta.DamageOverflow) != nil:
+		return "the backup has damaged objects; see `holdfast archive status`"
+	case p.Forced.LostAt() > m.Epoch:
+		return "the partition has not been uploaded since its forced recovery"
+	case m.OldestAge == 0:
+		return "the partition has to be uploaded again, because its backup lacks the ages of the records"
+	case TierFill(m) >= 1:
+		return "the store has 8 TiB or 500,000 chunks of the partition, which is the limit; lower the topic's retention, or add partitions"
+	}
+	return ""
+}
+
+// EvictionBlocker returns the reason why the partition's replicas may not evict records now, or "" if they may evict
+// below meta.Tier.Evictable. `settings` are the effective broker settings.
+func EvictionBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) string {
+	if why := RaiseBlocker(image, settings, id); why != "" {
+		return why
+	}
+	if image.Tier(id).Unread {
+		return "the partition's newly uploaded objects wait for the next restore point to be read back"
+	}
+	return ""
+}
+
+// TierFill returns which share of the limit of a tiered partition the manifest has used. Eviction stops at 1.
+func TierFill(m *meta.Manifest) float64 {
+	return max(float64(m.Bytes)/TierBytesMax, float64(m.Chunks)/TierChunksMax)
+}
+
+// newTier returns the first record of a partition. Whether earlier manifest versions replaced objects is unknown, so
+// only the present version and later versions can raise Evictable.
+func newTier(image *meta.Image, id kafka.TopicIDPartition) meta.Tier {
+	tier := meta.Tier{ID: id}
+	if m := image.Manifest(id); m != nil {
+		tier.Rewritten = m.Version
+	}
+	return tier
+}
+
+// suitsTier reports whether the feature level allows the ages in an offered manifest, and whether the manifest lists
+// every offset that the partition's replicas may have evicted. A leader that has not seen the first raise of Evictable
+// may offer a whole new upload, which is refused because it replaces the objects that were read back.
+func (d *decision) suitsTier(m *meta.Manifest) bool {
+	isDated := m.OldestAge > 0 && m.Chunks >= 0 && d.image.FeatureLevel() >= meta.LevelTiering
+	if !isDated && (m.OldestAge != 0 || m.Chunks != 0) {
+		return false
+	}
+	tier := d.image.Tier(m.ID)
+	if !tier.MayHaveEvicted() || tier.IsAttached() {
+		return true
+	}
+	return m.State == meta.Following && m.Whole != m.Version && m.Start <= tier.Start && m.End >= tier.Evictable
+}
+
+// noteRewrite stops the eviction of a tiered partition if its new manifest `m` may have replaced objects of the
+// manifest `old`, which may be nil. Nobody has read the replacements yet.
+func (d *decision) noteRewrite(old, m *meta.Manifest) {
+	tier := d.image.Tier(m.ID)
+	if tier != nil && (old == nil || old.State != meta.Following || m.Whole != old.Whole || m.Break != old.Break) {
+		next := *tier
+		next.Rewritten, next.Unread = m.Version, true
+		d.emit(&next)
+	}
+}
