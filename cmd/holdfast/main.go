@@ -5,6 +5,11 @@ import (
 	"os"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/storage/objects/azure"
 )
 
-func main() { os.Exit(cli.Main(os.Args)) }
+func main() {
+	archivestore.RegisterAzure(azure.Opener{Getenv: os.Getenv}.Open)
+	os.Exit(cli.Main(os.Args))
+}

@@ -36,8 +36,8 @@ var encryptions = []string{"bucket", "AES256", "aws:kms"}
 // storeTable defines the settings that give the location and the credentials of a backup store.
 var storeTable = []Key{
 	{Name: ArchiveURLKey, Type: String, NoDefault: true, Importance: High,
-		Doc: "Where backups go: a directory that every broker and controller has mounted, such as /mnt/backups, or " +
-			"s3://BUCKET/PREFIX. `holdfast archive init` begins them."},
+		Doc: "Where backups go: a directory that every broker and controller has mounted, such as /mnt/backups, " +
+			"s3://BUCKET/PREFIX, or azblob://CONTAINER/PREFIX. `holdfast archive init` begins them."},
 	{Name: "archive.s3.endpoint", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The address of a store that is not Amazon's, such as https://minio.example.com:9000."},
 	{Name: "archive.s3.region", Type: String, NoDefault: true, Importance: Medium,
@@ -57,9 +57,21 @@ var storeTable = []Key{
 			"and the bucket's default applies."},
 	{Name: "archive.s3.kms.key.id", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The id, ARN or alias of the key for archive.s3.encryption=aws:kms. Without it, the store chooses the key."},
+	{Name: "archive.azure.account", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The Azure storage account that has the container of archive.url."},
+	{Name: "archive.azure.endpoint", Type: String, NoDefault: true, Importance: Low,
+		Doc: "The address of the account's blob service, if it is not https://ACCOUNT.blob.core.windows.net."},
+	{Name: "archive.azure.account.key", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+		Doc: "An access key of the storage account."},
+	{Name: "archive.azure.sas.token", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+		Doc: "A SAS token for the container, instead of a key. It needs the permissions to read, write, delete and list."},
+	{Name: "archive.azure.credentials.file", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "A file that has the account key or the SAS token instead, and nothing else. It is read again every minute."},
+	{Name: "archive.azure.ca.file", Type: String, NoDefault: true, Importance: Low,
+		Doc: "A PEM file with the CAs that sign the certificates of the endpoint and of Microsoft Entra ID, instead of the system's."},
 	{Name: "archive.credentials", Type: String, Default: "settings", Rule: oneOf("settings", "environment"), Importance: Medium,
 		Doc: "Where the keys come from. environment looks where AWS's tools do, also for the role of a pod, a task or an instance. " +
-			"With settings, no metadata address is ever asked."},
+			"For Azure, environment means workload identity. With settings, no metadata address is ever asked."},
 }
 
 var archiveTable = []Key{
@@ -102,8 +114,8 @@ func (a Archive) Store(name string) (Store, bool) {
 // comes first.
 func (a Archive) Stores() []string { return slices.Sorted(maps.Keys(a.stores)) }
 
-// Store describes the location of a backup archive, which is either a directory or an S3 bucket, and how to access
-// it.
+// Store describes the location of a backup archive, which is a directory, an S3 bucket or an Azure container, and
+// how to access it.
 type Store struct {
 	URL       string // URL is the location as configured. The URL contains no secret.
 	Directory string
@@ -121,6 +133,9 @@ type Store struct {
 	AccessKey, SecretKey string
 	CredentialsFile      string
 	FromEnvironment      bool
+
+	// Azure is set for an Azure container, which also uses Prefix, Endpoint and CAFile. Bucket is then empty.
+	Azure AzureStore
 }
 
 // String returns only the URL, so that printing a Store never reveals credentials.
@@ -146,6 +161,9 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 	refuse := func(name, cause string) (Store, *ValueError) {
 		return Store{}, &ValueError{Key: prefix + name, Cause: cause}
 	}
+	if strings.HasPrefix(get("url"), AzureScheme) {
+		return parseAzureStore(settings, prefix)
+	}
 	s := Store{URL: get("url"), Endpoint: get("s3.endpoint"), Region: get("s3.region"), CAFile: get("s3.ca.file"),
 		AccessKey: get("s3.access.key.id"), SecretKey: get("s3.secret.access.key"), CredentialsFile: get("s3.credentials.file"),
 		FromEnvironment: get("credentials") == "environment", KMSKey: get("s3.kms.key.id")}
@@ -164,13 +182,12 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 	rest, isBucket := strings.CutPrefix(s.URL, "s3://")
 	s.Bucket, s.Prefix, _ = strings.Cut(rest, "/")
 	s.Prefix = strings.Trim(path.Clean("/"+s.Prefix), "/")
-	logins := len(slices.DeleteFunc([]bool{s.AccessKey+s.SecretKey != "", s.CredentialsFile != "", s.FromEnvironment},
-		func(is bool) bool { return !is }))
-	switch endpoint, err := url.Parse(s.Endpoint); {
+	logins := countTrue(s.AccessKey+s.SecretKey != "", s.CredentialsFile != "", s.FromEnvironment)
+	switch {
 	case !isBucket || s.Bucket == "" || strings.ContainsAny(s.Bucket, "@:?# ") || strings.ContainsAny(rest, "@?#"):
-		return refuse("url", "expected an absolute path such as /mnt/backups, or s3://BUCKET/PREFIX without keys or options")
-	case s.Endpoint != "" && (err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.Hostname() == "" ||
-		strings.ContainsAny(s.Endpoint, "@?#")):
+		return refuse("url", "expected an absolute path such as /mnt/backups, s3://BUCKET/PREFIX or azblob://CONTAINER/PREFIX, "+
+			"without keys or options")
+	case s.Endpoint != "" && !isEndpoint(s.Endpoint):
 		return refuse("s3.endpoint", "expected an address such as https://minio.example.com:9000, without keys")
 	case !slices.Contains([]string{"auto", "path", "host"}, addressing):
 		return refuse("s3.addressing", "expected auto, path or host")
@@ -185,6 +202,23 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 			prefix+"s3.credentials.file; "+prefix+"credentials=environment, for a cloud role")
 	}
 	return s, nil
+}
+
+// isEndpoint reports whether `text` is an HTTP or HTTPS address without credentials or options.
+func isEndpoint(text string) bool {
+	endpoint, err := url.Parse(text)
+	return err == nil && (endpoint.Scheme == "http" || endpoint.Scheme == "https") && endpoint.Hostname() != "" &&
+		!strings.ContainsAny(text, "@?#")
+}
+
+func countTrue(all ...bool) int {
+	return len(slices.DeleteFunc(all, func(is bool) bool { return !is }))
+}
+
+// mayHoldStoreSecret reports whether a setting of a store looks as if credentials were pasted into it, such as a URL
+// with a password or a SAS token, or a connection string.
+func mayHoldStoreSecret(s Setting) bool {
+	return strings.HasPrefix(s.Key, archivePrefix) && strings.ContainsAny(s.Value, "@?=")
 }
 
 // storeRow splits a key of the form archive.store.NAME.PROPERTY, and returns NAME and the storeTable entry of

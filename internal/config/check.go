@@ -137,7 +137,7 @@ func outrankedIn(settings []Setting, s Sources) map[string]string {
 func judge(s Setting) Finding {
 	c := Classify(s)
 	f := Finding{Verdict: VerdictAccepted, Key: s.Key, Value: clip(s.Value), Origin: s.Origin, Nearest: c.Nearest, Text: c.Warning}
-	if c.Sensitive {
+	if c.Sensitive || mayHoldStoreSecret(s) {
 		f.Value = ""
 	}
 	switch c.Fate {

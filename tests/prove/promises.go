@@ -523,6 +523,13 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Azurite, the emulator of Azure Blob Storage, works as a backup store with an account key, a SAS token and workload " +
+			"identity, and a new cluster restores a backup from it",
+		suites: "stores",
+		tests:  "TestAzuriteConforms TestAzuriteBackupAndRestore",
+		plain:  true,
+	},
+	{
 		text: "Confluent's serializers for Python, Go and JavaScript, and the serializers of KafkaJS and Flink, read each other's " +
 			"records through Holdfast's schema registry, except for listed client bugs",
 		suites: "registry",

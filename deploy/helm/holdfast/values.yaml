@@ -51,12 +51,14 @@ secret:
 
 # Where backups go. They begin with `holdfast archive init`: see docs/guide/kubernetes.md.
 archive:
-  # s3://BUCKET/PREFIX, or the path at which to mount volume, such as /mnt/backups.
+  # s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or the path at which to mount volume, such as /mnt/backups.
   url: ""
   # For a path: a volume that all brokers share, as Kubernetes writes it, such as
   # {persistentVolumeClaim: {claimName: backups}} or {nfs: {server: nas, path: /backups}}.
   volume: {}
-  # For a store that is not Amazon's, such as https://minio.example.com:9000.
+  # For Azure: the name of the storage account.
+  account: ""
+  # For a store outside Amazon and Azure's public cloud, such as https://minio.example.com:9000.
   endpoint: ""
   region: ""
   # Whether the bucket's name goes into the path or into the host name: auto, path or host.
@@ -72,6 +74,8 @@ archive:
   #              Brokers take new keys without a restart.
   #   variables  existingSecret has the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   #   role       the cloud role of the pod, see serviceAccount
+  # For Azure, credentials has the account key or a SAS token, the variable is AZURE_STORAGE_KEY,
+  # and role means workload identity.
   keys: file
   existingSecret: ""
 

@@ -23,7 +23,7 @@ const nothingChanged = "nothing was changed"
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
-	return []*cobra.Command{command.Parent("archive", "Back up to a directory or S3, and restore topics or the whole cluster",
+	return []*cobra.Command{command.Parent("archive", "Back up to a directory, S3 or Azure, and restore topics or the whole cluster",
 		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
 		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), throttleCommand(with), finishCommand(with))}
 }

@@ -124,7 +124,7 @@ type readOnlyRun struct {
 func (r *readOnlyRun) storeFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	r.pointFlags(cmd)
-	f.StringVar(&r.url, "url", "", "read this store without a cluster: a directory, or s3://BUCKET/PREFIX")
+	f.StringVar(&r.url, "url", "", "read this store without a cluster: a directory, s3://BUCKET/PREFIX or azblob://CONTAINER/PREFIX")
 	f.StringVar(&r.file, "config", "", "read the store that this file of a broker names, without a cluster")
 	f.StringArrayVar(&r.set, "set", nil, "a setting of the store, such as archive.s3.endpoint=URL; may be repeated")
 	_ = cmd.MarkFlagFilename("config", "properties")

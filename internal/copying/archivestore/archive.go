@@ -15,7 +15,8 @@ import (
 	"holdfast/internal/storage/objects/bucket"
 )
 
-// OpenStore returns a client for the configured directory or S3 bucket. It sends no request to the store.
+// OpenStore returns a client for the configured directory, S3 bucket or Azure container. It sends no request to
+// the store.
 func OpenStore(s config.Store, e env.Env) (objects.Store, error) {
 	store, err := open(s, e, "")
 	if err != nil {
@@ -28,7 +29,11 @@ func open(s config.Store, e env.Env, dataDir string) (*objects.Guard, error) {
 	if s.Directory != "" {
 		return objects.NewGuard(objects.Directory{FS: e.FS, Root: s.Directory, DataDir: dataDir}, e.Clock), nil
 	}
-	store, err := bucket.Open(s, e)
+	openRemote := bucket.Open
+	if s.Azure.Container != "" {
+		openRemote = openAzure
+	}
+	store, err := openRemote(s, e)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@
 //	archive.go          reading and writing restore points, reading manifests
 //	marker.go           the marker object, and listing the archives in a store
 //	stores.go           the stores that a broker is configured with
+//	azure.go            how the main package supplies the client of Azure Blob Storage
 //	failing.go          telling one failing object from a failing store
 //	damage.go           errors that identify a damaged object
 //	check.go            checking that a store works, and that all brokers use the same store

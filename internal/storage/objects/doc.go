@@ -1,6 +1,6 @@
 // Package objects defines the store of immutable named objects in which backups (archives) are kept. It holds the
 // Store interface, an implementation on a directory, and Guard, which adds timeouts to any store. Package bucket
-// implements Store on S3.
+// implements Store on S3, and package azure on Azure Blob Storage.
 //
 // The package does not interpret the content of objects, and adds no checksums.
 //

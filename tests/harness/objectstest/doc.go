@@ -1,5 +1,5 @@
-// Package objectstest has the conformance tests for implementations of objects.Store, and helpers that keep S3
-// tests from contacting any server except their own.
+// Package objectstest has the conformance tests for implementations of objects.Store, and helpers that keep tests
+// from contacting any server except their own. Entra is a mock of Azure's login service.
 //
 // The package contains no store, and injects no faults, because faults differ between kinds of stores.
 //

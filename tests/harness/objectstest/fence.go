@@ -28,12 +28,13 @@ func (f Fence) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	return f.Net.Dial(address, timeout)
 }
 
-// Isolate hides the machine's AWS configuration from the AWS SDK for this test: configuration files, environment
-// variables, proxies and the instance metadata service.
+// Isolate hides the machine's AWS and Azure configuration from the SDKs for this test: configuration files,
+// environment variables, proxies and the instance metadata service.
 func Isolate(t *testing.T) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
-		if strings.HasPrefix(name, "AWS_") || strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
+		if family, _, _ := strings.Cut(name, "_"); slices.Contains([]string{"AWS", "AZURE", "MSAL"}, family) ||
+			strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
 			t.Setenv(name, "") // Setenv restores the variable when the test ends.
 			if err := os.Unsetenv(name); err != nil {
 				t.Fatal(err)

@@ -1,7 +1,8 @@
 // Package stores provides object stores for backup tests: a directory, or a real S3 server on the loopback
-// interface. The package's own tests run package bucket against both S3 servers.
+// interface. The package's own tests run package bucket against both S3 servers, and package azure against
+// Azurite, Microsoft's emulator of Azure Blob Storage, which is installed from npm.
 //
-// The servers are installed from conda-forge with micromamba, once per user. They are only run as programs, because
+// The S3 servers are installed from conda-forge with micromamba, once per user. They are only run as programs, because
 // Garage is licensed under the AGPL. Neither the servers nor their clients are given an address outside the
 // machine, or the user's HOME.
 //
@@ -9,4 +10,5 @@
 //	install.go    installs a server
 //	garage.go     Garage
 //	seaweedfs.go  SeaweedFS
+//	azurite.go    Azurite
 package stores

@@ -17,16 +17,20 @@ import (
 // installation fails, it calls rig.Missing with the package's name.
 func Program(tb testing.TB, pkg, version, name string) string {
 	tb.Helper()
-	prefix, err := install(tb.Context(), pkg, version)
+	prefix, err := install(tb.Context(), pkg+"-"+version, func(cache, prefix string) []string {
+		return []string{"micromamba", "create", "--yes", "--quiet", "--root-prefix", filepath.Join(cache, "conda"),
+			"--prefix", prefix, "--override-channels", "--channel", "conda-forge", pkg + "=" + version}
+	})
 	if err != nil {
 		rig.Missing(tb, pkg, fmt.Sprintf("install it from conda-forge with micromamba: %v", err))
 	}
 	return filepath.Join(prefix, "bin", name)
 }
 
-// install installs a conda-forge package into the user's cache, and returns its prefix. A marker file shows that
-// the installation is complete, because a conda environment cannot be renamed into place.
-func install(ctx context.Context, pkg, version string) (string, error) {
+// install runs a command that installs a program into the directory `name` of the user's cache, and returns that
+// directory. A marker file shows that the installation is complete, because a conda environment cannot be renamed
+// into place.
+func install(ctx context.Context, name string, command func(cache, prefix string) []string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -35,7 +39,7 @@ func install(ctx context.Context, pkg, version string) (string, error) {
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		return "", err
 	}
-	prefix := filepath.Join(cache, pkg+"-"+version)
+	prefix := filepath.Join(cache, name)
 	lock, err := os.OpenFile(prefix+".lock", os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return "", err
@@ -54,8 +58,8 @@ func install(ctx context.Context, pkg, version string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--root-prefix", filepath.Join(cache, "conda"),
-		"--prefix", prefix, "--override-channels", "--channel", "conda-forge", pkg+"="+version).CombinedOutput()
+	args := command(cache, prefix)
+	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("%w\n%.2000s", err, out)
 	}

@@ -15,6 +15,7 @@ import (
 const (
 	inBucket    = "archive.url=s3://backups/logs"
 	inDirectory = "archive.url=/mnt/backups,archive.volume.persistentVolumeClaim.claimName=backups"
+	inAzure     = "archive.url=azblob://backups/logs,archive.account=acme"
 	withRole    = inBucket + `,archive.keys=role,serviceAccount.annotations.eks\.amazonaws\.com/role-arn=arn:one`
 )
 
@@ -105,9 +106,27 @@ func TestChart_ArchiveWithRole(t *testing.T) {
 	}
 }
 
+func TestChart_ArchiveInAzure(t *testing.T) {
+	r := install(t, inAzure, "archive.existingSecret=keys")
+	s := storeOf(t, r)
+	if v, _ := mountedAt(t, r, path.Dir(s.CredentialsFile)); s.Azure.String() != "acme/backups" || v.Secret.SecretName != "keys" {
+		t.Errorf("got the container %v, with credentials from the Secret %s", s.Azure, v.Secret.SecretName)
+	}
+	s = storeOf(t, install(t, inAzure, "archive.existingSecret=keys,archive.keys=variables"))
+	if s.Azure.AccountKey != "keys/AZURE_STORAGE_KEY" {
+		t.Errorf("the key is from %q", s.Azure.AccountKey)
+	}
+	r = install(t, inAzure, "archive.keys=role,serviceAccount.existing=mine")
+	if labels := r.sets[0].Spec.Template.Labels; !storeOf(t, r).FromEnvironment || labels["azure.workload.identity/use"] != "true" {
+		t.Errorf("the brokers get no workload identity with the labels %v", labels)
+	}
+}
+
 func TestChart_ArchiveRefusesWithTheFix(t *testing.T) {
 	for values, fix := range map[string]string{
 		"archive.url=/mnt/backups":                             "archive.volume",
+		"archive.url=azblob://backups":                         "archive.account",
+		inAzure + ",archive.region=r1":                         "not for Azure",
 		"archive.volume.nfs.server=nas":                        "archive.url",
 		"archive.url=/b,archive.volume.emptyDir.medium=Memory": "ends with its pod",
 		"archive.existingSecret=keys":                          "archive.url=s3://",

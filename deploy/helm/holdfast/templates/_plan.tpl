@@ -33,7 +33,8 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- $_ = set $p "schemasScheme" (ternary "https" "http" (and $p.tls.enabled $p.schemaRegistry.tls)) }}
 {{- $_ = set $p "tlsSecret" ($p.tls.existingSecret | default (printf "%s-tls" (include "holdfast.name" .))) }}
 {{- $_ = set $p "adminSecret" ($p.auth.existingSecret | default (printf "%s-admin" (include "holdfast.name" .))) }}
-{{- $_ = set $p "bucketKeys" (ternary $p.archive.keys "" (hasPrefix "s3://" $p.archive.url)) }}
+{{- $_ = set $p "inAzure" (hasPrefix "azblob://" $p.archive.url) }}
+{{- $_ = set $p "bucketKeys" (ternary $p.archive.keys "" (or $p.inAzure (hasPrefix "s3://" $p.archive.url))) }}
 {{- toYaml $p }}
 {{- end }}
 
@@ -90,6 +91,12 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- if and (not $p.bucketKeys) (or $p.archive.endpoint $p.archive.region $p.archive.caSecret $p.archive.existingSecret $p.archive.encryption $p.archive.kmsKeyId) }}
 {{- fail "these values of archive are for a bucket: set archive.url=s3://BUCKET/PREFIX" }}
 {{- end }}
+{{- if ne $p.inAzure (not (empty $p.archive.account)) }}
+{{- fail "backups in Azure need both: set archive.url=azblob://CONTAINER/PREFIX, and archive.account to the storage account" }}
+{{- end }}
+{{- if and $p.inAzure (or $p.archive.region $p.archive.encryption $p.archive.kmsKeyId) }}
+{{- fail "these values are for S3, and not for Azure: remove archive.region, archive.encryption and archive.kmsKeyId" }}
+{{- end }}
 {{- if and $p.bucketKeys (eq (empty $p.archive.existingSecret) (ne $p.bucketKeys "role")) }}
 {{- fail "a bucket needs one source of keys: set either archive.existingSecret or archive.keys=role" }}
 {{- end }}
@@ -131,13 +138,14 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- if $p.schemaRegistry.enabled }}{{ $_ := set $s "schema.registry.listen" (printf "%s://:8081" $p.schemasScheme) }}{{ end }}
 {{- with $p.archive.url }}{{ $_ := set $s "archive.url" . }}{{ end }}
 {{- if $p.bucketKeys }}
-{{- $_ := set $s "archive.s3.addressing" $p.archive.addressing }}
-{{- with $p.archive.endpoint }}{{ $_ = set $s "archive.s3.endpoint" . }}{{ end }}
+{{- $kind := ternary "archive.azure." "archive.s3." $p.inAzure }}
+{{- $_ := set $s (print $kind (ternary "account" "addressing" $p.inAzure)) ($p.archive.account | default $p.archive.addressing) }}
+{{- with $p.archive.endpoint }}{{ $_ = set $s (print $kind "endpoint") . }}{{ end }}
 {{- with $p.archive.region }}{{ $_ = set $s "archive.s3.region" . }}{{ end }}
 {{- with $p.archive.encryption }}{{ $_ = set $s "archive.s3.encryption" . }}{{ end }}
 {{- with $p.archive.kmsKeyId }}{{ $_ = set $s "archive.s3.kms.key.id" . }}{{ end }}
-{{- if $p.archive.caSecret }}{{ $_ = set $s "archive.s3.ca.file" "/etc/holdfast/archive-ca/ca.crt" }}{{ end }}
-{{- if eq $p.bucketKeys "file" }}{{ $_ = set $s "archive.s3.credentials.file" "/etc/holdfast/archive-keys/credentials" }}{{ end }}
+{{- if $p.archive.caSecret }}{{ $_ = set $s (print $kind "ca.file") "/etc/holdfast/archive-ca/ca.crt" }}{{ end }}
+{{- if eq $p.bucketKeys "file" }}{{ $_ = set $s (print $kind "credentials.file") "/etc/holdfast/archive-keys/credentials" }}{{ end }}
 {{- if eq $p.bucketKeys "role" }}{{ $_ = set $s "archive.credentials" "environment" }}{{ end }}
 {{- end }}
 {{- range $key, $value := .Values.settings }}{{ $_ := set $s $key $value }}{{ end }}

@@ -21,7 +21,11 @@ spec:
   template:
     metadata:
       labels:
-        {{- with .Values.podLabels }}
+        {{- $labels := .Values.podLabels | default dict }}
+        {{- if and $p.inAzure (eq $p.bucketKeys "role") }}
+        {{- $labels = merge (dict "azure.workload.identity/use" "true") $labels }}
+        {{- end }}
+        {{- with $labels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- include "holdfast.selector" . | nindent 8 }}
@@ -125,7 +129,13 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ $p.racks.podLabel | default "topology.kubernetes.io/zone" }}']
             {{- end }}
-            {{- if eq $p.bucketKeys "variables" }}
+            {{- if and $p.inAzure (eq $p.bucketKeys "variables") }}
+            - name: HOLDFAST_ARCHIVE_AZURE_ACCOUNT_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: {{ $p.archive.existingSecret | quote }}
+                  key: AZURE_STORAGE_KEY
+            {{- else if eq $p.bucketKeys "variables" }}
             {{- range list "ACCESS_KEY_ID" "SECRET_ACCESS_KEY" }}
             - name: HOLDFAST_ARCHIVE_S3_{{ . }}
               valueFrom:

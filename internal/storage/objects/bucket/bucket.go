@@ -6,8 +6,9 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"path"
-	"strings"
+	"errors"
+	"fmt"
+	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -16,13 +17,11 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 )
 
-// pagesMax limits the pages of one listing, in case a server never reports the last page. Amazon returns 1,000
-// names per page.
-const pagesMax = objects.ListMax / 100
-
 type store struct {
+	httpstore.Reader
 	settings config.Store
 	env      env.Env
 	keys     keySource
@@ -31,12 +30,12 @@ type store struct {
 
 // Open returns the store for an S3 bucket. It neither connects nor loads credentials until the first call.
 func Open(settings config.Store, e env.Env) (objects.Store, error) {
-	transport, err := newTransport(settings.CAFile, e)
+	transport, err := service.NewTransport(settings.CAFile, e)
 	if err != nil {
 		return nil, err
 	}
 	options := s3.Options{
-		HTTPClient:                 httpClient{transport},
+		HTTPClient:                 httpstore.Client{Transport: transport, ReadError: readErrorResponse},
 		UsePathStyle:               settings.PathStyle,
 		Retryer:                    aws.NopRetryer{},
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
@@ -46,20 +45,33 @@ func Open(settings config.Store, e env.Env) (objects.Store, error) {
 	if settings.Endpoint != "" {
 		options.BaseEndpoint = &settings.Endpoint
 	}
-	return &store{settings: settings, env: e, keys: keySourceOf(settings, e), client: s3.New(options)}, nil
+	s := &store{settings: settings, env: e, keys: keySourceOf(settings, e), client: s3.New(options)}
+	s.Reader = httpstore.Reader{Location: httpstore.Location{Root: "s3://" + settings.Bucket, Prefix: settings.Prefix},
+		Download: s.download, ListPage: s.listPage}
+	return s, nil
 }
 
-func (s *store) key(name string) string { return path.Join(s.settings.Prefix, name) }
-
-// prefix returns the S3 key prefix of the objects in the directory `dir`.
-func (s *store) prefix(dir string) string { return strings.TrimPrefix(s.key(dir)+"/", "/") }
+// try repeats a request with the current credentials until it succeeds or the failure is final.
+func (s *store) try(ctx context.Context, verb, name string, request func(signingKeys) error) error {
+	var as signingKeys
+	return httpstore.Retry(ctx, s.env, verb+" "+s.URL(name), func() (err error) {
+		if as, err = s.keys.current(ctx); err != nil {
+			return err
+		}
+		return request(as)
+	}, func(err error) httpstore.Diagnosis {
+		v := diagnose(err)
+		v.Text = as.Hide(v.Text)
+		return v
+	})
+}
 
 // Put implements objects.Store. It sends an MD5 checksum, because that is the only checksum that every server
 // verifies.
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
 	sum := md5.Sum(content)
 	return s.try(ctx, "put", name, func(as signingKeys) error {
-		in := &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)), Body: bytes.NewReader(content),
+		in := &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.Key(name)), Body: bytes.NewReader(content),
 			ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}
 		s.askToEncrypt(in)
 		out, err := s.client.PutObject(ctx, in, as.apply)
@@ -70,110 +82,50 @@ func (s *store) Put(ctx context.Context, name string, content []byte) error {
 	})
 }
 
-// Get implements objects.Store.
-func (s *store) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
-	content, err := s.get(ctx, name, from, most)
-	if objects.CauseOf(err) == objects.Missing {
-		if err := s.hasArchiveOf(ctx, name); err != nil {
-			return nil, err
-		}
-	}
-	return content, err
+func (s *store) download(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	d := httpstore.NewDownload(s.env.Clock, from, most)
+	err := s.try(ctx, "get", name, func(as signingKeys) error {
+		return d.Attempt(ctx, func(ctx context.Context, from, count int64) (*httpstore.Part, error) {
+			out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.settings.Bucket, Key: new(s.Key(name)),
+				Range: new(fmt.Sprintf("bytes=%d-%d", from, from+count-1))}, as.apply)
+			if r, is := errors.AsType[*errorResponse](err); is && r.status == http.StatusRequestedRangeNotSatisfiable {
+				return nil, nil
+			}
+			if err != nil {
+				return nil, err
+			}
+			return &httpstore.Part{ContentRange: out.ContentRange, ContentLength: out.ContentLength, Body: out.Body}, nil
+		})
+	})
+	return d.Content(), err
 }
 
-// hasArchiveOf returns an error if the archive that should contain `name` is not in the bucket. This distinguishes
-// a missing object from a wrong prefix or a recreated bucket.
-func (s *store) hasArchiveOf(ctx context.Context, name string) error {
-	top, _, _ := strings.Cut(name, "/")
-	marker := path.Join(top, objects.Marker)
-	_, err := s.get(ctx, marker, 0, 1)
-	if err == nil {
-		return nil
+func (s *store) listPage(ctx context.Context, dir, token string) (page httpstore.Page, err error) {
+	in := &s3.ListObjectsV2Input{Bucket: &s.settings.Bucket, Prefix: new(s.KeyPrefix(dir)), Delimiter: new("/")}
+	if token != "" {
+		in.ContinuationToken = &token
 	}
-	if cause := objects.CauseOf(err); cause != objects.Missing && cause != objects.Failed && cause != objects.Throttled {
-		return err
-	}
-	points, unlisted := s.page(ctx, path.Join(top, objects.PointsDir), nil)
-	switch {
-	case unlisted != nil || len(points.Contents) > 0:
-		return unlisted
-	case objects.CauseOf(err) == objects.Missing:
-		return objects.Errorf(objects.NoStore, "%s does not have %s", s.settings.URL, marker)
-	}
-	return err
-}
-
-// List implements objects.Store.
-func (s *store) List(ctx context.Context, dir string) ([]objects.Entry, error) {
-	found := listing{prefix: s.prefix(dir), seen: map[objects.Entry]bool{}}
-	var token *string
-	for range pagesMax {
-		page, err := s.page(ctx, dir, token)
-		if err != nil {
-			return nil, err
-		}
-		found.addPage(page)
-		if len(found.entries) > objects.ListMax {
-			break
-		}
-		if *page.IsTruncated {
-			token = page.NextContinuationToken
-			continue
-		}
-		if len(found.entries) == 0 && dir != "" {
-			return nil, s.hasArchiveOf(ctx, dir)
-		}
-		return found.entries, nil
-	}
-	return nil, objects.Errorf(objects.Failed, "list %s: it has more than %d entries or %d pages", s.url(dir), objects.ListMax, pagesMax)
-}
-
-func (s *store) page(ctx context.Context, dir string, token *string) (page *s3.ListObjectsV2Output, err error) {
-	err = s.try(ctx, "list", dir, func(as signingKeys) (err error) {
-		page, err = s.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.settings.Bucket, Prefix: new(s.prefix(dir)),
-			Delimiter: new("/"), ContinuationToken: token}, as.apply)
+	err = s.try(ctx, "list", dir, func(as signingKeys) error {
+		out, err := s.client.ListObjectsV2(ctx, in, as.apply)
 		if err != nil {
 			return err
 		}
-		switch next := aws.ToString(page.NextContinuationToken); {
-		case page.IsTruncated == nil:
-			return badResponse("it is not a listing")
-		case *page.IsTruncated && (next == "" || next == aws.ToString(token)):
-			return badResponse("it names no next page, although there is one")
+		switch next := aws.ToString(out.NextContinuationToken); {
+		case out.IsTruncated == nil:
+			return httpstore.BadResponse("it is not a listing")
+		case *out.IsTruncated && (next == "" || next == token):
+			return httpstore.BadResponse("it names no next page, although there is one")
+		case *out.IsTruncated:
+			page.Next = next
+		}
+		for _, object := range out.Contents {
+			size := *cmp.Or(object.Size, new(int64(objects.SizeUnknown)))
+			page.Entries = append(page.Entries, objects.Entry{Name: aws.ToString(object.Key), Size: size})
+		}
+		for _, dir := range out.CommonPrefixes {
+			page.Entries = append(page.Entries, objects.Entry{Name: aws.ToString(dir.Prefix), IsDir: true})
 		}
 		return nil
 	})
 	return page, err
 }
-
-// listing collects the entries of a paged listing without duplicates. Some servers repeat a directory that
-// continues on the next page.
-type listing struct {
-	prefix  string
-	entries []objects.Entry
-	seen    map[objects.Entry]bool
-}
-
-func (l *listing) addPage(page *s3.ListObjectsV2Output) {
-	for _, object := range page.Contents {
-		l.add(aws.ToString(object.Key), *cmp.Or(object.Size, new(int64(objects.SizeUnknown))))
-	}
-	for _, dir := range page.CommonPrefixes {
-		l.add(aws.ToString(dir.Prefix), 0)
-	}
-}
-
-func (l *listing) add(key string, size int64) {
-	rest, isInside := strings.CutPrefix(key, l.prefix)
-	var e objects.Entry
-	e.Name, _, e.IsDir = strings.Cut(rest, "/")
-	if isInside && e.Name != "" && !l.seen[e] { // web consoles create a folder as an object with an empty name
-		l.seen[e] = true
-		if !e.IsDir {
-			e.Size = size
-		}
-		l.entries = append(l.entries, e)
-	}
-}
-
-func (s *store) url(name string) string { return "s3://" + path.Join(s.settings.Bucket, s.key(name)) }

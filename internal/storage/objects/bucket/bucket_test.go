@@ -12,11 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 	"holdfast/tests/harness/objectstest"
 )
 
@@ -114,7 +113,7 @@ func TestRefusals(t *testing.T) {
 					began := time.Now()
 					fails(t, call(), c.cause, c.says)
 					// net/http retries a request once more if it was sent on an idle connection.
-					if n := len(w.seen()); n > 1 != c.repeats || n > attemptsMax+1 || time.Since(began) > objects.SilenceLimit {
+					if n := len(w.seen()); n > 1 != c.repeats || n > httpstore.AttemptsMax+1 || time.Since(began) > objects.SilenceLimit {
 						t.Errorf("%s was tried %d times in %v", verb, n, time.Since(began))
 					}
 					if c.repeats {
@@ -126,21 +125,6 @@ func TestRefusals(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestPausesGrowAndDiffer(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		s, pauses := w.open().(*store), map[time.Duration]bool{}
-		for range 20 {
-			pauses[s.backoff(1)] = true
-			if first, last := s.backoff(1), s.backoff(attemptsMax); first > pauseFirst || last < pauseMax/2 || last > pauseMax {
-				t.Fatalf("the first pause is %v, and the last %v", first, last)
-			}
-		}
-		if len(pauses) == 1 {
-			t.Error("every pause is the same")
-		}
-	})
 }
 
 func TestUnreachableIsNamedSoon(t *testing.T) {
@@ -178,7 +162,7 @@ func TestSlowLineIsNoSilence(t *testing.T) {
 		w.fail(1, func(p http.ResponseWriter, _ *http.Request) {
 			p.Header().Set("Content-Length", "5")
 			for i := range 5 {
-				time.Sleep(getSilenceFirst - time.Second)
+				time.Sleep(9 * time.Second) // just below the first idle timeout of a download
 				fmt.Fprint(p, i)
 				p.(http.Flusher).Flush()
 			}
@@ -392,33 +376,10 @@ func FuzzRefusal(f *testing.F) {
 	f.Add(404, []byte("<html>"))
 	f.Add(400, []byte("<Error><Code>InvalidRegion</Code><Region>r</Region></Error>"))
 	f.Fuzz(func(t *testing.T, status int, body []byte) {
-		r := readErrorResponse(&http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))})
-		if v := diagnose(r); v.cause == "" || v.cause.IsDamage() && r.Code != "NoSuchKey" ||
-			strings.ContainsAny(printable(v.text), "\n\x1b") {
+		r := readErrorResponse(status, nil, bytes.NewReader(body)).(*errorResponse)
+		if v := diagnose(r); v.Cause == "" || v.Cause.IsDamage() && r.Code != "NoSuchKey" ||
+			strings.ContainsAny(httpstore.Printable(v.Text), "\n\x1b") {
 			t.Errorf("got %+v", v)
-		}
-	})
-}
-
-func readOf(out *s3.GetObjectOutput, from, most int64) ([]byte, error) {
-	d := download{from: from, most: most}
-	err := d.read(out, func() {})
-	return d.content, err
-}
-
-func FuzzReadPart(f *testing.F) {
-	f.Add("bytes 4-7/10", "4567", uint16(4), uint16(4))
-	f.Add("bytes 0-9/10", "0123456789", uint16(12), uint16(1))
-	f.Add("bytes -1--1/-1", "", uint16(0), uint16(9))
-	good := &s3.GetObjectOutput{ContentRange: new("bytes 4-7/10"), Body: io.NopCloser(strings.NewReader("4567"))}
-	if got, err := readOf(good, 4, 4); err != nil || string(got) != "4567" {
-		f.Fatalf("a good seed is read as %q: %v", got, err)
-	}
-	f.Fuzz(func(t *testing.T, contentRange, body string, from, most uint16) {
-		out := &s3.GetObjectOutput{ContentRange: &contentRange, Body: io.NopCloser(strings.NewReader(body))}
-		got, err := readOf(out, int64(from), int64(most))
-		if err == nil && (len(got) > int(most) || !strings.Contains(body, string(got))) {
-			t.Errorf("got %q", got)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 	"holdfast/internal/storage/permit"
 )
 
@@ -29,7 +30,7 @@ func (s *store) Delete(ctx context.Context, allowed permit.Objects, name string)
 
 func (s *store) deleteOne(ctx context.Context, name string) error {
 	err := s.try(ctx, "delete", name, func(as signingKeys) error {
-		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.Key(name))}, as.apply)
 		return err
 	})
 	if objects.CauseOf(err) == objects.Missing { // Google Cloud Storage returns an error for an object that is already gone
@@ -52,16 +53,16 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 	}
 	var open []string
 	for _, name := range names {
-		switch code, isAnswered := codes[s.key(name)]; {
+		switch code, isAnswered := codes[s.Key(name)]; {
 		case isAnswered && (code == deleted || code == "NoSuchKey"):
 			gone++
 		case code == "AccessDenied":
-			refused = cmp.Or[error](refused, objects.Errorf(objects.Denied, "delete %s: %s (%s)", s.url(name), accessDenied.text, code))
+			refused = cmp.Or[error](refused, objects.Errorf(objects.Denied, "delete %s: %s (%s)", s.URL(name), accessDenied.Text, code))
 		default:
 			open = append(open, name)
 		}
 	}
-	n, err := s.deleteConcurrently(ctx, open)
+	n, err := s.DeleteConcurrently(ctx, open, s.deleteOne)
 	return gone + n, cmp.Or(err, refused)
 }
 
@@ -69,12 +70,12 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 // the batch is small, or if the server does not accept batch deletions.
 func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[string]string, error) {
 	codes := map[string]string{}
-	if len(names) <= deletionsAtOnce/2 { // so few objects are deleted just as fast individually
+	if len(names) <= httpstore.DeletionsAtOnce/2 { // so few objects are deleted just as fast individually
 		return codes, nil
 	}
 	batch := &types.Delete{}
 	for _, name := range names {
-		batch.Objects = append(batch.Objects, types.ObjectIdentifier{Key: new(s.key(name))})
+		batch.Objects = append(batch.Objects, types.ObjectIdentifier{Key: new(s.Key(name))})
 	}
 	err := s.try(ctx, "delete", names[0], func(as signingKeys) error {
 		out, err := s.client.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: &s.settings.Bucket, Delete: batch}, as.apply, withMD5)
@@ -96,7 +97,7 @@ func (s *store) requestBatchDelete(ctx context.Context, names []string) (map[str
 // other error is returned unchanged.
 func unlessDeclined(err error) error {
 	r, is := errors.AsType[*errorResponse](err)
-	if is && r.diagnose().retry == never && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
+	if is && r.diagnose().IsFinal() && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
 		return nil
 	}
 	return err

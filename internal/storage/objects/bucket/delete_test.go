@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 	"holdfast/tests/harness/objectstest"
 )
 
@@ -77,8 +78,8 @@ func TestDeleteAll_EndsWhenNothingGoes(t *testing.T) {
 		requests int
 	}{
 		"denied":    {refuse(403, "AccessDenied", ""), 1 + objects.BatchMax},
-		"throttled": {refuse(503, "SlowDown", ""), 1 + 2*deletionsAtOnce*attemptsMax},
-		"failing":   {refuse(500, "InternalError", ""), 1 + 3*deletionsAtOnce*attemptsMax},
+		"throttled": {refuse(503, "SlowDown", ""), 1 + 2*httpstore.DeletionsAtOnce*httpstore.AttemptsMax},
+		"failing":   {refuse(500, "InternalError", ""), 1 + 3*httpstore.DeletionsAtOnce*httpstore.AttemptsMax},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

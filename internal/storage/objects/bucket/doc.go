@@ -5,11 +5,7 @@
 //
 // # Invariants
 //
-//  1. The invariants of package objects hold. A truncated or non-S3 response is an error, and never yields fewer
-//     bytes or names.
+//  1. The invariants of packages objects and httpstore hold.
 //  2. Only the bucket's address is contacted, unless the credentials are configured to come from the environment.
 //  3. No error contains a key or a token, even if the server echoes one.
-//  4. A call makes at most attemptsMax attempts without progress. An unreachable store is reported within about ten
-//     seconds.
-//  5. A Get that receives no data fails within silenceLimit.
 package bucket

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 )
 
 func (s *store) askToEncrypt(in *s3.PutObjectInput) {
@@ -26,8 +27,8 @@ func (s *store) confirmEncrypted(out *s3.PutObjectOutput) error {
 	if s.settings.Encryption == "" || string(out.ServerSideEncryption) == s.settings.Encryption {
 		return nil
 	}
-	return diagnosis{objects.NoSettings, never, fmt.Sprintf("archive.s3.encryption asks for %s, and the store confirms %s; "+
-		"remove the setting, and let the store encrypt in its own way", s.settings.Encryption, cmp.Or(out.ServerSideEncryption, "none"))}
+	return httpstore.Final(objects.NoSettings, fmt.Sprintf("archive.s3.encryption asks for %s, and the store confirms %s; "+
+		"remove the setting, and let the store encrypt in its own way", s.settings.Encryption, cmp.Or(out.ServerSideEncryption, "none")))
 }
 
 // explainPut adds a hint about the encryption settings to a Put error that they may have caused. A bucket policy
@@ -40,15 +41,15 @@ func (s *store) explainPut(err error) error {
 	v, requested := r.diagnose(), s.settings.Encryption
 	switch {
 	case v == accessDenied && requested == "":
-		v.text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
+		v.Text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
 	case v == accessDenied:
-		v.text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
+		v.Text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
 			"and a KMS key needs kms:GenerateDataKey"
 	case v == declined && requested != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
-		v = diagnosis{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + requested + "; it may need https, or a KMS"}
+		v = httpstore.Final(objects.NoSettings, "the store refuses archive.s3.encryption="+requested+"; it may need https, or a KMS")
 	default:
 		return err
 	}
-	v.text += " (" + r.Error() + ")"
+	v.Text += " (" + r.Error() + ")"
 	return v
 }

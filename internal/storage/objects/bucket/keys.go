@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/awskeys"
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/httpstore"
 )
 
 // signingKeys holds the credentials and the region with which one request is signed.
@@ -45,11 +46,11 @@ func (k keySource) current(ctx context.Context) (signingKeys, error) {
 		found.Region = cmp.Or(k.region, found.Region)
 		return signingKeys{found}, nil
 	case err.Cause == awskeys.Unreadable:
-		return signingKeys{}, diagnosis{objects.NoSettings, never, err.Text}
+		return signingKeys{}, httpstore.Final(objects.NoSettings, err.Text)
 	case err.Cause == awskeys.Unreachable:
-		return signingKeys{}, diagnosis{objects.Unreachable, briefly, err.Text}
+		return signingKeys{}, httpstore.Brief(objects.Unreachable, err.Text)
 	case err.Cause == awskeys.Refused:
-		return signingKeys{}, diagnosis{objects.Denied, briefly, err.Text}
+		return signingKeys{}, httpstore.Brief(objects.Denied, err.Text)
 	}
-	return signingKeys{}, diagnosis{objects.NoSettings, briefly, err.Text}
+	return signingKeys{}, httpstore.Brief(objects.NoSettings, err.Text)
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"holdfast/internal/storage/objects/httpstore"
 )
 
 // warnedMax is the maximum number of lifecycle warnings for one bucket, which may have 1,000 rules.
@@ -46,12 +48,12 @@ func checkRules(document []byte, prefix, url string) (l lifecycle) {
 		switch {
 		case r.harm != "" && r.narrowedBy == "":
 			l.warn("%s %s, also those that the newest restore point needs; remove it, or keep it away from %s", name, r.harm, url)
-			l.hazard = cmp.Or(l.hazard, printable(name+" "+r.harm))
+			l.hazard = cmp.Or(l.hazard, httpstore.Printable(name+" "+r.harm))
 		case r.harm != "" && r.narrowedBy == "tag":
 			l.warnUnchecked("%s %s, and its filter by tag is not understood"+lookYourself, name, r.harm, url)
 		case r.harm != "": // Holdfast's objects have every size, so assume that the filter matches some of them.
 			l.warn("%s %s, and its filter by %s is not understood"+lookYourself, name, r.harm, r.narrowedBy, url)
-			l.hazard = cmp.Or(l.hazard, printable(name+" "+r.harm))
+			l.hazard = cmp.Or(l.hazard, httpstore.Printable(name+" "+r.harm))
 		case r.unknown != "":
 			l.warnUnchecked("%s is not understood, because it has %.100s"+lookYourself, name, r.unknown, url)
 		case r.status != "Enabled":
@@ -65,14 +67,14 @@ func checkRules(document []byte, prefix, url string) (l lifecycle) {
 
 func (l *lifecycle) warn(format string, args ...any) {
 	if len(l.warnings) < warnedMax {
-		l.warnings = append(l.warnings, printable(fmt.Sprintf(format, args...)))
+		l.warnings = append(l.warnings, httpstore.Printable(fmt.Sprintf(format, args...)))
 	}
 }
 
 // warnUnchecked adds a warning about a rule whose effect on the archive is unknown.
 func (l *lifecycle) warnUnchecked(format string, args ...any) {
 	l.warn(format, args...)
-	l.unchecked = cmp.Or(l.unchecked, printable(fmt.Sprintf(format, args...)))
+	l.unchecked = cmp.Or(l.unchecked, httpstore.Printable(fmt.Sprintf(format, args...)))
 }
 
 // rule is one parsed lifecycle rule of a bucket. A string field is empty if it does not apply.

@@ -22,7 +22,7 @@ func (s *store) Warnings(ctx context.Context) []string {
 		return []string{"the bucket's lifecycle rules cannot be read, and one may delete backups; allow s3:GetLifecycleConfiguration, " +
 			"or look yourself: " + err.Error()}
 	case document != nil:
-		rules = checkRules(document, s.prefix(""), s.url(""))
+		rules = checkRules(document, s.KeyPrefix(""), s.URL(""))
 	}
 	if rules.dropsVersions {
 		return rules.warnings
@@ -42,14 +42,14 @@ func (s *store) Warnings(ctx context.Context) []string {
 func (s *store) Rules(ctx context.Context) (objects.Rules, error) {
 	document, err := s.rules(ctx)
 	if objects.CauseOf(err) == objects.Denied {
-		return objects.Rules{}, objects.Errorf(objects.Denied, "%s denies access to them; allow s3:GetLifecycleConfiguration", s.url(""))
+		return objects.Rules{}, objects.Errorf(objects.Denied, "%s denies access to them; allow s3:GetLifecycleConfiguration", s.URL(""))
 	}
 	if err != nil {
 		return objects.Rules{}, err
 	}
 	var found lifecycle
 	if document != nil {
-		found = checkRules(document, s.prefix(""), s.url(""))
+		found = checkRules(document, s.KeyPrefix(""), s.URL(""))
 	}
 	versioned, err := s.isVersioned(ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (k *recordingClient) Do(q *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.document, err = io.ReadAll(p.Body) // the underlying httpClient has already read the body into memory
+	k.document, err = io.ReadAll(p.Body) // the underlying httpstore.Client has already read the body into memory
 	p.Body = io.NopCloser(bytes.NewReader(k.document))
 	return p, err
 }
