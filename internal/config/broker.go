@@ -125,6 +125,7 @@ type Cluster struct {
 	NetworkTrusted    bool
 	ReplicaLagMax     time.Duration
 	ReplicaPush       bool
+	TierReadRate      int64         // bytes a second of evicted records from the store
 	LeaderThrottle    int64         // bytes a second to throttled replicas
 	FollowerThrottle  int64         // bytes a second of throttled replicas here
 	InSyncWait        time.Duration // for how long replicas that are not in sync keep a broker from being ready
@@ -301,12 +302,12 @@ func assemble(l layers) (*Broker, []*ValueError) {
 	return b, nil
 }
 
-func (b *Broker) fill(v map[string]Value) {
+func limitsOf(v map[string]Value) Limits {
 	slots, set := v[fetchSessionsKey]
 	if !set {
 		slots = v["max.connections"]
 	}
-	b.Limits = Limits{
+	return Limits{
 		RequestBytesMax:     int(v["socket.request.max.bytes"].Int),
 		QueuedRequestBytes:  v["queued.max.request.bytes"].Int,
 		Connections:         int(v["max.connections"].Int),
@@ -317,6 +318,10 @@ func (b *Broker) fill(v map[string]Value) {
 		MetricsPartitions:   int(v["admin.metrics.partitions.max"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),
 	}
+}
+
+func (b *Broker) fill(v map[string]Value) {
+	b.Limits = limitsOf(v)
 	b.Signs = dropDetectionOf(v)
 	b.TopicDefaults = TopicDefaults{
 		Partitions:        int(v["num.partitions"].Int),
@@ -360,6 +365,7 @@ func (b *Broker) fill(v map[string]Value) {
 		NetworkTrusted:    v["broker.network.trusted"].Bool,
 		ReplicaLagMax:     millis(v["replica.lag.time.max.ms"].Int),
 		ReplicaPush:       v["replica.push.enable"].Bool,
+		TierReadRate:      v["remote.log.manager.fetch.max.bytes.per.second"].Int,
 		LeaderThrottle:    v["leader.replication.throttled.rate"].Int,
 		FollowerThrottle:  v["follower.replication.throttled.rate"].Int,
 		InSyncWait:        millis(v["ready.in.sync.wait.ms"].Int),

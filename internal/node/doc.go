@@ -44,6 +44,7 @@
 //	reassignments.go  the planner: what it is told of this disk, and who asks for its plan
 //	mirrors.go      links to other clusters
 //	archive.go      backups and restores
+//	tier_read.go    the reader of evicted records
 //	audit_log.go    the audit log
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison

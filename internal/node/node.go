@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/copying/archivesvc"
 	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/copying/restoresvc"
+	"holdfast/internal/copying/tierread"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
@@ -108,6 +109,7 @@ type Node struct {
 	mirrors    *mirrorsvc.Service
 	restorer   *restoresvc.Service
 	archiver   *archivesvc.Service
+	tierReader *tierread.Reader
 	signs      *dropsvc.Store
 	schemas    schemaRegistry
 	api        *api.API

@@ -252,10 +252,11 @@ func (n *Node) build(background context.Context) {
 		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
 	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
+	n.tierReader = newTierReader(n)
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers, Listener: n.notices, Stalled: n.suspectLink,
-		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
+		Evicted: n.tierReader, Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
 			return n.life.StartedLogs(ctx, id)
 		}})
 	n.coord = groupsvc.New(groupsvc.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
@@ -428,6 +429,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.logUnusableLinks()
 	n.group.Go(func() { n.mirrors.Run(background) })
 	n.group.Go(func() { n.archiver.Run(background) })
+	n.group.Go(func() { n.tierReader.Run(background) })
 	n.group.Go(func() { n.restorer.Run(background) })
 	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.readers.Run(background) })

@@ -128,6 +128,8 @@ func (t *leaderState) deadLetterTask() *Task {
 	return &Task{To: p.to, Purpose: peer.Letter, OnResponse: t.deadLetterCallback(p), Prepare: func() wire.Request {
 		err := w.write(readRequest{part: t.part, epoch: t.lease.Epoch(), from: p.archiving[0].First, bytes: deadLetterBytesMax})
 		switch {
+		case errors.Is(err, errDownloading):
+			t.finishDiskTask(func(now kafka.Timestamp) { t.deadLetters.busy, t.deadLetters.retryAt = false, now+downloadPoll })
 		case err != nil:
 			t.finishDiskTask(func(now kafka.Timestamp) {
 				t.failDeadLetters(now, p, kafka.ErrKafkaStorageError, "the records cannot be read: "+err.Error())
@@ -241,12 +243,21 @@ type deadLetterWriter struct {
 	readsCommitted, mayBeAborted bool
 }
 
-var errFull = errors.New("the batch is full")
+var (
+	errFull        = errors.New("the batch is full")
+	errDownloading = errors.New("the records are being downloaded")
+)
+
+// downloadPoll is the delay, in milliseconds, before dead letters are tried again while their records are downloaded.
+const downloadPoll = 50
 
 func (w *deadLetterWriter) write(ask readRequest) error {
 	got, code := ask.read(nil)
 	if code != kafka.ErrNone {
 		return code
+	}
+	if got.isDownloading {
+		return errDownloading
 	}
 	if len(got.list) == 0 {
 		return kafka.ErrOffsetNotAvailable

@@ -216,7 +216,9 @@ func (l *fetchPass) readAndAcquire(s *sessionPartition, a sharepartition.FetchLi
 	case code == kafka.ErrOffsetOutOfRange, code == kafka.ErrFencedLeaderEpoch, !t.isCurrent():
 		l.wake()
 		return 0, kafka.ErrNone
-	case code != kafka.ErrNone, l.phase == fetchDone:
+	// Records that are being downloaded are not acquired, so they use up no delivery attempt. The partition reports the
+	// end of the download as a change.
+	case code != kafka.ErrNone, l.phase == fetchDone, got.isDownloading:
 		return 0, code
 	case l.heldBytes > 0 && len(got.buffer)-l.heldBytes > room: // Only the first batch of a response may exceed the byte limit.
 		l.full = true

@@ -176,26 +176,29 @@ func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, b
 	f.Waiting -= nonRecords
 	// Compaction may have removed an unfinished record that was delivered before.
 	mayBeCompacted := first < min(m.next, part.Log().CompactionState().SupersedeEnd)
-	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
+	// The offsets of evicted markers and aborted records are not counted.
+	o := part.Offsets()
+	mayBeEvicted := max(first, m.next, o.LogStart) < o.LocalStart
+	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted && !mayBeEvicted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
 		f.Oldest = int64(oldestTimestamp(part, first))
 	}
 }
 
 // oldestTimestamp returns the timestamp of the first batch with records at or after the offset `from`. It reads at
-// most eight batch headers, and returns NoTimestamp if it finds no such batch.
+// most eight batch headers, and returns NoTimestamp if it finds no such batch. An evicted batch counts only if it
+// is in the cache: the call starts its download, but does not wait for the store.
 func oldestTimestamp(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
 	from = max(from, part.Offsets().LogStart)
 	for range 8 {
-		rng := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Archives: true}).Range
-		if rng.Source == nil {
+		result := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Archives: true})
+		if result.Range.Length == 0 {
 			break
 		}
-		var bytes [record.HeaderSize]byte
-		_, unread := rng.Source.ReadAt(bytes[:], rng.Position)
-		rng.Source.Release()
-		switch h, err := record.ParseHeader(bytes[:]); {
+		result.Range.Length = record.HeaderSize
+		bytes, unread := result.AppendBatches(nil)
+		switch h, err := record.ParseHeader(bytes); {
 		case unread != nil || err != nil:
 			return kafka.NoTimestamp
 		case h.Attributes.Control() || h.IsEmpty():

@@ -119,10 +119,10 @@ func (t *leaderState) revalidate() sharepartition.Revision {
 	return t.lease.Join()
 }
 
-// Changed implements partition.Subscriber. It updates the share-partition when records are committed or the
-// partition is altered.
+// Changed implements partition.Subscriber. It updates the share-partition when records are committed or
+// downloaded, or the partition is altered.
 func (t *leaderState) Changed(c partition.Change) {
-	if c&(partition.Committed|partition.Altered) == 0 {
+	if c&(partition.Committed|partition.Altered|partition.Downloaded) == 0 {
 		return
 	}
 	d := t.owner.d

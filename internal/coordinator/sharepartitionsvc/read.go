@@ -50,6 +50,8 @@ type batches struct {
 	buffer []byte // buffer is the caller's buffer with the bytes of the batches appended.
 	// firstAborted is the offset of the first aborted batch that a read_committed read has skipped, or NoOffset.
 	firstAborted kafka.Offset
+	// isDownloading is true if nothing was read because the records are still on their way from the store.
+	isDownloading bool
 }
 
 // endAt discards the records found at or after `offset`, which must be the first offset of a batch.
@@ -75,12 +77,11 @@ func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 		got, rng := batches{found: sharepartition.ReadResult{Range: sharepartition.Range{First: a.from, End: a.from}}, buffer: buffer},
 			result.Range
 		got.firstAborted = kafka.NoOffset
-		if rng.Source == nil {
+		if got.isDownloading = result.Downloading != nil; rng.Length == 0 {
 			return got, result.Code
 		}
-		got.buffer = slices.Grow(buffer, int(rng.Length))[:len(buffer)+int(rng.Length)]
-		_, err := rng.Source.ReadAt(got.buffer[len(buffer):], rng.Position)
-		rng.Source.Release()
+		var err error
+		got.buffer, err = result.AppendBatches(buffer)
 		if err == nil && got.parse(got.buffer[len(buffer):], rng) {
 			got.found.End = rng.End
 			got.findRecords(result.Aborted, a.inflatedMax())

@@ -2,6 +2,7 @@ package sharepartitionsvc
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
 )
 
 // requestTimeout limits one request to another broker, which normally responds within RespondWithin. measureTimeout
@@ -115,4 +117,18 @@ func (d *Dispatcher) Measure(ctx context.Context, states []sharegroup.State) []w
 	}
 	all.Wait()
 	return figures
+}
+
+// storeLookupTimeout limits a look-up among evicted records, which occupies one of the diskTasksMax tasks.
+const storeLookupTimeout = 5 * time.Second
+
+// lookUp finds the offset for a timestamp among the local and the evicted records.
+func (t *leaderState) lookUp(ts kafka.Timestamp, committed bool) (partition.OffsetAt, bool, error) {
+	at, found, err := t.part.LookUp(ts, t.lease.Epoch(), committed)
+	if !errors.Is(err, partition.ErrEvicted) {
+		return at, found, err
+	}
+	ctx, cancel := clock.Within(context.Background(), t.owner.d.o.Clock, storeLookupTimeout)
+	defer cancel()
+	return t.part.LookUpInStore(ctx, ts, t.lease.Epoch(), committed)
 }

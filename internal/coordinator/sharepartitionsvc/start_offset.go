@@ -114,7 +114,7 @@ func (t *leaderState) findStartOffset(s *config.ShareGroup, named bool, arrived 
 	}
 	start := kafka.NoOffset
 	for _, ts := range times {
-		at, found, err := t.part.LookUp(ts, t.lease.Epoch(), s.ReadCommitted)
+		at, found, err := t.lookUp(ts, s.ReadCommitted)
 		if err != nil {
 			return 0, err
 		}

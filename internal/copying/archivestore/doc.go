@@ -28,6 +28,7 @@
 //	cursor_ahead.go     reading several small chunks at once
 //	cursor_damage.go    reading on although an object is damaged
 //	rebuild.go          replacing a lost manifest or page
+//	extent.go           reading any part of a partition, in parallel
 //	schemas.go          reading the schemas of a restore point
 //	contents.go         whether a manifest lists an object
 //	reader.go           the read-only calls, and the list of restore points

@@ -58,27 +58,40 @@ func sampleOf(batches []byte) (archivecall.Sample, error) {
 }
 
 // Contradicts reports whether the leader's log has different records at the offsets of the sample `theirs`. Records
-// that retention or compaction has removed do not count as a difference.
-func Contradicts(p *partition.Partition, theirs archivecall.Sample) (bool, error) {
+// that retention or compaction has removed do not count as a difference. Evicted records are read from the store.
+func Contradicts(ctx context.Context, p *partition.Partition, theirs archivecall.Sample) (bool, error) {
 	if theirs.To <= p.Offsets().LogStart {
 		return false, nil
 	}
-	result := p.Read(partition.ReadRequest{From: theirs.To - 1, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Mends: true, Archives: true})
-	if result.Code != kafka.ErrNone {
-		return false, result.Code
-	}
-	rng := result.Range
-	if rng.Source == nil {
-		return false, fmt.Errorf("offset %d cannot be read yet", theirs.To-1)
-	}
-	defer rng.Source.Release()
-	batch := make([]byte, rng.Length)
-	if err := rng.Source.ReadConfirmed(batch, rng.Position); err != nil {
+	batch, err := batchAt(ctx, p, theirs.To-1)
+	if err != nil {
 		return false, err
 	}
 	ours, err := sampleOf(batch)
 	ours.ID = theirs.ID
 	isThinned := ours.Count == 0 || ours.From >= theirs.To || ours.From == theirs.From && ours.To == theirs.To && ours.Count != theirs.Count
 	return ours != theirs && (!isThinned || !p.Config().Compact), err
+}
+
+// batchAt returns the batch that contains an offset. If the offset is evicted and has no record, it may return a later
+// batch.
+func batchAt(ctx context.Context, p *partition.Partition, offset kafka.Offset) ([]byte, error) {
+	if batch, err := p.ReadStore(ctx, offset, 1); batch != nil || err != nil {
+		return batch, err
+	}
+	result := p.Read(partition.ReadRequest{From: offset, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Mends: true, Archives: true})
+	if result.Code != kafka.ErrNone {
+		return nil, result.Code
+	}
+	rng := result.Range
+	if rng.Source == nil {
+		return nil, fmt.Errorf("offset %d cannot be read yet", offset)
+	}
+	defer rng.Source.Release()
+	batch := make([]byte, rng.Length)
+	if err := rng.Source.ReadConfirmed(batch, rng.Position); err != nil {
+		return nil, err
+	}
+	return batch, nil
 }

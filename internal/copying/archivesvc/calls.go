@@ -73,7 +73,7 @@ func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (
 	case archivecall.GetOffsets:
 		a.Offsets, err = s.leaderOffsets(ctx, call)
 	case archivecall.Compare:
-		a.Compared = s.compareLocal(call.Samples)
+		a.Compared = s.compareLocal(ctx, call.Samples)
 	case archivecall.GetGroups:
 		a.Groups, err = s.localGroups(ctx, call)
 	case archivecall.UploadTo:

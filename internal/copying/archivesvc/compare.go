@@ -106,16 +106,28 @@ func (h localTopics) compareOnLeaders(ctx context.Context, all []*comparison) ma
 }
 
 // compareLocal compares the samples with the local logs. The result omits partitions that this broker does not lead
-// or cannot read.
-func (s *Service) compareLocal(samples []archivecall.Sample) (all []archivecall.SampleResult) {
-	for _, x := range samples {
-		replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // Cluster health reports replicas that fail to open.
-		if replica == nil {
-			continue
-		}
-		if differs, err := archivestore.Contradicts(replica, x); err == nil {
-			all = append(all, archivecall.SampleResult{ID: x.ID, IsSame: !differs})
-		}
+// or cannot read. It compares in parallel, because evicted records are read from the store.
+func (s *Service) compareLocal(ctx context.Context, samples []archivecall.Sample) (all []archivecall.SampleResult) {
+	// Answer before the caller gives up, so that one partition that waits for the store does not hide the others.
+	ctx, cancel := s.withTimeout(ctx, requestTimeout*3/4)
+	defer cancel()
+	byWorker := map[int][]archivecall.Sample{}
+	for i, x := range samples {
+		byWorker[i%samplesAtOnce] = append(byWorker[i%samplesAtOnce], x)
 	}
+	var mu sync.Mutex
+	inParallel(byWorker, func(_ int, assigned []archivecall.Sample) {
+		for _, x := range assigned {
+			replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // Cluster health reports replicas that fail to open.
+			if replica == nil {
+				continue
+			}
+			if differs, err := archivestore.Contradicts(ctx, replica, x); err == nil {
+				mu.Lock()
+				all = append(all, archivecall.SampleResult{ID: x.ID, IsSame: !differs})
+				mu.Unlock()
+			}
+		}
+	})
 	return all
 }

@@ -50,6 +50,7 @@
 //	yield.go              pausing the read-back while restores run
 //	audit.go              a leader compares its manifests with a directory listing
 //	damage.go             recording damaged objects in the metadata
+//	read_damage.go        damage that a read of evicted records has found
 //	point_health.go       reporting what was read back and what was found
 //	groups.go             the committed offsets in a restore point
 //	body.go               the topics, settings and users in a restore point

@@ -22,6 +22,7 @@
 //	service.go           the links of this broker
 //	run.go               the goroutines of the links
 //	replica.go           one mirror partition in one leader epoch
+//	evicted_tail.go      reading a mirror's evicted records
 //	copier.go            the partitions of one link: routing, throttle, divergence reports
 //	fetcher.go           the fetch loop for the partitions that one source broker leads
 //	trim.go              following the source's log start offset

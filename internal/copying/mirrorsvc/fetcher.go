@@ -109,11 +109,13 @@ func (l *sourceFetcher) admit(ctx context.Context, list []*replica) {
 		case why == nil && (fetcherKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}) != l.key:
 			why = mirrorsource.Errorf(mirrorsource.NoLeader, "the partition has another leader at the source")
 		}
+		if why == nil {
+			why = r.begin(t, l.c.s.o.Clock)
+		}
 		if why != nil {
 			l.pause(r, why)
 			continue
 		}
-		r.begin(t)
 		l.replicas, l.scope = append(l.replicas, r), FullFetch
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorrounds"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -35,6 +36,7 @@ type replica struct {
 	copyState      mirror.CopyState
 	fetchPartition mirrorsource.FetchPartition
 	tail           mirror.Tail // the local log's tail when the divergence check began
+	evictedTail    *tailSearch // nil unless all of the partition's records were evicted then
 	// committed is closed when the last append is committed or has failed. It is nil if no append is pending.
 	committed chan struct{}
 	pause     time.Duration
@@ -99,20 +101,31 @@ func findPartition(c mirrorsource.Cluster, cluster, topic string, id kafka.Topic
 	return t, nil
 }
 
-// begin starts the divergence check against the source topic t. It may block on disk reads.
-func (r *replica) begin(t mirrorsource.Topic) {
+// begin starts the divergence check against the source topic t. It may block on disk reads. The result is the
+// reason why the check cannot start yet, or nil.
+func (r *replica) begin(t mirrorsource.Topic, c clock.Clock) *mirrorsource.Error {
 	r.fetchPartition, r.tail = fetchPartitionOf(r.topic, t, r.id.Partition), TailOf(r.p)
+	if why := r.completeTail(c); why != nil {
+		return why
+	}
 	r.copyState.Begin(r.tail, !r.sourceID.IsZero() && !t.ID.IsZero())
+	return nil
 }
 
-func (r *replica) lastBatch() ([]byte, error) { return LastBatch(r.p, r.tail) }
+func (r *replica) lastBatch() ([]byte, error) {
+	if r.evictedTail != nil {
+		return r.evictedTail.batch, nil
+	}
+	return LastBatch(r.p, r.tail)
+}
 
 // TailOf returns the start offset, end offset and last record offset of a partition's log. It may block on disk
-// reads.
+// reads. It does not look for the last record among evicted records.
 func TailOf(p *partition.Partition) mirror.Tail {
 	l := p.Log()
-	tail := mirror.Tail{Start: l.Start(), End: l.End(), Last: kafka.NoOffset, Cleaned: l.CompactionState().SupersedeEnd}
-	if end := l.RecordsEnd(tail.Start, tail.End); end > tail.Start {
+	tail := mirror.Tail{Start: p.Offsets().LogStart, End: l.End(), Last: kafka.NoOffset, Cleaned: l.CompactionState().SupersedeEnd}
+	from := max(tail.Start, l.Start())
+	if end := l.RecordsEnd(from, tail.End); end > from {
 		tail.Last = end - 1
 	}
 	return tail

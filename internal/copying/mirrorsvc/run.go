@@ -109,3 +109,16 @@ func forEachConcurrently[K comparable, V any](all map[K]V, do func(K, V)) {
 	}
 	group.Wait()
 }
+
+// startTailSearch looks for the replica's last record in the store. The search also ends when the broker stops reading
+// the store.
+func (r *replica) startTailSearch(c clock.Clock) *tailSearch {
+	s := &tailSearch{of: r.tail, done: make(chan struct{})}
+	go func() {
+		defer close(s.done)
+		ctx, cancel := clock.Within(context.Background(), c, tailSearchTimeout)
+		defer cancel()
+		s.last, s.batch, s.err = lastEvicted(ctx, r.p)
+	}()
+	return s
+}

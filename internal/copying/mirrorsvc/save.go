@@ -154,8 +154,8 @@ func (s *Service) beginSave(ctx context.Context, from Source, t *meta.Topic, r c
 // mayRepeat reports whether records of the range may have been saved before and can no longer be recognized in the
 // local log, so that saving could duplicate them.
 func (x *saveTask) mayRepeat() bool {
-	l := x.p.Log()
-	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || l.Start() > x.Promoted || l.CompactionState().SupersedeEnd > x.Promoted)
+	return x.of.From < x.maybeSavedBelow && (!x.KeepsTimes || x.p.Offsets().LogStart > x.Promoted ||
+		x.p.Log().CompactionState().SupersedeEnd > x.Promoted)
 }
 
 // leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part
@@ -207,7 +207,7 @@ func (x *saveTask) checkKeysKnown() error {
 	case l.CompactionState().Reaped > x.first:
 		return mirrorsource.Errorf(mirrorcall.KeysUnknown,
 			"compaction may have removed tombstones here since the promotion, so deleted keys could return")
-	case l.Start() > max(x.first, x.Promoted):
+	case x.p.Offsets().LogStart > max(x.first, x.Promoted):
 		return mirrorsource.Errorf(mirrorcall.KeysUnknown, "records since the promotion are deleted here, so older values could win")
 	}
 	return nil
@@ -228,7 +228,7 @@ func (x *saveTask) advance(ctx context.Context, now clock.Clock) (waits string, 
 		case batch != nil:
 			waits, err = "producers here leave no gap between two writes", x.append(batch, appended)
 		case x.seen < o.LogEnd && x.HasDue():
-			waits, err = "records here are being read, or wait for their commit", x.scan(o)
+			waits, err = "records here are being read, or wait for their commit", x.scan(ctx, o)
 		case o.HighWatermark >= min(x.seen, o.LogEnd):
 			return "", nil
 		default:
@@ -259,12 +259,12 @@ func (x *saveTask) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 
 // scan reads the next part of the local log and matches it against the late records. It stops before a record that
 // affects a late record until that local record is committed or aborted.
-func (x *saveTask) scan(o partition.Offsets) error {
+func (x *saveTask) scan(ctx context.Context, o partition.Offsets) error {
 	x.seen = max(x.seen, o.LogStart)
 	if x.seen >= o.LogEnd {
 		return nil
 	}
-	f, isDecided, err := x.read(o)
+	f, isDecided, err := x.read(ctx, o)
 	if err != nil {
 		return mirrorsource.Errorf(mirrorsource.Failed, "read the partition here at offset %d: %v", x.seen, err)
 	}
@@ -286,7 +286,11 @@ func (x *saveTask) scan(o partition.Offsets) error {
 	return x.checkKeysKnown()
 }
 
-func (x *saveTask) read(o partition.Offsets) (f mirrorsource.Fetched, isDecided bool, err error) {
+func (x *saveTask) read(ctx context.Context, o partition.Offsets) (f mirrorsource.Fetched, isDecided bool, err error) {
+	if x.seen < o.LocalStart { // The store has only committed records.
+		f.Batches, err = x.p.ReadStore(ctx, x.seen, scanBytes)
+		return f, true, err
+	}
 	if x.seen >= o.LastStable {
 		f.Batches, err = readLog(x.p, x.seen, o.LogEnd, scanBytes)
 		return f, false, err
@@ -294,6 +298,9 @@ func (x *saveTask) read(o partition.Offsets) (f mirrorsource.Fetched, isDecided 
 	result := x.p.Read(partition.ReadRequest{From: x.seen, MaxBytes: scanBytes, MinOne: true, CurrentEpoch: x.epoch,
 		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true, Mends: true, Archives: true})
 	if result.Code != kafka.ErrNone {
+		if now := x.p.Offsets(); now.LogStart <= x.seen && x.seen < now.LocalStart { // The records were evicted meanwhile.
+			return x.read(ctx, now)
+		}
 		return f, true, result.Code
 	}
 	for _, aborted := range result.Aborted {

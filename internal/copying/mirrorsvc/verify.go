@@ -71,7 +71,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	if to == there.From {
 		to = call.To
 	}
-	here, err = localDigests(p, call.From, to)
+	here, err = localDigests(ctx, p, call.From, to)
 	// The source may have compacted records away before they were copied, so gaps below the promotion are no
 	// difference.
 	if here.Cleaned = p.Log().CompactionState().SupersedeEnd; isCompacted(t) || t.Mirror.WasCompacted {
@@ -85,13 +85,13 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 
 // localDigests returns the digests of the committed local records in [from, to). It covers only the first part of
 // the range if it reaches the size limits.
-func localDigests(p *partition.Partition, from, to kafka.Offset) (mirror.DigestRange, error) {
+func localDigests(ctx context.Context, p *partition.Partition, from, to kafka.Offset) (mirror.DigestRange, error) {
 	o := p.Offsets()
 	from = max(from, o.LogStart)
 	side := mirror.DigestRange{From: from, To: from, Short: o.HighWatermark < to}
 	to = max(from, min(to, o.HighWatermark))
 	for bytes := 0; side.To < to && bytes < 2*compareBytes && len(side.Records) < 2*compareRecords; {
-		batches, err := readLog(p, side.To, o.HighWatermark, compareBytes/2)
+		batches, err := readAnywhere(ctx, p, side.To, o.HighWatermark, compareBytes/2)
 		if err != nil || len(batches) == 0 {
 			return side, err
 		}

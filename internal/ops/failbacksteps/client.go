@@ -23,6 +23,8 @@ import (
 const (
 	fetchBytes = 1 << 20
 	fetchWait  = 250 * time.Millisecond
+	// downloadTries is how often a fetch is repeated while the leader downloads the records.
+	downloadTries = 60
 	// metadataMaxAge is the maximum age of the cached metadata that is used to find a partition's leader.
 	metadataMaxAge = 500 * time.Millisecond
 )
@@ -200,6 +202,9 @@ func (s clusterClient) fetcher(ctx context.Context, at target, isolation int8) f
 		q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, fetchBytes, isolation
 		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.Topic, TopicID: at.id, Partitions: []kmsg.FetchRequestTopicPartition{want}}}
 		answer, err := s.toLeader(ctx, at, q)
+		for try := 0; err == nil && try < downloadTries && isDownloading(answer.(*kmsg.FetchResponse), from); try++ {
+			answer, err = s.toLeader(ctx, at, q)
+		}
 		var f mirrorsource.Fetched
 		if err == nil {
 			f, err = fetchedOf(answer.(*kmsg.FetchResponse))
@@ -209,6 +214,16 @@ func (s clusterClient) fetcher(ctx context.Context, at target, isolation int8) f
 		}
 		return f, nil
 	}
+}
+
+// isDownloading reports whether a leader has sent nothing although it has stable records at the offset `from`. A leader
+// does that while it downloads the records from tiered storage.
+func isDownloading(answer *kmsg.FetchResponse, from kafka.Offset) bool {
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return false
+	}
+	p := &answer.Topics[0].Partitions[0]
+	return p.ErrorCode == 0 && len(p.RecordBatches) == 0 && int64(from) < p.LastStableOffset
 }
 
 func fetchedOf(answer *kmsg.FetchResponse) (f mirrorsource.Fetched, _ error) {

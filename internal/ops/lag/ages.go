@@ -170,9 +170,7 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 	for bytes, moved := 0, true; moved && len(open)+len(waiting) > 0 && (bytesMax == 0 || bytes < bytesMax); {
 		room := min(probesAtOnce-len(open), len(waiting))
 		open, waiting = append(open, waiting[:room]...), waiting[room:]
-		short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-		answer, err := fetchRequest(open).RequestWith(short, s.Conn.Client.Broker(int(leader)))
-		cancel()
+		answer, err := s.fetch(ctx, leader, fetchRequest(open))
 		if err != nil {
 			return
 		}
@@ -192,6 +190,30 @@ func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMa
 		}
 		open = slices.DeleteFunc(open, func(q *probeQueue) bool { return len(*q) == 0 })
 	}
+}
+
+// downloadWaitMillis is how long a leader may wait for evicted records that it has to download first.
+const downloadWaitMillis = 1500
+
+// fetch sends a request that does not wait. If the response has neither records nor an error, the records may be
+// evicted, so fetch asks once more and lets the leader wait.
+func (s Source) fetch(ctx context.Context, leader int32, q *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	answer, err := q.RequestWith(ctx, s.Conn.Client.Broker(int(leader)))
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 || len(p.RecordBatches) > 0 {
+				return answer, nil
+			}
+		}
+	}
+	again := *q
+	again.MinBytes, again.MaxWaitMillis = 1, downloadWaitMillis
+	return again.RequestWith(ctx, s.Conn.Client.Broker(int(leader)))
 }
 
 // fetchRequest builds a Fetch request that starts at the offset of the first probe of each partition.

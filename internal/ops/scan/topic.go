@@ -154,8 +154,22 @@ func leaderError(leader int, err error) error {
 	return fmt.Errorf("its leader, broker %d, does not answer: %w", leader, err)
 }
 
-// Fetch implements Leaders.
+// A leader that has to download evicted records answers without any. Fetch then asks up to downloadTries times more,
+// and lets the leader wait for downloadWaitMillis each time.
+const downloadTries, downloadWaitMillis = 30, 500
+
+// Fetch implements Leaders. A response without records means that the leader has none at that offset.
 func (t *Topic) Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPartition, error) {
+	for try := range int32(1 + downloadTries) {
+		got, err := t.fetchOnce(ctx, f, min(try, 1))
+		if err != nil || len(got.RecordBatches) > 0 || f.From >= got.HighWatermark || f.Committed && f.From >= got.LastStableOffset {
+			return got, err
+		}
+	}
+	return nil, errNoBatches
+}
+
+func (t *Topic) fetchOnce(ctx context.Context, f Fetch, minBytes int32) (*kmsg.FetchResponseTopicPartition, error) {
 	leader, err := t.Leader(f.Partition)
 	if err != nil {
 		return nil, err
@@ -166,7 +180,7 @@ func (t *Topic) Fetch(ctx context.Context, f Fetch) (*kmsg.FetchResponseTopicPar
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = f.Partition, f.From, f.Bytes
 	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes = f.Bytes
+	q.MaxBytes, q.MinBytes, q.MaxWaitMillis = f.Bytes, minBytes, minBytes*downloadWaitMillis
 	if f.Committed {
 		q.IsolationLevel = 1
 	}

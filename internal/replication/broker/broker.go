@@ -45,6 +45,8 @@ type Options struct {
 	Readers GroupQuerier
 	// Listener hears what retention and trims take, and what is given up; nil: nobody does.
 	Listener partition.Listener
+	// Evicted reads the evicted records of tiered partitions; nil: such reads fail.
+	Evicted partition.EvictedRecords
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
@@ -229,7 +231,7 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.Fills = partition.NewDiskFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: renewStorage{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults,
-		Totals: &b.Totals, TierOf: b.tierOf,
+		Totals: &b.Totals, TierOf: b.tierOf, Evicted: o.Evicted,
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: InitialBlindSpot(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,

@@ -52,6 +52,7 @@
 //	resent.go     records that a follower asks for again are verified
 //	duplicates.go  whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
+//	read_tier.go  reads and look-ups of evicted records
 //	replica.go    a follower: what to fetch, what to take over, what to report
 //	leader_contact.go  a follower that is out of touch sends consumers back
 //	tail.go       records that a blind leader lacks

@@ -35,6 +35,16 @@ func (p *Partition) RedirectTarget() kafka.BrokerID {
 	return p.mu.following.leader
 }
 
+// FollowedLeader returns the leader of this follower, or NoBroker if the replica is not a follower.
+func (p *Partition) FollowedLeader() kafka.BrokerID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.role != follows {
+		return kafka.NoBroker
+	}
+	return p.mu.following.leader
+}
+
 // mustRedirectLocked reports whether this replica is a follower that may not get new records promptly, because it
 // is out of the ISR or has lost contact with its leader.
 func (p *Partition) mustRedirectLocked() bool {

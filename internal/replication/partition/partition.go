@@ -114,6 +114,8 @@ type Options struct {
 	Listener Listener
 	// TierOf, when set, returns the tier offsets of a partition. It must not wait.
 	TierOf func(kafka.TopicIDPartition) Tier
+	// Evicted, when set, reads evicted records from the store.
+	Evicted EvictedRecords
 	// Totals, when set, are those of all partitions on this broker.
 	Totals *Totals
 
@@ -210,6 +212,7 @@ type outward struct {
 	listener   Listener
 	totals     *Totals
 	tierOf     func(kafka.TopicIDPartition) Tier
+	evicted    EvictedRecords
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
 }
@@ -288,7 +291,7 @@ func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
 			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
-			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf}
+			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf, evicted: o.Evicted}
 	}
 	return o
 }

@@ -17,6 +17,8 @@ type ReadRequest struct {
 	MaxBytes int
 	// MinOne allows the first batch to be larger than MaxBytes.
 	MinOne bool
+	// EvictedBefore is how many bytes of evicted records the reply already has. They count against evictedBytesMax.
+	EvictedBefore int
 	// CurrentEpoch is the leader epoch that the client believes in, or
 	// NoLeaderEpoch (KIP-320).
 	CurrentEpoch kafka.LeaderEpoch
@@ -54,6 +56,12 @@ type ReadResult struct {
 	Offsets   Offsets
 	Range     log.Range
 	Diverging *EpochEnd
+	// Evicted has the batches of Range if they come from the store. Range.Source is nil then. The reader must not modify
+	// the bytes.
+	Evicted []byte
+	// Downloading is set if the records are on their way from the store. It is closed when another read is worthwhile.
+	// Subscribers and waiting consumers are woken after that.
+	Downloading <-chan struct{}
 	// Aborted are the aborted transactions with records in Range, for who asked with Committed.
 	Aborted []log.Aborted
 	// More: the answer may become another one though subscribers hear of no change. There are
@@ -141,20 +149,23 @@ func (p *Partition) read(r ReadRequest) ReadResult {
 	if result.Diverging = p.diverging(r); result.Diverging != nil {
 		return result
 	}
-	if result.Code = inRange(r.From, o); result.Code != kafka.ErrNone {
+	if result.Code = inRange(r, o); result.Code != kafka.ErrNone {
 		return result
 	}
-	if r.Committed {
-		return Transactions{p}.read(r, result)
-	}
-	return p.readTo(o.HighWatermark, r, result)
+	return p.readConsumer(r, result)
 }
 
 // inRange says what a consumer is told about a position. A leader answers beyond
 // its high watermark with nothing: it may not know yet what is committed. So may a
 // follower not know what the leader has.
-func inRange(from kafka.Offset, o Offsets) kafka.ErrorCode {
-	switch {
+//
+// Deviations from Apache Kafka:
+//   - Below its local start, a follower answers NOT_LEADER_OR_FOLLOWER. Its metadata may not say yet that the records
+//     were evicted, and OFFSET_OUT_OF_RANGE would make the consumer skip them.
+func inRange(r ReadRequest, o Offsets) kafka.ErrorCode {
+	switch from := r.From; {
+	case o.Following && from < o.LocalStart && !r.Mends:
+		return kafka.ErrNotLeaderOrFollower
 	case from < o.LogStart:
 		return kafka.ErrOffsetOutOfRange
 	case o.Following && from > o.HighWatermark:
@@ -168,6 +179,13 @@ func inRange(from kafka.Offset, o Offsets) kafka.ErrorCode {
 // diverging compares the reader's last record with the log (KIP-595, KIP-279).
 func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 	if r.LastFetchedEpoch == kafka.NoLeaderEpoch {
+		return nil
+	}
+	if p.isEvictedEpoch(r.LastFetchedEpoch) {
+		_, end := p.log.EpochFloor(r.LastFetchedEpoch)
+		if end = p.SharedEnd(r.LastFetchedEpoch, end); end < r.From {
+			return &EpochEnd{Epoch: r.LastFetchedEpoch, End: end}
+		}
 		return nil
 	}
 	if epoch, end := p.log.EpochEnd(r.LastFetchedEpoch); epoch != r.LastFetchedEpoch || end < r.From {
@@ -357,7 +375,26 @@ type OffsetAt struct {
 // (KIP-79, KIP-734, KIP-405). found is false when no record is that late. The
 // error is a kafka.ErrorCode or the log's. While a new leader does not know all
 // that is committed, what depends on it is OFFSET_NOT_AVAILABLE (KIP-207).
+// The error is ErrEvicted if the answer may be an evicted record.
 func (p *Partition) LookUp(ts kafka.Timestamp, believed kafka.LeaderEpoch, committed bool) (at OffsetAt, found bool, err error) {
+	needsStore := func() bool {
+		if ts < 0 && ts != kafka.TimestampMax {
+			return false
+		}
+		o := p.snapshot()
+		return o.LogStart < o.LocalStart
+	}
+	if !needsStore() {
+		// Check again, because the first segment may have been evicted during the search.
+		if at, found, err = p.lookUpLocal(ts, believed, committed); !needsStore() {
+			return at, found, err
+		}
+	}
+	return OffsetAt{}, false, ErrEvicted
+}
+
+// lookUpLocal is LookUp without the evicted records.
+func (p *Partition) lookUpLocal(ts kafka.Timestamp, believed kafka.LeaderEpoch, committed bool) (at OffsetAt, found bool, err error) {
 	o := p.snapshot()
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
 		return OffsetAt{}, false, code
@@ -366,9 +403,6 @@ func (p *Partition) LookUp(ts kafka.Timestamp, believed kafka.LeaderEpoch, commi
 	if committed {
 		bound = o.LastStable
 	}
-	plain := func(offset kafka.Offset) (OffsetAt, bool, error) {
-		return OffsetAt{Timestamp: kafka.NoTimestamp, Offset: offset, Epoch: p.log.EpochAt(offset, o.Epoch)}, true, nil
-	}
 	unsure := o.HighWatermark < o.EpochStart
 	switch ts {
 	case kafka.TimestampLatest:
@@ -376,10 +410,13 @@ func (p *Partition) LookUp(ts kafka.Timestamp, believed kafka.LeaderEpoch, commi
 			return OffsetAt{}, false, kafka.ErrOffsetNotAvailable
 		}
 		return OffsetAt{Timestamp: kafka.NoTimestamp, Offset: bound, Epoch: o.Epoch}, true, nil
-	case kafka.TimestampEarliest, kafka.TimestampEarliestLocal:
-		return plain(o.LogStart)
+	case kafka.TimestampEarliest:
+		return p.offsetWithoutTime(o.LogStart, o), true, nil
+	case kafka.TimestampEarliestLocal:
+		return p.offsetWithoutTime(max(o.LogStart, o.LocalStart), o), true, nil
 	case kafka.TimestampLatestTiered, kafka.TimestampEarliestPending:
-		return OffsetAt{Timestamp: kafka.NoTimestamp, Offset: kafka.NoOffset, Epoch: kafka.NoLeaderEpoch}, false, nil
+		at, found = p.lookUpUploaded(ts, o)
+		return at, found, nil
 	case kafka.TimestampMax:
 		if unsure {
 			return OffsetAt{}, false, kafka.ErrOffsetNotAvailable
@@ -435,19 +472,21 @@ func (p *Partition) CutFor(epoch kafka.LeaderEpoch, at kafka.Offset) kafka.Offse
 }
 
 // SharedEnd lowers the end of an epoch to where this log is known to have the records that the epoch's leader had. A log that was
-// forced to lead may lack the whole epoch, and have an older tail that this leader had replaced.
+// forced to lead may lack the whole epoch, and have an older tail that this leader had replaced. Eviction removes
+// epochs from the log, so the end of an evicted epoch from before a forced recovery is lowered in the same way.
 //
 // Deviations from Apache Kafka:
 //   - After an unclean election Kafka answers with the end of the older tail, and consumers skip the records in it.
 func (p *Partition) SharedEnd(epoch kafka.LeaderEpoch, end kafka.Offset) kafka.Offset {
 	p.mu.Lock()
 	mayDiffer, keptTo := p.mu.term.Forked > 0 && epoch < p.mu.term.Forked, p.mu.term.KeptTo
+	mayBeCut := epoch < p.mu.term.Forced && !p.mu.term.IsMirror
 	p.mu.Unlock()
-	if !mayDiffer {
+	if !mayDiffer && !(mayBeCut && p.isEvictedEpoch(epoch)) {
 		return end
 	}
 	if known, _ := p.log.EpochFloor(epoch); known == epoch {
 		return end
 	}
-	return min(end, max(keptTo, p.log.Start()))
+	return min(end, max(keptTo, p.Tier().logStart(p.log.Start())))
 }

@@ -30,6 +30,8 @@ const (
 	// Unpushed means that the leader has stopped pushing batches to a follower. While pushing lasts, that
 	// follower's fetch ignores Grown and Committed.
 	Unpushed
+	// Downloaded means that a download of evicted records has ended or stalled, which matters only to consumers.
+	Downloaded
 )
 
 // IsPushed reports whether push replication conveys the whole change, so that a follower that gets pushes needs no

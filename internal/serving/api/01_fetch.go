@@ -30,6 +30,8 @@ package api
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
 //     the last of them, and waits for that as for an empty reply. With version 4 and read_uncommitted it gets none.
+//   - Evicted records have leader epoch -1, and no aborted record is among them. A reply has at most 8 MiB of them, and
+//     never waits longer for the store than the request allows.
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).
@@ -71,11 +73,13 @@ type fetching struct {
 	waiter  *purgatory.Waiter
 	session *openSession        // locked from here to the reply only within Finish
 	seen    []partition.Offsets // of the last look without a session, in reading order
-	full    bool                // every partition is answered, not only what changed
-	started bool
-	reader  reader
-	pusher  partition.Pusher                           // the way to a follower that takes pushes
-	refused map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
+	// downloads are the downloads of evicted records that the last look has found unfinished.
+	downloads []<-chan struct{}
+	full      bool // every partition is answered, not only what changed
+	started   bool
+	reader    reader
+	pusher    partition.Pusher                           // the way to a follower that takes pushes
+	refused   map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
 }
 
 // reader is who fetches.
@@ -292,6 +296,13 @@ func (f *fetching) awaitEach(w *purgatory.Waiter) bool {
 		}
 		if !part.Await(f.await(want, f.seen[i]), w) {
 			return false
+		}
+	}
+	for _, done := range f.downloads {
+		select {
+		case <-done: // The download ended before w was registered.
+			return false
+		default:
 		}
 	}
 	return true

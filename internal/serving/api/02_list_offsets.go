@@ -14,56 +14,101 @@ package api
 //     before 1.6 ask in it where a partition begins. It returns the offset of
 //     version 1, and the log start if more than one is wanted, not the first
 //     offsets of segments.
+//   - An evicted record has leader epoch -1. A look-up that the store does not answer
+//     in time gets KAFKA_STORAGE_ERROR, where Kafka answers REQUEST_TIMED_OUT.
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
 )
+
+// storeLookupWait limits how long a request waits for the store. It is below the request timeout of most clients.
+const storeLookupWait = 25 * time.Second
+
+// storeLookupsMax limits the concurrent look-ups in the store for one request.
+const storeLookupsMax = 16
+
+// offsetLookup is the look-up for one partition of a request.
+type offsetLookup struct {
+	topic string
+	part  *partition.Partition
+	in    wire.ListOffsetsRequestTopicPartition
+	out   *wire.ListOffsetsResponseTopicPartition
+}
 
 func (a *API) listOffsets(r *Request) (*Reply, Pending) {
 	q := wire.NewListOffsetsRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	out := wire.NewListOffsetsResponse()
-	for i := range q.Topics {
-		t := wire.ListOffsetsResponseTopic{Topic: q.Topics[i].Topic}
-		for j := range q.Topics[i].Partitions {
-			p := a.listOffset(r, t.Topic, &q.Topics[i].Partitions[j], q.IsolationLevel == 1)
-			if r.Header.Version == 0 {
-				p.OldStyleOffsets = a.oldStyleOffsets(r, t.Topic, q.Topics[i].Partitions[j], p)
+	out, version, committed := wire.NewListOffsetsResponse(), r.Header.Version, q.IsolationLevel == 1
+	var inStore []offsetLookup
+	for _, asked := range q.Topics {
+		t := wire.ListOffsetsResponseTopic{Topic: asked.Topic, Partitions: make([]wire.ListOffsetsResponseTopicPartition, len(asked.Partitions))}
+		for j, in := range asked.Partitions {
+			l := offsetLookup{topic: t.Topic, in: in, out: &t.Partitions[j]}
+			*l.out = wire.NewListOffsetsResponseTopicPartition()
+			l.out.Partition = in.Partition
+			var code kafka.ErrorCode
+			l.part, code = a.usableByName(r.Conn, wire.KeyListOffsets, t.Topic, in.Partition)
+			if code == kafka.ErrNone && !understands(version, kafka.Timestamp(in.Timestamp)) {
+				code = kafka.ErrUnsupportedVersion
 			}
-			t.Partitions = append(t.Partitions, p)
+			if l.out.ErrorCode = int16(code); code != kafka.ErrNone {
+				continue
+			}
+			at, found, err := l.part.LookUp(kafka.Timestamp(in.Timestamp), kafka.LeaderEpoch(in.CurrentLeaderEpoch), committed)
+			if errors.Is(err, partition.ErrEvicted) {
+				inStore = append(inStore, l)
+			} else {
+				a.answerLookup(l, version, at, found, err)
+			}
 		}
 		out.Topics = append(out.Topics, t)
 	}
-	return respond(r, &out), nil
+	if len(inStore) == 0 {
+		return respond(r, &out), nil
+	}
+	wait := storeLookupWait
+	if version >= 10 && q.TimeoutMillis > 0 {
+		wait = min(wait, millis(q.TimeoutMillis))
+	}
+	return nil, a.later(r, wait, func(ctx context.Context) wire.Message {
+		a.lookUpInStore(ctx, inStore, version, committed)
+		return &out
+	})
 }
 
-func (a *API) listOffset(r *Request, topic string, in *wire.ListOffsetsRequestTopicPartition, committed bool) wire.ListOffsetsResponseTopicPartition {
-	out := wire.NewListOffsetsResponseTopicPartition()
-	out.Partition = in.Partition
-	part, code := a.usableByName(r.Conn, wire.KeyListOffsets, topic, in.Partition)
-	if code == kafka.ErrNone && !understands(r.Header.Version, kafka.Timestamp(in.Timestamp)) {
-		code = kafka.ErrUnsupportedVersion
-	}
-	if code != kafka.ErrNone {
-		out.ErrorCode = int16(code)
-		return out
-	}
-	at, found, err := part.LookUp(kafka.Timestamp(in.Timestamp), kafka.LeaderEpoch(in.CurrentLeaderEpoch), committed)
+// lookUpInStore answers the look-ups whose answer may be an evicted record.
+func (a *API) lookUpInStore(ctx context.Context, list []offsetLookup, version int16, committed bool) {
+	sideBySide(min(len(list), storeLookupsMax), func(first int) {
+		for i := first; i < len(list); i += storeLookupsMax {
+			l := list[i]
+			ts, epoch := kafka.Timestamp(l.in.Timestamp), kafka.LeaderEpoch(l.in.CurrentLeaderEpoch)
+			at, found, err := l.part.LookUpInStore(ctx, ts, epoch, committed)
+			a.answerLookup(l, version, at, found, err)
+		}
+	})
+}
+
+func (a *API) answerLookup(l offsetLookup, version int16, at partition.OffsetAt, found bool, err error) {
+	var code kafka.ErrorCode
 	switch {
 	case errors.As(err, &code):
-		out.ErrorCode = int16(code)
 	case err != nil:
-		a.o.Log.Error("lookup by timestamp failed", "topic", topic, "partition", in.Partition, "error", err)
-		out.ErrorCode = int16(kafka.ErrKafkaStorageError)
+		a.o.Log.Error("lookup by timestamp failed", "topic", l.topic, "partition", l.in.Partition, "error", err)
+		code = kafka.ErrKafkaStorageError
 	case found:
-		out.Timestamp, out.Offset, out.LeaderEpoch = int64(at.Timestamp), int64(at.Offset), int32(at.Epoch)
+		l.out.Timestamp, l.out.Offset, l.out.LeaderEpoch = int64(at.Timestamp), int64(at.Offset), int32(at.Epoch)
 	}
-	return out
+	if l.out.ErrorCode = int16(code); version == 0 {
+		l.out.OldStyleOffsets = l.oldStyleOffsets()
+	}
 }
 
 // understands reports whether a version may ask for a timestamp: the special ones came one
@@ -84,18 +129,22 @@ func understands(version int16, ts kafka.Timestamp) bool {
 
 // oldStyleOffsets is the answer of version 0: offsets before a time, the latest first.
 // Where no record is that late, they begin with the end of the log.
-func (a *API) oldStyleOffsets(r *Request, topic string, in wire.ListOffsetsRequestTopicPartition, found wire.ListOffsetsResponseTopicPartition) (offsets []int64) {
-	if found.ErrorCode != 0 || in.MaxNumOffsets < 1 {
+func (l offsetLookup) oldStyleOffsets() (offsets []int64) {
+	if l.out.ErrorCode != 0 || l.in.MaxNumOffsets < 1 {
 		return nil
 	}
-	if found.Offset < 0 {
-		in.Timestamp = int64(kafka.TimestampLatest)
-		found = a.listOffset(r, topic, &in, false)
+	offsetOf := func(ts kafka.Timestamp) int64 {
+		at, _, err := l.part.LookUp(ts, kafka.LeaderEpoch(l.in.CurrentLeaderEpoch), false)
+		if err != nil {
+			return int64(kafka.NoOffset)
+		}
+		return int64(at.Offset)
 	}
-	offsets = []int64{found.Offset}
-	in.Timestamp = int64(kafka.TimestampEarliest)
-	if start := a.listOffset(r, topic, &in, false); in.MaxNumOffsets > 1 && start.Offset < found.Offset {
-		offsets = append(offsets, start.Offset)
+	if offsets = []int64{l.out.Offset}; offsets[0] < 0 {
+		offsets[0] = offsetOf(kafka.TimestampLatest)
+	}
+	if start := offsetOf(kafka.TimestampEarliest); l.in.MaxNumOffsets > 1 && start < offsets[0] {
+		offsets = append(offsets, start)
 	}
 	return offsets
 }

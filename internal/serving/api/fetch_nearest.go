@@ -53,6 +53,9 @@ func (f *fetching) preferredReadReplica(part *partition.Partition, w session.Wan
 	if self := image.Broker(f.a.o.Self); self == nil || self.Rack == f.reader.rack {
 		return kafka.NoBroker
 	}
+	if w.From < part.Tier().Evictable { // A follower may have evicted the records, and only the leader reads the store.
+		return kafka.NoBroker
+	}
 	best, end := kafka.NoBroker, w.From
 	for _, r := range part.Replicas() {
 		b := image.Broker(r.ID)
@@ -78,6 +81,11 @@ func (f *fetching) redirectToLeader(part *partition.Partition, w session.Want, o
 		if w.From < f.visible(out.Offsets) {
 			return // First serve the committed records that this follower has.
 		}
+	case kafka.ErrNotLeaderOrFollower: // The position is below this follower's local start.
+		if leader := part.FollowedLeader(); leader != kafka.NoBroker {
+			out.preferred, out.Code = leader, kafka.ErrNone
+		}
+		return
 	case kafka.ErrOffsetNotAvailable, kafka.ErrUnknownLeaderEpoch, kafka.ErrKafkaStorageError:
 	default:
 		return

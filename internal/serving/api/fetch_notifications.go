@@ -64,7 +64,9 @@ type subscription struct {
 // Changed implements partition.Subscriber.
 func (s *subscription) Changed(c partition.Change) {
 	switch {
-	case c.IsPushed() && s.pushed.Load():
+	case c.IsPushed() && s.pushed.Load(), c == partition.Downloaded && s.follower:
+	case c == partition.Downloaded:
+		s.mail.put(s.at, session.Urgent)
 	case c&partition.Altered != 0, s.follower && c&(partition.Grown|partition.Unpushed) != 0, !s.follower && c&partition.Committed != 0:
 		s.mail.put(s.at, session.Urgent)
 	case s.follower:

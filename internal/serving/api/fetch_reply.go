@@ -20,6 +20,7 @@ type building struct {
 	left    int // of the reply's limit
 	sent    int // bytes of batches
 	copied  int // of bytes, the part that is in the buffer
+	evicted int // of bytes, the part that came from the store, which is in the buffer too
 	hints   hints
 	topicAt int // where the count of the open topic's partitions stands
 	topics  int
@@ -66,7 +67,7 @@ func (f *fetching) limit() int {
 func (f *fetching) build() *building {
 	b := &building{reply: NewReply(&f.request), version: f.request.Header.Version, left: f.limit(), hints: f.a.newHints(f.request.Conn)}
 	b.head(f)
-	f.seen = f.seen[:0]
+	f.seen, f.downloads = f.seen[:0], f.downloads[:0]
 	if f.session == nil {
 		for _, w := range f.wanted() {
 			res := f.look(b, w, nil)
@@ -125,7 +126,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
-			Again: again, Mends: f.mends()}
+			Again: again, Mends: f.mends(), EvictedBefore: b.evicted}
 		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
@@ -137,8 +138,13 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		}
 		f.redirectToLeader(part, w, &out)
 		if out.Range.Hollow && f.failsWithoutRecord() {
-			out.Range.Source.Release()
-			out.Range = log.Range{Base: out.Range.End, End: out.Range.End}
+			if out.Range.Source != nil {
+				out.Range.Source.Release()
+			}
+			out.Range, out.Evicted = log.Range{Base: out.Range.End, End: out.Range.End}, nil
+		}
+		if out.Downloading != nil {
+			f.downloads = append(f.downloads, out.Downloading)
 		}
 	}
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
@@ -320,7 +326,8 @@ func (b *building) records(res partition.ReadResult) {
 	} else {
 		b.i32(int32(n))
 	}
-	if n == 0 {
+	if res.Range.Source == nil {
+		b.reply.buf, b.evicted = append(b.reply.buf, res.Evicted...), b.evicted+n
 		return
 	}
 	if n > copyBelow || b.copied+n > copyTotal {

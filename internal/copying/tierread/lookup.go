@@ -1,0 +1,101 @@
+package tierread
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/objects"
+)
+
+// lookupsMax limits the concurrent look-ups by timestamp. Each holds up to one download of records in memory.
+const lookupsMax = 16
+
+// FindTime implements partition.EvictedRecords. It descends only into extents whose largest timestamp can be the
+// answer, which usually takes up to four downloads. They bypass the cache, and do not wait for the rate limit.
+func (r *Reader) FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (log.TimestampOffset,
+	bool, error) {
+	select {
+	case r.lookups <- struct{}{}:
+		defer func() { <-r.lookups }()
+	case <-ctx.Done():
+		return log.TimestampOffset{}, false, ctx.Err()
+	}
+	ctx = objects.WithIdleTimeout(ctx, stallTimeout)
+	source := r.o.Source(id)
+	if source.Manifest.Name == "" || to > source.Evictable {
+		return log.TimestampOffset{}, false, errUnlisted(to - 1)
+	}
+	s := search{r: r, id: id, ts: ts, from: from, to: to}
+	err := s.visit(ctx, location{archivestore.ManifestExtent(source.Manifest, from, to), source})
+	return s.best, s.isFound && err == nil, err
+}
+
+// search is one look-up by timestamp among the offsets [from, to).
+type search struct {
+	r        *Reader
+	id       kafka.TopicIDPartition
+	ts       kafka.Timestamp
+	from, to kafka.Offset
+	best     log.TimestampOffset
+	isFound  bool
+}
+
+// improves reports whether a record with the given timestamp and offset would be a better answer than the present one.
+func (s *search) improves(ts kafka.Timestamp, offset kafka.Offset) bool {
+	if s.ts != kafka.TimestampMax {
+		return !s.isFound && ts >= s.ts
+	}
+	return !s.isFound || ts > s.best.Timestamp || ts == s.best.Timestamp && offset < s.best.Offset
+}
+
+func (s *search) visit(ctx context.Context, l location) error {
+	content, parts, err := s.r.get(ctx, s.id, l)
+	if source, damage := s.r.confirmDamage(ctx, s.id, l, err); archivestore.IsDamage(damage) {
+		s.r.o.Damaged(ctx, s.id, source, damage)
+	}
+	switch {
+	case err != nil:
+		return err
+	case l.Level == archivestore.LevelRecords:
+		return s.scan(content)
+	case parts[len(parts)-1].To < l.To:
+		return errUnlisted(parts[len(parts)-1].To)
+	case s.ts == kafka.TimestampMax:
+		slices.SortStableFunc(parts, func(a, b archivestore.Extent) int { return cmp.Compare(b.MaxTimestamp, a.MaxTimestamp) })
+	}
+	for _, x := range parts {
+		if x.To <= s.from || !s.improves(x.MaxTimestamp, x.From) {
+			continue
+		}
+		if err := s.visit(ctx, location{x, l.source}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *search) scan(content []byte) error {
+	var c record.Cursor
+	var x record.Record
+	for len(content) > 0 {
+		h, _ := record.ParseHeader(content) // archivestore has validated the headers.
+		bytes := content[:h.Size()]
+		if content = content[h.Size():]; h.IsEmpty() || h.End() <= s.from || !s.improves(h.MaxTimestamp, h.BaseOffset) {
+			continue
+		}
+		for c.Open(bytes, &h); c.Next(&x); {
+			if x.Offset >= s.from && x.Offset < s.to && s.improves(x.Timestamp, x.Offset) {
+				s.best, s.isFound = log.TimestampOffset{Timestamp: x.Timestamp, Offset: x.Offset}, true
+			}
+		}
+		if err := c.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,242 @@
+package partition
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+)
+
+// EvictedRecords reads the records of tiered partitions from the object store. Package tierread implements it.
+type EvictedRecords interface {
+	// Read returns records that are in memory, or starts to download them. It never waits.
+	Read(EvictedRequest) EvictedResult
+	// FindTime returns the first record in [from, to) whose timestamp is at least ts. For kafka.TimestampMax, it returns
+	// the first record with the largest timestamp. It waits for the store.
+	FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (log.TimestampOffset, bool, error)
+	// UploadedEnd returns the offset after the last one that the store has, or 0. It never waits.
+	UploadedEnd(kafka.TopicIDPartition) kafka.Offset
+}
+
+// EvictedRequest asks for the batches that hold the offsets [From, To). MaxBytes and MinOne are as in ReadRequest.
+type EvictedRequest struct {
+	ID       kafka.TopicIDPartition
+	From, To kafka.Offset
+	MaxBytes int
+	MinOne   bool
+	// Wake is called, without any lock held, after a Downloading channel of the partition was closed.
+	Wake func()
+}
+
+// EvictedResult is the answer to an EvictedRequest.
+type EvictedResult struct {
+	// Batches are verified batches with leader epoch -1 and the contiguous offsets [Base, End). The first one has a
+	// record at or above From, and no record lies between From and Base. The caller must not modify the bytes.
+	Batches []byte
+	// Without Batches, no record lies between From and End.
+	Base, End kafka.Offset
+	// Downloading is set if the answer needs a download. It is closed when asking again may give another answer.
+	Downloading <-chan struct{}
+	Err         error
+}
+
+// evictedBytesMax limits the evicted records in one reply, except for its first batch. Unlike local records, they are
+// copied into the reply and stay in memory until the client has received them.
+const evictedBytesMax = 8 << 20
+
+// ErrEvicted is returned by LookUp if the answer may be an evicted record. LookUpInStore then finds the answer.
+var ErrEvicted = errors.New("the look-up has to read the store")
+
+var errNoStore = errors.New("this broker cannot read evicted records")
+
+// readConsumer serves a consumer whose position is in range, from the log or from the store. Repairs and uploads read
+// only the log.
+func (p *Partition) readConsumer(r ReadRequest, empty ReadResult) ReadResult {
+	if r.From >= empty.Offsets.LocalStart || r.Mends {
+		result := p.readLocal(r, empty)
+		if result.Code != kafka.ErrOffsetOutOfRange || r.Mends {
+			return result
+		}
+		// The log has changed during the read. If the records were evicted, the store still has them.
+		empty.Offsets = p.snapshot()
+		if empty.Code = checkEpoch(empty.Offsets, r.CurrentEpoch, r.FromFollower); empty.Code == kafka.ErrNone {
+			empty.Code = inRange(r, empty.Offsets)
+		}
+		if empty.Code != kafka.ErrNone {
+			return empty
+		}
+		if r.From >= empty.Offsets.LocalStart {
+			return result
+		}
+	}
+	return p.readEvicted(r, empty)
+}
+
+func (p *Partition) readLocal(r ReadRequest, empty ReadResult) ReadResult {
+	if r.Committed {
+		return Transactions{p}.read(r, empty)
+	}
+	return p.readTo(empty.Offsets.HighWatermark, r, empty)
+}
+
+// readEvicted serves a position between the log start offset and the local start. The store has only committed
+// records, so the isolation level makes no difference.
+func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
+	result.More = true
+	if r.MaxBytes = min(r.MaxBytes, evictedBytesMax-r.EvictedBefore); r.MaxBytes <= 0 && !r.MinOne {
+		return result
+	}
+	got := p.askStore(r, result.Offsets)
+	switch {
+	case got.Err != nil && r.From < p.snapshot().LogStart:
+		result.Code = kafka.ErrOffsetOutOfRange // The records were deleted during the read.
+	case got.Err != nil:
+		result.Code = kafka.ErrKafkaStorageError
+	case len(got.Batches) > 0:
+		result.Evicted, result.Range = got.Batches, log.Range{Length: int64(len(got.Batches)), Base: got.Base, End: got.End}
+		if !r.Archives {
+			p.flow.out.Add(result.Range.Length)
+			p.outward.totals.read(result.Range.Length)
+		}
+	case got.End >= result.Offsets.LocalStart:
+		return p.passEvictedEmpty(r, result)
+	default:
+		result.Downloading = got.Downloading
+	}
+	return result
+}
+
+func (p *Partition) askStore(r ReadRequest, o Offsets) EvictedResult {
+	if p.outward.evicted == nil {
+		return EvictedResult{Err: errNoStore}
+	}
+	return p.outward.evicted.Read(EvictedRequest{ID: p.id, From: r.From, To: o.LocalStart, MaxBytes: r.MaxBytes, MinOne: r.MinOne,
+		Wake: p.wakeDownloaded})
+}
+
+// passEvictedEmpty serves a position after the last evicted record, as log.Log.PassEmpty would: it returns the first
+// local records, or one empty batch if no record follows.
+func (p *Partition) passEvictedEmpty(r ReadRequest, result ReadResult) ReadResult {
+	local := r
+	local.From = result.Offsets.LocalStart
+	switch next := p.readLocal(local, result); {
+	case next.Code == kafka.ErrOffsetOutOfRange: // More records were evicted during the read.
+	case next.Code != kafka.ErrNone || next.Range.Source != nil || !r.MinOne:
+		return next
+	}
+	filler, h := record.Filler(nil, r.From, local.From)
+	result.Evicted, result.Range = filler, log.Range{Length: int64(len(filler)), Base: r.From, End: h.End(), Hollow: true}
+	return result
+}
+
+// wakeDownloaded lets the waiting consumers read again. Unlike notify, it does not interrupt push replication.
+func (p *Partition) wakeDownloaded() {
+	p.mu.Lock()
+	waiters, subscribers := p.mu.readers.TakeAll(nil), p.mu.subscribers
+	p.mu.Unlock()
+	for _, w := range waiters {
+		w.Arrive()
+	}
+	for _, s := range subscribers {
+		s.Changed(Downloaded)
+	}
+}
+
+// AppendBatches appends the batches of the result to dst, wherever they came from, and releases the result's range.
+func (r *ReadResult) AppendBatches(dst []byte) ([]byte, error) {
+	if r.Range.Source == nil {
+		return append(dst, r.Evicted...), nil
+	}
+	defer r.Range.Source.Release()
+	at := len(dst)
+	dst = append(dst, make([]byte, r.Range.Length)...)
+	_, err := r.Range.Source.ReadAt(dst[at:], r.Range.Position)
+	return dst, err
+}
+
+// ReadStore returns evicted batches from the offset `from` on, for a reader inside the broker. The offsets between
+// `from` and the first batch have no record. The result is one empty batch if no evicted record follows, and nil if
+// `from` is not evicted. ReadStore waits for the store.
+func (p *Partition) ReadStore(ctx context.Context, from kafka.Offset, maxBytes int) ([]byte, error) {
+	for {
+		o := p.snapshot()
+		if from < o.LogStart || from >= o.LocalStart {
+			return nil, nil
+		}
+		got := p.askStore(ReadRequest{From: from, MaxBytes: maxBytes, MinOne: true}, o)
+		switch {
+		case got.Err != nil || len(got.Batches) > 0:
+			return got.Batches, got.Err
+		case got.End >= o.LocalStart:
+			filler, _ := record.Filler(nil, from, o.LocalStart)
+			return filler, nil
+		}
+		select {
+		case <-got.Downloading:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// LookUpInStore is LookUp for a timestamp or kafka.TimestampMax over both the log and the evicted records. It waits
+// for the store.
+func (p *Partition) LookUpInStore(ctx context.Context, ts kafka.Timestamp, believed kafka.LeaderEpoch, committed bool) (OffsetAt, bool,
+	error) {
+	// Search the log first, so that a segment that is evicted meanwhile belongs to the search in the store.
+	local, isLocal, localErr := p.lookUpLocal(ts, believed, committed)
+	o := p.snapshot()
+	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
+		return OffsetAt{}, false, code
+	}
+	if o.LogStart >= o.LocalStart || ts == kafka.TimestampMax && localErr != nil {
+		return local, isLocal, localErr
+	}
+	if p.outward.evicted == nil {
+		return OffsetAt{}, false, errNoStore
+	}
+	at, found, err := p.outward.evicted.FindTime(ctx, p.id, ts, o.LogStart, o.LocalStart)
+	switch {
+	case err != nil:
+		return OffsetAt{}, false, err
+	case !found || ts == kafka.TimestampMax && isLocal && local.Timestamp > at.Timestamp:
+		return local, isLocal, localErr
+	}
+	return OffsetAt{Timestamp: at.Timestamp, Offset: at.Offset, Epoch: kafka.NoLeaderEpoch}, true, nil
+}
+
+// lookUpUploaded answers kafka.TimestampLatestTiered and kafka.TimestampEarliestPending. As in Kafka, neither has an
+// answer while the store has none of the partition's records.
+func (p *Partition) lookUpUploaded(ts kafka.Timestamp, o Offsets) (OffsetAt, bool) {
+	end := kafka.NoOffset
+	if p.outward.evicted != nil && p.Tier().Exists {
+		end = min(p.outward.evicted.UploadedEnd(p.id), o.LogEnd)
+	}
+	if end <= o.LogStart {
+		return OffsetAt{Timestamp: kafka.NoTimestamp, Offset: kafka.NoOffset, Epoch: kafka.NoLeaderEpoch}, false
+	}
+	if ts == kafka.TimestampLatestTiered {
+		end--
+	}
+	return p.offsetWithoutTime(end, o), true
+}
+
+// offsetWithoutTime returns an offset with its leader epoch, which is -1 for an evicted record as in a fetch.
+func (p *Partition) offsetWithoutTime(offset kafka.Offset, o Offsets) OffsetAt {
+	at := OffsetAt{Timestamp: kafka.NoTimestamp, Offset: offset, Epoch: kafka.NoLeaderEpoch}
+	if offset >= o.LocalStart {
+		at.Epoch = p.log.EpochAt(offset, o.Epoch)
+	}
+	return at
+}
+
+// isEvictedEpoch reports whether the log has lost track of a leader epoch because its records may have been evicted.
+func (p *Partition) isEvictedEpoch(epoch kafka.LeaderEpoch) bool {
+	if !p.Tier().MayHaveEvicted() {
+		return false
+	}
+	known, _ := p.log.EpochFloor(epoch)
+	return known == kafka.NoLeaderEpoch
+}

@@ -1,0 +1,159 @@
+package partition_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/log"
+)
+
+// fakeEvicted answers every read and every look-up as the test says.
+type fakeEvicted struct {
+	result partition.EvictedResult
+	asked  partition.EvictedRequest
+	found  *log.TimestampOffset
+}
+
+func (f *fakeEvicted) Read(r partition.EvictedRequest) partition.EvictedResult {
+	f.asked = r
+	return f.result
+}
+
+func (f *fakeEvicted) FindTime(context.Context, kafka.TopicIDPartition, kafka.Timestamp, kafka.Offset, kafka.Offset) (log.TimestampOffset,
+	bool, error) {
+	if f.found == nil {
+		return log.TimestampOffset{}, false, f.result.Err
+	}
+	return *f.found, true, nil
+}
+
+func (*fakeEvicted) UploadedEnd(kafka.TopicIDPartition) kafka.Offset { return 4 }
+
+// withEvicted returns a cluster with four records, of which the first is deleted and those below localStart are evicted.
+// The follower has not learned yet that the partition is tiered.
+func withEvicted(t *testing.T, localStart kafka.Offset) (*cluster, *fakeEvicted) {
+	c, store := trimmable(t, "AB", 1), &fakeEvicted{}
+	c.leader.trim(localStart)
+	c.catchUp(c.nodes[1])
+	c.leader.SetEvicted(partition.Tier{Exists: true, Start: 1, Evictable: 4}, store)
+	return c, store
+}
+
+func (n *node) consumeFrom(from kafka.Offset) partition.ReadResult {
+	r := n.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, FromFollower: true})
+	if r.Range.Source != nil {
+		r.Range.Source.Release()
+	}
+	return r
+}
+
+func TestReadEvicted_IsOutOfRangeOnlyBelowTheLogStart(t *testing.T) {
+	c, store := withEvicted(t, 3)
+	if r := c.leader.consumeFrom(0); r.Code != kafka.ErrOffsetOutOfRange {
+		t.Errorf("a deleted offset gets %v", r.Code)
+	}
+	if r := c.nodes[1].consumeFrom(1); r.Code != kafka.ErrNotLeaderOrFollower {
+		t.Errorf("a follower answers %v", r.Code)
+	}
+	store.result = partition.EvictedResult{Err: errors.New("the store is down")}
+	if r := c.leader.consumeFrom(1); r.Code != kafka.ErrKafkaStorageError {
+		t.Errorf("a failing store gives %v", r.Code)
+	}
+	store.result = partition.EvictedResult{Batches: []byte("batches"), Base: 1, End: 3}
+	if r := c.leader.consumeFrom(1); r.Code != kafka.ErrNone || string(r.Evicted) != "batches" || r.Range.End != 3 || store.asked.To != 3 {
+		t.Errorf("the read has %+v after the request %+v", r, store.asked)
+	}
+}
+
+func TestReadEvicted_WakesTheConsumerAfterTheDownload(t *testing.T) {
+	c, store := withEvicted(t, 3)
+	store.result = partition.EvictedResult{End: 1, Downloading: make(chan struct{})}
+	if r := c.leader.consumeFrom(1); r.Code != kafka.ErrNone || r.Downloading == nil || !r.More {
+		t.Errorf("the read has %+v", r)
+	}
+	w := purgatory.New(1, func() {})
+	c.leader.AwaitData(4, w)
+	if store.asked.Wake(); !w.Done() {
+		t.Error("the consumer still waits")
+	}
+}
+
+func TestReadEvicted_PassesEmptyOffsets(t *testing.T) {
+	c, store := withEvicted(t, 3)
+	store.result = partition.EvictedResult{End: 3}
+	if r := c.leader.consumeFrom(1); r.Range.Base != 3 || r.Range.End != 4 || r.Range.Hollow {
+		t.Errorf("with a local record behind them, the read has %+v", r.Range)
+	}
+	c, store = withEvicted(t, 4)
+	store.result = partition.EvictedResult{End: 4}
+	if r := c.leader.consumeFrom(1); r.Range.Base != 1 || r.Range.End != 4 || !r.Range.Hollow || len(r.Evicted) == 0 {
+		t.Errorf("at the end of the log, the read has %+v", r.Range)
+	}
+}
+
+func TestLookUp_CoversBothTiers(t *testing.T) {
+	c, store := withEvicted(t, 3)
+	for ts, want := range map[kafka.Timestamp]kafka.Offset{kafka.TimestampEarliest: 1, kafka.TimestampEarliestLocal: 3,
+		kafka.TimestampLatestTiered: 3, kafka.TimestampEarliestPending: 4} {
+		at, found, err := c.leader.LookUp(ts, kafka.NoLeaderEpoch, false)
+		if !found || err != nil || at.Offset != want || (at.Epoch == kafka.NoLeaderEpoch) != (want < 3) {
+			t.Errorf("timestamp %d is at %+v, %v, %v; want offset %d", ts, at, found, err, want)
+		}
+	}
+	for _, x := range []struct {
+		ts      kafka.Timestamp
+		evicted *log.TimestampOffset
+		want    kafka.Offset
+	}{
+		{500, nil, 3},
+		{500, &log.TimestampOffset{Timestamp: 600, Offset: 2}, 2},
+		{kafka.TimestampMax, &log.TimestampOffset{Timestamp: 999, Offset: 2}, 3},
+		{kafka.TimestampMax, &log.TimestampOffset{Timestamp: 1000, Offset: 2}, 2},
+	} {
+		if _, _, err := c.leader.LookUp(x.ts, kafka.NoLeaderEpoch, false); !errors.Is(err, partition.ErrEvicted) {
+			t.Errorf("timestamp %d is answered without the store: %v", x.ts, err)
+		}
+		store.found = x.evicted
+		if at, _, err := c.leader.LookUpInStore(t.Context(), x.ts, kafka.NoLeaderEpoch, false); err != nil || at.Offset != x.want {
+			t.Errorf("timestamp %d is at %+v, %v; want offset %d", x.ts, at, err, x.want)
+		}
+	}
+	store.found, store.result.Err = nil, errors.New("the store is down")
+	if at, _, err := c.leader.LookUpInStore(t.Context(), 500, kafka.NoLeaderEpoch, false); err == nil {
+		t.Errorf("without the store, the answer is %+v", at)
+	}
+}
+
+// A forced recovery has cut the log at offset 4. A reader that had come further must go back there, also after the
+// records around the cut were evicted together with their epochs.
+func TestEndOfEpoch_RemembersACutBelowTheLocalStart(t *testing.T) {
+	c := trimmable(t, "A", 1)
+	a, old := c.leader, c.epoch
+	c.epoch++
+	term := c.leadership()
+	term.Forced, term.KeptTo = c.epoch, 4
+	a.Lead(term)
+	for _, v := range []string{"e", "f", "g", "h"} {
+		a.produce(v)
+	}
+	a.flush()
+	a.trim(7)
+	a.SetEvicted(partition.Tier{Exists: true, Evictable: 7}, &fakeEvicted{})
+	if end, _ := a.EndOfEpoch(old, kafka.NoLeaderEpoch); end.End != 4 {
+		t.Errorf("the epoch before the cut ends at %d", end.End)
+	}
+	if at := a.CutFor(old, 6); at != 4 {
+		t.Errorf("a share group at offset 6 goes on at %d", at)
+	}
+	for from, diverges := range map[kafka.Offset]bool{3: false, 6: true} {
+		r := a.Read(partition.ReadRequest{From: from, CurrentEpoch: c.epoch, LastFetchedEpoch: old, Replica: kafka.NoBroker})
+		if (r.Diverging != nil) != diverges {
+			t.Errorf("a fetch at offset %d diverges at %v", from, r.Diverging)
+		}
+	}
+}
