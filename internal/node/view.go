@@ -208,6 +208,7 @@ func (n *Node) checks() []admin.Check {
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	out = append(out, diverged(withoutDeleted(n.broker.Partitions()))...)
+	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
 	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)
 	out = append(out, n.lateScrub()...)

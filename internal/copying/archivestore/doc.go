@@ -46,6 +46,7 @@
 //	point_health.go     the verification state of a restore point
 //	orphans.go          objects left by failed uploads
 //	sweep.go            deleting expired restore points and objects
+//	tier_retention.go   how far retention may raise the log start of a tiered partition
 //	retained.go         the restore points whose objects a sweep must keep
 //	run.go              running store calls in parallel
 package archivestore

@@ -32,6 +32,7 @@
 //	orphan_scan.go        finding and deleting the objects of failed uploads
 //	deletion_retry.go     the backoff and status of each kind of deletion
 //	manifest_queue.go     submitting manifests to the controller in batches
+//	tier_retention.go     retention of the records that only the store has
 //	sweeper.go            a leader deletes the expired objects of its partitions
 //	point_scheduler.go    when the controller creates a restore point, and who owns the archive
 //	expirer.go            the controller expires and deletes old restore points

@@ -14,14 +14,12 @@ import (
 func (c *copier) trim(ctx context.Context) {
 	image, starts := c.s.o.Quorum.Image(), map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
-		s := r.view.Load()
+		s, here := r.view.Load(), r.p.Offsets().LogStart
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
-		if start := s.copyState.SourceOffsets().Start; isChecked && start > r.p.Log().Start() &&
-			belowKept(image, r, start) > r.p.Log().Start() {
+		if start := s.copyState.SourceOffsets().Start; isChecked && belowKept(image, r, start) > here {
 			starts[r] = start
 		} else if r.crowded.Load() {
 			// The flag stays set until the sync rounds have copied the committed offsets that match the early trim.
-			here := r.p.Log().Start()
 			r.crowded.Store(r.trim.Allowed(here, c.link().Rounds) < here)
 		}
 	}
@@ -66,7 +64,7 @@ func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.Mirro
 			allowed < start {
 			r.crowded.Store(true)
 		}
-		if start = belowKept(image, r, start); start > r.p.Log().Start() {
+		if start = belowKept(image, r, start); start > r.p.Offsets().LogStart {
 			trims = append(trims, broker.MirrorTrim{Partition: r.p, Epoch: r.epoch, Before: start})
 		}
 	}

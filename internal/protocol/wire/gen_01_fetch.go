@@ -648,6 +648,7 @@ type FetchResponseTopicPartition struct {
 	Dates                FetchResponseTopicPartitionDates                // tag 103
 	Blind                FetchResponseTopicPartitionBlind                // tag 104
 	LacksUpTo            int64                                           // tag 105
+	Producers            []byte                                          // tag 106
 	AbortedTransactions  []FetchResponseTopicPartitionAbortedTransaction // since version 4, nil is null
 	RecordBatches        []byte                                          // nil is null
 	Partition            int32
@@ -728,6 +729,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 105:
 			v.LacksUpTo = r.Int64()
 			r.CloseTag(rest)
+		case 106:
+			v.Producers = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -794,6 +798,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasLacksUpTo {
 		n++
 	}
+	hasProducers := len(v.Producers) > 0
+	if hasProducers {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -847,6 +855,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 105)
 		mark := len(dst)
 		dst = bin.AppendInt64(dst, v.LacksUpTo)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasProducers {
+		dst = append(dst, 106)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Producers, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

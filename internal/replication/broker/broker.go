@@ -111,6 +111,7 @@ type Broker struct {
 	// Fills is told the same for topics that name groups.
 	Fills   *partition.DiskFills
 	waiting groupRetentionState
+	tiering tieringState
 	stater  defaultsReporter
 	// repairer finds and repairs corrupt records. The mutex mu also guards the state of repairer.
 	repairer *repair.Repairer
@@ -222,6 +223,7 @@ func New(o Options) *Broker {
 	b.settings.Store(o.Config)
 	b.strays.Store(&strayScan{err: errNotListed})
 	b.repairer = newRepairer(b)
+	b.tiering.startsKick, b.tiering.recoveryKick = make(chan struct{}, 1), make(chan struct{}, 1)
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
 	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joinState), make(chan struct{}, 1)
 	b.readings.byPartition, b.readings.kick = make(map[kafka.TopicIDPartition]*readCheck), make(chan struct{}, 1)
@@ -231,7 +233,7 @@ func New(o Options) *Broker {
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })
 	b.Fills = partition.NewDiskFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: renewStorage{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults,
-		Totals: &b.Totals, TierOf: b.tierOf, Evicted: o.Evicted,
+		Totals: &b.Totals, TierOf: b.tierOf, Evicted: o.Evicted, StartWanted: b.tiering.wakeStarts,
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: InitialBlindSpot(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,

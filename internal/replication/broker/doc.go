@@ -59,6 +59,10 @@
 //	group_retention.go  retention asks the groups that topics name
 //	producers.go  the bound on what all partitions remember of producers
 //	upkeep.go     retention, expiry and lagging replicas, on timers
+//	tier.go       what the broker knows of tiered partitions
+//	tier_start.go  leaders create the records of tiered partitions, and raise their log starts
+//	tier_evict.go  eviction, and what eviction waits for
+//	tier_recovery.go  a leader's log is made to continue the store's records
 //	yield.go      a leadership that the controller asks this broker to give up
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	directory.go  the data directory, described

@@ -438,6 +438,9 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 	if o.settings.Groups != "" {
 		b.waiting.hasGroups.Store(true)
 	}
+	if o.settings.Tiering.Enabled {
+		b.tiering.wasEnabled.Store(true)
+	}
 	p.SyncCopies(o.syncsCopies)
 	if b.o.Configured != nil {
 		b.o.Configured(p)
@@ -451,6 +454,7 @@ func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *met
 	b.proposals.settle(p.ID(), state)
 	defer b.yields.ForgetEnded(p.ID(), state.LeaderEpoch) // when the old leadership has ended
 	standing := LocalState{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
+	standing.Lost = standing.Lost || b.awaitsTierRecovery(p, state, image)
 	if b.mustVerifyFirst(p, state) {
 		standing.ApplyRole(p, state, image, pausedFetch{b.o.Followers})
 		return nil
@@ -545,6 +549,9 @@ func (b *Broker) finishReconcile(image *meta.Image) {
 		clock.Signal(b.spareKick)
 	}
 	b.mu.Unlock()
+	if image.TierCount() > 0 || b.tiering.wasEnabled.Load() {
+		b.tiering.wakeStarts()
+	}
 	if b.o.Reconciled != nil {
 		b.o.Reconciled()
 	}

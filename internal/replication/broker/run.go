@@ -31,6 +31,8 @@ func (b *Broker) Run(ctx context.Context) {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })
 		group.Go(func() { b.runTailReports(ctx) })
+		group.Go(func() { b.runStarts(ctx) })
+		group.Go(func() { b.runTierRecovery(ctx) })
 	}
 	b.runReconcile(ctx)
 	// Not deferred: a failed assertion has to end the process, and nobody waits for that.

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
 )
 
 // upkeep applies retention and forgets producers that have been silent for too
@@ -20,8 +21,9 @@ func (b *Broker) upkeep(ctx context.Context) {
 		return
 	}
 	var (
-		due   []expiring
-		named []*partition.Partition
+		due    []expiring
+		named  []*partition.Partition
+		tiered []*partition.Partition
 	)
 	patience := b.o.Env.Clock.Now().Add(rollPatience)
 	for p := range b.slowly(ctx) {
@@ -37,6 +39,9 @@ func (b *Broker) upkeep(ctx context.Context) {
 		if _, asks := p.OffsetQuery(); asks { // also with nothing due: tombstones wait, and a misspelt name shows early
 			named = append(named, p)
 		}
+		if p.Tier().MayHaveEvicted() {
+			tiered = append(tiered, p)
+		}
 		p.ExpireProducers(now, b.Settings().ProducerIDExpiration)
 	}
 	if len(named) == 0 {
@@ -45,6 +50,8 @@ func (b *Broker) upkeep(ctx context.Context) {
 	if len(due)+len(named) > 0 {
 		b.expire(ctx, now, due, named)
 	}
+	b.evict(ctx, now, tiered)
+	b.discardHistories(ctx, tiered)
 }
 
 // rollPatience is how long one pass waits for checkpoints to close the files of the segments that it has rolled.
@@ -84,7 +91,11 @@ func (b *Broker) sayUpkeep(p *partition.Partition, done partition.Upkeep, err er
 		b.o.Log.Error("retention failed", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 	}
 	for _, d := range done.Deleted {
-		b.o.Log.Info("retention deleted a segment", "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
+		what := "retention deleted a segment"
+		if d.Reason == log.Evicted {
+			what = "evicted a segment whose records are in the store"
+		}
+		b.o.Log.Info(what, "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
 			"bytes", d.Size, "reason", d.Reason.String())
 	}
 }

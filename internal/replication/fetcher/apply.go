@@ -63,7 +63,7 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}
 	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange {
-		r.Records = nil
+		r.Records, r.Producers = nil, bytes.Clone(p.Producers)
 		a.later = &r
 		return
 	}

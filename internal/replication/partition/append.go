@@ -201,7 +201,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 
 // storeLocked writes a batch that has passed every check.
 func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.log.Start(), Origin: producer.OriginOf(h)}
+	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(), Origin: producer.OriginOf(h)}
 	base, epoch := p.log.End(), p.mu.lead.Epoch()
 	record.SetBase(r.Records, base, epoch)
 	h.BaseOffset, h.LeaderEpoch = base, epoch
@@ -261,6 +261,8 @@ func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
 	case err != nil:
 		// A partition in page-cache mode submits nothing and hears of no failure.
 		return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}, false
+	case p.log.End() < p.Tier().Evictable: // The store has records at the next offsets; see Tiered.BeginAt.
+		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
 	case needISR && !p.mu.lead.CanAppend():
 		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "fewer in-sync replicas than min.insync.replicas"}, false
 	case p.storage.Full() && (!reserve || !datadir.HasRoomToEnd(p.storage)):

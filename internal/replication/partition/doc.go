@@ -72,6 +72,8 @@
 //	mirror.go     what a link appends and trims; what others may not
 //	tier.go       the offsets of a tiered partition
 //	tier_end.go   whether the tiering of a partition may end
+//	tier_start.go  raising the log start of a tiered partition
+//	tier_evict.go  eviction, and followers that begin behind evicted records
 //	upkeep.go     retention, expiry
 //	yield.go      leaderships that are given up; acknowledgements above the high watermark
 //	faults*.go    planted faults, for proving the rigs

@@ -102,7 +102,7 @@ func (p *Partition) duplicateLocked(r AppendRequest, c *config.Topic, h record.H
 	if producers.Admits(h, r.Owner) {
 		producers.Own(h, r.Owner)
 	}
-	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.log.Start(), Origin: producer.OriginOf(h),
+	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(), Origin: producer.OriginOf(h),
 		Receipt: Receipt{Epoch: epoch, Base: v.Base, End: v.Last.Add(1)}}
 	if c.LogAppendTime {
 		result.AppendTime = v.AppendTime
@@ -126,5 +126,5 @@ func isEpochInUse(h record.Header, err error) bool {
 // refuseProducer rejects a batch with UNKNOWN_PRODUCER_ID. The result includes the log start offset, which clients
 // need before they recover with a new producer id or epoch.
 func (p *Partition) refuseProducer(why string) AppendResult {
-	return AppendResult{Code: kafka.ErrUnknownProducerID, LogStart: p.log.Start(), Message: why}
+	return AppendResult{Code: kafka.ErrUnknownProducerID, LogStart: p.logStart(), Message: why}
 }

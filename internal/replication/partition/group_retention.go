@@ -46,7 +46,7 @@ func (p *Partition) Release(confirmed permit.Confirmed, positions []groupretenti
 type retentionLog struct{ p *Partition }
 
 // Start implements groupretention.Log.
-func (l retentionLog) Start() kafka.Offset { return l.p.log.Start() }
+func (l retentionLog) Start() kafka.Offset { return l.p.logStart() }
 
 // EndOf implements groupretention.Log. It honours the epoch only if records that consumers had read may have been
 // truncated since, because the sarama client keeps committing the leader epoch with which it started.
@@ -73,7 +73,7 @@ func (p *Partition) RecordGroupHold(released permit.Released, least groupretenti
 	if err != nil || !o.Leading {
 		return log.Backlog{}, false
 	}
-	below := p.log.ReleasedEnd(released)
+	below := p.releasedEnd(released)
 	backlog = p.log.Backlog(at, o.HighWatermark)
 	// A group is overdue only if data records remain. A consumer that has read a whole transaction commits the
 	// marker's offset, and the marker then holds its segment until the next commit.

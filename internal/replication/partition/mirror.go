@@ -134,7 +134,7 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 		return kafka.ErrNotLeaderOrFollower
 	}
 	o := m.p.snapshot()
-	if before = min(before, o.HighWatermark, m.p.log.ReleasedEnd(released)); before <= o.LogStart {
+	if before = min(before, o.HighWatermark, m.p.releasedEnd(released)); before <= o.LogStart {
 		return kafka.ErrNone
 	}
 	_, code := m.p.trim(before, released)

@@ -116,6 +116,8 @@ type Options struct {
 	TierOf func(kafka.TopicIDPartition) Tier
 	// Evicted, when set, reads evicted records from the store.
 	Evicted EvictedRecords
+	// StartWanted, when set, is told that Tiered.TakeRaise has something to return. It must not wait.
+	StartWanted func()
 	// Totals, when set, are those of all partitions on this broker.
 	Totals *Totals
 
@@ -146,6 +148,7 @@ type Partition struct {
 	lost     kafka.Offset    // the high watermark that the log was found below; NoOffset
 	turn     turn.Turn       // held by who changes the role, or a follower's log
 	keeping  chan struct{}   // held by who copies what is to be cut off, and taken before the turn; nil before the first
+	trimming turn.Turn       // held by who deletes records without the metadata, see Tiered.lockUntiered
 	received []record.Header // of the answer that is being taken over; the turn's
 
 	mu struct {
@@ -175,6 +178,7 @@ type Partition struct {
 		lastCut   *Cut            // since the partition was opened; nil without one
 		reaping   *tombstoneState // nil where compaction has never mattered
 		policy    *sourcePolicy   // nil where it was never a compacted mirror
+		raise     *startRaise     // nil where no leader here has asked to raise a tiered log start
 		heeded    *groupHold      // nil where no group was ever named
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
@@ -215,6 +219,7 @@ type outward struct {
 	evicted    EvictedRecords
 	stamp      func(time.Time) kafka.Timestamp
 	recordTime func(time.Time) kafka.Timestamp
+	startWanted func()
 }
 
 // appendTime is the time that the age of what is appended now counts from.
@@ -291,7 +296,7 @@ func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
 			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
-			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf, evicted: o.Evicted}
+			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf, evicted: o.Evicted, startWanted: o.StartWanted}
 	}
 	return o
 }

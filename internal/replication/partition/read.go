@@ -79,6 +79,8 @@ type ReadResult struct {
 	Blind isr.BlindSpot
 	// LacksUpTo is for who mends, and gets no records: the next offset that this replica may have.
 	LacksUpTo kafka.Offset
+	// Producers is for a follower that has to begin anew: the encoded producer state below the local log start.
+	Producers []byte
 	// Told is for followers, and for who mends.
 	Told     compaction.PeerState
 	standing electability
@@ -289,7 +291,7 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 	case r.From < p.log.Start():
 		// Before any comparison: of what was deleted nothing is known any more, and
 		// the follower begins anew where the log starts.
-		result.Code = kafka.ErrOffsetOutOfRange
+		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r)
 	default:
 		result.Diverging = p.divergingReplica(r)
 		if result.Diverging == nil && r.From > p.log.End() {
@@ -299,6 +301,7 @@ func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResu
 		}
 	}
 	result.Offsets = p.offsetsLocked()
+	result.Offsets.LogStart = result.Offsets.LocalStart // Followers copy only the local log.
 	if result.Code == kafka.ErrNone {
 		p.noteFollowerFetchLocked(r, &result)
 	}

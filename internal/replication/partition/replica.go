@@ -98,6 +98,8 @@ type Replicated struct {
 	Told                    compaction.PeerState
 	Dates                   log.Dates
 	Blind                   isr.BlindSpot
+	// Producers is ReadResult.Producers.
+	Producers []byte
 	// KeepReserve says that the leader may be taking plain records: a full disk takes none of these.
 	KeepReserve bool
 	// Later says that the caller has the flush round begun that makes the records durable.
@@ -436,11 +438,14 @@ func (p *Partition) endCut(end kafka.Offset, surrender bool, err error) error {
 }
 
 // restart begins anew at the leader's log start, where everything here is below it:
-// the cluster has deleted it.
+// the cluster has deleted or evicted it.
 func (p *Partition) restart(r Replicated, a *after) error {
 	end := p.log.End()
 	if r.LogStart <= end {
 		return p.unfit(end, fmt.Errorf("out of the range of a log that starts at %d", r.LogStart))
+	}
+	if err := p.log.InheritProducers(r.Producers, r.LogStart); err != nil {
+		return p.unfit(end, err)
 	}
 	p.mu.Lock()
 	p.mu.following.cutting = true

@@ -41,6 +41,8 @@ type cluster struct {
 	isr            []kafka.BrokerID
 	minISR         int
 	settings       config.Topic
+	tier           partition.Tier
+	removals       removals
 
 	acked map[kafka.Offset]string // what producers were told is safe
 }
@@ -202,7 +204,8 @@ func (n *node) open() {
 	n.dir, n.gate, n.down, n.believes = d, &gate{Dir: d, early: n.early}, false, nil
 	n.epoch += 10
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: l, Storage: n.gate, Clock: n.c.clock, Config: &n.c.settings,
-		HighWatermark: d.HighWatermark(l.Key()), LagMax: lagMax,
+		HighWatermark: d.HighWatermark(l.Key()), LagMax: lagMax, Listener: &n.c.removals,
+		TierOf:     func(kafka.TopicIDPartition) partition.Tier { return n.c.tier },
 		ISR:        func(_ *partition.Partition, p isr.Proposal) { n.proposals = append(n.proposals, p) },
 		Missed:     func(_ *partition.Partition, below kafka.Offset) { n.missed = below },
 		Progressed: func(*partition.Partition) { n.progress.Add(1) }})
@@ -357,7 +360,7 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	r := leader.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
 		Replica: n.id, ReplicaEpoch: incarnation, LogStart: at.LogStart})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
-	a.Told, a.KeepReserve = r.Told, r.KeepReserve
+	a.Told, a.KeepReserve, a.Producers = r.Told, r.KeepReserve, r.Producers
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)
 		if _, err := r.Range.Source.ReadAt(a.Records, r.Range.Position); err != nil && !errors.Is(err, io.EOF) {

@@ -27,6 +27,12 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 	if p.mu.role != leads || p.mu.epoch != t.Epoch {
 		return kafka.ErrNotLeaderOrFollower
 	}
+	if p.Tiered().isOnLocked() {
+		if p.Tier().Start < t.Start {
+			return kafka.ErrRequestTimedOut
+		}
+		return kafka.ErrNone
+	}
 	switch p.mu.lead.TrimState(t) {
 	case isr.TrimCommitted:
 		return kafka.ErrNone
@@ -39,7 +45,7 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 
 // DeleteRecords raises the log start offset to `before`, which may not exceed the high watermark or the start of an
 // open transaction. A value of -1 means as far as allowed. It returns the new log start offset once that is durable
-// on this replica.
+// on this replica. It is for internal topics, which are never tiered.
 func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.ErrorCode) {
 	if _, code := p.trim(before, permit.Released{}); code != kafka.ErrNone {
 		return kafka.NoOffset, code
@@ -61,11 +67,16 @@ func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Tri
 	case before > decided && !p.planted.Plants(p.planted.TrimsOpen):
 		return isr.Trim{}, kafka.ErrRequestTimedOut
 	}
-	if before > max(o.LogStart, p.log.ReleasedEnd(released)) {
+	if before > max(o.LogStart, p.releasedEnd(released)) {
 		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
+	if !p.Tiered().lockUntiered() {
+		return isr.Trim{Epoch: o.Epoch, Start: before, End: o.LogEnd}, p.Tiered().wantStart(o.Epoch, before, true)
+	}
 	going := p.beforeRemoval(before, true)
-	if err := p.log.SetStart(before); err != nil {
+	err := p.log.SetStart(before)
+	p.trimming.End()
+	if err != nil {
 		return isr.Trim{}, kafka.ErrKafkaStorageError
 	}
 	p.afterRemoval(going)

@@ -30,6 +30,9 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	if role == leads {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
+	if rollErr == nil && role == leads {
+		rollErr = p.log.RollForEviction(p.Tiered().localRetention(), now)
+	}
 	if rollErr == nil && (role == leads || !p.mu.following.cutting) {
 		rollErr = p.log.Ages().RollDeleted()
 	}
@@ -60,7 +63,7 @@ func (p *Partition) ResumeStable() error {
 // Expire deletes what the topic's retention no longer wants at a confirmed time, and never at or above the high
 // watermark. below is what Maintain found due before the confirmation: records that came since must not push others
 // over retention.bytes. Nor does it pass what is released, where groups are named. A follower deletes nothing of its own accord.
-// It waits for the disk.
+// A tiered partition only asks for its log start to be raised. It waits for the disk.
 func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset, released permit.Released) (Upkeep, error) {
 	at, err := confirmed.Time()
 	if err != nil {
@@ -68,12 +71,18 @@ func (p *Partition) Expire(confirmed permit.Confirmed, below kafka.Offset, relea
 	}
 	p.mu.Lock()
 	mayExpire, hw := p.mu.role == leads && p.mu.failed == nil, p.highLocked()
+	epoch := p.mu.epoch
 	p.mu.Unlock()
 	if !mayExpire {
 		return Upkeep{}, nil
 	}
+	if !p.Tiered().lockUntiered() {
+		p.Tiered().expireLocal(epoch, at, min(hw, below), released)
+		return Upkeep{}, nil
+	}
 	going := p.beforeRetention(at, min(hw, below), released)
 	deleted, retainErr := p.log.RetainReleased(at, min(hw, below), released)
+	p.trimming.End()
 	p.afterRemoval(going)
 	done, sweepErr := p.sweep(at, deleted)
 	return done, errors.Join(retainErr, sweepErr, p.ResumeStable())

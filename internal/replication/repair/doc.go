@@ -32,5 +32,6 @@
 //	elsewhere.go      the check whether the log of another replica reaches the missing offsets
 //	unrepairable.go   the check that no replica can repair a corrupt range
 //	losses.go         the entries in the loss ledger
+//	tier.go           lost records that the store of a tiered partition still has
 //	gaps.go           replacement of unrepairable ranges with gaps
 package repair

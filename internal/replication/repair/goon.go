@@ -37,6 +37,7 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 		}
 	}
 	g, reason := &lossRecorder{repairer: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
+	g.tier = tierOf(image, id)
 	p, _ := b.host.ByID(id.TopicID, id.Partition)
 	if p != nil {
 		return b.giveUp(ctx, p, state, g, do)
@@ -47,17 +48,17 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 	}
 	topic := image.TopicByID(id.TopicID)
 	settings, _ := policy.InForce(b.host.Settings(), topic) // reconcile reports the doubts
-	kept := log.Consent{Reason: log.Decision(b.o.Env.Clock.Now(), reason), Undecided: decision.Undecided}
+	kept := log.Consent{Reason: log.Decision(b.o.Env.Clock.Now(), reason), Undecided: decision.Undecided, Tier: g.tier}
 	lost, err := b.o.Dir.Salvage(topic.Dir(), id, b.host.LogConfig(&settings), kept, false)
 	if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
-		return askToDecide(lost.String(), err, do)
+		return askToDecide(g.describe(lost), err, do)
 	}
 	if err == nil {
-		switch e := b.elsewhere(ctx, id, state, lost); {
+		switch e := b.elsewhere(ctx, id, state, g.tier.Lacks(lost)); {
 		case e != nil && do:
 			return "", e
 		case e != nil:
-			return fmt.Sprintf("%s (%s)", lost, e.who()), nil
+			return fmt.Sprintf("%s (%s)", g.describe(lost), e.who()), nil
 		}
 	}
 	if err == nil && do {
@@ -74,11 +75,11 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 	}
 	if do {
 		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic.Name,
-			"partition", id.Partition, "lacks", lost.String(), "reason", reason)
+			"partition", id.Partition, "lacks", g.describe(lost), "reason", reason)
 		g.notifyNewStart(topic.Dir(), lost[0])
 		b.host.Reopen(id)
 	}
-	return lost.String(), nil
+	return g.describe(lost), nil
 }
 
 // askToDecide adds to what is missing that the operator has to choose, and refuses to go on before.
@@ -148,7 +149,7 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 	if len(wounds) > len(p.Log().Wounds()) {
 		caveat = " (intact batches between them are kept, at offsets that no checksum covers)"
 	}
-	text := lost.String() + caveat
+	text := g.describe(lost) + caveat
 	if e := b.elsewhere(ctx, p.ID(), state, lost); e != nil && len(e.Silent) > 0 {
 		e.Have = nil // they were asked for them, and have no good copy
 		if do {
@@ -169,12 +170,18 @@ func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state met
 	if !do {
 		return text, ctx.Err()
 	}
+	if start := g.tier.StartAfter(lost); start > 0 {
+		if err := p.Tiered().EvictBelow(start); err != nil {
+			return "", err
+		}
+	}
+	g.tier.Below = min(g.tier.Below, p.Log().Start()) // A gap that clients can read has to be in the loss ledger.
 	x := &gapWriter{lossRecorder: g, p: p, gapReason: log.Decision(b.o.Env.Clock.Now(), g.Reason)}
 	given, err := x.run(ctx)
 	if len(given) < 2 {
-		return given.String(), err
+		return g.describe(given), err
 	}
-	return given.String() + caveat, err
+	return g.describe(given) + caveat, err
 }
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.

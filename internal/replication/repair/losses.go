@@ -28,19 +28,21 @@ type lossRecorder struct {
 	level    meta.FeatureLevel
 	Decision
 	recorded log.Losses
+	tier     log.Tier
 }
 
 // covers reports whether the offsets may be dropped, which requires that they are in the loss ledger or that the
-// feature level has no ledger.
+// feature level has no ledger. Offsets that the store has are not lost.
 func (g *lossRecorder) covers(x log.Lost) bool {
-	return g.level < meta.LevelDeletion ||
+	x.From = max(x.From, g.tier.Below)
+	return g.level < meta.LevelDeletion || x.To <= g.tier.Below ||
 		slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
 }
 
 // commit writes to the loss ledger those ranges of `lost` that are not recorded yet, and then notifies the group
 // coordinators.
 func (g *lossRecorder) commit(ctx context.Context, lost log.Losses) error {
-	news := slices.DeleteFunc(slices.Clone(lost), g.covers)
+	news := slices.DeleteFunc(g.tier.Lacks(lost), g.covers)
 	if len(news) == 0 {
 		return ctx.Err()
 	}
@@ -71,8 +73,11 @@ func (g *lossRecorder) notifyGroups(lost log.Losses) {
 
 // notifyNewStart notifies the group coordinators if salvaging a log has raised its start offset past the first lost
 // range. Consumers then cannot read across that range. If the stored log start offset cannot be read, it is assumed
-// to have been raised.
+// to have been raised. A loss never raises the log start of a tiered partition.
 func (g *lossRecorder) notifyNewStart(dir string, first log.Lost) {
+	if g.tier.Exists {
+		return
+	}
 	if start, err := g.repairer.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
 		g.notifyGroups(log.Losses{{From: first.To, To: first.To}})
 	}

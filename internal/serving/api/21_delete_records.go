@@ -14,6 +14,7 @@ package api
 //     until the request times out. Kafka deletes up to the high watermark.
 //   - Nor does it pass a group of retention.groups: that is POLICY_VIOLATION, and COORDINATOR_NOT_AVAILABLE while the group
 //     cannot be asked. The tag Force overrules the groups.
+//   - The log start of a tiered partition is in the metadata, so its trims need a controller, also with Force.
 //   - Without Force, a trim waits until the controller has confirmed the settings: COORDINATOR_NOT_AVAILABLE while none answers.
 
 import (
@@ -161,11 +162,10 @@ func (t trimming) await(ctx context.Context, c clock.Clock) (kafka.Offset, kafka
 	if t.code != kafka.ErrNone {
 		return kafka.NoOffset, t.code
 	}
-	low := t.part.Log().Start()
 	for {
 		code := t.part.TrimOutcome(t.trim)
 		if code != kafka.ErrRequestTimedOut || !clock.Wait(ctx, c, startPause, nil) {
-			return low, code
+			return t.part.Offsets().LogStart, code
 		}
 	}
 }

@@ -167,7 +167,7 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	if !res.Range.Hollow { // some clients do not get past it, and would ask again at once, for ever
 		b.found.Bytes += n
 	}
-	b.left, b.sent = b.left-n, b.sent+n
+	b.left, b.sent = b.left-n-len(res.Producers), b.sent+n+len(res.Producers)
 	b.found.HasMore = b.found.HasMore || res.leavesRecords(w.From, f.visible(res.Offsets))
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
@@ -351,7 +351,8 @@ func (b *building) records(res partition.ReadResult) {
 func (b *building) partitionTags(res answered) {
 	n := 0
 	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone,
-		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0} {
+		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0,
+		len(res.Producers) > 0} {
 		if has {
 			n++
 		}
@@ -404,14 +405,21 @@ func (b *building) partitionTags(res answered) {
 		b.uv(8)
 		b.i64(int64(res.LacksUpTo))
 	}
+	if n := len(res.Producers); n > 0 {
+		length := binary.AppendUvarint(nil, uint64(n+1))
+		b.uv(producersTag)
+		b.uv(len(length) + n)
+		b.reply.buf = append(append(b.reply.buf, length...), res.Producers...)
+	}
 }
 
-// The tags of partition.ReadResult's KeepReserve, Dates, Blind and LacksUpTo.
+// The tags of partition.ReadResult's KeepReserve, Dates, Blind, LacksUpTo and Producers.
 const (
 	keepReserveTag = 102
 	datesTag       = 103
 	blindTag       = 104
 	lacksTag       = 105
+	producersTag   = 106
 )
 
 func (b *building) compaction(t compaction.PeerState) {

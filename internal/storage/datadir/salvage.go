@@ -60,6 +60,7 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, con
 	known := d.mu.points[o.Key]
 	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, PointLost: d.isPointLostLocked(o.Dir)}
 	d.mu.Unlock()
+	o.Tier = consent.Tier
 	if gone {
 		return d.beginWhereItEnded(o, replay, known.high, consent.Reason, do)
 	}
@@ -95,9 +96,18 @@ func (d *Dir) beginWhereItEnded(o log.Options, replay log.Replay, high kafka.Off
 	if err != nil {
 		return lost, err
 	}
-	l.NoteGivenUp(lost, reason)
-	if err := errors.Join(l.TruncatePrefix(end), l.Close()); err != nil {
+	l.NoteGivenUp(o.Tier.Lacks(lost), reason)
+	start := end
+	if o.Tier.Exists { // The log has to continue the store's records, so a gap takes the offsets in between.
+		start = min(end, o.Tier.Below)
+	}
+	if err := errors.Join(l.TruncatePrefix(start), l.Close()); err != nil {
 		return lost, err
+	}
+	if start < end {
+		if _, err := log.Salvage(o, log.Replay{RecoveryPoint: end}, reason, true); err != nil {
+			return lost, err
+		}
 	}
 	return lost, d.forgetUnread(o.Key)
 }

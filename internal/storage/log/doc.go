@@ -118,6 +118,7 @@
 //	skipped.go     counts of offsets without a record for a reader
 //	skipped_counts.go  what is remembered of them
 //	retain.go      retention, DeleteRecords
+//	tier.go        eviction, and what else differs for the log of a tiered partition
 //	age.go         how old a segment is, here and on the replicas that copy it
 //	appended.go    when the last record was appended, also after a crash
 //	truncate.go    TruncateSuffix

@@ -17,6 +17,7 @@ func Decision(at time.Time, reason string) string {
 type Consent struct {
 	Reason    string
 	Undecided Outcome // see Options
+	Tier      Tier    // see Options
 }
 
 // GivenUp lists by offset what operators have decided to go on without, here or at a leader

@@ -43,6 +43,8 @@ type Config struct {
 	Compacts   bool
 	Compaction compaction.Settings
 	CopyEnd    kafka.Offset // see compaction.View
+
+	evicts bool // the retention settings are those of a LocalRetention
 }
 
 // DefaultConfig has Kafka's defaults.
@@ -106,6 +108,8 @@ type Options struct {
 	ProducerBytes *atomic.Int64
 	// Undecided is for Salvage: what becomes of transactions whose markers may be lost, where no index knows.
 	Undecided Outcome
+	// Tier is for Salvage: what the store has of a tiered partition.
+	Tier Tier
 
 	mutant mutant // a planted fault; tests only
 }
@@ -200,9 +204,10 @@ type Log struct {
 		copied     []Dates // as they are stored; see Ages.Store
 		table      *producer.Table
 		// counted is this log's part of producerBytes, and dropped how many producers were forgotten since the table was last encoded.
-		counted int64
-		dropped int
-		windows []encodedWindow // encoded and not written yet
+		counted   int64
+		dropped   int
+		windows   []encodedWindow // encoded and not written yet
+		inherited *producer.Table // see InheritProducers
 		// sinceWindow counts the bytes appended since the table was last encoded.
 		sinceWindow int64
 		recent      recentBatches

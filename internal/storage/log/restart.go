@@ -7,7 +7,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
-	"holdfast/internal/storage/producer"
 )
 
 // RestartBelow empties the log and restarts it at the offset `to`, which must be below the log start offset. In
@@ -97,7 +96,8 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	if err := l.markDirty(0); err != nil {
 		return err
 	}
-	if err := l.storeBounds(b); err != nil {
+	table, err := l.storeBoundsAndTable(b)
+	if err != nil {
 		return err
 	}
 	next, err := l.openNew(to)
@@ -108,7 +108,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	gone := l.exchangeLocked(0, len(l.mu.segments), next)
 	l.mu.start, l.mu.end = to, to
 	l.mu.epochs, l.mu.windows = nil, nil
-	l.transactions.installLocked(producer.NewAt(to), nil)
+	l.transactions.installLocked(table, nil)
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(0)
 	l.mu.Unlock()

@@ -17,15 +17,17 @@ const (
 	BelowStart Reason = iota + 1 // DeleteRecords raised the log start above it
 	TooOld                       // retention.ms
 	TooMuch                      // retention.bytes
+	Evicted                      // local.retention.ms or local.retention.bytes; the store has the records
 )
 
 // String names the setting or request behind the reason.
 func (r Reason) String() string {
-	return [...]string{"", "log start", "retention.ms", "retention.bytes"}[r%4]
+	return [...]string{"", "log start", "retention.ms", "retention.bytes", "local retention"}[min(r, Evicted)]
 }
 
 func (r Reason) cause() permit.Cause {
-	return [...]permit.Cause{BelowStart: permit.BelowStart, TooOld: permit.RetentionMs, TooMuch: permit.RetentionBytes}[r]
+	return [...]permit.Cause{BelowStart: permit.BelowStart, TooOld: permit.RetentionMs, TooMuch: permit.RetentionBytes,
+		Evicted: permit.Evicted}[r]
 }
 
 // Deleted is a segment that Retain took out of the log.
@@ -140,6 +142,9 @@ func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kaf
 			d.Reason = TooMuch
 		default:
 			return out
+		}
+		if c.evicts && d.Reason != BelowStart {
+			d.Reason = Evicted
 		}
 		over -= s.size
 		out = append(out, d)

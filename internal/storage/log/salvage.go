@@ -33,6 +33,8 @@ type salvage struct {
 	next   kafka.Offset // everything below is settled
 	kept   bool         // there are records below next
 	rest   rest         // of the segment that is scanned
+	// isTiered is true if the store may have records below the log, so that a loss must not raise the log start.
+	isTiered bool
 }
 
 // Salvage says what acknowledged records the log in o.Dir lacks, and with do makes it open
@@ -43,10 +45,18 @@ func Salvage(o Options, replay Replay, reason string, do bool) (Losses, error) {
 	if lost, err := look.run(o, replay); err != nil || !do {
 		return lost, err
 	}
+	if start := o.Tier.StartAfter(look.losses); start > look.v.bounds.Start {
+		// The start rises before any gap is written, so that no crash leaves a gap in the place of stored records.
+		if err := look.evictBelow(start); err != nil {
+			return nil, fmt.Errorf("go on with log %s: %w", o.Dir, err)
+		}
+		_, err := Salvage(o, replay, reason, true)
+		return look.losses, err
+	}
 	if err := look.reapLosses(); err != nil {
 		return nil, fmt.Errorf("go on with log %s: %w", o.Dir, err)
 	}
-	x := &salvage{l: newLog(o), reason: reason, do: true, filled: look.filled, stale: look.stale}
+	x := &salvage{l: newLog(o), reason: reason, do: true, isTiered: o.Tier.Exists, filled: look.filled, stale: look.stale}
 	return x.run(o, replay)
 }
 
@@ -170,7 +180,7 @@ func (x *salvage) bridge(to kafka.Offset) error {
 	if _, err := x.l.grant(permit.RecordedLost, from, to); err != nil {
 		return err
 	}
-	if !x.kept { // the oldest are missing
+	if !x.kept && !x.isTiered { // the oldest are missing
 		return x.l.storeBounds(logfile.Bounds{Start: to, Cut: x.v.bounds.Cut})
 	}
 	for ; from < to; from = min(to, from.Add(math.MaxInt32)) { // so many fit into a segment

@@ -14,6 +14,7 @@ type Cause string
 const (
 	RetentionMs    Cause = "retention.ms"
 	RetentionBytes Cause = "retention.bytes"
+	Evicted        Cause = "evicted to the store" // by local.retention.ms or local.retention.bytes
 	Compaction     Cause = "compaction"
 	StartRaised    Cause = "log start raised"    // by a DeleteRecords request, or to follow the leader
 	BelowStart     Cause = "below the log start" // segments that consumers could not read any more
