@@ -37,6 +37,9 @@ type Tiering struct {
 // Evicts reports whether the settings let records leave the disks.
 func (t Tiering) Evicts() bool { return t.Enabled && !t.CopyDisabled }
 
+// DeletesEvicted reports whether the settings ask for the deletion of all evicted records.
+func (t Tiering) DeletesEvicted() bool { return !t.Enabled && t.DeleteOnDisable }
+
 func typedTiering(v map[string]Value) Tiering {
 	return Tiering{Enabled: v[RemoteStorageKey].Bool, CopyDisabled: v[RemoteCopyDisableKey].Bool, DeleteOnDisable: v[RemoteDeleteKey].Bool,
 		LocalMs: v[LocalRetentionMsKey].Int, LocalBytes: v[LocalRetentionBytesKey].Int}

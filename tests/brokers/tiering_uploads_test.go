@@ -91,6 +91,18 @@ func TestTiering_RecordsBecomeEvictableAfterAnotherBrokerHasReadThem(t *testing.
 	})
 }
 
+func TestTiering_ADedicatedControllerReadsForTheOnlyBroker(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newArchiveRig(t, 2, config.ArchiveSettleKey, "1000")
+		v.boxes[0].role, v.boxes[1].role = "broker", "controller"
+		v.begin()
+		v.call(archivecall.Call{Kind: archivecall.Init})
+		v.tieredTopic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 10)
+		v.makeEvictable("orders", 0, 10)
+	})
+}
+
 func TestTiering_EndsWhenNothingIsLeftInTheStoreAlone(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startTieredRig(t, 3)

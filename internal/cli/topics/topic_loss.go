@@ -88,6 +88,9 @@ func (a *App) allowLosses(ctx context.Context, changes map[string]plan.Change, y
 				all = append(all, loss)
 			}
 		}
+		if c := changes[topic]; c.Before.DeletesEvicted(c.Configs) {
+			all = append(all, "any records of "+display.Clean(topic)+" that were evicted to the store")
+		}
 		if p.Expiry.Records > 0 || p.Expiry.Unknown != nil {
 			all = append(all, ExpiryText(topic, p.Expiry))
 		}

@@ -62,6 +62,9 @@
 //     would be in force without it.
 //   - __consumer_offsets cannot be deleted or get more partitions, and keeps
 //     cleanup.policy=compact and durability=fsync.
+//   - A tiered topic gets its own cleanup.policy and durability, and replacing its settings keeps those of tiering and retention.
+//   - remote.storage.enable=false is accepted without remote.log.delete.on.disable=true, and only stops eviction.
+//     remote.log.copy.disable=true is accepted with any local retention.
 //   - A deleted topic keeps its files for topic.delete.retention.ms.
 //
 // # File map

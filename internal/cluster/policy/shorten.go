@@ -34,6 +34,9 @@ func DeletesMore(before, after config.Topic) (list []Change) {
 	if after.Unarchived && !before.Unarchived {
 		list = append(list, Change{config.ArchiveEnableKey, "true", "false"})
 	}
+	if after.Tiering.DeletesEvicted() && !before.Tiering.DeletesEvicted() {
+		list = append(list, Change{config.RemoteDeleteKey, "not in effect", "true"})
+	}
 	if len(before.Groups.Without(after.Groups)) > 0 {
 		list = append(list, Change{config.GroupsKey, string(before.Groups), string(after.Groups)})
 	}

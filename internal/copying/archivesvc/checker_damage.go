@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/protocol/kafka"
 )
 
 const (
@@ -146,7 +147,8 @@ func (c *checkerState) recheck(ctx context.Context) (bool, error) {
 // again.
 func (c *checkerState) takeHealed(ctx context.Context) (bool, error) {
 	var healed []meta.DamageKey
-	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.WalkIdle && len(lists) > 0 && len(healed) < damageBatch; {
+	isReading := c.readBack.plan != nil || c.readBack.Next != kafka.TopicIDPartition{} // A point may wait without being read.
+	for lists := c.s.checkers.healedLists; !isReading && len(lists) > 0 && len(healed) < damageBatch; {
 		healed = append(healed, <-lists)
 	}
 	if len(healed) == 0 {

@@ -47,6 +47,9 @@ func SettingsFrom(configs []kadm.Config) Settings {
 		if c.Key == config.GroupsMaxKey {
 			s.defaults[c.Key] = "-1"
 		}
+		if c.Key == config.RemoteStorageKey || c.Key == config.RemoteDeleteKey {
+			s.defaults[c.Key] = "false"
+		}
 		if c.Key == AgeKey { // The built-in default of retention.ms is not among the synonyms.
 			s.defaults[c.Key] = config.BuiltIn(config.RetentionMsKey)
 		}
@@ -241,4 +244,14 @@ func (s Settings) NewValue(c kadm.AlterConfig) (value string, ok bool) {
 func itemsOf(text string) []string {
 	v, _ := config.ParseValue(config.List, text) // Parsing a list never fails.
 	return v.List
+}
+
+// DeletesEvicted reports whether the changes make the brokers delete the records that a topic has evicted to the
+// store. That takes both remote.storage.enable=false and remote.log.delete.on.disable=true.
+func (s Settings) DeletesEvicted(changes []kadm.AlterConfig) bool {
+	switches := func(value func(string) string) config.Tiering {
+		return config.TieringSwitches(map[string]string{config.RemoteStorageKey: value(config.RemoteStorageKey),
+			config.RemoteDeleteKey: value(config.RemoteDeleteKey)})
+	}
+	return switches(s.after(changes)).DeletesEvicted() && !switches(s.after(nil)).DeletesEvicted()
 }
