@@ -42,6 +42,7 @@
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
 //	damaged_object.go, archive_verify.go, codec_damage.go  what is damaged in a backup, and how far it was read
+//	tier.go  the offsets of tiered partitions
 //	mirror.go           links, and the topics that they copy
 //	failback.go         the way back of a promoted topic
 //	omission.go         what the loss window of a standby does not hold for
