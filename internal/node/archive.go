@@ -22,11 +22,11 @@ func (n *Node) buildArchive() {
 		stores.Env.FS = n.o.Mounts
 	}
 	n.restorer = restoresvc.New(restoresvc.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
-		Mirrors: n.mirrors, Stores: stores, Schemas: n.schemas.service.AsBroker,
+		Mirrors: n.mirrors, Stores: stores, Schemas: n.schemas.service.AsBroker, Removals: n.notices,
 		Damaged: func(ctx context.Context, d restoresvc.Damage) { n.archiver.ReportRestoreDamage(ctx, d) }})
 	n.archiver = archivesvc.New(archivesvc.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
 		Groups: n.coord, Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
-		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
+		Removals: n.notices, Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
 	stores.Metadata = n.archiver
 }
 

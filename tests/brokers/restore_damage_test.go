@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/storage/objects"
@@ -21,6 +23,8 @@ func TestRestore_GoesOnAfterALostChunk(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startArchiveRig(t, 1)
 		v.backUpThreeChunks()
+		v.seek("billing", "orders", 2)
+		v.point()
 		want := slices.Delete(v.records("orders"), 3, 6)
 		w := v.successor("")
 		w.must(w.store.Remove(w.stored(".chunk")[1]))
@@ -38,6 +42,7 @@ func TestRestore_GoesOnAfterALostChunk(t *testing.T) {
 		if losses := w.ledger(); !strings.Contains(losses, "orders-0 offsets 3 to 5") {
 			t.Errorf("the ledger has %s", losses)
 		}
+		gapRig{w.flock, w.admin, kadm.NewClient(w.admin)}.wantMissed("billing", "records-given-up 3 to 5")
 	})
 }
 

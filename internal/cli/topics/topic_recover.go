@@ -43,6 +43,9 @@ directory "set-aside-...". Records that another replica may still have are never
 command names that replica's broker, and says what to do. The markers of transactions among the
 lost records are written again. If their index is lost too, the command asks for --undecided.
 
+Of a tiered topic, it also lists evicted records whose objects the store has lost, and can give them
+up. First try to put those objects back, as from older versions in the bucket.
+
 A partition without a leader recovers by itself as soon as enough replicas are back: wait for
 them if you can. Use this command only if their disks will never come back. It shows what each
 replica has, and what would be lost with it as leader. It changes nothing without --from,

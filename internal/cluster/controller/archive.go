@@ -140,28 +140,30 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 		p, exists := d.image.Partition(m.ID)
 		old := d.image.Manifest(m.ID)
 		isNext := exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old)
-		if isNext && !keepsDamage(old, m) && isWellFormed(m) && d.suitsTier(&m) {
+		if isNext && !keepsDamage(old, m, d.image.Tier(m.ID)) && isWellFormed(m) && d.suitsTier(&m) {
 			seen[m.ID] = true
 			d.emit(&m)
 			d.noteRewrite(old, &m)
+			d.noteRepair(old, &m)
 		}
 	}
 	return Reply{}, nil
 }
 
 // keepsDamage reports whether the new manifest m may still list an object that is known to be damaged. The previous
-// manifest `old` may be nil.
-func keepsDamage(old *meta.Manifest, m meta.Manifest) bool {
+// manifest `old` and `tier` may be nil. Evicted records are never uploaded anew, so for them the damage count alone
+// proves that the leader knew of the damage.
+func keepsDamage(old *meta.Manifest, m meta.Manifest, tier *meta.Tier) bool {
 	if old == nil {
 		return m.DamageCount != 0
 	}
-	return m.DamageCount != old.DamageCount || old.State == meta.Damaged && m.Whole != m.Version
+	return m.DamageCount != old.DamageCount || old.State == meta.Damaged && m.Whole != m.Version && !tier.MayHaveEvicted()
 }
 
 // isWellFormed reports whether all fields of the manifest are within the ranges that the metadata format can store.
 func isWellFormed(m meta.Manifest) bool {
 	return (m.State == meta.Following || m.State == meta.Excluded) && 0 <= m.Start && m.Start <= m.End &&
-		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0
+		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0 && m.Kept >= 0
 }
 
 func (c DistrustManifests) decide(d *decision) (Reply, error) {
@@ -170,9 +172,7 @@ func (c DistrustManifests) decide(d *decision) (Reply, error) {
 	}
 	for _, x := range c.Manifests {
 		if m := d.image.Manifest(x.ID); m != nil && mayList(m, x.Version) {
-			damaged := *m
-			damaged.State = meta.Damaged
-			d.emit(&damaged)
+			d.emit(distrusted(m, d.image.Tier(x.ID)))
 		}
 	}
 	return Reply{}, nil

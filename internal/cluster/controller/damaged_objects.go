@@ -87,7 +87,7 @@ func (c NoteDamage) decide(d *decision) (Reply, error) {
 		if m == nil {
 			m = d.image.Manifest(x.ID)
 		}
-		if next := withDamage(m, x, isNamed); next != nil {
+		if next := withDamage(m, d.image.Tier(x.ID), x, isNamed); next != nil {
 			changed[x.ID] = next
 			d.emit(next)
 		}
@@ -110,22 +110,41 @@ func isWellFormedDamage(f meta.DamagedObject) bool {
 // withDamage returns a copy of manifest m that is marked for repair, or nil if m is nil or does not list the
 // object. A leader can re-upload a single object only if the metadata lists it (`isNamed`); otherwise the whole
 // partition is uploaded again.
-func withDamage(m *meta.Manifest, x FoundDamage, isNamed bool) *meta.Manifest {
+func withDamage(m *meta.Manifest, tier *meta.Tier, x FoundDamage, isNamed bool) *meta.Manifest {
 	switch {
-	case m == nil || !mayList(m, x.Made), x.IsManifest() && x.Made != m.Version, !x.IsManifest() && x.To <= m.Start:
+	case m == nil, x.IsManifest() && x.Made != m.Version, !x.IsManifest() && x.To <= m.Start:
+		return nil
+	case m.State == meta.Damaged && tier.MayHaveEvicted(): // The new upload keeps the entries of evicted records.
+		return distrusted(m, tier)
+	case !mayList(m, x.Made):
 		return nil
 	case x.IsManifest() || !isNamed:
-		m = new(*m)
-		m.State = meta.Damaged
-	default:
-		m = new(*m)
-		m.State, m.DamageCount = meta.PartlyDamaged, m.DamageCount+1
+		return distrusted(m, tier)
+	}
+	return forRepair(m)
+}
+
+// forRepair returns a copy of manifest m whose leader has to look for damaged objects again.
+func forRepair(m *meta.Manifest) *meta.Manifest {
+	m = new(*m)
+	if m.DamageCount++; m.State == meta.Following {
+		m.State = meta.PartlyDamaged
+	}
+	return m
+}
+
+// distrusted returns a copy of manifest m that is marked for a new upload. `tier` may be nil; see keepsDamage.
+func distrusted(m *meta.Manifest, tier *meta.Tier) *meta.Manifest {
+	m = new(*m)
+	if m.State = meta.Damaged; tier != nil {
+		m.DamageCount++
 	}
 	return m
 }
 
 func newDamagedObject(a *meta.Archive, m *meta.Manifest, f meta.DamagedObject) *meta.DamagedObject {
 	f.Text, f.Version, f.Trace, f.First, f.Until = strings.ToValidUTF8(clip(f.Text), ""), 0, meta.Untraced, f.In.Number, f.In.Number+1
+	f.Loss, f.GivenUp = 0, meta.Attribution{} // Only NoteEvictedDamage and GiveUpEvicted set them.
 	if m != nil {
 		f.Version = m.Version
 	}
@@ -149,17 +168,24 @@ func (c SettleDamage) decide(d *decision) (Reply, error) {
 			continue
 		}
 		f := *old
-		if f.Trace, f.First, f.Until = x.Trace, x.First, x.Until; isInNoPoint(a, &f) {
+		if f.Trace, f.First, f.Until = x.Trace, x.First, x.Until; isInNoPoint(a, &f) && !d.image.IsLost(old) {
 			d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 		} else {
 			d.emit(&f)
 		}
 	}
+	var healed []*meta.DamagedObject
 	for _, key := range c.Healed {
 		if f := d.image.DamagedObject(key); f != nil && key != meta.DamageOverflow {
 			d.clearDamage(f)
+			healed = append(healed, f)
+			// The last repair could not look for damaged chunks in this list.
+			if m := d.image.Manifest(f.ID); m != nil && d.image.IsLost(f) && !f.IsChunk() {
+				d.emit(forRepair(m))
+			}
 		}
 	}
+	d.closeLosses(healed, "the damaged objects can be read again")
 	return Reply{}, nil
 }
 
@@ -188,7 +214,7 @@ func isInNoPoint(a *meta.Archive, f *meta.DamagedObject) bool {
 
 func (d *decision) removeExpiredDamage(a *meta.Archive) {
 	for f := range d.image.DamagedObjects() {
-		if isInNoPoint(a, f) {
+		if isInNoPoint(a, f) && !d.image.IsLost(f) {
 			d.emit(&meta.RemoveDamage{DamageKey: f.DamageKey})
 		}
 	}

@@ -123,6 +123,7 @@
 //	archive.go, restores.go  backups; restores
 //	restore_skips.go         the offsets that a restore gives up
 //	point_expiry.go, damaged_objects.go  which points expire; which are damaged
+//	evicted_damage.go    damaged objects whose records have left the disks
 //	tier_settings.go     which topics may be tiered, and the settings that tiered topics keep
 //	tier_start.go, tier_evictable.go, tier_end.go  the log start of tiered partitions; what may be evicted; the end of tiering
 //	failback.go          the way back of promoted topics: closing, ending, opening again

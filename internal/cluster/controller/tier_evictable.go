@@ -90,7 +90,7 @@ func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPa
 		return "the partition's history is read from another cluster's restore point; see `holdfast archive claim`"
 	case m == nil || m.State == meta.Excluded || m.Size == 0:
 		return "no records of the partition are uploaded yet"
-	case m.State != meta.Following || image.DamagedObject(meta.DamageOverflow) != nil:
+	case m.State != meta.Following || image.DamagedObject(meta.DamageOverflow) != nil || len(image.LostObjectsOf(id)) > 0:
 		return "the backup has damaged objects; see `holdfast archive status`"
 	case p.Forced.LostAt() > m.Epoch:
 		return "the partition has not been uploaded since its forced recovery"

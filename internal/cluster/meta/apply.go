@@ -167,7 +167,7 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
-	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2:
+	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2, kind == KindFlaw && version > 1:
 		return LevelTiering
 	case kind >= KindAddedPartitions:
 		return LevelGuards

@@ -105,6 +105,9 @@ type Manifest struct {
 	OldestAge kafka.Timestamp `json:"OldestAge,omitzero"`
 	// Chunks estimates the number of listed chunks, by counting each page as full. It is 0 if OldestAge is 0.
 	Chunks int64 `json:"Chunks,omitzero"`
+	// Kept is the offset below which a tiered partition has kept its chunks at the last Break, or at the last claim of
+	// the archive. From Kept on, older chunks may have other records.
+	Kept kafka.Offset `json:"Kept,omitzero"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of

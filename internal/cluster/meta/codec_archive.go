@@ -42,7 +42,7 @@ func (x *Restore) version() uint8 {
 }
 
 func (m *Manifest) version() uint8 {
-	if m.OldestAge != 0 {
+	if m.OldestAge != 0 || m.Kept != 0 {
 		return 3
 	}
 	if m.DamageCount > 0 {
@@ -72,7 +72,7 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindWalk:
 		return decodeWalk(r)
 	case KindFlaw:
-		return decodeDamagedObject(r)
+		return decodeDamagedObject(version, r)
 	case KindRemoveFlaw:
 		return &RemoveDamage{decodeDamageKey(r)}
 	case KindRemovePoint:
@@ -117,7 +117,7 @@ func (m *Manifest) body(dst []byte) []byte {
 		dst = appendNaturals(dst, m.DamageCount)
 	}
 	if m.version() >= 3 {
-		dst = appendNaturals(bin.AppendVarlong(dst, int64(m.OldestAge)), m.Chunks)
+		dst = appendNaturals(bin.AppendVarlong(dst, int64(m.OldestAge)), m.Chunks, int64(m.Kept))
 	}
 	return dst
 }
@@ -132,7 +132,7 @@ func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 		m.DamageCount = natural(r)
 	}
 	if version >= 3 {
-		m.OldestAge, m.Chunks = timestamp(r), natural(r)
+		m.OldestAge, m.Chunks, m.Kept = timestamp(r), natural(r), kafka.Offset(natural(r))
 	}
 	if r.OK() && (m.version() != version || m.State == PartlyDamaged && m.DamageCount == 0) {
 		r.Fail(errValue)

@@ -16,9 +16,15 @@ func (*DamagedObject) Kind() Kind { return KindFlaw }
 // Kind implements Record.
 func (*RemoveDamage) Kind() Kind { return KindRemoveFlaw }
 
-func (*Walk) version() uint8          { return 1 }
-func (*DamagedObject) version() uint8 { return 1 }
-func (*RemoveDamage) version() uint8  { return 1 }
+func (*Walk) version() uint8         { return 1 }
+func (*RemoveDamage) version() uint8 { return 1 }
+
+func (f *DamagedObject) version() uint8 {
+	if f.Loss != 0 {
+		return 2
+	}
+	return 1
+}
 
 func appendPartitionID(dst []byte, id kafka.TopicIDPartition) []byte {
 	return appendNaturals(bin.AppendUUID(dst, id.TopicID), int64(id.Partition))
@@ -62,14 +68,32 @@ func (f *DamagedObject) body(dst []byte) []byte {
 	dst = appendNaturals(dst, int64(f.Size), int64(f.Sum), int64(f.From), int64(f.To), int64(f.Blocks))
 	dst = bin.AppendString(bin.AppendString(dst, f.Cause, true), f.Text, true)
 	dst = appendNaturals(bin.AppendVarlong(dst, int64(f.Found)), f.Version)
-	return appendNaturals(f.In.append(dst), int64(f.Trace), f.First, f.Until)
+	dst = appendNaturals(f.In.append(dst), int64(f.Trace), f.First, f.Until)
+	if f.Loss == 0 {
+		return dst
+	}
+	if dst = bin.AppendBool(appendNaturals(dst, f.Loss), f.IsGivenUp()); !f.IsGivenUp() {
+		return dst
+	}
+	dst = bin.AppendString(bin.AppendVarlong(dst, int64(f.GivenUp.At)), string(f.GivenUp.By), true)
+	return bin.AppendString(dst, f.GivenUp.Reason, true)
 }
 
-func decodeDamagedObject(r *bin.Reader) *DamagedObject {
-	return &DamagedObject{DamageKey: decodeDamageKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+func decodeDamagedObject(version uint8, r *bin.Reader) *DamagedObject {
+	f := &DamagedObject{DamageKey: decodeDamageKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
 		From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Blocks: int(bounded(r, math.MaxInt32)),
 		Cause: text(r, textMax), Text: text(r, textMax), Found: timestamp(r), Version: natural(r),
 		In: decodePointID(r), Trace: readEnum(r, Bounded), First: natural(r), Until: natural(r)}
+	if version < 2 {
+		return f
+	}
+	if f.Loss = natural(r); flag(r) {
+		f.GivenUp = Attribution{At: timestamp(r), By: kafka.Principal(text(r, textMax)), Reason: text(r, textMax)}
+	}
+	if r.OK() && f.Loss == 0 {
+		r.Fail(errValue)
+	}
+	return f
 }
 
 func (f *RemoveDamage) body(dst []byte) []byte { return f.DamageKey.append(dst) }

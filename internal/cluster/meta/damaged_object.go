@@ -3,6 +3,7 @@ package meta
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"strings"
 
 	"holdfast/internal/platform/ordered"
@@ -63,6 +64,38 @@ type DamagedObject struct {
 	Trace Trace   `json:"Trace"`
 	First int64   `json:"First"`
 	Until int64   `json:"Until"` // First and Until are restore point numbers in the generation of In.
+
+	// Loss is set while a tiered partition's manifest lists the object, and the leader's log cannot replace it. It is the
+	// number of the entry in the loss ledger. GivenUp is an operator's decision to go on without the object's records,
+	// or zero. Both require LevelTiering.
+	Loss    int64       `json:"Loss,omitzero"`
+	GivenUp Attribution `json:"-"`
+}
+
+// IsGivenUp reports whether an operator has decided to go on without the object's records.
+func (f *DamagedObject) IsGivenUp() bool { return f.GivenUp != Attribution{} }
+
+// OffsetsIn returns the offsets of a tiered partition that the damaged object makes unreadable in the store. For a
+// manifest, these are all offsets that may be evicted.
+func (f *DamagedObject) OffsetsIn(t *Tier) (from, to kafka.Offset) {
+	if f.IsManifest() {
+		return t.Start, t.Evictable
+	}
+	return max(f.From, t.Start), f.To
+}
+
+// IsLost reports whether the damaged object has the only copy of records that clients may still ask for.
+func (i *Image) IsLost(f *DamagedObject) bool {
+	if f.Loss == 0 || !i.Tier(f.ID).MayHaveEvicted() {
+		return false
+	}
+	from, to := f.OffsetsIn(i.Tier(f.ID))
+	return from < to
+}
+
+// LostObjectsOf returns the partition's damaged objects for which IsLost is true.
+func (i *Image) LostObjectsOf(id kafka.TopicIDPartition) []*DamagedObject {
+	return slices.DeleteFunc(i.DamagedObjectsOf(id), func(f *DamagedObject) bool { return !i.IsLost(f) })
 }
 
 // IsChunk reports whether the object holds record batches, as opposed to a list of other objects.

@@ -84,3 +84,19 @@ func TestSoundness(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedObject_ALossWaitsForItsLevel(t *testing.T) {
+	f := soundSamples()["flaw"].(*meta.DamagedObject)
+	for _, f.GivenUp = range []meta.Attribution{{}, {At: 7, By: "User:ann", Reason: "gone"}} {
+		f.Loss = 300
+		back, err := meta.DecodeRecords(meta.AppendRecords(nil, []meta.Record{f}))
+		if err != nil || *back[0].(*meta.DamagedObject) != *f {
+			t.Errorf("got %+v, %v", back, err)
+		}
+	}
+	i, _ := archived(t)
+	i, _ = mustApply(t, i, 2, &meta.FeatureLevelRecord{Level: meta.LevelTiering - 1})
+	if _, _, err := i.Apply(3, []meta.Record{f}); err == nil {
+		t.Error("the record does not wait for its level")
+	}
+}

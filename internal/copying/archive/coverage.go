@@ -73,7 +73,7 @@ func (c Coverage) Evaluate(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partit
 	start := c.start(m)
 	p = Partition{From: start, To: start}
 	if m != nil {
-		p.Version, p.Manifest, p.Break = m.Version, ObjectOf(m), m.Break
+		p.Version, p.Manifest, p.Break, p.Kept = m.Version, ObjectOf(m), m.Break, m.Kept
 		// The log has diverged since the restore point began, so the recorded start offset may belong to the old
 		// log.
 		if p.From = max(start, m.Start); m.Break != breakOf(c.Before) {

@@ -116,6 +116,8 @@ type Partition struct {
 	Evictable kafka.Offset `json:"evictable,omitzero"`
 	// OldestAge is the meta.Manifest.OldestAge of a tiered partition.
 	OldestAge kafka.Timestamp `json:"oldest_age,omitzero"`
+	// Kept is meta.Manifest.Kept.
+	Kept kafka.Offset `json:"kept,omitzero"`
 	// MatchesLog is true for a tiered partition whose leader's log had the same records as the manifest.
 	MatchesLog bool `json:"matches_log,omitzero"`
 }

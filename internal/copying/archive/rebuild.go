@@ -15,18 +15,19 @@ import (
 // failed uploads, and those with other records at the same offsets from before a forced recovery.
 type LostList struct {
 	From, To kafka.Offset
-	// Version is the manifest version in the list's name, and Break is meta.Manifest.Break.
+	// Version is the manifest version in the list's name. Break and Kept are those of meta.Manifest.
 	Version, Break int64
+	Kept           kafka.Offset
 }
 
-// FirstVersion returns the lowest manifest version whose chunks have the same records as the list.
+// FirstVersion returns the lowest manifest version whose chunks have the same records as the list, at any offset.
 func (l LostList) FirstVersion() int64 {
 	return max(l.Break, l.Version/meta.VersionsPerGeneration*meta.VersionsPerGeneration+1)
 }
 
 // MayHaveListed reports whether the list may have had the chunk `e`.
 func (l LostList) MayHaveListed(e Entry) bool {
-	return l.FirstVersion() <= e.Version() && e.Version() <= l.Version && e.To > l.From && e.To <= l.To
+	return (l.FirstVersion() <= e.Version() || e.To <= l.Kept) && e.Version() <= l.Version && e.To > l.From && e.To <= l.To
 }
 
 // Version returns the manifest version for which the entry's object was uploaded, or 0 for a hole.

@@ -80,3 +80,14 @@ func FuzzFindFooter(f *testing.F) {
 		}
 	})
 }
+
+func TestRebuild_KeepsTheEvictedChunksFromBeforeARecovery(t *testing.T) {
+	old := &meta.Manifest{Version: generationTwo + 2, State: meta.Following, End: 20, Size: 1, OldestAge: 1}
+	task := archive.NextTask(old, archive.LogState{Stable: 15, End: 15, LocalStart: 10, Evictable: 10}, archive.UploadTarget{}, true, 1)
+	m := task.Manifest(old.ID, old.Version+1, old, 1)
+	lost := archive.LostList{To: 30, Version: m.Version + 1, Break: m.Break, Kept: m.Kept}
+	got := lost.Rebuild(nil, chunksOf(t, "1:0-10 2:10-20 4:20-30"))
+	if len(got) != 3 || got[0].Version() != generationTwo+1 || !got[1].IsHole() {
+		t.Errorf("after %+v: got %+v", m, got)
+	}
+}

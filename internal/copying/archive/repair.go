@@ -35,6 +35,24 @@ func RepairOf(m *meta.Manifest, damaged []*meta.DamagedObject) (r Repair, names 
 	return r, names
 }
 
+// RepairOfTiered is RepairOf for a partition whose leader has evicted the records below `localStart`. Such a manifest
+// outlasts new uploads, and may list any of the damaged objects.
+func RepairOfTiered(m *meta.Manifest, damaged []*meta.DamagedObject, localStart kafka.Offset) (r Repair, names []string) {
+	// Only uploads need a backoff. A loss must be reported at once.
+	if r, _ = RepairOf(m, damaged); r.From < localStart {
+		r.DueAt = 0
+	}
+	for _, f := range damaged {
+		if f.To > m.Start {
+			r.From, names = min(r.From, f.From), append(names, f.Name)
+		}
+	}
+	return r, names
+}
+
+// KeepsEvicted reports whether the task's manifest may have the only copy of some records.
+func (t Task) KeepsEvicted() bool { return t.Log.mayHaveEvicted() }
+
 func repairDueAt(f *meta.DamagedObject, all []*meta.DamagedObject) kafka.Timestamp {
 	times := 0
 	for _, other := range all {

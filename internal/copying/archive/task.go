@@ -199,5 +199,10 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 	if !t.Log.Matches {
 		next.Break = version
 	}
+	if t.Action == Extend {
+		if next.Kept = m.Kept; next.Break == version || m.Version/meta.VersionsPerGeneration != version/meta.VersionsPerGeneration {
+			next.Kept = t.From
+		}
+	}
 	return next
 }

@@ -113,6 +113,9 @@ type ReadBackStatus struct {
 	DamageCount   int              `json:"flaws"`
 	Uncounted     bool             `json:"uncounted,omitzero"`
 	Damage        []PartitionError `json:"damage,omitzero"`
+	// LostCount counts the damaged objects that have the only copy of evicted records, and Lost lists the first few.
+	LostCount int              `json:"lost_objects,omitzero"`
+	Lost      []PartitionError `json:"lost,omitzero"`
 }
 
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may

@@ -2,6 +2,7 @@ package archivestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"holdfast/internal/cluster/meta"
@@ -25,11 +26,14 @@ func (c *Cursor) orRebuilt(ctx context.Context, e archive.Entry, damage error) (
 		return archive.ChunkList{}, damage
 	}
 	r := listRebuilder{a: c.a, id: c.id,
-		lost: archive.LostList{From: max(e.From, c.part.From), To: e.To, Version: e.Version(), Break: c.part.Break}}
+		lost: archive.LostList{From: max(e.From, c.part.From), To: e.To, Version: e.Version(), Break: c.part.Break, Kept: c.part.Kept}}
 	if e.Object == c.part.Manifest {
 		r.before = c.point
 	}
 	chunks, err := r.rebuild(ctx)
+	if errors.Is(err, errContested) {
+		return archive.ChunkList{}, fmt.Errorf("%w, and is not rebuilt, because %v", damage, err)
+	}
 	if err != nil {
 		return archive.ChunkList{}, err
 	}

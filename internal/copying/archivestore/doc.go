@@ -24,6 +24,7 @@
 //	upload.go           uploading a leader's chunks and manifest
 //	upload_tier.go      the ages in a manifest, and keeping the entries of evicted records
 //	repair.go           uploading damaged chunks and pages again
+//	repair_evicted.go   repairing objects whose records have left the disks
 //	cursor.go           reading the records of a partition
 //	cursor_ahead.go     reading several small chunks at once
 //	cursor_damage.go    reading on although an object is damaged

@@ -3,6 +3,7 @@ package archivestore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -22,6 +23,9 @@ const (
 	footersAtOnce = 16 * readsAtOnce
 )
 
+// errContested means that two clusters have written chunks with the same versions. Nothing in a chunk tells who wrote it.
+var errContested = errors.New("two clusters have written to the archive under the same claim")
+
 // listRebuilder replaces a manifest or page that cannot be read. It only reads the store.
 type listRebuilder struct {
 	a    Archive
@@ -38,9 +42,8 @@ func (r listRebuilder) rebuild(ctx context.Context) ([]archive.Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Two clusters have written chunks with the same versions, and nothing in a chunk tells who wrote it.
 	if roll.IsContested(r.lost.Version / meta.VersionsPerGeneration) {
-		return r.lost.Rebuild(nil, nil), nil
+		return nil, errContested
 	}
 	listed, listedVersion, err := r.earlierChunks(ctx)
 	if err != nil {
@@ -53,8 +56,8 @@ func (r listRebuilder) rebuild(ctx context.Context) ([]archive.Entry, error) {
 	var unread, found []archive.Entry
 	for _, x := range stored {
 		e := archive.Entry{Object: archive.Object{Name: x.Name, Size: int(x.Size)}}
-		if v := e.Version(); strings.HasSuffix(x.Name, archive.KindChunk) && v > listedVersion && v >= r.lost.FirstVersion() &&
-			v <= r.lost.Version {
+		if v := e.Version(); strings.HasSuffix(x.Name, archive.KindChunk) && v > listedVersion && v <= r.lost.Version &&
+			(v >= r.lost.FirstVersion() || r.lost.Kept > r.lost.From) {
 			unread = append(unread, e)
 		}
 	}
@@ -150,7 +153,7 @@ func (a Archive) describeChunk(ctx context.Context, dir string, o archive.Object
 	if err != nil {
 		return archive.Entry{}, a.corruptError(name, err)
 	}
-	e.Name, e.To = o.Name, piece.End
+	e.Name, e.To, e.MaxTimestamp = o.Name, piece.End, latestOf(blocks)
 	return e, nil
 }
 

@@ -2,6 +2,7 @@ package archivestore
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 
@@ -34,7 +35,14 @@ func (u *Upload) repair(ctx context.Context) (err error) {
 // any of its chunks is damaged.
 func (u *Upload) repairPage(ctx context.Context, e archive.Entry) (archive.Entry, error) {
 	entries := []archive.Entry{e}
-	if !u.isDamaged(e) {
+	if u.isDamaged(e) && (u.isEvicted(e) || u.Evicted.known(e) != nil) {
+		var err error
+		if entries, err = u.pageChunks(ctx, e, e.To); errors.Is(err, ErrEvictedLost) {
+			return e, nil
+		} else if err != nil {
+			return e, err
+		}
+	} else if !u.isDamaged(e) {
 		if e.To <= u.Task.Log.Repair.From {
 			return e, nil
 		}
@@ -45,6 +53,9 @@ func (u *Upload) repairPage(ctx context.Context, e archive.Entry) (archive.Entry
 		entries = page.Chunks
 	}
 	chunks, err := u.repairEntries(ctx, entries)
+	if errors.Is(err, ErrEvictedLost) {
+		return e, nil
+	}
 	if err != nil {
 		return e, err
 	}
@@ -60,7 +71,7 @@ func (u *Upload) repairEntries(ctx context.Context, entries []archive.Entry) (al
 			all = append(all, e)
 			continue
 		}
-		chunks, err := u.uploadAgain(ctx, e)
+		chunks, err := u.replaceChunk(ctx, e)
 		if err != nil {
 			return nil, err
 		}
@@ -74,7 +85,7 @@ func (u *Upload) repairEntries(ctx context.Context, entries []archive.Entry) (al
 func (u *Upload) uploadAgain(ctx context.Context, e archive.Entry) ([]archive.Entry, error) {
 	part := u.parts[e.Name]
 	if part == nil {
-		from := max(e.From, u.list.Start)
+		from := max(e.From, u.Task.Start)
 		part = &Upload{Archive: u.Archive, Replica: u.Replica, Previous: u.Previous, Next: u.Next, Rand: u.Rand, Buffers: u.Buffers,
 			ChunkBytes: u.ChunkBytes, PageChunks: math.MaxInt, limit: e.To,
 			Task: archive.Task{Action: archive.Extend, Start: from, From: from, Floor: e.To, Log: u.Task.Log}}

@@ -67,6 +67,7 @@ type Upload struct {
 	Previous     *meta.Manifest // Previous is the partition's current manifest, or nil.
 	Next         meta.Manifest  // Next is the new manifest's record, as prepared by archive.Task.Manifest.
 	DamagedNames []string       // DamagedNames are the objects to replace; see archive.RepairOf.
+	Evicted      EvictedRepair
 	Rand         env.Rand
 	Buffers      *Buffers
 	// ChunkBytes and PageChunks, if not zero, override the constants of the same names in package archive. Tests
@@ -190,12 +191,13 @@ func (u *Upload) begin(ctx context.Context) error {
 	if t.Action != archive.Extend || t.Start == t.From {
 		return nil
 	}
-	l, err := u.Archive.readManifest(ctx, u.dir(), archive.ObjectOf(u.Previous))
+	u.Evicted.Lost, u.Evicted.Gaps = nil, nil
+	l, err := u.previousList(ctx)
 	if err != nil {
 		return err
 	}
 	u.list, u.oldestAge = l.From(t.Start), 0
-	if t.Start == l.Start {
+	if t.Start == u.Previous.Start && u.Previous.State != meta.Damaged {
 		u.oldestAge = u.Previous.OldestAge
 	}
 	if err := u.cutList(ctx, t.From); err != nil {
@@ -205,7 +207,7 @@ func (u *Upload) begin(ctx context.Context) error {
 		return err
 	}
 	if len(u.list.Pages) > 0 && t.Start > l.Start {
-		first, err := u.readPage(ctx, u.dir(), u.list.Pages[0], t.Start)
+		first, err := u.firstChunks(ctx)
 		if u.list.Pages[0].Bytes = first.Bytes(); err == nil {
 			u.oldestAge = first.Chunks[0].Age
 		}
@@ -259,11 +261,13 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u.Task.MayMissTombstone(u.end, result.Told, result.Offsets.LogEnd) {
+	// A tiered partition is not compacted any more, and no new upload could take the place of this repair.
+	mayBeCompacted := u.limit == 0 || !u.Task.KeepsEvicted()
+	if mayBeCompacted && u.Task.MayMissTombstone(u.end, result.Told, result.Offsets.LogEnd) {
 		return ErrLogChanged
 	}
 	// Compaction may have removed records from the range that is being repaired.
-	if u.limit > 0 && min(result.Told.SupersedeEnd, result.Offsets.LogEnd) > u.Task.From {
+	if mayBeCompacted && u.limit > 0 && min(result.Told.SupersedeEnd, result.Offsets.LogEnd) > u.Task.From {
 		return ErrLogChanged
 	}
 	hasRead := len(f.Batches) > 0

@@ -46,7 +46,7 @@ func (u *Upload) date(ctx context.Context, m *meta.Manifest) error {
 	case len(u.list.Pages) == 0:
 		u.oldestAge = u.list.Chunks[0].Age
 	case u.oldestAge == 0:
-		first, err := u.readPage(ctx, u.dir(), u.list.Pages[0], u.list.Start)
+		first, err := u.firstChunks(ctx)
 		if err != nil {
 			return err
 		}
@@ -66,11 +66,11 @@ func (u *Upload) cutList(ctx context.Context, end kafka.Offset) error {
 	if i := slices.IndexFunc(l.Pages, func(e archive.Entry) bool { return e.To > end }); i >= 0 {
 		cut := l.Pages[i]
 		if l.Pages, l.Chunks = l.Pages[:i], nil; cut.From < end {
-			page, err := u.readPage(ctx, u.dir(), cut, l.Start)
+			chunks, err := u.pageChunks(ctx, cut, end)
 			if err != nil {
 				return err
 			}
-			l.Chunks = page.Chunks
+			l.Chunks = chunks
 		}
 	}
 	if l.Chunks = slices.DeleteFunc(l.Chunks, func(e archive.Entry) bool { return e.To > end }); l.End() != end {

@@ -50,6 +50,7 @@
 //	reader.go             a broker reads objects back, within its rate limits
 //	yield.go              pausing the read-back while restores run
 //	audit.go              a leader compares its manifests with a directory listing
+//	evicted_damage.go     damaged objects whose records have left the disks
 //	damage.go             recording damaged objects in the metadata
 //	read_damage.go        damage that a read of evicted records has found
 //	point_health.go       reporting what was read back and what was found

@@ -55,6 +55,7 @@ func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timest
 			r.Damage = append(r.Damage, archivestore.DamageError(f))
 		}
 	}
+	addLostObjects(image, r)
 	return r
 }
 

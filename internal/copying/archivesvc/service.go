@@ -50,6 +50,8 @@ type Options struct {
 	Send     peer.Send
 	// Clean asks the log cleaner to check a replica again, after an upload has stopped holding its tombstones.
 	Clean func(*partition.Partition)
+	// Removals is told of evicted records that an operator has given up.
+	Removals partition.Listener
 	// Faults enables deliberate bugs. It is zero except in tests.
 	Faults Faults
 }

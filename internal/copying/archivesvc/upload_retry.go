@@ -114,6 +114,10 @@ func (u *uploader) noteFailure(ctx context.Context, d *pendingUpload, err error,
 		why = objects.Errorf(logChanged, "%v", err)
 	case isOfLog:
 		why = objects.Errorf(archivecall.Unreadable, "%v", err)
+	case errors.Is(err, errNotReported):
+		why = objects.Errorf(archivecall.Retriable, "%v", err)
+	case errors.Is(err, archivestore.ErrEvictedLost):
+		why = objects.Errorf(objects.Missing, "nothing is uploaded: %v", err)
 	case archivestore.IsDamage(err) && d.Previous != nil:
 		u.s.requestRepair(ctx, d.claim, d.Previous, err)
 	case u.blamesStore(id):

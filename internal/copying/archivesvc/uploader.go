@@ -112,7 +112,11 @@ func (s *Service) viewOf(image *meta.Image, state meta.Partition) (x partitionVi
 		x.log, leads = archivestore.LogStateOf(x.replica, state, x.manifest)
 		x.log = x.log.WithTier(image, state, s.clusterTime())
 	}
-	if x.manifest != nil && x.manifest.State == meta.PartlyDamaged {
+	switch {
+	case x.manifest == nil || x.manifest.State == meta.Following:
+	case image.Tier(idOf(state)).MayHaveEvicted():
+		x.log.Repair, x.damaged = archive.RepairOfTiered(x.manifest, image.DamagedObjectsOf(idOf(state)), x.log.LocalStart)
+	case x.manifest.State == meta.PartlyDamaged:
 		x.log.Repair, x.damaged = archive.RepairOf(x.manifest, image.DamagedObjectsOf(idOf(state)))
 	}
 	return x, leads
@@ -219,8 +223,11 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archivestore.Upload, con
 	if !works || !leads || task.Action == archive.NoAction {
 		return nil, controller.Claim{}
 	}
+	evicted := archivestore.EvictedRepair{Known: image.LostObjectsOf(id),
+		NextPoint: meta.PointID{Generation: of.Generation, Number: of.NextPoint}}
 	return &archivestore.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
-		DamagedNames: x.damaged, Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
+		DamagedNames: x.damaged, Evicted: evicted,
+		Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
 }
 
 func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
@@ -237,6 +244,9 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 		var unstored error
 		m, unstored = d.End(ctx)
 		isStored = unstored == nil
+	}
+	if unreported := u.s.reportEvicted(ctx, d, isStored); unreported != nil {
+		err, isStored = unreported, false
 	}
 	u.noteStored(d, d.Stored-before, err)
 	u.s.orphans.discard(d.claim, id, d.Failed)

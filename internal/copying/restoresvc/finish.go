@@ -183,6 +183,7 @@ func (s *Service) end(ctx context.Context, point *archivestore.ChosenPoint, x re
 			return err
 		}
 	}
+	s.tellGroupsOfSkipped(r)
 	if _, err := submit(ctx, command); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	Mirrors *mirrorsvc.Service
 	Stores  *archivestore.Stores
 	Schemas schemacopy.Registry
+	// Removals is told of the offsets that a restore has given up.
+	Removals partition.Listener
 	// Damaged is called when a restore cannot read an object, and again on every retry.
 	Damaged func(ctx context.Context, d Damage)
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
 )
 
@@ -95,6 +96,16 @@ func (l *pointFetcher) gap(from, to kafka.Offset) (archivestore.Piece, error) {
 	batch, end, err := archive.GapBatch(from, to,
 		fmt.Sprintf("%s damaged in point %s", timeText(l.restore.Began), l.restore.Point))
 	return archivestore.Piece{Batches: batch, End: end}, err
+}
+
+// tellGroupsOfSkipped has the coordinators record the skipped ranges as missed, for the groups whose restored offsets
+// lie before them.
+func (s *Service) tellGroupsOfSkipped(r *meta.Restore) {
+	for _, x := range r.Skipped {
+		if s.o.Removals.Listens() {
+			s.o.Removals.Removed(partition.Removal{ID: x.ID, From: x.From, To: x.To, IsLoss: true})
+		}
+	}
 }
 
 // addSkipped adds the ranges that the restore `r` has given up to its status.

@@ -28,6 +28,7 @@ const (
 	Unscrubbed    objects.Cause = "unscrubbed"
 	Yielding      objects.Cause = "yielding"
 	Damaged       objects.Cause = "damaged"
+	EvictedLost   objects.Cause = "evicted-lost"
 )
 
 // Finding is one problem with backups or restores, with its severity, cause and suggested fix.

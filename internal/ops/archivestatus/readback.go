@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -21,6 +22,9 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 	r := s.Reading
 	if r == nil {
 		return nil
+	}
+	if r.LostCount > 0 {
+		all = append(all, lostFinding(r))
 	}
 	if r.DamageCount > 0 || r.Uncounted {
 		all = append(all, damageFinding(r))
@@ -52,6 +56,14 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 			Fix: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
 	}
 	return all
+}
+
+func lostFinding(r *archivecall.ReadBackStatus) Finding {
+	first := r.Lost[0]
+	return Finding{Severity: trouble.Problem, Cause: EvictedLost,
+		Text: "the store has lost the only copy of records, and their readers wait: " + DamageText(r.Lost, r.LostCount),
+		Fix: fmt.Sprintf("Put the objects back, as from older versions in the bucket, and readers go on. If they are gone for good, "+
+			"`%s` shows what is lost, and can give it up.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))}
 }
 
 func damageFinding(r *archivecall.ReadBackStatus) Finding {

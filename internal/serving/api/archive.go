@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
 )
 
@@ -21,6 +22,7 @@ import (
 type Archiver interface {
 	Handle(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) archivecall.Reply
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
+	GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error)
 }
 
 // callArchive handles a backup or restore call. Every call except the preview of expiring restore points requires

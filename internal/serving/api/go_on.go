@@ -35,7 +35,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		case wire.UndecidedCommit:
 			decision.Undecided, detail = log.Commit, "undecided=commit "+detail
 		}
-		what, err := a.goOnUnlessKept(ctx, id, decision, !f.ValidateOnly)
+		what, err := a.goOnInBothTiers(ctx, id, decision, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
 		case errors.Is(err, broker.ErrNothingMissing):
@@ -53,6 +53,29 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		answer.ErrorCode = int16(kafka.ErrNone)
 		return answer
 	})
+}
+
+// goOnInBothTiers goes on without the records that the replicas lack, and then without evicted records that the store
+// has lost.
+func (a *API) goOnInBothTiers(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error) {
+	what, err := a.goOnUnlessKept(ctx, id, decision, do)
+	if a.o.Archiver == nil || err != nil && !errors.Is(err, broker.ErrNothingMissing) {
+		return what, err
+	}
+	if len(a.o.Quorum.Image().LostObjectsOf(id)) > 0 && do {
+		if why := a.giveUpRefusal(ctx, id); why != "" {
+			return "", fmt.Errorf("%s: %w", why, kafka.ErrPolicyViolation)
+		}
+	}
+	switch evicted, failed := a.o.Archiver.GoOn(ctx, id, decision, do); {
+	case failed != nil && err == nil:
+		return "", fmt.Errorf("the partition goes on without %s, but the second step has failed: %w", what, failed)
+	case failed != nil || evicted != "" && err != nil:
+		return evicted, failed
+	case evicted != "":
+		return what + ", and " + evicted, nil
+	}
+	return what, err
 }
 
 // goOnUnlessKept is Broker.GoOn, which knows only of replicas. A partition that lacks nothing is told so first.
