@@ -72,9 +72,9 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 			t.Errorf("topic setting %s is missing", name)
 		}
 	}
-	if got := len(config.TopicKeys()); got != len(names)+5 {
-		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, durability and the two of retention.groups",
-			got)
+	if got := len(config.TopicKeys()); got != len(names)+7 {
+		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, balance.continuous.exclude, durability, "+
+			"leader.racks and the two of retention.groups", got)
 	}
 }
 

@@ -23,6 +23,9 @@ var topicTable = []Key{
 		Doc: "What acks=0 and acks=1 mean: upgrade treats acks=1 as acks=all, allow does what Kafka does, warn does the same and logs it, reject refuses both."},
 	{Name: ArchiveEnableKey, Type: Bool, Default: "true", Importance: Medium,
 		Doc: "Whether the topic is backed up, in a cluster that has an archive."},
+	{Name: BalanceExcludeKey, Type: Bool, Default: "false", Importance: Low,
+		Doc: "Whether continuous balancing leaves the topic's replicas and leaders where they are. A balance that an operator starts, " +
+			"a drain and the replacement of a dead broker still move them."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Rule: someOf("delete", "compact"), Importance: Medium, Broker: one("log.cleanup.policy"),
 		Doc: "Whether old segments are deleted by retention, compacted by key, or both. Empty keeps everything."},
 	{Name: "compression.gzip.level", Type: Int, Default: "-1", Rule: Rule{Text: "-1 or from 1 to 9", Check: gzipLevel}, Broker: one("compression.gzip.level"),
@@ -52,6 +55,9 @@ var topicTable = []Key{
 		Doc: "About how many bytes of log there are between two index entries."},
 	{Name: "leader.replication.throttled.replicas", Type: List, Rule: throttled(),
 		Doc: "PARTITION:BROKER,... or *: leaders whose sending to replicas that are not in sync is limited by leader.replication.throttled.rate of their broker."},
+	{Name: LeaderRacksKey, Type: List, Rule: rackNames(), Importance: Low,
+		Doc: "The racks (broker.rack) in which the topic's leaders should be. This is a preference: if no replica in these racks can " +
+			"lead, another in-sync replica does."},
 	{Name: "local.retention.bytes", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.bytes"),
 		Doc: "The size of a tiered partition on a broker's disk above which its oldest segments are evicted; -2 follows retention.bytes."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.ms"),

@@ -257,8 +257,20 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 	if was.Unarchived = settings.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
 		d.endHold(t) // who keeps less wants the space now
 	}
-	if _, err := effectiveTopicSettings(d.settings(), after); err == nil { // otherwise min ISR stays as it was
-		d.emitMinISR(t, settings)
+	_, invalid := effectiveTopicSettings(d.settings(), after)
+	racks := newLeaderRackChange(t, after)
+	if invalid != nil && racks == nil {
+		return nil
+	}
+	for _, p := range t.Partitions {
+		x := d.transition(t, p)
+		if invalid == nil { // otherwise min ISR stays as it was
+			x.applySettings(settings)
+		}
+		if racks != nil {
+			racks.apply(x)
+		}
+		x.settle()
 	}
 	return nil
 }

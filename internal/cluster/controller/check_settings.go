@@ -41,6 +41,8 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.FloorReplicasKey:       meta.LevelGuards,
 	config.FloorMinISRKey:         meta.LevelGuards,
 	config.FloorDurabilityKey:     meta.LevelGuards,
+	config.LeaderRacksKey:         meta.LevelLoad,
+	config.BalanceExcludeKey:      meta.LevelLoad,
 	config.FloorAcksKey:           meta.LevelGuards,
 }
 

@@ -71,7 +71,7 @@ func (d *decision) growTopic(t *meta.Topic, m *MorePartitions, result *TopicResu
 		if m.Assignments != nil {
 			chosen = m.Assignments[index-len(t.Partitions)]
 		}
-		p := placer{t.ID, factor, minISR}.partition(d, index, chosen)
+		p := placer{t.ID, factor, minISR, config.LeaderRacks(t.Configs)}.partition(d, index, chosen)
 		if first.Regrow > factor { // The topic still lacks replicas after `cluster recover`, and the partition gets them too.
 			p.Regrow, p.MinISR = first.Regrow, first.MinISR
 		}

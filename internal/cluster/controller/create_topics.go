@@ -135,8 +135,9 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		record.OldProducers = d.image.ProducerIDs().Next
 	}
 	d.emit(record)
+	place := placer{id, plan.factor, settings.EffectiveMinISR(plan.factor), config.LeaderRacks(overrides)}
 	for index := range plan.partitions {
-		d.emit(placer{id, plan.factor, settings.EffectiveMinISR(plan.factor)}.partition(d, index, plan.chosen(index)))
+		d.emit(place.partition(d, index, plan.chosen(index)))
 	}
 	d.emitSettings(meta.TopicResource(t.Name), overrides)
 	d.added += plan.partitions

@@ -104,6 +104,7 @@
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	decommission.go      MarkBrokers, SetBalancing; what is off after an upgrade
 //	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
+//	leader_racks.go      the topic setting leader.racks in placement and elections
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas
 //	planned_reassign.go  StartReassignments: what the planner has chosen
 //	floor.go             the floor for topics: which topics, reassignments and defaults are too weak

@@ -23,7 +23,8 @@ type load struct {
 
 type brokerLoad struct {
 	id         kafka.BrokerID
-	rack       string
+	rack       string // rack is empty unless every broker has one.
+	ownRack    string // ownRack is the broker's own broker.rack.
 	place      placementring.Position
 	live       bool
 	draining   bool
@@ -61,7 +62,7 @@ func newLoad(image *meta.Image) *load {
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
 		has := image.LoadOf(b.ID)
-		x := brokerLoad{id: b.ID, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
+		x := brokerLoad{id: b.ID, ownRack: b.Rack, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
 			demoted: image.IsDemoted(b.ID), place: partners.PositionOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
 		if hasRacks {
 			x.rack = b.Rack
@@ -120,6 +121,7 @@ func (l *load) usable() int {
 type placer struct {
 	topic          kafka.TopicID
 	factor, minISR int
+	leaderRacks    []string
 }
 
 // partition is on the brokers that a client has chosen, if it has.
@@ -131,7 +133,7 @@ func (x placer) partition(d *decision, index int, chosen []kafka.BrokerID) *meta
 		}
 		return d.newPartition(x.topic, index, slices.Clone(chosen), x.minISR)
 	}
-	p := d.newPartition(x.topic, index, l.place(x.factor), x.minISR)
+	p := d.newPartition(x.topic, index, l.place(x.factor, x.leaderRacks), x.minISR)
 	p.Narrowed = d.owesRack(p.Replicas)
 	return p
 }
@@ -154,8 +156,8 @@ func (l *load) racksOf(replicas []kafka.BrokerID) map[string]int {
 
 // place chooses the brokers of one partition. The topic counts before the cluster: an empty broker would get all of it
 // otherwise. factor is at most usable.
-func (l *load) place(factor int) []kafka.BrokerID {
-	leader := slices.MinFunc(l.candidates(nil), func(a, b *brokerLoad) int {
+func (l *load) place(factor int, leaderRacks []string) []kafka.BrokerID {
+	leader := slices.MinFunc(l.leaderCandidates(leaderRacks), func(a, b *brokerLoad) int {
 		return cmp.Or(a.topic.leaders-b.topic.leaders, a.all.leaders-b.all.leaders, a.compareReplicas(b))
 	})
 	replicas := []kafka.BrokerID{leader.id}

@@ -72,11 +72,13 @@ func (m PlannedReassignment) check(d *decision, t *meta.Topic, p meta.Partition)
 		return refuse(code, "an operator is reassigning the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")
+	case m.Cause == meta.ReassignContinuous && d.image.FeatureLevel() < meta.LevelLoad:
+		return d.needLevel(meta.LevelLoad, "continuous balancing")
 	case m.To == nil && !p.IsReassigning():
 		return refuse(kafka.ErrNoReassignmentInProgress, "the partition is not being reassigned")
 	case m.To == nil:
 		return nil
-	case len(m.To) != len(p.Target()), m.Cause == meta.NotPlanned, m.Cause > meta.ReassignBalance:
+	case len(m.To) != len(p.Target()), m.Cause == meta.NotPlanned, m.Cause > meta.ReassignContinuous:
 		return refuse(code, "a planned reassignment keeps the replication factor, %d, and has a cause", len(p.Target()))
 	}
 	for _, id := range m.To {

@@ -189,7 +189,7 @@ func (x *transition) firstLive(in func(kafka.BrokerID) bool) kafka.BrokerID {
 	if slices.ContainsFunc(live, x.isCutOff) && slices.ContainsFunc(live, x.reachesEnough) {
 		live = inOrder(live, x.reachesEnough)
 	}
-	return leaderAmong(x.d.image, live)
+	return leaderAmong(x.d.image, x.leaderRacksFirst(live))
 }
 
 // leaderAmong is the first of some brokers, and a demoted one only if there is no other.

@@ -97,6 +97,8 @@ func featuresFromLevel15(level int) []string {
 		}
 	case 26:
 		return []string{"topics can keep their old records in the backup store only (remote.storage.enable)"}
+	case 27:
+		return []string{"the cluster can balance its load continuously", "a topic can name the racks of its leaders (leader.racks)"}
 	}
 	return nil
 }

@@ -154,6 +154,12 @@ func (a *applier) applyCopying(r Record) error {
 
 // levelOf is the lowest feature level that allows the kind and the version of a record.
 func levelOf(r Record) FeatureLevel {
+	if x, is := r.(*PartitionRecord); is && x.Move == ReassignContinuous {
+		return LevelLoad
+	}
+	if x, is := r.(*PartitionChange); is && x.Move == ReassignContinuous {
+		return LevelLoad
+	}
 	if x, is := r.(*Incident); is && x.Cause == TailSetAside {
 		return LevelKeepsKnown
 	}

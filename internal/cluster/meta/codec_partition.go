@@ -228,7 +228,7 @@ func (p *PartitionRecord) decodeFields(r *bin.Reader, set PartitionFields) {
 		p.Regrow = int(bounded(r, math.MaxInt16))
 	}
 	if set&SetMove != 0 {
-		p.Move, p.Narrowed = ReassignCause(bounded(r, uint32(ReassignBalance))), flag(r)
+		p.Move, p.Narrowed = ReassignCause(bounded(r, uint32(ReassignContinuous))), flag(r)
 	}
 }
 

@@ -22,11 +22,13 @@ const (
 	ReassignDrain   ReassignCause = 2
 	ReassignSpread  ReassignCause = 3 // ReassignSpread restores the rack diversity that an earlier replacement could not keep.
 	ReassignBalance ReassignCause = 4
+	// ReassignContinuous is a move that continuous balancing chose. It requires LevelLoad.
+	ReassignContinuous ReassignCause = 5
 )
 
 // String returns the name of the cause as shown to users.
 func (c ReassignCause) String() string {
-	return [...]string{"operator", "replace", "drain", "racks", "balance"}[min(c, ReassignBalance)]
+	return [...]string{"operator", "replace", "drain", "racks", "balance", "continuous"}[min(c, ReassignContinuous)]
 }
 
 // Stage says whether an operator wants a broker to stay, be drained or be decommissioned. The numeric values are

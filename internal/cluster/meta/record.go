@@ -117,7 +117,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelTiering
+	FeatureLevelMax FeatureLevel = LevelLoad
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -203,6 +203,10 @@ const LevelGuards FeatureLevel = 25
 
 // LevelTiering allows tiered partitions. An older leader would tell clients that evicted records were deleted.
 const LevelTiering FeatureLevel = 26
+
+// LevelLoad allows continuous balancing and leader.racks. An older broker cannot decode ReassignContinuous, and an
+// older controller would ignore the settings.
+const LevelLoad FeatureLevel = 27
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
