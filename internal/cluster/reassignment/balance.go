@@ -29,36 +29,75 @@ func (l *layout) blockingBroker() kafka.BrokerID {
 	return kafka.NoBroker
 }
 
-// balance evens out the load across all brokers and within each rack. If most partitions have one replica in every
-// rack, racks of different sizes have different means. In that case the racks are balanced first, because a broker
-// would otherwise give up too much and then get replicas back from another broker.
+// balance plans the moves that even out the cluster. With traffic figures, a search places the heavy partitions. All
+// other partitions are spread by topic, and then evened out by bytes or by count.
 func (l *layout) balance() {
-	open := slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != hostOpen })
+	open := l.openHosts()
 	if len(open) < 2 {
 		return
 	}
 	racks := byRack(open)
 	l.diffuses = l.isMostlyAmongPartners()
-	for c := range deleted {
-		offers := l.movableReplicas(c, len(racks))
-		if c == heavy {
-			newBalancer(l, c, open, offers).relieve()
-		}
-		evenRacks := func() {
-			for _, rack := range racks {
-				newBalancer(l, c, rack, offers).equalize()
-			}
-		}
-		if isMostlyRackBound(offers) {
-			evenRacks()
-		}
-		all := newBalancer(l, c, open, offers)
-		all.acrossRacks = true
-		all.equalize()
-		evenRacks()
+	l.relieve(open, l.in.Settings.MoveFill+relieveAbove)
+	l.preferLeaderRacks()
+	counted := []class{heavy, light, internal}
+	if l.knowsTraffic {
+		l.evenLoad(open)
+		counted = counted[1:]
+	}
+	l.setShares(open, racks)
+	for _, t := range l.topics {
+		l.spreadTopic(t, open)
+	}
+	for _, c := range counted {
+		l.evenReplicas(c, open, racks)
+	}
+	for _, t := range l.topics {
+		l.evenTopicLeaders(t, open)
+	}
+	for _, c := range counted {
 		l.evenLeaders(c, open)
 	}
 	l.electPreferred()
+}
+
+// evenReplicas evens out the load of one class across all brokers and within each rack. If most partitions have one
+// replica in every rack, racks of different sizes have different means. In that case the racks are balanced first,
+// because a broker would otherwise give up too much and then get replicas back from another broker.
+func (l *layout) evenReplicas(c class, open []*host, racks [][]*host) {
+	offers := l.movableReplicas(c, len(racks))
+	evenRacks := func() {
+		for _, rack := range racks {
+			newBalancer(l, c, rack, offers).equalize()
+		}
+	}
+	if isMostlyRackBound(offers) {
+		evenRacks()
+	}
+	all := newBalancer(l, c, open, offers)
+	all.acrossRacks = true
+	all.equalize()
+	evenRacks()
+}
+
+// sizeOf returns how many average brokers the given brokers amount to in class `c`.
+func sizeOf(hosts []*host, c class) (size float64) {
+	if c != heavy {
+		return float64(len(hosts))
+	}
+	for _, h := range hosts {
+		size += 1 / h.scale
+	}
+	return size
+}
+
+// meanLoad returns the load that each of the brokers would have if class `c` were even among them.
+func meanLoad(hosts []*host, c class) int64 {
+	var sum float64
+	for _, h := range hosts {
+		sum += float64(h.load[c]) * sizeOf([]*host{h}, c)
+	}
+	return int64(sum / sizeOf(hosts, c))
 }
 
 // byRack groups brokers by rack. It returns nil if there is only one rack.
@@ -120,7 +159,11 @@ func (l *layout) movableReplicas(c class, racks int) map[*host][]movableReplica 
 // mayMoveFrom reports whether the broker already had its replica of `p` before the balance began. Only such
 // replicas may move, so that no replica moves twice.
 func (l *layout) mayMoveFrom(p *plannedPartition, h *host) bool {
-	return (p.cause == meta.NotPlanned || p.HasReplica(h.id)) && (len(l.in.Arrived) == 0 || !l.in.Arrived[Replica{p.id(), h.id}])
+	return (p.cause == meta.NotPlanned || p.HasReplica(h.id)) && !l.hasArrived(p, h)
+}
+
+func (l *layout) hasArrived(p *plannedPartition, h *host) bool {
+	return len(l.in.Arrived) > 0 && l.in.Arrived[Replica{p.id(), h.id}]
 }
 
 // balancer evens out the load of one class of partitions among a set of brokers.
@@ -133,14 +176,14 @@ type balancer struct {
 	// acrossRacks is true for the cluster-wide balancer, which leaves rack-bound replicas to the per-rack
 	// balancers.
 	acrossRacks bool
+	relieves    bool // relieves is true if the moves free a full disk, and so need not keep topics even.
+	// leastScale is the scale of the largest disk, on which a replica weighs least.
+	leastScale float64
 }
 
 func newBalancer(l *layout, c class, open []*host, offers map[*host][]movableReplica) *balancer {
-	s := &balancer{layout: l, class: c, open: slices.Clone(open), movable: offers}
-	for _, h := range open {
-		s.mean += h.load[c]
-	}
-	s.mean /= int64(len(open))
+	s := &balancer{layout: l, class: c, open: slices.Clone(open), movable: offers, mean: meanLoad(open, c)}
+	s.leastScale = slices.MinFunc(open, func(a, b *host) int { return cmp.Compare(a.scale, b.scale) }).scale
 	s.slack = s.mean / 100 * tolerancePercent
 	slices.SortFunc(s.open, func(a, b *host) int { return a.compare(b, c) })
 	return s
@@ -181,11 +224,11 @@ func (s *balancer) pass(how passMode) (moved bool) {
 			if *load <= s.mean {
 				break
 			}
-			if o.rackBound && s.acrossRacks || how == passStride && !stride.isDue(o.weight, *load) {
+			if o.rackBound && s.acrossRacks || how == passStride && !stride.isDue(from.weigh(s.class, o.weight), *load) {
 				continue
 			}
-			wants := func(to *host) bool { return s.helps(o.weight, *load, to.load[s.class], how) }
-			moved = wants(s.open[0]) && s.shift(o.of, from, wants) || moved
+			wants := func(to *host, scale float64) bool { return s.helps(o.weight, from, to.load[s.class], scale, how) }
+			moved = wants(s.open[0], s.leastScale) && s.shift(o.of, from, wants) || moved
 		}
 	}
 	return moved
@@ -205,7 +248,7 @@ func (s *balancer) strideOf(h *host) stride {
 	offered := int64(1)
 	for _, o := range s.movable[h] {
 		if !o.rackBound || !s.acrossRacks {
-			offered += o.weight
+			offered += h.weigh(s.class, o.weight)
 		}
 	}
 	load := float64(h.load[s.class])
@@ -218,18 +261,23 @@ func (s *stride) isDue(weight, load int64) bool {
 	return float64(load)-s.aim >= s.phase*float64(weight)
 }
 
-// helps reports whether moving a replica of the given weight from a broker with load `from` to a broker with load
-// `to` improves the balance enough.
-func (s *balancer) helps(weight, from, to int64, how passMode) bool {
+// helps reports whether moving a replica of the given weight from the broker `giver` to a broker with the load
+// `to` and the given scale improves the balance enough.
+func (s *balancer) helps(weight int64, giver *host, to int64, scale float64, how passMode) bool {
+	from, given := giver.load[s.class], giver.weigh(s.class, weight)
+	if s.class == heavy {
+		weight = int64(float64(weight) * scale)
+	}
 	gap := from - to
 	uneven := gap > s.slack && (from > s.mean+s.slack || to < s.mean-s.slack)
 	fills := to+weight/2 <= s.mean && to+weight <= s.mean+s.slack
-	return uneven && weight < gap-gap/10 && (fills || how == passLevel)
+	return uneven && (given+weight)/2 < gap-gap/10 && (fills || how == passLevel)
 }
 
 // shift moves a replica to the least loaded broker that can take it, and reports whether it found one. The search
-// ends at the first broker that `wants` rejects, because the remaining brokers have even more load.
-func (s *balancer) shift(p *plannedPartition, from *host, wants func(*host) bool) bool {
+// ends at the first broker that `wants` would reject even with the largest disk, because the remaining brokers have
+// even more load.
+func (s *balancer) shift(p *plannedPartition, from *host, wants func(to *host, scale float64) bool) bool {
 	n := slices.Index(p.to, from)
 	if n < 0 {
 		return false
@@ -239,10 +287,10 @@ func (s *balancer) shift(p *plannedPartition, from *host, wants func(*host) bool
 		if to.rack == barred {
 			continue
 		}
-		if !wants(to) {
+		if !wants(to, s.leastScale) {
 			return false
 		}
-		if !s.mayReplace(p, from, to) {
+		if !s.mayReplace(p, from, to) || !wants(to, to.scale) || !s.relieves && !s.keepsTopicEven(p, from, to) {
 			if worsensRackSpread(p, from, to) {
 				barred = to.rack
 			}
@@ -255,8 +303,12 @@ func (s *balancer) shift(p *plannedPartition, from *host, wants func(*host) bool
 	return false
 }
 
-func (s *balancer) mayReplace(p *plannedPartition, from, to *host) bool {
-	return !worsensRackSpread(p, from, to) && !slices.Contains(p.to, to) && !p.HasReplica(to.id) && to.fits(p.size, s.in.Settings.MoveFill)
+// mayReplace reports whether a balance may copy the partition to the broker `to`, in place of `from`.
+func (l *layout) mayReplace(p *plannedPartition, from, to *host) bool {
+	if worsensRackSpread(p, from, to) || slices.Contains(p.to, to) || p.HasReplica(to.id) || !to.fits(p.size, l.in.Settings.MoveFill) {
+		return false
+	}
+	return p.keepsLeaderRack(from, to) && !p.tooLarge && !(p.movedLately && l.left[departure{Replica{p.id(), to.id}, false}])
 }
 
 // worsensRackSpread reports whether moving the replica from `from` to `to` would make more replicas of the

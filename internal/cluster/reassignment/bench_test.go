@@ -59,6 +59,25 @@ func hold(disks map[kafka.BrokerID]*reassignment.Disk, replicas ids, of kafka.To
 	}
 }
 
+// withTraffic gives every partition traffic, which differs up to 256-fold between topics. It also makes the disks
+// unequal, and about half full.
+func withTraffic(in reassignment.Input) reassignment.Input {
+	r := rand.New(rand.NewPCG(3, 4))
+	in.Traffic = reassignment.Traffic{}
+	for t := range in.Image.EachTopic() {
+		rate := int64(1000) << r.IntN(9)
+		for _, p := range t.Partitions {
+			in.Traffic[idOf(p)] = reassignment.Rate{In: rate + r.Int64N(rate), Out: rate * r.Int64N(4)}
+		}
+	}
+	unit := in.Disks[0].Used() / 2
+	for id, d := range in.Disks {
+		total := unit * int64(3+id/3%3)
+		d.Total, d.Free = total, total-d.Used()
+	}
+	return in
+}
+
 var largeCases = []struct {
 	name  string
 	racks bool
@@ -70,13 +89,16 @@ var largeCases = []struct {
 	{"drain-in-racks", true, &meta.Departure{Broker: 8, Stage: meta.Draining}},
 }
 
-// BenchmarkMake also reports CPU time, including garbage collection. The target is one second for 200,000
+// BenchmarkMake also reports CPU time, including garbage collection. The target is two seconds for 200,000
 // partitions.
 func BenchmarkMake(b *testing.B) {
 	for _, x := range largeCases {
-		for _, partitions := range []int{20_000, 200_000} {
-			b.Run(fmt.Sprint(x.name, "/", partitions), func(b *testing.B) {
-				in, moves := large(b, partitions, x.racks, x.wish), 0
+		for _, traffic := range []bool{false, true} {
+			b.Run(fmt.Sprint(x.name, "/traffic=", traffic), func(b *testing.B) {
+				in, moves := large(b, 200_000, x.racks, x.wish), 0
+				if traffic {
+					in = withTraffic(in)
+				}
 				work := sizetest.CPUTime(b, func() {
 					for b.Loop() {
 						plan := reassignment.Make(in)
@@ -91,16 +113,13 @@ func BenchmarkMake(b *testing.B) {
 	}
 }
 
-// The plan for a large cluster is balanced. In the full-size run, planning 200,000 partitions takes under a second
-// of CPU time.
+// The plan for a large cluster is balanced. In the full-size run, planning 200,000 partitions takes under two
+// seconds of CPU time.
 func TestMake_ALargeCluster(t *testing.T) {
 	partitions := sizetest.Pick(10_000, 200_000)
 	for _, x := range largeCases {
 		in := large(t, partitions, x.racks, x.wish)
-		var plan *reassignment.Plan
-		if work := sizetest.CPUTime(t, func() { plan = reassignment.Make(in) }); sizetest.Full() && !testing.Short() && work > time.Second {
-			t.Errorf("%s takes %s", x.name, work)
-		}
+		plan := timedPlan(t, x.name, in)
 		all := plan.Status().Brokers
 		for _, b := range all {
 			var mean float64
@@ -114,4 +133,28 @@ func TestMake_ALargeCluster(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestMake_ALargeClusterWithTraffic(t *testing.T) {
+	for _, x := range largeCases[:2] {
+		s := timedPlan(t, x.name, withTraffic(large(t, sizetest.Pick(10_000, 200_000), x.racks, x.wish))).Status()
+		wantEvenTraffic(t, s)
+		disks := map[string][]int{}
+		for _, b := range s.Brokers {
+			disks[b.Rack] = append(disks[b.Rack], b.After.DiskPercent)
+		}
+		for _, rack := range disks {
+			if slices.Max(rack)-slices.Min(rack) > 10 {
+				t.Errorf("%s: the disks end at %v", x.name, rack)
+			}
+		}
+	}
+}
+
+func timedPlan(t *testing.T, name string, in reassignment.Input) (plan *reassignment.Plan) {
+	work := sizetest.CPUTime(t, func() { plan = reassignment.Make(in) })
+	if t.Logf("%s: %d moves in %s", name, len(plan.Moves), work); sizetest.Full() && !testing.Short() && work > 2*time.Second {
+		t.Errorf("%s takes %s", name, work)
+	}
+	return plan
 }

@@ -79,7 +79,9 @@ func (s *balancer) moveOne(from *host, partners []*host, turn int) (tries int, g
 			continue
 		}
 		suits := func(to *host) bool {
-			return o.weight < gapTo(to)-gapTo(to)/10 && to.excessDistance(o.of.to, from) == 0 && s.mayReplace(o.of, from, to)
+			weight := (from.weigh(s.class, o.weight) + to.weigh(s.class, o.weight)) / 2
+			return weight < gapTo(to)-gapTo(to)/10 && to.excessDistance(o.of.to, from) == 0 && s.mayReplace(o.of, from, to) &&
+				s.keepsTopicEven(o.of, from, to)
 		}
 		if i := slices.IndexFunc(lighter, suits); i >= 0 {
 			s.replaceReplica(o.of, n, lighter[i], meta.ReassignBalance)

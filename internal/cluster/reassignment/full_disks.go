@@ -6,11 +6,17 @@ import (
 	"slices"
 )
 
-// relieve moves replicas off disks that are too full, even if that worsens the balance. The disks take turns: a new
+// relieve moves replicas off disks that are more than `percent` full, even if that worsens the balance. The disks take turns: a new
 // broker can receive each partition only once, so the first of three full disks would otherwise use up all the
 // partitions.
-func (s *balancer) relieve() {
-	anywhere := func(*host) bool { return true }
+func (l *layout) relieve(open []*host, percent int) {
+	isCrowded := func(h *host) bool { return h.isFull() || h.isAbove(percent) }
+	if !slices.ContainsFunc(open, isCrowded) {
+		return
+	}
+	s := newBalancer(l, heavy, open, l.movableReplicas(heavy, 0))
+	s.relieves = true
+	anywhere := func(*host, float64) bool { return true }
 	for _, from := range slices.Clone(s.open) {
 		if !from.isFull() || s.isFreeingSpace(from) {
 			continue
@@ -25,7 +31,7 @@ func (s *balancer) relieve() {
 	turns := slices.SortedStableFunc(slices.Values(s.open), func(a, b *host) int { return cmp.Compare(a.freed, b.freed) })
 	for ; len(turns) > 0; turns = turns[1:] {
 		from := turns[0]
-		for s.isOverfull(from) && len(left[from]) > 0 {
+		for from.isAbove(percent) && len(left[from]) > 0 {
 			o := left[from][0]
 			left[from] = left[from][1:]
 			if s.shift(o.of, from, anywhere) {
@@ -34,10 +40,6 @@ func (s *balancer) relieve() {
 			}
 		}
 	}
-}
-
-func (s *balancer) isOverfull(h *host) bool {
-	return h.disk != nil && h.disk.Total > 0 && h.used-h.freed > h.disk.bytesAtPercent(s.in.Settings.MoveFill+relieveAbove)
 }
 
 // isFreeingSpace reports whether a running reassignment that is able to complete will remove data from the broker.

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/placementring"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -15,7 +16,7 @@ import (
 type class uint8
 
 const (
-	heavy    class = iota // Heavy partitions hold data, and are balanced by bytes.
+	heavy    class = iota // Heavy partitions hold data or have traffic, and are balanced by these.
 	light                 // Light partitions are nearly empty, and are balanced by count.
 	internal              // Nearly empty partitions of internal topics are balanced by count.
 	deleted               // Partitions of deleted topics are not balanced.
@@ -36,11 +37,13 @@ const (
 )
 
 type host struct {
-	id    kafka.BrokerID
-	rack  int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
-	state hostState
-	place placementring.Position
-	disk  *Disk // disk is the broker's disk report, or nil if there is none.
+	id       kafka.BrokerID
+	rack     int    // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
+	rackName string // rackName is the broker's own broker.rack.
+	index    int    // index is the broker's position in layout.hosts.
+	state    hostState
+	place    placementring.Position
+	disk     *Disk // disk is the broker's disk report, or nil if there is none.
 	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
 	// unknown.
 	noReport bool
@@ -54,9 +57,42 @@ type host struct {
 	// lagBytes is the number of bytes that this broker's lagging replicas still have to fetch, apart from
 	// reassignments.
 	lagBytes int64
+	// load counts replicas, or for the heavy class bytes multiplied by scale. scale is the mean disk size divided by
+	// the size of this broker's disk, so equal loads mean equal percentages.
 	load     [classes]int64
+	scale    float64
 	leaders  [classes]int
 	replicas int
+	// fair is the load that the broker should have. partOfAll and partOfRack are its fractions of the disk space. A
+	// balance sets all three.
+	fair                  [classes]int64
+	partOfAll, partOfRack float64
+	// grain is the unevenness that one large replica explains, up to a few points of the disk. It is no reason to
+	// move all small replicas of another topic away.
+	grain  [classes]int64
+	gauges [goals]gauge
+	hot    amounts // hot counts the broker's hot partitions for each goal.
+}
+
+// capacity returns the size of the broker's disk, or 0 if it is unknown.
+func (h *host) capacity() float64 {
+	if h.disk == nil {
+		return 0
+	}
+	return float64(max(0, h.disk.Total))
+}
+
+// weigh converts the weight of a replica in class `c` to the load that it means for this broker.
+func (h *host) weigh(c class, weight int64) int64 {
+	if c != heavy || h.scale == 1 {
+		return weight
+	}
+	return int64(float64(weight) * h.scale)
+}
+
+// isAbove reports whether the disk stays more than `percent` full after the planned moves.
+func (h *host) isAbove(percent int) bool {
+	return h.capacity() > 0 && h.used-h.freed > h.disk.bytesAtPercent(percent)
 }
 
 func (h *host) mustVacate() bool { return h.state >= hostDraining }
@@ -88,6 +124,7 @@ func (h *host) fits(bytes int64, percent int) bool {
 type plannedPartition struct {
 	meta.Partition
 	topic     *meta.Topic
+	ofTopic   *topicLayout
 	size      int64 // size is the size of the largest replica in bytes.
 	bytesLeft int64 // bytesLeft is how much the running reassignment still has to copy.
 	to        []*host
@@ -99,6 +136,12 @@ type plannedPartition struct {
 	// cancels the running reassignment.
 	cause               meta.ReassignCause
 	cancelled, narrowed bool
+	// Continuous balancing leaves a frozen partition alone, and changes only the leader of one that is too large for
+	// its budget. movedLately is true if layout.left has an entry for the partition.
+	frozen, tooLarge, movedLately bool
+	hot                           [goals]bool // hot holds the goals in which the partition alone exceeds a broker's share.
+	rate                          Rate
+	demand                        amounts // demand is what the partition adds to its brokers' gauges. See setGoals.
 }
 
 func (p *plannedPartition) weight() int64 {
@@ -125,7 +168,42 @@ type layout struct {
 	sizes map[Replica]int64
 	// diffuses is true if a balance should keep each partition's replicas on nearby brokers of the placement ring,
 	// as far as possible.
-	diffuses bool
+	diffuses  bool
+	topics    []*topicLayout
+	topicByID map[kafka.TopicID]*topicLayout
+	rackCount int // rackCount is the number of racks with an open broker, or 0 for a single rack. A balance sets it.
+	// knowsTraffic is true if there are traffic figures, and the cluster is not idle.
+	knowsTraffic bool
+	// left holds what brokers have lately given up for continuous balancing, and must not get back.
+	left map[departure]bool
+}
+
+// partition returns the working copy of a partition, or nil if the partition does not exist.
+func (l *layout) partition(id kafka.TopicIDPartition) *plannedPartition {
+	if t := l.topicByID[id.TopicID]; t != nil && id.Partition >= 0 && int(id.Partition) < len(t.parts) {
+		return &t.parts[id.Partition]
+	}
+	return nil
+}
+
+// openHosts returns the live brokers that are not being emptied.
+func (l *layout) openHosts() []*host {
+	return slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != hostOpen })
+}
+
+// setScales makes the brokers' bytes comparable. A disk of unknown size counts as an average disk.
+func (l *layout) setScales() {
+	var sum, known float64
+	for _, h := range l.hosts {
+		if h.capacity() > 0 {
+			sum, known = sum+h.capacity(), known+1
+		}
+	}
+	for _, h := range l.hosts {
+		if h.capacity() > 0 {
+			h.scale = sum / known / h.capacity()
+		}
+	}
 }
 
 func newHosts(in Input) (hosts []*host) {
@@ -133,6 +211,7 @@ func newHosts(in Input) (hosts []*host) {
 	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
+		h.rackName, h.index, h.scale = b.Rack, len(hosts), 1
 		h.unreached = in.Image.BrokenPeerLinks().Of(b.ID)
 		h.noReport = h.disk == nil && in.Disks != nil
 		if racks {
@@ -195,7 +274,7 @@ func (l *layout) host(id kafka.BrokerID) *host {
 	if h := l.byID[id]; h != nil {
 		return h
 	}
-	return &host{id: id, state: hostAway}
+	return &host{id: id, state: hostAway, index: len(l.hosts), scale: 1}
 }
 
 func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
@@ -213,19 +292,26 @@ func newLayout(in Input) *layout {
 		h.place = l.ring.PositionOf(h.id)
 	}
 	l.parts = make([]plannedPartition, 0, in.Image.PartitionCount())
-	topics := make(map[kafka.TopicID][]plannedPartition, in.Image.TopicCount())
+	l.topicByID = make(map[kafka.TopicID]*topicLayout, in.Image.TopicCount())
 	for t := range in.Image.EachTopic() {
+		if len(t.Partitions) == 0 {
+			continue
+		}
+		own := &topicLayout{leaderRacks: config.LeaderRacks(t.Configs)}
 		for _, p := range t.Partitions {
 			calm := !p.IsReassigning() && len(p.ISR) == len(p.Replicas)
-			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, narrowed: p.Narrowed, stable: calm})
+			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, ofTopic: own, narrowed: p.Narrowed, stable: calm})
 		}
-		topics[t.ID] = l.parts[len(l.parts)-len(t.Partitions):]
+		own.parts = l.parts[len(l.parts)-len(t.Partitions):]
+		l.topics, l.topicByID[t.ID] = append(l.topics, own), own
 	}
-	l.sizes = l.assignSizes(topics)
+	l.setScales()
+	l.assignTraffic()
+	l.sizes = l.assignSizes()
 	room := make([]*host, 0, in.Image.ReplicaCount())
 	for i := range l.parts {
 		p := &l.parts[i]
-		p.class = classOf(p)
+		p.class = l.classOf(p)
 		from := len(room)
 		for _, id := range p.Replicas {
 			if h := l.countReplica(p, id, l.sizes); h != nil {
@@ -235,19 +321,28 @@ func newLayout(in Input) *layout {
 		p.to = room[from:len(room):len(room)]
 		p.to[0].leaders[p.class]++
 	}
+	for _, t := range l.topics {
+		t.keepCounts(len(l.hosts))
+	}
+	if l.knowsTraffic {
+		l.setGoals()
+	}
 	return l
 }
 
 // assignSizes sets each partition's size from the disk reports. It returns the sizes of the individual replicas of
 // partitions that may have lagging replicas.
-func (l *layout) assignSizes(topics map[kafka.TopicID][]plannedPartition) (behind map[Replica]int64) {
+func (l *layout) assignSizes() (behind map[Replica]int64) {
 	behind = map[Replica]int64{}
 	for _, h := range l.hosts {
 		if h.disk == nil {
 			continue
 		}
 		for _, t := range h.disk.Topics {
-			parts := topics[t.ID]
+			var parts []plannedPartition
+			if own := l.topicByID[t.ID]; own != nil {
+				parts = own.parts
+			}
 			for n, index := range t.Partitions[:min(len(t.Partitions), len(t.Bytes))] {
 				if index < 0 || int(index) >= len(parts) {
 					continue
@@ -263,11 +358,11 @@ func (l *layout) assignSizes(topics map[kafka.TopicID][]plannedPartition) (behin
 	return behind
 }
 
-func classOf(p *plannedPartition) class {
+func (l *layout) classOf(p *plannedPartition) class {
 	switch {
 	case p.topic.Deleted != nil:
 		return deleted
-	case p.size >= heavyMinBytes:
+	case p.size >= heavyMinBytes, l.knowsTraffic && p.rate != Rate{}:
 		return heavy
 	case kafka.IsInternalTopic(p.topic.Name):
 		return internal
@@ -294,7 +389,7 @@ func (l *layout) countReplica(p *plannedPartition, id kafka.BrokerID, behind map
 		h.freed += p.size
 		return nil
 	}
-	h.load[p.class] += p.weight()
+	h.load[p.class] += h.weigh(p.class, p.weight())
 	h.replicas++
 	return h
 }
@@ -303,22 +398,34 @@ func (l *layout) countReplica(p *plannedPartition, id kafka.BrokerID, behind map
 // both brokers.
 func (l *layout) replaceReplica(p *plannedPartition, n int, to *host, cause meta.ReassignCause) {
 	from := p.to[n]
-	from.load[p.class] -= p.weight()
-	from.replicas--
-	from.freed += p.size
-	to.load[p.class] += p.weight()
-	to.replicas++
+	from.assign(p, -1, true, n == 0)
+	to.assign(p, 1, true, n == 0)
+	if p.HasReplica(from.id) {
+		from.freed += p.size
+	} else { // The replica was only planned.
+		from.used -= p.size
+		from.incoming -= p.size
+	}
 	if p.HasReplica(to.id) { // The broker already has a replica, which was about to be removed.
 		to.freed -= p.size
 	} else {
 		to.used += p.size
 		to.incoming += p.size
 	}
-	if n == 0 {
-		from.leaders[p.class]--
-		to.leaders[p.class]++
-	}
 	p.to[n], p.cause = to, cmp.Or(p.cause, cause)
+}
+
+// assign adds (sign 1) or removes (sign -1) a replica of the partition, its leadership, or both in the broker's totals.
+func (h *host) assign(p *plannedPartition, sign int, replica, leader bool) {
+	if replica {
+		h.load[p.class] += int64(sign) * h.weigh(p.class, p.weight())
+		h.replicas += sign
+	}
+	if leader {
+		h.leaders[p.class] += sign
+	}
+	p.ofTopic.count(h, int32(sign), replica, leader)
+	h.carry(p, int64(sign), replica, leader)
 }
 
 // racksOf returns the number of distinct racks among the brokers.
@@ -345,7 +452,7 @@ func countInRack(hosts []*host, of *host) (n int) {
 // no running reassignment, no planned move other than for a balance, and only live brokers that are not being
 // emptied.
 func (p *plannedPartition) isMovable() bool {
-	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
+	if p.frozen || p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
 		return false
 	}
 	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != hostOpen })

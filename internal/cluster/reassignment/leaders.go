@@ -1,6 +1,7 @@
 package reassignment
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -16,8 +17,9 @@ func (p *plannedPartition) mayLead(h *host) bool {
 // partition in common, it uses a chain of intermediate brokers, each of which gains one leadership and gives up
 // another.
 type leaderBalancer struct {
-	class class
-	led   map[*host][]*plannedPartition // led holds, for each broker, the partitions whose preferred leadership it may give up.
+	count func(*host) int                     // count returns the number of leaderships that is being evened out.
+	may   func(*plannedPartition, *host) bool // may reports whether the broker may take over the partition.
+	led   map[*host][]*plannedPartition       // led holds, for each broker, the partitions whose preferred leadership it may give up.
 	// even holds the brokers from which no chain leads to a broker with at least two fewer leaderships. Changes
 	// among the other brokers cannot create such a chain.
 	even map[*host]bool
@@ -30,32 +32,74 @@ type handover struct {
 	n    int
 }
 
+// evenTopicLeaders reorders replicas so that the brokers' counts of the topic's preferred leaderships differ by at
+// most one, as far as the replica placement allows.
+func (l *layout) evenTopicLeaders(t *topicLayout, open []*host) {
+	count := func(h *host) int { return int(t.on(h).leaders) }
+	var parts []*plannedPartition
+	most := 0
+	for i := range t.parts {
+		if p := &t.parts[i]; p.class != deleted && !l.isSearched(p) && p.isMovable() {
+			parts, most = append(parts, p), max(most, count(p.to[0]))
+		}
+	}
+	if most < 2 {
+		return
+	}
+	for _, p := range parts { // Direct transfers are cheaper to find than chains.
+		best := p.to[0]
+		for _, h := range p.to[1:] {
+			if count(h) <= count(p.to[0])-2 && cmp.Or(count(h)-count(best), h.leaders[p.class]-best.leaders[p.class]) < 0 &&
+				l.mayTakeLead(p, h) {
+				best = h
+			}
+		}
+		if best != p.to[0] {
+			p.setPreferred(best)
+		}
+	}
+	if t.counts == nil { // A small topic is on few of the brokers.
+		open = nil
+		for _, p := range parts {
+			open = append(open, p.to...)
+		}
+	}
+	(&leaderBalancer{count: count, may: l.mayTakeLead}).run(parts, open)
+}
+
 // evenLeaders reorders replicas so that the brokers' counts of preferred leaderships in class `c` differ by at most
-// one, as far as the replica placement allows.
+// one, as far as that leaves each topic's leaders as even as they are.
 func (l *layout) evenLeaders(c class, open []*host) {
-	r := leaderBalancer{class: c, led: map[*host][]*plannedPartition{}, even: map[*host]bool{}}
+	may := func(p *plannedPartition, h *host) bool {
+		return p.ofTopic.on(p.to[0]).leaders > p.ofTopic.on(h).leaders && l.mayTakeLead(p, h)
+	}
 	all := 0
 	for _, h := range open {
 		all += h.leaders[c]
 	}
-	for rest := l.parts; len(rest) > 0; {
-		n := len(rest[0].topic.Partitions)
-		evenTopic(rest[:n], c, all/len(open))
-		rest = rest[n:]
-	}
+	var parts []*plannedPartition
 	for i := range l.parts {
 		p := &l.parts[i]
 		if p.class != c || !p.isMovable() {
 			continue
 		}
-		lacks := func(h *host) bool { return h.leaders[c] < all/len(open) && p.mayLead(h) }
+		lacks := func(h *host) bool { return h.leaders[c] < all/len(open) && may(p, h) }
 		// Transfer directly from a broker above the mean to a broker below the mean.
 		if n := slices.IndexFunc(p.to, lacks); n > 0 && p.to[0].leaders[c] > all/len(open) {
 			p.setPreferred(p.to[n])
 		}
+		parts = append(parts, p)
+	}
+	(&leaderBalancer{count: func(h *host) int { return h.leaders[c] }, may: may}).run(parts, open)
+}
+
+// run evens out the counts of the brokers by transferring leaderships of the given partitions.
+func (r *leaderBalancer) run(parts []*plannedPartition, open []*host) {
+	r.led, r.even = map[*host][]*plannedPartition{}, map[*host]bool{}
+	for _, p := range parts {
 		r.led[p.to[0]] = append(r.led[p.to[0]], p)
 	}
-	byLeaders := func(a, b *host) int { return a.leaders[c] - b.leaders[c] }
+	byLeaders := func(a, b *host) int { return r.count(a) - r.count(b) }
 	for rest := slices.Clone(open); len(rest) > 1; {
 		most, least := slices.MaxFunc(rest, byLeaders), slices.MinFunc(rest, byLeaders)
 		if byLeaders(most, least) < 2 {
@@ -67,35 +111,6 @@ func (l *layout) evenLeaders(c class, open []*host) {
 	}
 }
 
-// evenTopic transfers preferred leaderships of one topic from brokers above the mean to brokers below it, as long
-// as that also evens out the topic's own leaders. Otherwise a new broker would lead all partitions of the first
-// topics and none of the others.
-func evenTopic(parts []plannedPartition, c class, mean int) {
-	leads := map[*host]int{}
-	for i := range parts {
-		if parts[i].class == c {
-			leads[parts[i].to[0]]++
-		}
-	}
-	for i := range parts {
-		p := &parts[i]
-		from, to := p.to[0], p.to[0]
-		if p.class != c || from.leaders[c] <= mean || !p.isMovable() {
-			continue
-		}
-		for _, h := range p.to[1:] {
-			if h.leaders[c] < mean && leads[h] < leads[to] && p.mayLead(h) {
-				to = h
-			}
-		}
-		if leads[from]-leads[to] >= 2 {
-			leads[from]--
-			leads[to]++
-			p.setPreferred(to)
-		}
-	}
-}
-
 // shiftOne transfers one preferred leadership from `start`, along the shortest chain, to a broker with at least two
 // fewer. It reports whether it found such a broker.
 func (r *leaderBalancer) shiftOne(start *host) bool {
@@ -103,11 +118,11 @@ func (r *leaderBalancer) shiftOne(start *host) bool {
 	for queue := []*host{start}; len(queue) > 0; queue = queue[1:] {
 		for n, p := range r.led[queue[0]] {
 			for _, h := range p.to[1:] {
-				if _, reached := steps[h]; reached || r.even[h] || !p.mayLead(h) {
+				if _, reached := steps[h]; reached || r.even[h] || !r.may(p, h) {
 					continue
 				}
 				steps[h], queue = handover{queue[0], n}, append(queue, h)
-				if h.leaders[r.class] <= start.leaders[r.class]-2 {
+				if r.count(h) <= r.count(start)-2 {
 					r.applyPath(h, steps)
 					return true
 				}
@@ -135,10 +150,10 @@ func (r *leaderBalancer) applyPath(to *host, steps map[*host]handover) {
 // setPreferred makes the broker `h` the partition's preferred leader by swapping it to the front of the planned
 // replica list.
 func (p *plannedPartition) setPreferred(h *host) {
-	p.to[0].leaders[p.class]--
-	h.leaders[p.class]++
+	p.to[0].assign(p, -1, false, true)
+	h.assign(p, 1, false, true)
 	p.to[slices.Index(p.to, h)], p.to[0] = p.to[0], h
-	p.cause = meta.ReassignBalance
+	p.cause = cmp.Or(p.cause, meta.ReassignBalance)
 }
 
 // electPreferred plans a leader change for partitions that are not led by their preferred replica, so that a

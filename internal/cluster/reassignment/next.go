@@ -22,7 +22,8 @@ const (
 )
 
 // Next returns the moves to start now, within the per-broker concurrency limits. Changes of only the leader come
-// last, once the final replica placement is known.
+// first if they were planned from traffic figures, because they relieve a broker at once. Otherwise they come last,
+// once the final replica placement is known.
 func (p *Plan) Next() []Move {
 	if p.next == nil {
 		p.next = new(p.chooseNext())
@@ -64,10 +65,10 @@ func (p *Plan) chooseNext() (next []Move) {
 			next = append(next, m)
 		}
 	}
-	if copying || len(next) > 0 {
+	if (copying || len(next) > 0) && !p.layout.knowsTraffic {
 		return next
 	}
-	return elections[:min(len(elections), maxElectionsPerStep)]
+	return append(elections[:min(len(elections), maxElectionsPerStep)], next...)
 }
 
 // inStartOrder iterates over the moves by urgency, and over the moves of a balance in scattered order. Only the

@@ -23,6 +23,9 @@ type Input struct {
 	Arrived map[Replica]bool
 	// Stalls holds the running reassignments that have made no progress for a while. See ProgressTracker.
 	Stalls map[kafka.TopicIDPartition]Stall
+	// Traffic is nil if the figures are missing or old. It should stay the same throughout one balance.
+	Traffic    Traffic
+	Continuous ContinuousInput
 }
 
 // Replica identifies the replica of a partition on one broker.
@@ -175,6 +178,7 @@ func Make(in Input) *Plan {
 	if balances {
 		l.balance()
 	}
+	l.planChoices()
 	plan.Moves = l.moves()
 	return plan
 }
@@ -201,5 +205,5 @@ func HasWork(in Input) bool {
 			return true
 		}
 	}
-	return in.Image.IsBalancing()
+	return in.Image.IsBalancing() || in.Continuous.Enabled && len(in.Continuous.Pending) > 0
 }

@@ -1,8 +1,6 @@
 package reassignment
 
 import (
-	"slices"
-
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
@@ -27,6 +25,7 @@ func (l *layout) spread(all bool) {
 			}
 			if h := l.bestTarget(p, p.to, l.in.Settings.MoveFill); h != nil && countInRack(p.to, h) == 0 {
 				l.replaceReplica(p, n, h, cause)
+				l.leadInLeaderRack(p)
 			}
 		}
 		// Keep the partition marked as narrowed while one of the racks is still down.
@@ -36,7 +35,7 @@ func (l *layout) spread(all bool) {
 
 // openRacks returns the number of racks that have a live broker that is not being emptied.
 func (l *layout) openRacks() int {
-	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != hostOpen }))
+	return racksOf(l.openHosts())
 }
 
 // isNarrow reports whether the replicas span fewer racks than they could, given that `racks` racks are available.

@@ -23,6 +23,8 @@ func (p *Plan) Resume(in Input) *Plan {
 			switch now, exists := in.Image.Partition(m.ID()); {
 			case !exists:
 				return nil
+			case n == 1 && m.Cause == meta.ReassignContinuous && m.To != nil && IsExcluded(in.Image.TopicByID(m.Topic.ID)):
+				return nil
 			case n == 1 && now.PartitionEpoch == m.Partition.PartitionEpoch:
 				rest.Moves = append(rest.Moves, m)
 			case now.IsReassigning() && slices.Equal(now.Target(), m.To):
@@ -54,6 +56,9 @@ func (l *layout) isValidFor(in Input) bool {
 	isSame := func(a, b *host) bool {
 		return a.id == b.id && a.rack == b.rack && a.state == b.state && a.noReport == b.noReport && a.demoted == b.demoted &&
 			a.isFull() == b.isFull() && slices.Equal(a.unreached, b.unreached) && was.Broker(a.id).IsLive() == is.Broker(b.id).IsLive()
+	}
+	if l.in.Continuous.Enabled != in.Continuous.Enabled || len(l.in.Continuous.Pending) < len(in.Continuous.Pending) {
+		return false
 	}
 	return l.in.Settings == in.Settings && was.IsBalancing() == is.IsBalancing() && was.PartitionCount() == is.PartitionCount() &&
 		was.DeletedTotals() == is.DeletedTotals() && slices.EqualFunc(l.hosts, newHosts(in), isSame)

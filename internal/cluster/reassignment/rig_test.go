@@ -56,6 +56,10 @@ type cluster struct {
 	seen     map[string]int // counts of the events that have occurred
 	mutant   mutant
 	kept     *reassignment.Plan // the last plan, valid while only copying has happened since
+
+	traffic    reassignment.Traffic
+	continuous reassignment.ContinuousInput
+	onStart    func(reassignment.Move) // if set, called for each move that the controller has accepted
 }
 
 type disk struct {
@@ -189,7 +193,7 @@ func (c *cluster) report(id kafka.BrokerID) *reassignment.Disk {
 
 func (c *cluster) input() reassignment.Input {
 	in := reassignment.Input{Image: c.image, Settings: c.settings, Down: c.down, Arrived: c.arrived,
-		Disks: map[kafka.BrokerID]*reassignment.Disk{}}
+		Disks: map[kafka.BrokerID]*reassignment.Disk{}, Traffic: c.traffic, Continuous: c.continuous}
 	for id, d := range c.disks {
 		if c.isLive(id) && !d.silent {
 			in.Disks[id] = c.report(id)
@@ -256,6 +260,9 @@ func (c *cluster) begin(moves []reassignment.Move) {
 			failf("the controller refuses %v for %s: %s", moves[n].To, moves[n].Partition, r.Message)
 		}
 		c.checkInSync(moves[n].Partition)
+		if c.onStart != nil {
+			c.onStart(moves[n])
+		}
 	}
 	c.forget()
 	c.checkRoom(moves)

@@ -24,6 +24,11 @@ type Status struct {
 	// Refusal explains why the previewed change cannot be carried out. It is empty if the change is possible.
 	Refusal string `json:"refusal,omitempty"`
 
+	// TrafficKnown is true if the plan is based on traffic figures. Otherwise a balance spreads each topic evenly.
+	TrafficKnown bool `json:"traffic_known"`
+	// Hot lists the partitions whose traffic alone makes an even load impossible.
+	Hot []HotStatus `json:"hot_partitions,omitempty"`
+
 	Brokers []BrokerStatus `json:"brokers"`
 	// Retired lists the ids of brokers that were decommissioned.
 	Retired []kafka.BrokerID `json:"decommissioned"`
@@ -81,11 +86,18 @@ type ActualLoad struct {
 	Demoted     bool  `json:"demoted"`
 }
 
-// BrokerLoad counts the replicas and preferred leaderships that are assigned to one broker, and its bytes.
+// BrokerLoad counts the replicas and preferred leaderships that are assigned to one broker, its bytes, and
+// its traffic.
 type BrokerLoad struct {
 	Replicas int   `json:"replicas"`
 	Leaders  int   `json:"leaders"`
 	Bytes    int64 `json:"bytes"`
+	// WriteRate is what producers write to all of the broker's replicas.
+	WriteRate int64 `json:"write_bytes_per_second"`
+	// LeaderIn and LeaderOut are the traffic of the partitions that the broker leads now, or is preferred for afterwards.
+	LeaderIn    int64 `json:"leader_in_bytes_per_second"`
+	LeaderOut   int64 `json:"leader_out_bytes_per_second"`
+	DiskPercent int   `json:"disk_percent"` // DiskPercent is the usage of the whole file system, or -1 if unknown.
 }
 
 // Place identifies a partition in a status report.
@@ -112,7 +124,7 @@ type MoveStatus struct {
 	Place
 	From      []kafka.BrokerID `json:"from"`
 	To        []kafka.BrokerID `json:"to"`
-	Cause     string           `json:"cause"` // Cause is "replace", "drain", "racks", "balance", "operator" or "cancel".
+	Cause     string           `json:"cause"` // Cause is "replace", "drain", "racks", "balance", "continuous", "operator" or "cancel".
 	BytesLeft int64            `json:"bytes_left"`
 	// Waits explains what blocks the reassignment. It is empty if the reassignment only needs time to copy.
 	Waits string `json:"waits,omitempty"`
@@ -134,14 +146,9 @@ func (p *Plan) Status() Status {
 		s.ReplaceAfterMs = -1
 	}
 	if p.WaitsFor != kafka.NoBroker {
-		s.Waits = fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", p.WaitsFor)
+		s.Waits = l.whyBlocking(p.WaitsFor)
 	}
-	if others := l.in.Image.BrokenPeerLinks().Of(p.WaitsFor); len(others) > 0 && l.in.Image.Broker(p.WaitsFor).IsLive() {
-		s.Waits = fmt.Sprintf("broker %d does not reach broker %d: repair that link", p.WaitsFor, others[0])
-	}
-	if image := p.layout.in.Image; image.IsDemoted(p.WaitsFor) && image.Broker(p.WaitsFor).IsLive() {
-		s.Waits = fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` ends that, or drain it", p.WaitsFor)
-	}
+	s.TrafficKnown, s.Hot = l.knowsTraffic, l.hotStatuses()
 	for d := range l.in.Image.Departures() {
 		if l.in.Image.Broker(d.Broker) == nil {
 			s.Retired = append(s.Retired, d.Broker)
@@ -156,6 +163,18 @@ func (p *Plan) Status() Status {
 		s.SecondsLeft = max(s.SecondsLeft, h.incoming/max(1, l.in.Settings.MoveRate))
 	}
 	return s
+}
+
+// whyBlocking explains why a balance waits for the broker.
+func (l *layout) whyBlocking(id kafka.BrokerID) string {
+	image := l.in.Image
+	switch others, isLive := image.BrokenPeerLinks().Of(id), image.Broker(id).IsLive(); {
+	case isLive && image.IsDemoted(id):
+		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` ends that, or drain it", id)
+	case isLive && len(others) > 0:
+		return fmt.Sprintf("broker %d does not reach broker %d: repair that link", id, others[0])
+	}
+	return fmt.Sprintf("broker %d is down, stopping or does not answer: start it, or decommission it", id)
 }
 
 func (l *layout) moveStatuses(moves []Move) []MoveStatus {
@@ -196,6 +215,11 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 		if d := h.disk; d != nil && d.Total > 0 {
 			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.bytesAtPercent(l.in.Settings.MoveFill)
 		}
+		list[i].Now.DiskPercent, list[i].After.DiskPercent = list[i].DiskPercent, -1
+		if h.capacity() > 0 {
+			after := Disk{Total: h.disk.Total, Free: h.disk.Total - max(0, h.used-h.freed)}
+			list[i].After.DiskPercent = after.Percent()
+		}
 		if d := l.in.Disks[h.id]; d != nil {
 			list[i].RetainedReplicas, list[i].Strays = d.RetainedCount(), d.Strays
 		}
@@ -212,18 +236,26 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 				l.addReplica(s, p)
 			}
 		}
-		for _, h := range p.to {
+		for n, h := range p.to {
 			if s := at[h.id]; s != nil {
 				s.After.Bytes += p.size
+				s.After.addTraffic(p.rate, n == 0)
 			}
 		}
 	}
 	return list
 }
 
+func (b *BrokerLoad) addTraffic(rate Rate, leads bool) {
+	if b.WriteRate += rate.In; leads {
+		b.LeaderIn, b.LeaderOut = b.LeaderIn+rate.In, b.LeaderOut+rate.Out
+	}
+}
+
 // addReplica adds the broker's replica of the partition to the broker's current load. A replica that is not in sync
 // counts with its own size, or with the partition's size if the broker has not reported its sizes.
 func (l *layout) addReplica(s *BrokerStatus, p *plannedPartition) {
+	s.Now.addTraffic(p.rate, p.Leader == s.ID)
 	if p.Leader == s.ID {
 		s.Actual.Leaders++
 	}

@@ -1,6 +1,7 @@
 package reassignment
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -38,8 +39,8 @@ func (p *plannedPartition) hasDead() bool {
 	return slices.ContainsFunc(p.to, func(h *host) bool { return h.state == hostDead })
 }
 
-// cancelIfObsolete plans to cancel a running reassignment that the planner started, if its drain or balance was
-// called off or a target disk is too full.
+// cancelIfObsolete plans to cancel a running reassignment that the planner started, if its drain, balance or
+// continuous balancing was called off, or a target disk is too full.
 func (l *layout) cancelIfObsolete(p *plannedPartition) {
 	if p.Move == meta.NotPlanned || p.Leader == kafka.NoBroker {
 		return
@@ -51,7 +52,8 @@ func (l *layout) cancelIfObsolete(p *plannedPartition) {
 			(d.Full || d.Total > 0 && d.Used() > d.bytesAtPercent(max(repairFillPercent, l.in.Settings.MoveFill)))
 	}
 	unwanted := p.Move == meta.ReassignDrain && !slices.ContainsFunc(p.Removing, mustGo) ||
-		p.Move == meta.ReassignBalance && !l.in.Image.IsBalancing()
+		p.Move == meta.ReassignBalance && !l.in.Image.IsBalancing() ||
+		p.Move == meta.ReassignContinuous && (!l.in.Continuous.Enabled || IsExcluded(p.topic))
 	isOriginal := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) }
 	if (unwanted || slices.ContainsFunc(p.Adding, overflows)) && l.mayKeepOnly(p, isOriginal) {
 		before := slices.DeleteFunc(l.hostsOf(p.Replicas), func(h *host) bool { return !isOriginal(h.id) })
@@ -106,19 +108,37 @@ func (l *layout) vacate(p *plannedPartition, plan *Plan) {
 		plan.Stuck = append(plan.Stuck, stuck)
 		return
 	}
+	losesLeader := to[0] != p.to[0]
 	for n, h := range to {
 		if h != p.to[n] {
 			l.replaceReplica(p, n, h, cause)
 		}
 	}
+	if losesLeader {
+		l.chooseSuccessor(p)
+	}
 	p.narrowed = p.narrowed || narrows
+}
+
+// chooseSuccessor chooses the preferred leader of a partition whose preferred leader is being replaced: a replica in
+// the topic's leader.racks, and among those the broker that suits the goals best.
+func (l *layout) chooseSuccessor(p *plannedPartition) {
+	l.leadInLeaderRack(p)
+	a := p.demandOf(false, true)
+	for _, h := range p.to[1:] {
+		gives, _ := p.to[0].costOf(&a, -1)
+		takes, _ := h.costOf(&a, 1)
+		if gives+takes < 0 && h.state == hostOpen && !h.demoted && l.mayTakeLead(p, h) {
+			p.setPreferred(h)
+		}
+	}
 }
 
 // bestTarget returns the best broker with enough disk space for a new replica in addition to those on `chosen`, or
 // nil if there is none.
 func (l *layout) bestTarget(p *plannedPartition, chosen []*host, fill int) (best *host) {
 	for _, h := range l.hosts {
-		if !h.acceptsReplicas() || best != nil && !p.prefers(h, best, chosen) || slices.Contains(chosen, h) {
+		if !h.acceptsReplicas() || best != nil && !l.prefers(p, h, best, chosen) || slices.Contains(chosen, h) {
 			continue
 		}
 		if p.HasReplica(h.id) || h.fits(p.size, fill) {
@@ -130,8 +150,9 @@ func (l *layout) bestTarget(p *plannedPartition, chosen []*host, fill int) (best
 
 // prefers reports whether broker `a` is a better target than `b` for a new replica. The criteria are, in order:
 // fewer of the `chosen` brokers in its rack, fewer broken links to them, not being demoted, already having the
-// data, being closer to them on the placement ring, and lower load.
-func (p *plannedPartition) prefers(a, b *host, chosen []*host) bool {
+// data, giving the partition a replica in its leader.racks, being closer to them on the placement ring, and the goals
+// of a balance.
+func (l *layout) prefers(p *plannedPartition, a, b *host, chosen []*host) bool {
 	if a.rack != b.rack {
 		if x, y := countInRack(chosen, a), countInRack(chosen, b); x != y {
 			return x < y
@@ -146,10 +167,29 @@ func (p *plannedPartition) prefers(a, b *host, chosen []*host) bool {
 	if len(p.Removing) > 0 && p.HasReplica(a.id) != p.HasReplica(b.id) {
 		return p.HasReplica(a.id)
 	}
+	if wanted := p.ofTopic.wantsLeaderOn; wanted(a) != wanted(b) && !slices.ContainsFunc(chosen, wanted) {
+		return wanted(a)
+	}
 	if x, y := a.excessDistance(chosen, nil), b.excessDistance(chosen, nil); x != y {
 		return x < y
 	}
-	return a.compare(b, p.class) < 0
+	return cmp.Or(l.compareByGoals(p, a, b), a.compare(b, p.class)) < 0
+}
+
+// compareByGoals returns a negative number if a new replica suits the goals better on broker `a` than on `b`. Without
+// traffic figures, the broker with less of the topic is better, unless its load is clearly higher.
+func (l *layout) compareByGoals(p *plannedPartition, a, b *host) int {
+	if l.isSearched(p) {
+		demand := p.demandOf(true, false)
+		costA, driftA := a.costOf(&demand, 1)
+		costB, driftB := b.costOf(&demand, 1)
+		return cmp.Compare(costA+driftWeight*driftA, costB+driftWeight*driftB)
+	}
+	low, high := min(a.load[p.class], b.load[p.class]), max(a.load[p.class], b.load[p.class])
+	if high-low > low*2*tolerancePercent/100 {
+		return 0
+	}
+	return cmp.Compare(float64(p.ofTopic.on(a).replicas)*a.scale, float64(p.ofTopic.on(b).replicas)*b.scale)
 }
 
 // unreachedOf returns the number of brokers in `others` to which this broker's link is broken.
