@@ -186,10 +186,11 @@ func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, b
 }
 
 // oldestTimestamp returns the timestamp of the first batch with records at or after the offset `from`. It reads at
-// most eight batch headers, and returns NoTimestamp if it finds no such batch. An evicted batch counts only if it
-// is in the cache: the call starts its download, but does not wait for the store.
+// most eight batch headers, and returns NoTimestamp if it finds no such batch. For an evicted offset it takes the
+// first local batch, which is younger, because metrics must not download records.
 func oldestTimestamp(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
-	from = max(from, part.Offsets().LogStart)
+	o := part.Offsets()
+	from = max(from, o.LogStart, o.LocalStart)
 	for range 8 {
 		result := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Archives: true})

@@ -13,6 +13,9 @@ const (
 	// keepFor is how long downloaded records wait for their reader before they may be displaced, and how long any item
 	// stays in the cache without being used.
 	keepFor = 30 * time.Second
+	// revisitWithin replaces keepFor once a reader has taken a part of the records and has not come back. Tools that show
+	// the age of a group's next record read one batch of many partitions, and must not block the cache.
+	revisitWithin = 5 * time.Second
 	// stallTimeout is how long a reader waits without progress before it gets an error. The download continues.
 	stallTimeout = 10 * time.Second
 	// downloadsMax limits the running downloads. It leaves some of the store's objects.CallsMax to look-ups.
@@ -76,7 +79,8 @@ type item struct {
 	cost          int
 	isAsked       bool // isAsked is false for an item that was only read ahead.
 	isReserved    bool
-	window        int // window is how many downloads are read ahead of this item.
+	isBegun       bool // isBegun is true once some of the records were served.
+	window        int  // window is how many downloads are read ahead of this item.
 
 	parts   []archivestore.Extent
 	batches batches
@@ -259,7 +263,7 @@ func (r *Reader) age(h *history, now time.Time) (mustWake bool) {
 			}
 		case it.isPending():
 			it.hasStalled = false
-		case it.isReserved && now.Sub(it.since) >= keepFor:
+		case it.isReserved && (now.Sub(it.since) >= keepFor || it.isBegun && now.Sub(it.usedAt) >= revisitWithin):
 			r.setCost(it, it.cost, false)
 			r.served = append(r.served, it)
 		}

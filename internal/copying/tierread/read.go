@@ -71,6 +71,7 @@ func (r *Reader) serve(h *history, it *item, first int, s *selection, now time.T
 		if next == first {
 			break
 		}
+		it.isBegun = true
 		isWhole := next == len(it.batches.index)
 		if rest := it.batches.index[it.batches.firstFrom(s.end):]; len(rest) == 0 || rest[0].base >= s.to {
 			r.markServed(it, it)

@@ -195,8 +195,9 @@ func TestRead_AbandonedDownloadsMakeRoom(t *testing.T) {
 		half := r.request(0, 0)
 		half.MaxBytes = 1
 		r.await(half)
-		if got, _, err := r.consume(r.request(1, 0)); err != nil || len(got) != 2 {
-			t.Errorf("read %v, %v", got, err)
+		began := time.Now()
+		if got, _, err := r.consume(r.request(1, 0)); err != nil || len(got) != 2 || time.Since(began) > 6*time.Second {
+			t.Errorf("read %v, %v after %v", got, err, time.Since(began))
 		}
 	})
 }

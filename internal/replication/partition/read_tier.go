@@ -54,9 +54,9 @@ var errNoStore = errors.New("this broker cannot read evicted records")
 // readConsumer serves a consumer whose position is in range, from the log or from the store. Repairs and uploads read
 // only the log.
 func (p *Partition) readConsumer(r ReadRequest, empty ReadResult) ReadResult {
-	if r.From >= empty.Offsets.LocalStart || r.Mends {
+	if isLocalOnly := r.Mends || r.Archives; isLocalOnly || r.From >= empty.Offsets.LocalStart {
 		result := p.readLocal(r, empty)
-		if result.Code != kafka.ErrOffsetOutOfRange || r.Mends {
+		if result.Code != kafka.ErrOffsetOutOfRange || isLocalOnly {
 			return result
 		}
 		// The log has changed during the read. If the records were evicted, the store still has them.
@@ -96,10 +96,8 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 		result.Code = kafka.ErrKafkaStorageError
 	case len(got.Batches) > 0:
 		result.Evicted, result.Range = got.Batches, log.Range{Length: int64(len(got.Batches)), Base: got.Base, End: got.End}
-		if !r.Archives {
-			p.flow.out.Add(result.Range.Length)
-			p.outward.totals.read(result.Range.Length)
-		}
+		p.flow.out.Add(result.Range.Length)
+		p.outward.totals.read(result.Range.Length)
 	case got.End >= result.Offsets.LocalStart:
 		return p.passEvictedEmpty(r, result)
 	default:
