@@ -195,7 +195,7 @@ func (w *txnChaos) read(n *node) {
 		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true, FromFollower: true})
 	reader.parked = nil
 	switch {
-	case r.Code == kafka.ErrOffsetOutOfRange:
+	case r.Code == kafka.ErrOffsetOutOfRange, r.Code == kafka.ErrNotLeaderOrFollower && reader.from < r.Offsets.LocalStart:
 		reader.from = r.Offsets.LogStart
 	case r.Code == kafka.ErrOffsetNotAvailable:
 	case r.Code != kafka.ErrNone:
