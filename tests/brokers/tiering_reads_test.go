@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-func startEvictingRig(t *testing.T, brokers int) archiveRig {
+func startReadingRig(t *testing.T, brokers int) archiveRig {
 	return startTieredRig(t, brokers, "log.retention.check.interval.ms", "1000")
 }
 
@@ -66,7 +66,7 @@ func (f *txnFlock) writeTransactions(letters string) {
 
 func TestTiering_ConsumersReadEvictedRecordsAndPassAbortedOnes(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startEvictingRig(t, 3)
+		v := startReadingRig(t, 3)
 		v.tieredTopic("orders", 1)
 		v.writeTransactions(".a..b.")
 		want := v.records("orders")
@@ -94,7 +94,7 @@ func TestTiering_ConsumersReadEvictedRecordsAndPassAbortedOnes(t *testing.T) {
 
 func TestTiering_LookUpsAndCommandsWaitForASlowStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startEvictingRig(t, 1)
+		v := startReadingRig(t, 1)
 		v.tieredTopic("orders", 1)
 		base := time.Now().UnixMilli()
 		for _, age := range []int64{50, 10, 40, 20} {
@@ -124,7 +124,7 @@ func TestTiering_LookUpsAndCommandsWaitForASlowStore(t *testing.T) {
 
 func TestTiering_ReadersStopAtAFailingStoreAndAtDamage(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startEvictingRig(t, 1)
+		v := startReadingRig(t, 1)
 		v.tieredTopic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.evictAll("orders")
@@ -175,7 +175,7 @@ func TestTiering_AFollowerSendsReadersOfEvictedRecordsToTheLeader(t *testing.T) 
 
 func TestTiering_AShareGroupWaitsForTheStoreWithoutUsingAttempts(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startEvictingRig(t, 1)
+		v := startReadingRig(t, 1)
 		y := shareRigOf(v.txnFlock)
 		v.tieredTopic("jobs", 1)
 		y.createDLQ(1)
@@ -193,21 +193,65 @@ func TestTiering_AShareGroupWaitsForTheStoreWithoutUsingAttempts(t *testing.T) {
 	})
 }
 
+// startTieredMirror starts a source cluster with the topic "orders", and a cluster with a tiered mirror of it.
+func startTieredMirror(t *testing.T) (archiveRig, sites) {
+	source := newArchiveRig(t, 1)
+	source.begin()
+	v := source.another(1, "mirror.link."+linkName+".bootstrap.servers", source.addresses(), config.ArchiveSettleKey, "1000",
+		"log.retention.check.interval.ms", "1000")
+	v.call(archivecall.Call{Kind: archivecall.Init})
+	s := sites{t: t, here: v.txnFlock, there: source.txnFlock}
+	s.topic("orders", 1)
+	s.mirror("orders")
+	v.setTopic("orders", config.RemoteStorageKey, "true")
+	v.setTopic("orders", config.LocalRetentionMsKey, "1000")
+	v.awaitTiered("orders")
+	return v, s
+}
+
+func TestTiering_AFailbackReadsEvictedRecords(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, s := startTieredMirror(t)
+		s.write("orders", 0, 3)
+		s.awaitEnd("orders", 3)
+		s.wantPromoted(planned)
+		v.produce(v.admin, "orders", 0, 3, 6)
+		v.evictAll("orders")
+		v.slowReads(300 * time.Millisecond)
+		s.wantFailback(s.failbackOf("orders"))
+		wantValues(t, s.there.readAll("orders", 0, 6), numbers(0, 6))
+	})
+}
+
+// A source with an older disk makes `mirror save` search the records since the promotion for those that it has saved.
+func TestTiering_SavingRecognizesEvictedRecords(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, s := startTieredMirror(t)
+		s.write("orders", 0, 3)
+		s.awaitEnd("orders", 3)
+		s.wantPromoted(planned)
+		s.write("orders", 3, 5)
+		b := s.there.boxes[0]
+		older := b.copyDisk()
+		s.write("orders", 5, 7)
+		s.save()
+		v.evictAll("orders")
+		b.kill(1)
+		b.restore(older)
+		s.there.startAll()
+		<-time.After(2 * time.Minute)
+		s.write("orders", 7, 9)
+		s.save()
+		s.wantValues("orders", numbers(0, 9))
+	})
+}
+
 func TestTiering_AMirrorComparesThroughTheStore(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		source := newArchiveRig(t, 1)
-		source.begin()
-		v := source.another(1, "mirror.link."+linkName+".bootstrap.servers", source.addresses(), config.ArchiveSettleKey, "1000",
-			"log.retention.check.interval.ms", "1000")
-		v.call(archivecall.Call{Kind: archivecall.Init})
-		s := sites{t: t, here: v.txnFlock, there: source.txnFlock}
-		s.topic("orders", 1)
+		v, s := startTieredMirror(t)
+		source := s.there
 		source.writeTransactions("ab..")
-		s.mirror("orders")
 		s.awaitSource("orders")
-		v.setTopic("orders", config.RemoteStorageKey, "true")
-		v.setTopic("orders", config.LocalRetentionMsKey, "1000")
-		v.awaitTiered("orders")
 		v.evictAll("orders")
 		v.slowReads(100 * time.Millisecond)
 		if got := s.verify()[0]; got.Records != 2 || got.Differences != 0 || got.Unfinished != nil {
