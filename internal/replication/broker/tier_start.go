@@ -18,7 +18,7 @@ const startsPausePerPartition = 50 * time.Microsecond
 // until ctx ends.
 func (b *Broker) runStarts(ctx context.Context) {
 	b.workThrough(ctx, b.tiering.startsKick, func() (worked, waiting bool) {
-		if !b.tiering.wasEnabled.Load() && b.newest.Load().TierCount() == 0 {
+		if image := b.newest.Load(); image == nil || image.TierCount() == 0 && !b.tiering.wasEnabled.Load() {
 			return false, false
 		}
 		all := b.Partitions()

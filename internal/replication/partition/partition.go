@@ -204,21 +204,21 @@ type Partition struct {
 
 // outward is who is told what the partition wants of others.
 type outward struct {
-	isr        func(*Partition, isr.Proposal)
-	progressed func(*Partition)
-	ticks      func(*Partition)
-	starved    func(*Partition)
-	unreadable func(*Partition, error)
-	missed     func(*Partition, kafka.Offset)
-	full       *FullFollowers
-	fills      *DiskFills
-	yields     *Yields
-	listener   Listener
-	totals     *Totals
-	tierOf     func(kafka.TopicIDPartition) Tier
-	evicted    EvictedRecords
-	stamp      func(time.Time) kafka.Timestamp
-	recordTime func(time.Time) kafka.Timestamp
+	isr         func(*Partition, isr.Proposal)
+	progressed  func(*Partition)
+	ticks       func(*Partition)
+	starved     func(*Partition)
+	unreadable  func(*Partition, error)
+	missed      func(*Partition, kafka.Offset)
+	full        *FullFollowers
+	fills       *DiskFills
+	yields      *Yields
+	listener    Listener
+	totals      *Totals
+	tierOf      func(kafka.TopicIDPartition) Tier
+	evicted     EvictedRecords
+	stamp       func(time.Time) kafka.Timestamp
+	recordTime  func(time.Time) kafka.Timestamp
 	startWanted func()
 }
 
