@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -104,20 +103,20 @@ func (h *historyRetention) expire(ctx context.Context, store archivestore.Archiv
 		return err
 	}
 	var (
-		group    sync.WaitGroup
+		shares   = map[int][]*expiringHistory{}
 		failures = make([]error, retentionReaders+1)
 		grouped  []*partition.Partition
 	)
-	for reader := range retentionReaders {
-		group.Go(func() {
-			for i := reader; i < len(list) && ctx.Err() == nil; i += retentionReaders {
-				if err := h.measure(ctx, store, at, list[i]); err != nil {
-					failures[reader] = err
-				}
-			}
-		})
+	for i, x := range list {
+		shares[i%retentionReaders] = append(shares[i%retentionReaders], x)
 	}
-	group.Wait()
+	inParallel(shares, func(reader int, share []*expiringHistory) {
+		for _, x := range share {
+			if err := h.measure(ctx, store, at, x); err != nil {
+				failures[reader] = err
+			}
+		}
+	})
 	for _, x := range list {
 		if _, asks := x.p.OffsetQuery(); asks {
 			grouped = append(grouped, x.p)

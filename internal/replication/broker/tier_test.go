@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/broker"
@@ -80,6 +81,20 @@ func TestTier_ATrimWaitsForTheController(t *testing.T) {
 		r.wantOffsets(id, 4, 4, 12)
 		if code := p.TrimOutcome(trim); code != kafka.ErrNone {
 			t.Errorf("the trim is answered with %v", code)
+		}
+	})
+}
+
+func TestTier_EvictionSaysWhatItWaitsFor(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		id := r.onlyReplica()
+		topic := meta.TopicResource("t")
+		r.write(&meta.Tier{ID: id, Evictable: 9}, &meta.Config{Resource: topic, Key: config.RemoteStorageKey, Value: new("true")},
+			&meta.Config{Resource: topic, Key: config.LocalRetentionBytesKey, Value: new("0")})
+		r.settle(10 * time.Minute)
+		r.wantOffsets(id, 0, 0, 12)
+		if got := r.Eviction(r.partition(id)); got.Bytes>>10 != 9*300 || !strings.Contains(got.WaitsFor, "no archive") {
+			t.Errorf("%+v, want three segments that wait for an archive", got)
 		}
 	})
 }

@@ -51,6 +51,7 @@
 //	cache_life.go whether the page cache has kept what an unclean stop left there
 //	cached.go     which logs may lack records after a stop that was none in order
 //	logs.go       opening logs
+//	tier.go       saving the records that the store of a tiered partition replaces
 //	salvage.go    repairing a log that does not open
 //	surrender.go  what logs had to give up, kept aside
 //	tails.go      what followers have set aside, until the loss ledger has it

@@ -96,7 +96,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	if err := l.markDirty(0); err != nil {
 		return err
 	}
-	table, err := l.storeBoundsAndTable(b)
+	table, err := l.storeBoundsAndTable(allowed, b)
 	if err != nil {
 		return err
 	}

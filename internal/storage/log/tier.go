@@ -87,7 +87,7 @@ func (l *Log) InheritProducers(window []byte, start kafka.Offset) (err error) {
 // storeBoundsAndTable stores the bounds of a log that restarts at b.Start, and returns the producer table for that
 // offset. An inherited table is stored first, so that no crash leaves the new start without it. Recovery deletes the
 // table's file if the crash came before the bounds were stored.
-func (l *Log) storeBoundsAndTable(b logfile.Bounds) (*producer.Table, error) {
+func (l *Log) storeBoundsAndTable(_ permit.Permit, b logfile.Bounds) (*producer.Table, error) {
 	l.mu.Lock()
 	table := l.mu.inherited
 	l.mu.inherited = nil
