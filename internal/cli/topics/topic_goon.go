@@ -3,6 +3,7 @@ package topics
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
@@ -55,7 +57,9 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 		return err
 	}
 	r.Transactions, r.Schemas = lossOfTransactions(ctx, adm, topic), lossOfSchemas(topic)
-	r.Backup = a.backupOf(ctx, t, o.partition)
+	if !strings.Contains(r.Missing, archivecall.EvictedOffsets) {
+		r.Backup = a.backupOf(ctx, t, o.partition)
+	}
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
 		text := r.text()
 		if r.Transactions != "" {

@@ -118,6 +118,10 @@ type ReadBackStatus struct {
 	Lost      []PartitionError `json:"lost,omitzero"`
 }
 
+// EvictedOffsets is part of every description of a lost object. `topic recover` looks for these words, because it must
+// not advise a restore of records that the archive itself has lost.
+const EvictedOffsets = "evicted offsets"
+
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
 // take as long as its interval.
 func (r *ReadBackStatus) ScrubAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }

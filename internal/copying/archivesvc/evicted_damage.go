@@ -94,9 +94,10 @@ func (s *Service) reportGaps(ctx context.Context, command controller.NoteEvicted
 func lostText(image *meta.Image, f *meta.DamagedObject) string {
 	from, to := f.OffsetsIn(image.Tier(f.ID))
 	if f.IsChunk() {
-		return fmt.Sprintf("evicted offsets %d to %d (%s)", from, to-1, f.Text)
+		return fmt.Sprintf("%s %d to %d (%s)", archivecall.EvictedOffsets, from, to-1, f.Text)
 	}
-	return fmt.Sprintf("the list of the evicted offsets %d to %d, and an unknown part of those records (%s)", from, to-1, f.Text)
+	return fmt.Sprintf("the list of the %s %d to %d, and an unknown part of those records (%s)", archivecall.EvictedOffsets, from, to-1,
+		f.Text)
 }
 
 // addLostObjects adds the lost objects of tiered partitions to the status.
