@@ -197,8 +197,6 @@ func (w *txnChaos) read(n *node) {
 	switch {
 	case r.Code == kafka.ErrOffsetOutOfRange, r.Code == kafka.ErrNotLeaderOrFollower && reader.from < r.Offsets.LocalStart:
 		reader.from = r.Offsets.LogStart
-	case r.Code == kafka.ErrNotLeaderOrFollower && r.Offsets.Following && reader.from < r.Offsets.LocalStart:
-		reader.from = r.Offsets.LocalStart // The leader would send the reader there.
 	case r.Code == kafka.ErrOffsetNotAvailable:
 	case r.Code != kafka.ErrNone:
 		w.t.Fatalf("a reader at %d gets %v", reader.from, r.Code)
