@@ -31,9 +31,10 @@ const claimLong = `Make this cluster the owner of an archive, the only cluster t
 "archive restore --all" into a new cluster, after "cluster recover", or when two clusters
 have written to it.
 
-The points in the store are kept, and expire in time. Every partition is uploaded anew. The former
-owner, if it still runs, stops its backups, so never claim the archive of production in a drill.
-A cluster that lacks topics or records of the newest point is refused: restore them first.
+The points in the store are kept, and expire in time. Every partition is uploaded anew, except the
+evicted records of tiered topics. The former owner, if it still runs, stops its backups, so never claim
+the archive of production in a drill. The claim needs --force if the owner has made a point since
+this cluster was restored or recovered, or if this cluster lacks topics or records of the newest point.
 On the owner, it only judges points of earlier owners that the store did not show at the first claim.`
 
 const checkLong = `Have every broker and controller store, read, list and delete an object in the store of archive.url.
@@ -98,7 +99,8 @@ func claimCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
 		Args: command.ArgRange(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
 	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
-	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks records of the archive, which then expire there")
+	cmd.Flags().BoolVar(&call.Force, "force", false,
+		"although the owner still makes points, or this cluster lacks records of the archive, which then expire there")
 	o.planFlags(cmd)
 	return o.setClusterHandler(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
 }
@@ -158,7 +160,15 @@ func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 		p.Line("To keep them, first restore those topics from the newest point, with --as.")
 		writeNotes(p, "only in the backup", plan.Lacking, wide)
 	}
-	p.Line("Every partition is uploaded anew, so the store needs room for a second copy until these points expire.")
+	if plan.Carried > 0 {
+		p.Line("The records of %s stay in their objects, which this cluster takes over.", count(plan.Carried, "tiered partition"))
+		p.Line("Every other partition is uploaded anew, so the store needs room for a second copy until these points expire.")
+	} else {
+		p.Line("Every partition is uploaded anew, so the store needs room for a second copy until these points expire.")
+	}
+	if plan.OwnerWarning != "" {
+		p.Line("warning: %s.", plan.OwnerWarning)
+	}
 	p.Line("The former owner, if it still runs, stops its backups.")
 }
 

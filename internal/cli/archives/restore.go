@@ -283,6 +283,11 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 		p.Line("Schemas: the point has %d; the registry here gets %d of them, and %s.", s.InPoint, s.Added, count(s.Subjects, "subject"))
 		p.Line("A schema that was erased here comes back if the point has it.")
 	}
+	for _, t := range plan.Topics {
+		if t.Attached {
+			p.Line("attached: %s is tiered, so its records stay in the store and take no room on the disks.", t.As)
+		}
+	}
 	if plan.Throttle > 0 {
 		p.Line("Throttle: %s.", command.RateText(plan.Throttle))
 	}

@@ -123,6 +123,8 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 	p.Line("or delete.retention.ms if it is compacted.")
 	suggestCheck(p, f.plan)
 	switch {
+	case f.plan.Attached() > 0:
+		f.writeAttached(p)
 	// No advice on backups is needed after a restore without --all, on the cluster that owns the archive, or in a
 	// restore drill (no archive.url).
 	case !asked.Options.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "":
@@ -133,4 +135,13 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 			shell.Holdfast("archive claim").With("--archive", f.plan.Archive))
 		p.Line("If it still runs, as in a drill, leave its archive alone; `holdfast archive init --beside` begins another.")
 	}
+}
+
+// writeAttached explains on what the attached topics depend, and how to end that dependence.
+func (f *restoreWait) writeAttached(p *page) {
+	p.Line("The records of %s were not read: they stay in archive %s. `holdfast archive verify` checks them.",
+		count(f.plan.Attached(), "tiered topic"), f.plan.Archive)
+	p.Line("This cluster makes no backups and evicts nothing yet. If the old one is gone for good, go on with its archive: `%s`.",
+		shell.Holdfast("archive claim").With("--archive", f.plan.Archive))
+	p.Line("If it still runs, as in a drill, leave its archive alone. The attached records are readable until the point expires.")
 }

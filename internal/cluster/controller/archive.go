@@ -26,7 +26,7 @@ type Claim struct {
 func ClaimOf(a *meta.Archive) Claim { return Claim{a.ID, a.Generation} }
 
 // TakeArchive is the command that starts a new archive generation, either for a new archive or when this cluster
-// claims an existing archive. All partitions are then uploaded again.
+// claims an existing archive. All partitions are then uploaded again, except those with evicted records.
 type TakeArchive struct {
 	Claim
 	Random   uint64          `json:"Random"`
@@ -114,7 +114,15 @@ func (c TakeArchive) decide(d *decision) (Reply, error) {
 		c.Archive == had.Archive && c.Generation <= had.Generation:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "generation %d of archive %q cannot follow", c.Generation, clip(c.Archive))
 	}
-	d.emit(&meta.Archive{ID: c.Archive, Generation: c.Generation, Claim: c.Random, Since: c.At, Ownership: meta.Owner, NextPoint: 1})
+	if why := TakeBlocker(d.image, c.Archive); why != "" {
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "%s", why)
+	}
+	a := &meta.Archive{ID: c.Archive, Generation: c.Generation, Claim: c.Random, Since: c.At, Ownership: meta.Owner, NextPoint: 1}
+	if had.Archive == c.Archive {
+		a.Hazard = d.image.Archive().Hazard
+	}
+	d.emit(a)
+	d.carryTiers(a)
 	return Reply{}, nil
 }
 

@@ -48,6 +48,10 @@ type naming struct {
 	own         bool // see CreateTopics
 	// needsFloor is true if a topic below the floor is refused. Mirrors and restored topics get only a warning.
 	needsFloor bool
+	// ids has, by name, the ids of attached topics. All other topics get a new id, which differs from `restored`, the
+	// old id of the topic that is being restored.
+	ids      map[string]kafka.TopicID
+	restored kafka.TopicID
 }
 
 func newNaming(d *decision) *naming {
@@ -125,9 +129,13 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 		return err
 	}
 	id, err := d.newTopicID()
+	if err == nil && id == n.restored {
+		id, err = d.newTopicID()
+	}
 	if err != nil {
 		return err
 	}
+	id = cmp.Or(n.ids[t.Name], id)
 	n.take(t.Name)
 	d.noteReused(t.Name, id)
 	record := &meta.TopicRecord{ID: id, Name: t.Name, Directory: directoryOf(d.image, t.Name, id)}

@@ -90,6 +90,10 @@ func (c NoteDamage) decide(d *decision) (Reply, error) {
 		if next := withDamage(m, d.image.Tier(x.ID), x, isNamed); next != nil {
 			changed[x.ID] = next
 			d.emit(next)
+			// The manifest was carried over by a claim, so the damage outlasts the points of earlier generations.
+			if x.In.Generation != a.Generation {
+				x.In = meta.PointID{}
+			}
 		}
 		if room--; isNamed {
 			d.emit(newDamagedObject(a, m, x.DamagedObject))

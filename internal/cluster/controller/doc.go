@@ -123,6 +123,7 @@
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
 //	restore_skips.go         the offsets that a restore gives up
+//	tier_attach.go, tier_claim.go, tier_hazard.go  tiered partitions in restores and recoveries; in claims; lifecycle rules
 //	point_expiry.go, damaged_objects.go  which points expire; which are damaged
 //	evicted_damage.go    damaged objects whose records have left the disks
 //	tier_settings.go     which topics may be tiered, and the settings that tiered topics keep

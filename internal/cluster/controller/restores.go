@@ -52,6 +52,8 @@ type RestoredTopic struct {
 	Partitions int               `json:"Partitions"`
 	Replicas   int               `json:"Replicas"` // Replicas is the replication factor, or Default.
 	Settings   map[string]string `json:"Settings"`
+	// Attach has one element for each partition if the records stay in the store. The topic then gets SourceID as its id.
+	Attach []StoredRecords `json:"Attach,omitzero"`
 }
 
 // EndRestore is the command that finishes a restore and makes its topics writable.
@@ -174,9 +176,13 @@ func (d *decision) createRestored(r *meta.Restore, t RestoredTopic, n *naming, r
 			topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
 		}
 	}
+	if err := d.checkAttach(t, n); err != nil {
+		return err
+	}
 	if err := d.createTopic(&topic, n, result); err != nil {
 		return err
 	}
+	d.attach(t)
 	d.emit(&meta.Mirror{ID: result.ID, Link: r.Link(), SourceID: t.SourceID, Phase: meta.Copying})
 	return nil
 }

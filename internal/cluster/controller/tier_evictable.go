@@ -49,7 +49,7 @@ func (c RaiseEvictable) decide(d *decision) (Reply, error) {
 		if !old.MayHaveEvicted() {
 			next.Start = max(old.Start, x.From, d.image.Manifest(x.ID).Start)
 		}
-		if next.Evictable, next.Unread = max(old.Evictable, x.To, next.Start), false; next != *old {
+		if next.Evictable, next.Unread, next.UnreadFrom = max(old.Evictable, x.To, next.Start), false, 0; next != *old {
 			seen[x.ID] = true
 			d.emit(&next)
 		}
@@ -86,6 +86,8 @@ func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPa
 		return "the cluster has no archive; run `holdfast archive init`"
 	case paused != "":
 		return paused
+	case image.Archive().Hazard != "":
+		return image.Archive().Hazard
 	case tier.IsAttached():
 		return "the partition's history is read from another cluster's restore point; see `holdfast archive claim`"
 	case m == nil || m.State == meta.Excluded || m.Size == 0:
@@ -150,7 +152,7 @@ func (d *decision) noteRewrite(old, m *meta.Manifest) {
 	tier := d.image.Tier(m.ID)
 	if tier != nil && (old == nil || old.State != meta.Following || m.Whole != old.Whole || m.Break != old.Break) {
 		next := *tier
-		next.Rewritten, next.Unread = m.Version, true
+		next.Rewritten, next.Unread, next.UnreadFrom = m.Version, true, 0
 		d.emit(&next)
 	}
 }

@@ -119,6 +119,9 @@ func (d *decision) checkArchiveForTiering(topic string) *Error {
 	case !a.IsOwned():
 		return refuse(kafka.ErrInvalidConfig, "topic %s cannot be tiered, because this cluster does not own archive %s (%s): "+
 			"`holdfast archive status` says what to do", topic, a.ID, a.Ownership)
+	case a.Hazard != "":
+		return refuse(kafka.ErrInvalidConfig, "topic %s cannot be tiered, because %s: remove that rule, and run `holdfast archive check`",
+			topic, a.Hazard)
 	}
 	return nil
 }

@@ -175,6 +175,8 @@ func levelOf(r Record) FeatureLevel {
 	switch kind, version := r.Kind(), r.version(); {
 	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2, kind == KindFlaw && version > 1:
 		return LevelTiering
+	case kind == KindArchive && version > 1:
+		return LevelTiering
 	case kind >= KindAddedPartitions:
 		return LevelGuards
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:

@@ -42,6 +42,8 @@ type Archive struct {
 	// Horizon is the number of the oldest retained restore point, or 0 if no point has expired yet. The first
 	// expiry also expires all points of earlier generations.
 	Horizon int64
+	// Hazard describes a lifecycle rule of the bucket that deletes or freezes objects. It is empty if none is known.
+	Hazard string
 }
 
 // IsOwned reports whether this cluster owns the archive and may write to it. a may be nil.
@@ -51,11 +53,13 @@ func (a *Archive) IsOwned() bool { return a != nil && a.Ownership == Owner }
 const VersionsPerGeneration = 1_000_000_000_000
 
 // NextVersion returns the version number of the manifest that follows m. m is nil for a partition's first manifest.
+// A manifest that a claim has carried over has a version of an earlier generation.
 func (a *Archive) NextVersion(m *Manifest) int64 {
+	first := a.Generation*VersionsPerGeneration + 1
 	if m == nil {
-		return a.Generation*VersionsPerGeneration + 1
+		return first
 	}
-	return m.Version + 1
+	return max(first, m.Version+1)
 }
 
 // ManifestState says whether a partition's archive manifest is usable. The numeric values are stored on disk.

@@ -38,7 +38,7 @@ var versions = map[Kind]uint8{
 
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
-	KindArchive: 1, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
+	KindArchive: 2, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 2, KindRemoveFlaw: 1, KindAddedPartitions: 1,
 	KindTier: 1,
 }

@@ -25,9 +25,15 @@ func (*Retired) Kind() Kind { return KindRetired }
 // Kind implements Record.
 func (*Restore) Kind() Kind { return KindRestore }
 
-func (*Archive) version() uint8     { return 1 }
 func (*RemovePoint) version() uint8 { return 1 }
 func (*Retired) version() uint8     { return 1 }
+
+func (a *Archive) version() uint8 {
+	if a.Hazard != "" {
+		return 2
+	}
+	return 1
+}
 
 // version returns 3 if SkipsDamage is set, and otherwise 2 if NoGroups is set. Versions 1 and 2 have the same body, so
 // the version number alone encodes that flag.
@@ -61,8 +67,7 @@ func (p *Point) version() uint8 {
 func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	switch kind {
 	case KindArchive:
-		return &Archive{ID: text(r, textMax), Generation: natural(r), Claim: r.Uvarlong(), Since: timestamp(r),
-			Ownership: readEnum(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
+		return decodeArchive(version, r)
 	case KindManifest:
 		return decodeManifest(version, r)
 	case KindPoint:
@@ -104,7 +109,23 @@ func appendNaturals(dst []byte, values ...int64) []byte {
 func (a *Archive) body(dst []byte) []byte {
 	dst = appendNaturals(bin.AppendString(dst, a.ID, true), a.Generation)
 	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, a.Claim), int64(a.Since))
-	return appendNaturals(dst, int64(a.Ownership), a.NextPoint, a.Horizon)
+	dst = appendNaturals(dst, int64(a.Ownership), a.NextPoint, a.Horizon)
+	if a.version() >= 2 {
+		dst = bin.AppendString(dst, a.Hazard, true)
+	}
+	return dst
+}
+
+func decodeArchive(version uint8, r *bin.Reader) *Archive {
+	a := &Archive{ID: text(r, textMax), Generation: natural(r), Claim: r.Uvarlong(), Since: timestamp(r),
+		Ownership: readEnum(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
+	if version >= 2 {
+		a.Hazard = text(r, textMax)
+	}
+	if r.OK() && a.version() != version {
+		r.Fail(errValue)
+	}
+	return a
 }
 
 func (m *Manifest) body(dst []byte) []byte {

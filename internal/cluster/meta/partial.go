@@ -7,6 +7,10 @@ const SourceWasPartial = "its source was a partial copy"
 // IsRestoring reports whether the topic is being restored from a backup. m may be nil.
 func (m *Mirror) IsRestoring() bool { return m.IsCopying() && IsRestoreLink(m.Link) }
 
+// IsAttached reports whether a running restore has created the topic with its old id, and leaves its records in the
+// store. A topic that a restore copies never gets its old id. m may be nil.
+func (m *Mirror) IsAttached() bool { return m.IsRestoring() && m.SourceID == m.ID }
+
 // IsPartial reports whether the topic was created as a copy and is not known to be complete. A copy that ends
 // incomplete keeps this mark permanently. m may be nil.
 func (m *Mirror) IsPartial() bool {

@@ -24,9 +24,14 @@ type Tier struct {
 	// point with that version or a later version was read back.
 	Rewritten int64 `json:"Rewritten,omitzero"`
 	Unread    bool  `json:"Unread,omitzero"`
+	// UnreadFrom is the offset below which no object is unread. It is 0 unless an attached restore point has set Unread.
+	UnreadFrom kafka.Offset `json:"UnreadFrom,omitzero"`
 	// Attached is set while the records below Evictable are read from a restore point of an archive that this cluster
 	// does not own. Otherwise the partition's Manifest record lists them.
 	Attached Attachment `json:"Attached,omitzero"`
+	// Recovered is set by `cluster recover`, because the lost controllers may have raised Evictable further. No broker
+	// leads the partition until the controller has compared the record with the newest restore point.
+	Recovered bool `json:"Recovered,omitzero"`
 	// Ended removes the partition's record.
 	Ended bool `json:"Ended,omitzero"`
 }
@@ -38,6 +43,30 @@ type Attachment struct {
 	Random  uint64 `json:"Random"`
 	Size    int    `json:"Size"`
 	Sum     uint32 `json:"Sum"`
+	// The remaining fields are those of the Manifest record that a claim of the archive makes from the attachment.
+	Start     kafka.Offset    `json:"Start"`
+	Bytes     int64           `json:"Bytes"`
+	Break     int64           `json:"Break"`
+	Kept      kafka.Offset    `json:"Kept"`
+	OldestAge kafka.Timestamp `json:"OldestAge"`
+}
+
+// IsRecovered reports whether the partition waits for the newest restore point after `cluster recover`. t may be nil.
+func (t *Tier) IsRecovered() bool { return t != nil && t.Recovered }
+
+// EvictedManifest returns the manifest that lists the partition's evicted records, whether attached or the cluster's
+// own. The result is nil if no records may have been evicted.
+func (i *Image) EvictedManifest(id kafka.TopicIDPartition) *Manifest {
+	t := i.Tier(id)
+	switch {
+	case !t.MayHaveEvicted():
+		return nil
+	case !t.IsAttached():
+		return i.Manifest(id)
+	}
+	a := t.Attached
+	return &Manifest{ID: id, Version: a.Version, Random: a.Random, Size: a.Size, Sum: a.Sum, State: Following, Start: a.Start,
+		End: t.Evictable, Bytes: a.Bytes, Break: a.Break, Kept: a.Kept, OldestAge: a.OldestAge}
 }
 
 // IsAttached reports whether the partition's history is read from another cluster's restore point. t may be nil.
@@ -53,23 +82,25 @@ func (*Tier) version() uint8 { return 1 }
 
 func (t *Tier) body(dst []byte) []byte {
 	dst = appendNaturals(bin.AppendUUID(dst, t.ID.TopicID), int64(t.ID.Partition), int64(t.Start), int64(t.Evictable))
-	dst = bin.AppendBool(appendNaturals(dst, t.Rewritten), t.Unread)
-	dst = bin.AppendBool(bin.AppendBool(dst, t.Ended), t.IsAttached())
+	dst = appendNaturals(bin.AppendBool(appendNaturals(dst, t.Rewritten), t.Unread), int64(t.UnreadFrom))
+	dst = bin.AppendBool(bin.AppendBool(bin.AppendBool(dst, t.Ended), t.Recovered), t.IsAttached())
 	if !t.IsAttached() {
 		return dst
 	}
 	a := t.Attached
 	dst = a.Origin.Point.append(bin.AppendString(bin.AppendString(dst, a.Origin.Store, true), a.Origin.Archive, true))
-	return appendNaturals(bin.AppendUvarlong(appendNaturals(dst, a.Version), a.Random), int64(a.Size), int64(a.Sum))
+	dst = appendNaturals(bin.AppendUvarlong(appendNaturals(dst, a.Version), a.Random), int64(a.Size), int64(a.Sum))
+	return bin.AppendVarlong(appendNaturals(dst, int64(a.Start), a.Bytes, a.Break, int64(a.Kept)), int64(a.OldestAge))
 }
 
 func decodeTier(r *bin.Reader) *Tier {
 	t := &Tier{ID: decodePartitionID(r), Start: kafka.Offset(natural(r)), Evictable: kafka.Offset(natural(r)),
-		Rewritten: natural(r), Unread: flag(r), Ended: flag(r)}
+		Rewritten: natural(r), Unread: flag(r), UnreadFrom: kafka.Offset(natural(r)), Ended: flag(r), Recovered: flag(r)}
 	isAttached := flag(r)
 	if isAttached {
 		t.Attached = Attachment{Origin: Origin{Store: text(r, textMax), Archive: text(r, textMax), Point: decodePointID(r)},
-			Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint()}
+			Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+			Start: kafka.Offset(natural(r)), Bytes: natural(r), Break: natural(r), Kept: kafka.Offset(natural(r)), OldestAge: timestamp(r)}
 	}
 	if r.OK() && (t.Evictable < t.Start || isAttached != t.IsAttached()) {
 		r.Fail(errValue)

@@ -112,7 +112,7 @@ func (c Coverage) withTier(p Partition, m *meta.Manifest, lostAt kafka.LeaderEpo
 	}
 	// A log that matched must not have been uploaded anew since, and a log that did not match must have been.
 	p.MatchesLog = c.End != nil && lostAt <= c.End.Epoch && c.End.Matches == (breakOf(m) <= c.End.Version)
-	if p.Lacks == "" && c.Tier.MayHaveEvicted() && (p.From > c.Tier.Start && c.Tier.IsAttached() || p.To < c.Tier.Evictable) {
+	if p.Lacks == "" && c.Tier.MayHaveEvicted() && p.To < c.Tier.Evictable {
 		p.Lacks = fmt.Sprintf("the evicted offsets %d to %d are not in this archive", c.Tier.Start, c.Tier.Evictable-1)
 		return p, true
 	}

@@ -151,7 +151,8 @@ func Garbage(names []string, a *meta.Archive, version int64, listed map[string]b
 	if a.Horizon == 0 {
 		return nil
 	}
-	// All restore points of earlier owners have expired, so their versions may be deleted too.
+	// All restore points of earlier owners have expired, so their versions may be deleted too. What a claim has
+	// carried over is in `listed`.
 	version = max(version, a.NextVersion(nil)-1)
 	for _, name := range names {
 		if v, ok := VersionOf(name); ok && v <= version && !listed[name] {

@@ -63,7 +63,9 @@ func (x UploadKnowledge) Orphans(names []string, image *meta.Image) Orphans {
 		version, isOurs := VersionOf(name)
 		wasPassed := x.Accepted != nil && version == x.Accepted.Version && !x.Listed[name]
 		wasAbandoned := knowsNext && version == next && !slices.Contains(x.Own, name)
-		if isOurs && (wasPassed || wasAbandoned) {
+		// A manifest that a claim has carried over says nothing about the other objects of its version: the restore
+		// points of a clone may list them.
+		if isOurs && version >= image.Archive().NextVersion(nil) && (wasPassed || wasAbandoned) {
 			l.Names = append(l.Names, name)
 		}
 	}

@@ -10,11 +10,7 @@ import (
 // WithTier returns the state of the log of the partition `p`, completed by what the metadata says about tiering.
 func (l LogState) WithTier(image *meta.Image, p meta.Partition, now kafka.Timestamp) LogState {
 	l.IsDated, l.Now, l.Leader = image.FeatureLevel() >= meta.LevelTiering, now, p.Leader
-	switch tier := image.Tier(kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}); {
-	case tier == nil:
-	case tier.IsAttached(): // The history is in another archive, so the manifest begins with the log.
-		l.Start = max(l.Start, l.LocalStart)
-	default:
+	if tier := image.Tier(kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}); tier != nil {
 		l.Tiered, l.Evictable = true, tier.Evictable
 	}
 	return l

@@ -30,7 +30,7 @@ const (
 const (
 	Init Kind = "init" // Init creates an archive. It uses Beside and DryRun. The reply has Archive, Archives and Checks.
 	// Claim makes the cluster the owner of an existing archive. It uses Choice.Archive, Force and DryRun. The reply
-	// has Archive, Points, Conflict, Checks, Lacking and Judged.
+	// has Archive, Points, Conflict, Checks, Lacking, Judged, OwnerWarning and Carried.
 	Claim Kind = "claim"
 	Check Kind = "check" // Check tests the object store from every broker. The reply has Checks.
 	// Point requests a new restore point. It uses After, which is 0 in the first call. The reply has After for the
@@ -103,7 +103,7 @@ type Call struct {
 
 	// Beside allows creating a new archive in a store that already has archives.
 	Beside bool `json:"beside,omitzero"`
-	// Force allows claiming an archive even if the cluster lacks some of the archive's records.
+	// Force allows claiming an archive even if the cluster lacks some of the archive's records, or the owner is alive.
 	Force bool `json:"force,omitzero"`
 	// SkipDamage asks Finish to copy the records after damaged objects before the restore ends.
 	SkipDamage bool            `json:"skip_damage,omitzero"`
@@ -231,6 +231,11 @@ type Reply struct {
 	After   kafka.Timestamp  `json:"after,omitzero"`
 	Plan    *Plan            `json:"plan,omitzero"`
 	Lacking []PartitionError `json:"lacking,omitzero"`
+
+	// OwnerWarning says why the cluster from which a claim takes the archive may still run. Carried counts the tiered
+	// partitions whose objects the claim keeps in use.
+	OwnerWarning string `json:"owner_warning,omitzero"`
+	Carried      int    `json:"carried,omitzero"`
 
 	Shortfall Shortfall      `json:"shortfall,omitzero"`
 	Expiring  *ExpiryPreview `json:"expiring,omitzero"`
@@ -381,6 +386,8 @@ type PlannedTopic struct {
 	// defaults.
 	Settings   map[string]string `json:"settings,omitzero"`
 	Incomplete []PartitionError  `json:"incomplete,omitzero"`
+	// Attached is true if the topic is tiered, and its records stay in the store instead of being copied.
+	Attached bool `json:"attached,omitzero"`
 }
 
 // SkippedTopic is a topic in the restore point that the restore leaves out, with the reason.

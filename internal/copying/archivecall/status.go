@@ -45,6 +45,10 @@ type Summary struct {
 	ExpiryBlocked string `json:"kept,omitzero"`
 	// Restoring is the number of running restores.
 	Restoring int `json:"restoring,omitzero"`
+	// Attached counts the tiered partitions that read old records from a restore point of an archive that the cluster
+	// does not own. Recovered counts those that wait for the newest restore point after `cluster recover`.
+	Attached  int `json:"attached,omitzero"`
+	Recovered int `json:"recovered,omitzero"`
 }
 
 // AgeMax returns the highest healthy age of the newest restore point. Each point may wait one interval for uploads,
@@ -132,6 +136,8 @@ type ControllerStatus struct {
 	// ReadError says why backups are not being read back, and ReadFailingFor is how long that has lasted.
 	ReadError      *objects.Error `json:"read_trouble,omitzero"`
 	ReadFailingFor time.Duration  `json:"read_troubled_ns,omitzero"`
+	// AttachError says why a restore point cannot be attached, or why an attached point cannot be read any more.
+	AttachError *objects.Error `json:"attach_error,omitzero"`
 	// Stalled maps the number of a restore to the reason why the restore cannot finish.
 	Stalled map[int64]*objects.Error `json:"stalled,omitzero"`
 }

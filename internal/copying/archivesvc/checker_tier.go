@@ -159,7 +159,11 @@ func (s *pointReadPlan) skipEvicted(image *meta.Image) {
 	for i := range s.waiting {
 		j := &s.waiting[i]
 		tier := image.Tier(j.ID)
-		if j.Baseline.Name == "" && tier.MayHaveEvicted() && !tier.IsAttached() && !tier.Unread && j.part.Version >= tier.Rewritten {
+		switch {
+		case j.Baseline.Name != "" || !tier.MayHaveEvicted() || tier.IsAttached() || j.part.Version < tier.Rewritten:
+		case tier.Unread:
+			j.From = tier.UnreadFrom
+		default:
 			j.From = tier.Evictable
 		}
 	}

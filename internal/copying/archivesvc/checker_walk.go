@@ -226,7 +226,7 @@ func (c *checkerState) later(image *meta.Image, id meta.PointID) (meta.PointID, 
 		}
 	}
 	for p := range image.PointsFrom(id.Number + 1) {
-		if id.Generation != c.claim.Generation { // Restore points of different ownership generations share no objects.
+		if id.Generation != c.claim.Generation { // Damage is traced within one generation, so an adopted point is read in full.
 			break
 		}
 		if wasRead(image, p) {

@@ -79,6 +79,9 @@ func (s *Service) initArchive(ctx context.Context, call archivecall.Call, submit
 			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one",
 			archivestore.Describe(answer.Archives))
 	}
+	if why := controller.TakeBlocker(image, ""); why != "" {
+		return answer, refuse("%s", why)
+	}
 	if call.DryRun {
 		answer.Checks, err = s.check(ctx, image, "")
 		return answer, err
@@ -121,13 +124,8 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if answer = r.Handle(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
-	judging, cancel := s.withTimeout(ctx, claimCheckTimeout(call))
-	defer cancel()
-	if answer.Lacking, err = s.checkRestored(judging, a, roll.Points, image); err != nil && !call.Force {
+	if err := s.judgeClaim(ctx, call, a, roll, &answer); err != nil || call.DryRun {
 		return answer, err
-	}
-	if call.DryRun {
-		return answer, nil
 	}
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoMarker {
 		if err := a.RestoreMarker(ctx, roll, image.ClusterID(), s.clusterTime()); err != nil {
@@ -148,6 +146,33 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, err
 	}
 	return answer, s.takeOwnership(ctx, a, generation+1, image, submit)
+}
+
+// judgeClaim returns an error if the claim must be refused, and notes in `answer` what the claim would put at risk.
+func (s *Service) judgeClaim(ctx context.Context, call archivecall.Call, a archivestore.Archive, roll archive.Inventory,
+	answer *archivecall.Reply) error {
+	image := s.o.Quorum.Image()
+	if why := controller.TakeBlocker(image, a.ID); why != "" {
+		return refuse("%s", why)
+	}
+	ctx, cancel := s.withTimeout(ctx, claimCheckTimeout(call))
+	defer cancel()
+	isAlive, doubt := s.judgeOwner(ctx, a, roll, image)
+	carried, unreadable := checkCarried(ctx, a, image)
+	if answer.OwnerWarning, answer.Carried = doubt, carried; call.Force {
+		answer.Lacking, _ = s.checkRestored(ctx, a, roll.Points, image) // A forced claim only reports what it gives up.
+		answer.Lacking = append(answer.Lacking, unreadable.partitions...)
+		return nil
+	}
+	var err error
+	if answer.Lacking, err = s.checkRestored(ctx, a, roll.Points, image); err != nil {
+		return err
+	}
+	if isAlive {
+		return refuse("%s. A claim would stop its backups. In a drill, leave its archive alone. Otherwise stop that cluster and "+
+			"repeat the claim when its next points have failed to appear, or claim with --force", doubt)
+	}
+	return unreadable.err
 }
 
 // claimCheckTimeout returns the time limit for checking that the cluster has the archive's records. A forced claim

@@ -152,7 +152,11 @@ func (h localTopics) missingRecords(ctx context.Context, point *archivestore.Cho
 			if p.From == p.To {
 				continue
 			}
-			if why := h.keepReaching(c, marks); why != nil {
+			why := h.keepReaching(c, marks)
+			if why == nil {
+				why = h.keepWithHistory(c, marks)
+			}
+			if why != nil {
 				notes = append(notes, archivecall.PartitionError{Topic: listed.Name, Partition: c.index, Error: *why})
 			} else if !h.isProven(point, c, marks) {
 				unproven = append(unproven, c)
@@ -188,7 +192,7 @@ func (h localTopics) keepReaching(c *comparison, marks map[kafka.TopicIDPartitio
 }
 
 // isProven reports whether the partition is known to match the restore point without reading the store. That is so
-// if the cluster has restored this whole point, or has uploaded the partition from the log that it still has.
+// if the cluster has restored or attached this point, or has uploaded the partition from the log that it still has.
 func (h localTopics) isProven(point *archivestore.ChosenPoint, c *comparison, marks map[kafka.TopicIDPartition]archive.LeaderOffsets) bool {
 	isOfPoint := func(r *meta.Restore) bool { return r.All && r.Archive == point.Archive.ID && r.Point == point.ID }
 	return slices.ContainsFunc(c.local, func(t *meta.Topic) bool {
@@ -196,6 +200,9 @@ func (h localTopics) isProven(point *archivestore.ChosenPoint, c *comparison, ma
 			return t.Mirror.Phase == meta.Promoted && slices.ContainsFunc(h.image.Restores(), isOfPoint)
 		}
 		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}
+		if h.image.Tier(id).IsAttached() { // keepWithHistory has compared the manifests.
+			return true
+		}
 		m := h.image.Manifest(id)
 		return m != nil && marks[id].Matches && marks[id].Version == m.Version &&
 			archive.ObjectOf(m) == c.listed.Partition(c.index).Manifest

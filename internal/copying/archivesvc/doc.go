@@ -59,6 +59,10 @@
 //	claim.go              archive init, archive claim and archive check
 //	repair.go             rewriting a lost marker or claim object
 //	claim_topics.go       whether a claiming cluster has the topics of a restore point
+//	claim_owner.go        whether the archive's owner still makes restore points
+//	claim_tiers.go        whether a claim keeps the evicted records, and how a living owner answers the claim
+//	tier_watcher.go       the controller's checks for tiered partitions in an archive that the cluster may not own
+//	tier_recover.go       attaching the newest restore point after `cluster recover`
 //	compare.go            whether a claiming cluster has the same last records
 //	adopted.go            checking an earlier owner's points before they expire or are deleted
 //	history.go            previewing what a shorter history deletes

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/protocol/kafka"
 )
 
 // expirer runs on the active controller. It first expires old restore points in the metadata, and then deletes them
@@ -24,6 +25,8 @@ type expirer struct {
 	polledAt  time.Time
 	clearedTo int64 // clearedTo is the restore point number below which all points have been deleted from the store.
 	clearedAt time.Time
+	// graceUntil is the time before which nothing expires under this claim; see awaitsAnswer.
+	graceUntil kafka.Timestamp
 }
 
 func newExpirer(s *Service) *expirer {
@@ -34,7 +37,7 @@ func newExpirer(s *Service) *expirer {
 func (e *expirer) poll(ctx context.Context) {
 	image := e.s.o.Quorum.Image()
 	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.isExpiryBlocked(image) {
-		e.claim, e.clearedTo = claim, 0
+		e.claim, e.clearedTo, e.graceUntil = claim, 0, 0
 		e.expireRetry.reset()
 		e.deleteRetry.reset()
 		return
@@ -46,7 +49,8 @@ func (e *expirer) poll(ctx context.Context) {
 	}
 	e.polledAt = e.s.now()
 	switch {
-	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.clusterTime()) == image.Archive().Horizon:
+	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.clusterTime()) == image.Archive().Horizon,
+		e.s.clusterTime() < e.graceUntil:
 		e.expireRetry.reset()
 	case e.expireRetry.isDue():
 		e.try(ctx, e.expireRetry, e.expire)
@@ -92,6 +96,10 @@ func (e *expirer) expire(ctx context.Context) error {
 	if l.Of.Horizon == 0 { // The first expiry also expires all restore points of earlier owners.
 		if err := e.s.checkAdopted(ctx, l); err != nil {
 			return err
+		}
+		if awaitsAnswer(ctx, l, now) {
+			e.graceUntil = graceEnd(l.Of)
+			return nil
 		}
 	}
 	return e.s.submit(ctx, controller.ExpirePoints{Claim: e.claim, Horizon: horizon, At: now})

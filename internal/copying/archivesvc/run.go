@@ -25,6 +25,7 @@ func (s *Service) Run(ctx context.Context) {
 	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
 	for s.o.Quorum.Image().Archive() == nil {
 		s.endTiers(ctx) // A restored topic can be tiered in a cluster without an archive.
+		s.tiers.poll(ctx) // A cluster without an archive may have attached topics.
 		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, pollInterval), nil) {
 			return
 		}
@@ -50,6 +51,8 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.expirer.poll, nil)
 	every(s.purger.poll, nil)
 	every((&historyRetention{s: s}).poll, nil)
+	every(s.tiers.poll, nil)
+	every(s.noteHazard, nil)
 	every(s.scheduler.poll, s.scheduler.kick)
 }
 

@@ -70,6 +70,7 @@ type Service struct {
 	reader    *throttledReader
 	expirer   *expirer
 	purger    *topicPurger
+	tiers     *tierWatcher
 	deleted   atomic.Int64
 }
 
@@ -79,6 +80,7 @@ func New(o Options) *Service {
 	s.reads = &backgroundReads{s: s, parked: map[uint64]*backgroundRead{}}
 	s.monitor, s.uploader, s.sweeper, s.scheduler = &storeMonitor{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
 	s.orphans, s.expirer, s.purger = newOrphanCleaner(s), newExpirer(s), newTopicPurger(s)
+	s.tiers = &tierWatcher{s: s}
 	s.checkers, s.reader = newCheckers(s), &throttledReader{s: s}
 	return s
 }

@@ -19,8 +19,8 @@ import (
 const statusTimeout = 1500 * time.Millisecond
 
 // Summary returns the backup status that follows from `image` and the local settings, without contacting other
-// brokers. It returns nil if the broker has no archive.url, and the cluster has neither an archive nor a running
-// restore.
+// brokers. It returns nil if the broker has no archive.url, and the cluster has no archive, no running restore
+// and no attached topic.
 func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 	settings, of := s.o.Broker.Settings(), image.Archive()
 	store, _ := settings.Archive.Store("")
@@ -30,8 +30,9 @@ func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 			o.Restoring++
 		}
 	}
+	countUnowned(image, o)
 	switch {
-	case of == nil && o.URL == "" && o.Restoring == 0:
+	case of == nil && o.URL == "" && o.Restoring == 0 && o.Attached == 0:
 		return nil
 	case of == nil:
 		return o
@@ -87,6 +88,7 @@ func (s *Service) controllerStatus() (archivecall.ControllerStatus, error) {
 	w := s.scheduler.snapshot()
 	s.checkers.readBack.fillStatus(&w)
 	s.checkers.scrub.fillStatus(&w)
+	s.tiers.fillStatus(&w)
 	w.Stalled = s.o.Restorer.Stalled()
 	return w, nil
 }

@@ -167,12 +167,29 @@ func (w *sweeper) sweep(ctx context.Context) {
 		if m := image.Manifest(id); m != nil && w.s.o.Faults.Plants(w.s.o.Faults.SweepsByNewest) {
 			oldest = archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
 		}
-		if err := c.sweep.Partition(ctx, id, oldest, lingering...); err != nil {
+		served, err := servedManifests(image, id)
+		if err == nil {
+			err = c.sweep.Partition(ctx, id, oldest, append(lingering, served...)...)
+		}
+		if err != nil {
 			return fmt.Errorf("%s-%d: %w", partitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
 		}
 		return nil
 	})
 	w.retry.recordAttempt(ctx, err)
+}
+
+// servedManifests returns the manifest from which a partition's evicted records are read, if there is one. A sweep
+// keeps all objects of that manifest, because a repair may have listed an object that the oldest restore point lacks.
+func servedManifests(image *meta.Image, id kafka.TopicIDPartition) ([]archive.Partition, error) {
+	if !image.Tier(id).MayHaveEvicted() {
+		return nil, nil
+	}
+	manifest := archive.ObjectOf(image.EvictedManifest(id))
+	if manifest.Name == "" {
+		return nil, refuse("the partition has evicted records and no manifest, so all its objects are kept")
+	}
+	return []archive.Partition{{Manifest: manifest}}, nil
 }
 
 func (w *sweeper) fillStatus(work *archivecall.BrokerStatus) {

@@ -160,7 +160,7 @@ func (s *Service) submit(ctx context.Context, command controller.Command) (contr
 // mirrorsOf returns the topics that the named link is currently copying.
 func mirrorsOf(image *meta.Image, name string) (list []*meta.Topic) {
 	for t := range image.TopicsOf(name) {
-		if t.Deleted == nil && t.Mirror.IsCopying() {
+		if t.Deleted == nil && t.Mirror.IsCopying() && !t.Mirror.IsAttached() {
 			list = append(list, t)
 		}
 	}

@@ -18,6 +18,7 @@
 //	service.go          the Service, and the status of restores
 //	run.go              the active controller's loop over the running restores
 //	plan.go             planning and starting a restore
+//	attach.go           tiered topics whose records stay in the store
 //	existing.go         how an existing topic relates to the backed-up topic of its name
 //	same_name.go        warnings of other backed-up topics with a planned topic's name
 //	losses.go           warnings of lost records that an earlier restore point has

@@ -66,6 +66,10 @@ func (s *Service) progressOf(ctx context.Context, r *meta.Restore, point map[kaf
 			if !told {
 				p.Problem = errNoProgress
 			}
+			if t.Mirror.IsAttached() {
+				promoted.Ends = append(promoted.Ends, attachedEnd(image, state))
+				continue
+			}
 			want := then.Partition(state.Index)
 			lacks := meta.Range{Topic: t.Name, Partition: state.Index, From: max(p.End, want.From), To: want.To}
 			switch {

@@ -251,9 +251,11 @@ func (p *restorePlanner) addTopic(t *archive.Topic, name string, defaults map[st
 		x.Settings = created
 		p.warn("topic %s does not get %s=%.300s, because those groups get no offsets in it", name, config.GroupsKey, named)
 	}
+	attach := p.planAttach(t, name)
+	x.Attached = attach != nil
 	p.Topics = append(p.Topics, x)
 	p.topics = append(p.topics, controller.RestoredTopic{Name: name, SourceID: kafka.TopicID(t.ID), Partitions: x.Partitions,
-		Replicas: x.Replicas, Settings: created})
+		Replicas: x.Replicas, Settings: created, Attach: attach})
 	return x
 }
 

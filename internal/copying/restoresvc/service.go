@@ -123,6 +123,10 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 		if x.Topics++; len(x.Names) < archivecall.ItemsMax {
 			x.Names = append(x.Names, t.Name)
 		}
+		if t.Mirror.IsAttached() {
+			x.Partitions, x.Copied = x.Partitions+len(t.Partitions), x.Copied+len(t.Partitions)
+			continue
+		}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {

@@ -28,18 +28,32 @@ type Plan struct {
 	Room ops.DiskSpace `json:"room"`
 }
 
-// Bytes returns the total size of the planned topics, counting one replica of each partition.
+// Bytes returns the total size of the topics to copy, counting one replica of each partition.
 func (p Plan) Bytes() (n int64) {
 	for _, t := range p.Topics {
-		n += t.Bytes
+		if !t.Attached {
+			n += t.Bytes
+		}
 	}
 	return n
 }
 
-// Offsets returns the total number of offsets in all planned partitions.
+// Offsets returns the total number of offsets in all partitions to copy.
 func (p Plan) Offsets() (n int64) {
 	for _, t := range p.Topics {
-		n += t.Offsets
+		if !t.Attached {
+			n += t.Offsets
+		}
+	}
+	return n
+}
+
+// Attached returns the number of planned topics whose records stay in the store.
+func (p Plan) Attached() (n int) {
+	for _, t := range p.Topics {
+		if t.Attached {
+			n++
+		}
 	}
 	return n
 }
@@ -88,7 +102,9 @@ func (c Cluster) isStarting(ctx context.Context) bool {
 
 func neededBy(p archivecall.Plan) (bytes int64) {
 	for _, t := range p.Topics {
-		bytes += t.Bytes * int64(t.Replicas)
+		if !t.Attached {
+			bytes += t.Bytes * int64(t.Replicas)
+		}
 	}
 	return bytes
 }

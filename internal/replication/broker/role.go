@@ -36,7 +36,8 @@ func (s LocalState) ApplyRole(p *partition.Partition, state meta.Partition, imag
 		p.Tail().AllInSync()
 	}
 	switch leader := state.Leader; {
-	case leader == kafka.NoBroker, leader == s.Self && s.Lost:
+	case leader == kafka.NoBroker, leader == s.Self && s.Lost,
+		image.Tier(kafka.TopicIDPartition{TopicID: state.TopicID, Partition: state.Index}).IsRecovered():
 		fetching.Forget(p)
 		p.Resign()
 	case leader == s.Self:

@@ -124,6 +124,7 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 	d.brokers(named)
 	d.settings()
 	d.wishes()
+	d.markTiers()
 	d.plan.Records = append(d.plan.Records, policy.RecordsForDeparture(image, d.plan.Lost...)...)
 	// The lost brokers may have made topics that nobody here has heard of.
 	d.emit(&meta.LeaderEpochs{Next: max(image.FirstLeaderEpoch(), o.Founding.FirstLeaderEpoch()) + 1})

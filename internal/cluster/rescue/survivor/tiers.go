@@ -1,0 +1,32 @@
+package survivor
+
+import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+)
+
+// markTiers makes the tiered partitions wait for the newest restore point. The surviving metadata may be older than the
+// surviving logs, and so may not know which records were evicted. Only the archive's owner evicts.
+func (d *decision) markTiers() {
+	if !d.image.Archive().IsOwned() || d.image.FeatureLevel() < meta.LevelTiering {
+		return
+	}
+	for t := range d.image.EachTopic() {
+		enabled, err := config.ParseValue(config.Bool, t.Configs[config.RemoteStorageKey])
+		for _, p := range t.Partitions {
+			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
+			tier := meta.Tier{ID: id}
+			if old := d.image.Tier(id); old != nil {
+				tier = *old
+			} else if err != nil || !enabled.Bool {
+				continue
+			}
+			// After a forced recovery that no manifest reflects, the restore points have other records than the log.
+			if m := d.image.Manifest(id); m == nil || p.Forced.LostAt() <= m.Epoch {
+				tier.Recovered = true
+				d.emit(&tier)
+			}
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package restoresvc
+
+import (
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/protocol/kafka"
+)
+
+// planAttach returns the records of each partition if the topic `t` is attached, and nil if the topic is copied. A
+// cluster that owns an archive always copies, because it can upload and evict the copy.
+func (p *restorePlanner) planAttach(t *archive.Topic, name string) (all []controller.StoredRecords) {
+	holder := p.image.TopicByID(kafka.TopicID(t.ID))
+	switch {
+	case holder != nil && holder.Name == name && holder.Mirror.IsAttached(): // The call resumes the restore that has attached the topic.
+	case !t.IsTiered() || p.image.Archive().IsOwned() || p.image.FeatureLevel() < meta.LevelTiering:
+		return nil
+	case holder != nil:
+		p.warn("the tiered topic %s is copied to the disks, because this cluster still has a live or deleted topic with its id. "+
+			"To attach it, first remove that topic with `holdfast topic delete --now` or `topic purge`", t.Name)
+		return nil
+	case !t.MayAttach():
+		p.warn("the tiered topic %s is copied to the disks, because its tiering had only just begun in this point", t.Name)
+		return nil
+	}
+	for _, part := range t.Partitions {
+		all = append(all, controller.StoredRecords{Attachment: part.Attachment(p.origin()), End: part.To, Verified: part.Evictable})
+	}
+	return all
+}
+
+// attachedEnd returns the offset at which the log of an attached partition begins.
+func attachedEnd(image *meta.Image, state meta.Partition) kafka.Offset {
+	if t := image.Tier(kafka.TopicIDPartition{TopicID: state.TopicID, Partition: state.Index}); t != nil {
+		return t.Evictable
+	}
+	return 0
+}
