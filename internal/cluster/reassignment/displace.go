@@ -12,12 +12,12 @@ import (
 // displaceTriesMax is how many of a broker's large partitions are tried.
 const displaceTriesMax = 3
 
-// displace makes such trials for the brokers above actLevel, and reports whether one succeeded.
+// displace makes such trials for the brokers that carry too much, and reports whether one succeeded.
 func (s *search) displace(st stage) bool {
 	var held [][]*plannedPartition
 	for _, h := range s.hosts {
 		m := &h.gauges[st.goal]
-		if h.state != hostOpen || m.level <= actLevel || s.work >= workMax {
+		if h.state != hostOpen || m.level < 0 || !m.isUneven() || s.work >= workMax {
 			continue
 		}
 		if held == nil {
@@ -58,7 +58,8 @@ func (s *search) chainFor(st stage, first step, held [][]*plannedPartition) []st
 		for _, to := range s.hosts {
 			chain := slices.Clone(queue[0])
 			x := &chain[len(chain)-1]
-			if x.to = to; to.state != hostOpen || reached[to] || !s.allows(*x) {
+			x.to, x.leadOnly = to, st.leadOnly || g.isOfLeaders() && slices.Contains(x.of.to, to)
+			if to.state != hostOpen || reached[to] || !s.allows(*x) {
 				continue
 			}
 			reached[to] = true
@@ -92,7 +93,9 @@ func (s *search) try(st stage, chain []step) bool {
 	for _, x := range chain {
 		s.take(x)
 	}
+	s.trial = chain
 	s.run(s.simpleTiers())
+	s.trial = nil
 	if giver.gauges[st.goal].level < before[giver.index][st.goal].level-0.5 && s.totalCost() < cost-goalWeights[st.goal]/2 {
 		return true
 	}

@@ -1,10 +1,13 @@
 // Package reassignment plans partition reassignments, and decides which deleted topics are purged. It does no I/O: the
-// input is the metadata and the brokers' disk reports, and the output is a Plan. Package reassignmentsvc runs it on the
-// active controller.
+// input is the metadata, the brokers' disk reports and the partitions' traffic, and the output is a Plan. Package
+// reassignmentsvc runs it on the active controller.
 //
-// The package starts no reassignment and keeps no state. The metadata records what operators have requested and
+// The planner starts no reassignment and keeps no state. The metadata records what operators have requested and
 // which reassignments the planner started, so a new controller can continue from there. In this package, a move is
 // the reassignment of one partition.
+//
+// Continuous balancing (type Continuous) does keep state in the controller's memory: how long an imbalance has lasted,
+// and what has moved lately. It only chooses moves, which then become part of an ordinary plan.
 //
 // # Invariants
 //
@@ -25,6 +28,9 @@
 //  9. A running move, including an operator's, either makes progress or is listed as stuck.
 //  10. If racks and disk space allow, a new replica goes to a partner of the other replicas' brokers, that is, to a
 //     nearby broker on the placement ring (package placementring).
+//  11. No balance takes a preferred leader out of its topic's leader.racks.
+//  12. Continuous balancing stays within its budget, moves no excluded topic, and for seven windows returns no
+//     replica to a broker that gave it up.
 //
 // # File map
 //
@@ -33,9 +39,20 @@
 //	vacate.go           moving replicas off drained and dead brokers
 //	full_disks.go       moving replicas off full disks
 //	racks.go            spreading partitions over more racks
-//	balance.go          balancing replicas across brokers
+//	balance.go          the steps of a balance; balancing by bytes or by count
+//	topic_spread.go     spreading each topic evenly, where no traffic is known
+//	traffic.go          traffic figures and hot partitions
+//	goals.go            the goals of a balance with traffic figures, and the cost of missing them
+//	targets.go          each broker's share of a goal
+//	search.go           the search for leader changes and moves that lower that cost
+//	swap.go             exchanging two partitions where no single step helps
+//	displace.go         trying to move a large partition at the expense of small ones
 //	diffuse.go          balancing between partners on the placement ring
 //	leaders.go          balancing preferred leaders
+//	leader_racks.go     the topic setting leader.racks
+//	continuous.go       the state and the decisions of continuous balancing
+//	needs.go            which imbalances are large and have lasted
+//	choices.go          the moves that continuous balancing has chosen, and its budget
 //	next.go             which moves start now, and the concurrency limits
 //	resume.go           reusing a plan for further steps
 //	stalls.go           detecting and explaining stalled moves

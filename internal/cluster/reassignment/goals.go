@@ -26,8 +26,9 @@ type gauge struct {
 	value           int64
 	target, perUnit float64 // perUnit is 1 divided by the tolerance, or 0 if the goal does not apply.
 	level           float64
-	// alerted is true once the level has been beyond actLevel in this plan.
-	alerted bool
+	// alerted is true once the level has been beyond alertLevel in this plan.
+	alerted    bool
+	alertLevel float64
 }
 
 // A search starts to work on a broker beyond actLevel, and continues until the broker is within doneLevel. The gap
@@ -36,6 +37,10 @@ const (
 	actLevel  = 2
 	doneLevel = 1.3
 )
+
+// startLevels replace actLevel until a balance has made its first move. A balance moves each replica only once, and so
+// may end a little short of actLevel. The next balance must not start for that remainder.
+var startLevels = [goals]float64{2.4, 2.9, 2.9, 4, 4}
 
 // The tolerance of the disk goal is an eighth of the mean usage, within these bounds in percentage points.
 const (
@@ -52,18 +57,21 @@ const diskPriority = 1e4
 func (m *gauge) add(n int64) {
 	m.value += n
 	m.level = m.levelWith(0)
-	m.alerted = m.alerted || math.Abs(m.level) > actLevel
+	m.alerted = m.alerted || m.isUneven()
 }
 
 func (m *gauge) levelWith(n int64) float64 { return (float64(m.value+n) - m.target) * m.perUnit }
 
-func (m *gauge) isOver() bool  { return m.alerted && m.level > doneLevel }
-func (m *gauge) isUnder() bool { return m.alerted && m.level < -doneLevel }
+func (m *gauge) isUneven() bool { return m.perUnit > 0 && math.Abs(m.level) > m.alertLevel }
+func (m *gauge) isOver() bool   { return m.alerted && m.level > doneLevel }
+func (m *gauge) isUnder() bool  { return m.alerted && m.level < -doneLevel }
 
 // excess returns the squared distance of a level from the even range.
 func excess(level float64) float64 {
-	beyond := max(0, math.Abs(level)-1)
-	return beyond * beyond
+	if beyond := math.Abs(level) - 1; beyond > 0 {
+		return beyond * beyond
+	}
+	return 0
 }
 
 func costAt(g goal, level float64) float64 {
@@ -80,7 +88,9 @@ func (h *host) costOf(a *amounts, sign int64) (cost, drift float64) {
 	for g, n := range a {
 		if m := &h.gauges[g]; n != 0 {
 			level := m.levelWith(sign * n)
-			cost += costAt(goal(g), level) - costAt(goal(g), m.level)
+			if math.Abs(level) > 1 || math.Abs(m.level) > 1 {
+				cost += costAt(goal(g), level) - costAt(goal(g), m.level)
+			}
 			drift += goalWeights[g] * (level*level - m.level*m.level)
 		}
 	}
@@ -169,7 +179,7 @@ func setTolerances(g goal, open []*host, total float64) {
 		case goalLeaders:
 			tolerance = max(tolerance, 0.6)
 		}
-		m.perUnit = 1 / tolerance
+		m.perUnit, m.alertLevel = 1/tolerance, startLevels[g]
 		m.add(0)
 	}
 }

@@ -69,9 +69,10 @@ type host struct {
 	partOfAll, partOfRack float64
 	// grain is the unevenness that one large replica explains, up to a few points of the disk. It is no reason to
 	// move all small replicas of another topic away.
-	grain  [classes]int64
-	gauges [goals]gauge
-	hot    amounts // hot counts the broker's hot partitions for each goal.
+	grain      [classes]int64
+	topicShare topicShare
+	gauges     [goals]gauge
+	hot        amounts // hot counts the broker's hot partitions for each goal.
 }
 
 // capacity returns the size of the broker's disk, or 0 if it is unknown.
@@ -467,6 +468,13 @@ func (p *plannedPartition) isUnchanged() bool {
 
 // moves returns the planned moves, with cancellations first and the rest by urgency.
 func (l *layout) moves() (list []Move) {
+	planned := 0
+	for i := range l.parts {
+		if l.parts[i].cause != meta.NotPlanned {
+			planned++
+		}
+	}
+	list = slices.Grow(list, planned)
 	for i := range l.parts {
 		p := &l.parts[i]
 		if p.cause == meta.NotPlanned || p.isUnchanged() {

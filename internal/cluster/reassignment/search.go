@@ -18,10 +18,11 @@ type search struct {
 	// orders caches each stage's partitions in the order in which they are tried.
 	orders map[stage][]*plannedPartition
 	taken  []step // taken lists the latest steps, so that a trial can be taken back.
+	trial  []step // trial holds the steps that are being tried. Their partitions must stay meanwhile.
 }
 
 const (
-	workMax = 30_000_000
+	workMax = 16_000_000
 	// receiversMax is how many possible receivers of one replica are compared.
 	receiversMax = 3
 	// worthDivisor excludes replicas that are not worth copying for their traffic: those whose traffic per byte is
@@ -54,11 +55,21 @@ type tier struct {
 // evenLoad runs the search.
 func (l *layout) evenLoad(open []*host) {
 	s := &search{layout: l, open: slices.Clone(open), orders: map[stage][]*plannedPartition{}}
-	s.run(append(s.simpleTiers(),
+	tiers := append(s.simpleTiers(),
 		tier{s.displace, []stage{{goalLeaderTraffic, true}, {goalWrites, false}}},
 		tier{s.sweep, []stage{{goalLeaders, true}, {goalLeaderTraffic, false}, {goalReplicas, false}}},
 		tier{s.swap, []stage{{goalLeaderTraffic, false}}},
-		tier{s.displace, []stage{{goalLeaderTraffic, false}}}))
+		tier{s.displace, []stage{{goalLeaderTraffic, false}}})
+	if len(l.in.Arrived) == 0 && !s.runOnce(tiers) {
+		return
+	}
+	for _, h := range open {
+		for g := range goals {
+			h.gauges[g].alertLevel = actLevel
+			h.gauges[g].add(0)
+		}
+	}
+	s.run(tiers)
 }
 
 // simpleTiers returns the steps and swaps for disks and traffic. Leader changes come first, because they copy
@@ -68,17 +79,20 @@ func (s *search) simpleTiers() []tier {
 	return []tier{{s.sweep, []stage{lead, writes, disk}}, {s.swap, []stage{lead, disk, writes}}}
 }
 
-// run tries a tier only when the earlier ones find nothing, and ends when none finds anything.
+// run makes changes until no tier finds any.
 func (s *search) run(tiers []tier) {
-	for n := 0; n < len(tiers) && s.work < workMax; {
-		moved := false
+	for s.work < workMax && s.runOnce(tiers) {
+	}
+}
+
+// runOnce runs the first tier that finds a change, and reports whether there was one.
+func (s *search) runOnce(tiers []tier) (moved bool) {
+	for n := 0; n < len(tiers) && !moved; n++ {
 		for _, st := range tiers[n].stages {
 			moved = tiers[n].try(st) || moved
 		}
-		if n++; moved {
-			n = 0
-		}
 	}
+	return moved
 }
 
 // orderOf returns the partitions that a stage may change, the cheapest for their effect first.
@@ -160,8 +174,16 @@ func (s *search) sweep(st stage) (moved bool) {
 // bestStep returns the partition's most useful step for the stage, or the zero step.
 func (s *search) bestStep(p *plannedPartition, st stage) (best step) {
 	var bestGain float64
-	consider := func(x step) (allowed bool) {
-		if s.work++; !x.from.gauges[st.goal].isOver() && !x.to.gauges[st.goal].isUnder() || !s.allows(x) {
+	// consider reports whether the receiver counts toward receiversMax.
+	consider := func(x step) (counts bool) {
+		giver, taker := &x.from.gauges[st.goal], &x.to.gauges[st.goal]
+		if s.work++; !giver.isOver() && !taker.isUnder() {
+			return false
+		}
+		if helpOf(giver, taker, p.demand[st.goal]) == 0 {
+			return true
+		}
+		if !s.allows(x) {
 			return false
 		}
 		a := x.amounts()
@@ -174,7 +196,7 @@ func (s *search) bestStep(p *plannedPartition, st stage) (best step) {
 		}
 		return true
 	}
-	s.work += 4
+	s.work += 6 // A visit reads memory that is rarely in the cache.
 	if st.leadOnly {
 		for _, to := range p.to[1:] {
 			consider(step{p, p.to[0], to, true})
@@ -203,6 +225,9 @@ func (s *search) bestStep(p *plannedPartition, st stage) (best step) {
 // allows reports whether a step keeps the hard rules.
 func (s *search) allows(x step) bool {
 	p := x.of
+	if slices.ContainsFunc(s.trial, func(tried step) bool { return tried.of == p }) {
+		return false
+	}
 	if x.leadOnly {
 		return p.to[0] == x.from && slices.Contains(p.to[1:], x.to) && s.mayTakeLead(p, x.to) && !p.isPinned(x.from, true)
 	}
@@ -218,15 +243,24 @@ func (s *search) allows(x step) bool {
 	return s.mayReplace(p, x.from, x.to)
 }
 
+// helpOf returns by how much a transfer of `n` evens out one goal, or 0 if that is little for the size of the transfer.
+func helpOf(giver, taker *gauge, n int64) float64 {
+	helps := excess(giver.level) + excess(taker.level) - excess(giver.levelWith(-n)) - excess(taker.levelWith(n))
+	if size := math.Abs(float64(n)) * (giver.perUnit + taker.perUnit) / 2; helps > 0.5 || helps > size/2 {
+		return helps
+	}
+	return 0
+}
+
 // gainOf rates the transfer of the amounts between two brokers. It returns 0 unless the transfer clearly helps the
 // goal `g`, and the other goals lose less than half of that gain.
 func (s *search) gainOf(g goal, from, to *host, a *amounts) float64 {
-	s.work += 2
-	giver, taker := &from.gauges[g], &to.gauges[g]
-	helps := excess(giver.level) + excess(taker.level) - excess(giver.levelWith(-a[g])) - excess(taker.levelWith(a[g]))
-	if size := math.Abs(float64(a[g])) * min(giver.perUnit, taker.perUnit); helps <= min(size, 1)/2 {
+	s.work++
+	helps := helpOf(&from.gauges[g], &to.gauges[g], a[g])
+	if helps == 0 {
 		return 0
 	}
+	s.work += 3
 	gives, giverDrift := from.costOf(a, -1)
 	takes, takerDrift := to.costOf(a, 1)
 	if gain := -gives - takes; gain > goalWeights[g]*helps/2 {

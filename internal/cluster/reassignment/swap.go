@@ -1,7 +1,6 @@
 package reassignment
 
 import (
-	"math"
 	"slices"
 )
 
@@ -16,9 +15,9 @@ const (
 	swapExaminedMax = 400
 )
 
-// swap makes exchanges for the brokers that are beyond actLevel, and reports whether it made any.
+// swap makes exchanges for the brokers that are uneven, and reports whether it made any.
 func (s *search) swap(st stage) (moved bool) {
-	isUneven := func(h *host) bool { return math.Abs(h.gauges[st.goal].level) > actLevel }
+	isUneven := func(h *host) bool { return h.gauges[st.goal].isUneven() }
 	if !slices.ContainsFunc(s.open, isUneven) {
 		return false
 	}

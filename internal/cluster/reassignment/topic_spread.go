@@ -1,7 +1,6 @@
 package reassignment
 
 import (
-	"cmp"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -63,13 +62,27 @@ func (t *topicLayout) on(h *host) (c topicCount) {
 // standingOf compares the broker's number of the topic's replicas with its share, which follows the size of its
 // disk. `spare` is how many it has above the least that counts as even, and `room` how many it lacks to the most.
 func (l *layout) standingOf(t *topicLayout, h *host) (spare, room int32) {
+	if h.topicShare.of != t {
+		h.topicShare = l.shareOf(t, h)
+	}
+	has := t.on(h).replicas
+	return has - h.topicShare.least, h.topicShare.most - has
+}
+
+// topicShare is the range of one topic's replicas that counts as even on a broker. Each broker caches the latest.
+type topicShare struct {
+	of          *topicLayout
+	least, most int32
+}
+
+func (l *layout) shareOf(t *topicLayout, h *host) topicShare {
 	share := float64(len(t.parts)*len(t.parts[0].to)) * h.partOfAll
 	if len(t.parts[0].to) == l.rackCount {
 		share = float64(len(t.parts)) * h.partOfRack
 	}
 	const rounding = 0.02 // Disks of nearly the same size get the same share.
-	has, margin := t.on(h).replicas, int32(share*tolerancePercent/100)
-	return has - int32(share+rounding) + margin, int32(share+1-rounding) + margin - has
+	margin := int32(share * tolerancePercent / 100)
+	return topicShare{t, int32(share+rounding) - margin, int32(share+1-rounding) + margin}
 }
 
 // topicGain returns a positive number if moving a replica makes its topic more even, and a negative number if it
@@ -151,20 +164,29 @@ func (l *layout) spreadTopic(t *topicLayout, open []*host) {
 	for moved := len(t.parts) > 1; moved; {
 		moved = false
 		var short []*host
+		hasEnough := func(h *host) bool { spare, _ := l.standingOf(t, h); return spare >= 0 }
 		if t.counts != nil { // No broker is owed a replica of a smaller topic.
-			short = slices.DeleteFunc(slices.Clone(open), func(h *host) bool { spare, _ := l.standingOf(t, h); return spare >= 0 })
+			short = slices.DeleteFunc(slices.Clone(open), hasEnough)
 		}
 		for i := range t.parts {
-			if p := &t.parts[i]; p.class != deleted && !l.isSearched(p) && p.isMovable() {
-				moved = l.spreadReplica(p, open, short) || moved
+			p := &t.parts[i]
+			if p.class == deleted || l.isSearched(p) {
+				continue
 			}
+			to := l.spreadReplica(p, short, false)
+			if to == nil {
+				to = l.spreadReplica(p, open, true)
+			} else if hasEnough(to) {
+				short = slices.DeleteFunc(short, func(h *host) bool { return h == to })
+			}
+			moved = moved || to != nil
 		}
 	}
 }
 
-// spreadReplica makes the move that evens out the partition's topic most, and reports whether there was any. `short`
-// holds the brokers that may have too few of the topic's replicas.
-func (l *layout) spreadReplica(p *plannedPartition, open, short []*host) bool {
+// spreadReplica makes the move that evens out the partition's topic most, and returns the receiver or nil. With
+// `onlyExcess`, a broker gives up a replica only if it has too many of the topic.
+func (l *layout) spreadReplica(p *plannedPartition, receivers []*host, onlyExcess bool) *host {
 	var best struct {
 		n    int
 		to   *host
@@ -173,17 +195,14 @@ func (l *layout) spreadReplica(p *plannedPartition, open, short []*host) bool {
 	}
 	for n, from := range p.to {
 		spare, room := l.standingOf(p.ofTopic, from)
-		if spare <= 0 || from.isFarOff(p, -1, -1) || !l.mayMoveFrom(p, from) {
+		if spare <= 0 || onlyExcess && room >= 0 || len(receivers) == 0 || from.isFarOff(p, -1, -1) || !l.mayMoveFrom(p, from) ||
+			!p.isMovable() {
 			continue
-		}
-		receivers := short
-		if room < 0 {
-			receivers = open
 		}
 		for _, to := range receivers {
 			has, fits := l.standingOf(p.ofTopic, to)
 			gain, gap := spare-has, from.load[p.class]-to.load[p.class]
-			if fits <= 0 || room >= 0 && has >= 0 || best.to != nil && cmp.Or(cmp.Compare(gain, best.gain), cmp.Compare(gap, best.gap)) <= 0 {
+			if fits <= 0 || room >= 0 && has >= 0 || best.to != nil && (gain < best.gain || gain == best.gain && gap <= best.gap) {
 				continue
 			}
 			if !to.isFarOff(p, 1, 1) && l.mayReplace(p, from, to) && (!l.diffuses || to.excessDistance(p.to, from) == 0) {
@@ -194,5 +213,5 @@ func (l *layout) spreadReplica(p *plannedPartition, open, short []*host) bool {
 	if best.to != nil {
 		l.replaceReplica(p, best.n, best.to, meta.ReassignBalance)
 	}
-	return best.to != nil
+	return best.to
 }
