@@ -138,20 +138,41 @@ type movableReplica struct {
 
 // movableReplicas returns, for each broker, the replicas of class `c` that a balance may move, the largest first.
 func (l *layout) movableReplicas(c class, racks int) map[*host][]movableReplica {
-	var free []movableReplica
-	for i := range l.parts {
-		if p := &l.parts[i]; p.class == c && p.isMovable() {
-			free = append(free, movableReplica{p.weight(), p, len(p.to) == racks && racksOf(p.to) == racks})
-		}
+	type offer struct {
+		movableReplica
+		from []*host
 	}
-	slices.SortFunc(free, func(a, b movableReplica) int { return cmp.Compare(b.weight, a.weight) })
-	offers := map[*host][]movableReplica{}
-	for _, o := range free {
-		for _, h := range o.of.to {
-			if l.mayMoveFrom(o.of, h) {
-				offers[h] = append(offers[h], o)
+	var free []offer
+	var room []*host
+	counts := make([]int, len(l.hosts))
+	for i := range l.parts {
+		p, first := &l.parts[i], len(room)
+		if p.class != c || !p.isMovable() {
+			continue
+		}
+		if free == nil {
+			free, room = make([]offer, 0, len(l.parts)-i), make([]*host, 0, l.in.Image.ReplicaCount())
+		}
+		for _, h := range p.to {
+			if l.mayMoveFrom(p, h) {
+				room = append(room, h)
+				counts[h.index]++
 			}
 		}
+		free = append(free, offer{movableReplica{p.weight(), p, len(p.to) == racks && racksOf(p.to) == racks}, room[first:]})
+	}
+	slices.SortFunc(free, func(a, b offer) int { return cmp.Compare(b.weight, a.weight) })
+	lists, offers := make([][]movableReplica, len(l.hosts)), map[*host][]movableReplica{}
+	for i, n := range counts {
+		lists[i] = make([]movableReplica, 0, n)
+	}
+	for _, o := range free {
+		for _, h := range o.from {
+			lists[h.index] = append(lists[h.index], o.movableReplica)
+		}
+	}
+	for i, h := range l.hosts {
+		offers[h] = lists[i]
 	}
 	return offers
 }
@@ -176,7 +197,6 @@ type balancer struct {
 	// acrossRacks is true for the cluster-wide balancer, which leaves rack-bound replicas to the per-rack
 	// balancers.
 	acrossRacks bool
-	relieves    bool // relieves is true if the moves free a full disk, and so need not keep topics even.
 	// leastScale is the scale of the largest disk, on which a replica weighs least.
 	leastScale float64
 }
@@ -308,7 +328,8 @@ func (l *layout) mayReplace(p *plannedPartition, from, to *host) bool {
 	if worsensRackSpread(p, from, to) || slices.Contains(p.to, to) || p.HasReplica(to.id) || !to.fits(p.size, l.in.Settings.MoveFill) {
 		return false
 	}
-	return p.keepsLeaderRack(from, to) && !p.tooLarge && !(p.movedLately && l.left[departure{Replica{p.id(), to.id}, false}])
+	returns := p.movedLately && l.left[departure{Replica{p.id(), to.id}, false}]
+	return (l.relieves || p.keepsLeaderRack(from, to)) && !p.tooLarge && !returns
 }
 
 // worsensRackSpread reports whether moving the replica from `from` to `to` would make more replicas of the

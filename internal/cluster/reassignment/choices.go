@@ -59,7 +59,7 @@ func (l *layout) planChoices() {
 		refuses := func(h *host) bool { return !h.acceptsReplicas() || !h.fits(p.size, l.in.Settings.MoveFill) }
 		bytes := p.size * int64(len(added))
 		if bytes > max(0, in.BytesLeft) || slices.ContainsFunc(added, refuses) || racksOf(to) < racksOf(p.to) ||
-			!p.keepsLeaderRack(p.to[0], to[0]) || to[0] != p.to[0] && !p.mayLead(to[0]) {
+			to[0] != p.to[0] && !p.mayLead(to[0]) {
 			continue
 		}
 		in.BytesLeft, p.cause = in.BytesLeft-bytes, meta.ReassignContinuous

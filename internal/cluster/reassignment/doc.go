@@ -28,7 +28,7 @@
 //  9. A running move, including an operator's, either makes progress or is listed as stuck.
 //  10. If racks and disk space allow, a new replica goes to a partner of the other replicas' brokers, that is, to a
 //     nearby broker on the placement ring (package placementring).
-//  11. No balance takes a preferred leader out of its topic's leader.racks.
+//  11. A balance takes a preferred leader out of its topic's leader.racks only to relieve a full disk.
 //  12. Continuous balancing stays within its budget, moves no excluded topic, and for seven windows returns no
 //     replica to a broker that gave it up.
 //

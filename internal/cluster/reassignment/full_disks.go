@@ -15,7 +15,8 @@ func (l *layout) relieve(open []*host, percent int) {
 		return
 	}
 	s := newBalancer(l, heavy, open, l.movableReplicas(heavy, 0))
-	s.relieves = true
+	l.relieves = true
+	defer func() { l.relieves = false }()
 	anywhere := func(*host, float64) bool { return true }
 	for _, from := range slices.Clone(s.open) {
 		if !from.isFull() || s.isFreeingSpace(from) {

@@ -131,6 +131,7 @@ type plannedPartition struct {
 	to        []*host
 	class     class
 	stable    bool // stable is true if all replicas are in sync and no reassignment is running.
+	atRest    bool // atRest is true if the partition has a leader and no reassignment is running.
 	// blocker says why the running reassignment makes no progress. It is nil otherwise.
 	blocker *Stuck
 	// cause is why the plan changes this partition, or NotPlanned if it does not. If `cancelled` is true, the change
@@ -173,6 +174,8 @@ type layout struct {
 	topics    []*topicLayout
 	topicByID map[kafka.TopicID]*topicLayout
 	rackCount int // rackCount is the number of racks with an open broker, or 0 for a single rack. A balance sets it.
+	// relieves is true while full disks are relieved, which matters more than even topics and leader.racks.
+	relieves bool
 	// knowsTraffic is true if there are traffic figures, and the cluster is not idle.
 	knowsTraffic bool
 	// left holds what brokers have lately given up for continuous balancing, and must not get back.
@@ -298,10 +301,12 @@ func newLayout(in Input) *layout {
 		if len(t.Partitions) == 0 {
 			continue
 		}
-		own := &topicLayout{leaderRacks: config.LeaderRacks(t.Configs)}
+		own := &topicLayout{leaderRacks: config.LeaderRacks(t.Configs), first: len(l.parts)}
 		for _, p := range t.Partitions {
 			calm := !p.IsReassigning() && len(p.ISR) == len(p.Replicas)
-			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, ofTopic: own, narrowed: p.Narrowed, stable: calm})
+			own.hasUnstable = own.hasUnstable || !calm
+			l.parts = append(l.parts, plannedPartition{Partition: p, topic: t, ofTopic: own, narrowed: p.Narrowed, stable: calm,
+				atRest: !p.IsReassigning() && p.Leader != kafka.NoBroker})
 		}
 		own.parts = l.parts[len(l.parts)-len(t.Partitions):]
 		l.topics, l.topicByID[t.ID] = append(l.topics, own), own
@@ -335,26 +340,29 @@ func newLayout(in Input) *layout {
 // partitions that may have lagging replicas.
 func (l *layout) assignSizes() (behind map[Replica]int64) {
 	behind = map[Replica]int64{}
+	sizes := make([]int64, len(l.parts)) // The reports visit the partitions out of order, and this list fits the CPU cache.
 	for _, h := range l.hosts {
 		if h.disk == nil {
 			continue
 		}
 		for _, t := range h.disk.Topics {
-			var parts []plannedPartition
-			if own := l.topicByID[t.ID]; own != nil {
-				parts = own.parts
+			own := l.topicByID[t.ID]
+			if own == nil {
+				continue
 			}
 			for n, index := range t.Partitions[:min(len(t.Partitions), len(t.Bytes))] {
-				if index < 0 || int(index) >= len(parts) {
+				if index < 0 || int(index) >= len(own.parts) {
 					continue
 				}
-				p := &parts[index]
-				p.size = max(p.size, t.Bytes[n])
-				if !p.stable {
+				sizes[own.first+int(index)] = max(sizes[own.first+int(index)], t.Bytes[n])
+				if p := &own.parts[index]; own.hasUnstable && !p.stable {
 					behind[Replica{p.id(), h.id}] = t.Bytes[n]
 				}
 			}
 		}
+	}
+	for i, size := range sizes {
+		l.parts[i].size = size
 	}
 	return behind
 }
@@ -453,7 +461,7 @@ func countInRack(hosts []*host, of *host) (n int) {
 // no running reassignment, no planned move other than for a balance, and only live brokers that are not being
 // emptied.
 func (p *plannedPartition) isMovable() bool {
-	if p.frozen || p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
+	if p.frozen || !p.atRest || p.cause != meta.NotPlanned && p.cause != meta.ReassignBalance {
 		return false
 	}
 	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.state != hostOpen })

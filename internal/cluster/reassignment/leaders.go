@@ -10,7 +10,7 @@ import (
 // mayLead reports whether the broker could lead the partition after the planned move. Its replica must be in sync
 // or newly added, and its disk must not be full.
 func (p *plannedPartition) mayLead(h *host) bool {
-	return (p.InSync(h.id) || !p.HasReplica(h.id)) && (h.disk == nil || !h.disk.Full)
+	return (p.stable || p.InSync(h.id) || !p.HasReplica(h.id)) && (h.disk == nil || !h.disk.Full)
 }
 
 // leaderBalancer moves preferred leaderships between brokers by reordering replica lists. If two brokers have no

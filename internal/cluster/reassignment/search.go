@@ -16,13 +16,16 @@ type search struct {
 	// work counts the candidates that were examined. The search stops at workMax, and the next plan continues.
 	work int
 	// orders caches each stage's partitions in the order in which they are tried.
-	orders map[stage][]*plannedPartition
-	taken  []step // taken lists the latest steps, so that a trial can be taken back.
-	trial  []step // trial holds the steps that are being tried. Their partitions must stay meanwhile.
+	orders   map[stage][]*plannedPartition
+	pausedAt map[stage]int
+	taken    []step // taken lists the latest steps, so that a trial can be taken back.
+	trial    []step // trial holds the steps that are being tried. Their partitions must stay meanwhile.
 }
 
 const (
 	workMax = 16_000_000
+	// A sweep pauses after sweepWork, plus stepWork for each step that it has taken.
+	sweepWork, stepWork = 100_000, 100
 	// receiversMax is how many possible receivers of one replica are compared.
 	receiversMax = 3
 	// worthDivisor excludes replicas that are not worth copying for their traffic: those whose traffic per byte is
@@ -54,7 +57,7 @@ type tier struct {
 
 // evenLoad runs the search.
 func (l *layout) evenLoad(open []*host) {
-	s := &search{layout: l, open: slices.Clone(open), orders: map[stage][]*plannedPartition{}}
+	s := &search{layout: l, open: slices.Clone(open), orders: map[stage][]*plannedPartition{}, pausedAt: map[stage]int{}}
 	tiers := append(s.simpleTiers(),
 		tier{s.displace, []stage{{goalLeaderTraffic, true}, {goalWrites, false}}},
 		tier{s.sweep, []stage{{goalLeaders, true}, {goalLeaderTraffic, false}, {goalReplicas, false}}},
@@ -152,23 +155,28 @@ func (s *search) sortBy(g goal) (uneven bool) {
 	return uneven
 }
 
-// sweep goes once over the stage's partitions, takes the best step of each, and reports whether it took any.
-func (s *search) sweep(st stage) (moved bool) {
+// sweep goes once over the stage's partitions, takes the best step of each, and reports whether it took any. If its
+// steps become rare, another goal is probably in the way. The sweep then pauses, and resumes there next time.
+func (s *search) sweep(st stage) bool {
 	if !s.sortBy(st.goal) {
 		return false
 	}
-	for _, p := range s.orderOf(st) {
-		if s.work >= workMax {
+	order, start, began, steps := s.orderOf(st), s.pausedAt[st], s.work, 0
+	delete(s.pausedAt, st)
+	for n := 0; n < len(order) && s.work < workMax; n++ {
+		at := (start + n) % len(order)
+		if steps > 0 && s.work-began > sweepWork+steps*stepWork {
+			s.pausedAt[st] = at
 			break
 		}
-		if best := s.bestStep(p, st); best.of != nil {
+		if best := s.bestStep(order[at], st); best.of != nil {
 			s.take(best)
-			if moved = true; !s.sortBy(st.goal) {
+			if steps++; !s.sortBy(st.goal) {
 				break
 			}
 		}
 	}
-	return moved
+	return steps > 0
 }
 
 // bestStep returns the partition's most useful step for the stage, or the zero step.

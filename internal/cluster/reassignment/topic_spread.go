@@ -12,6 +12,8 @@ import (
 // topicLayout is the planner's working copy of a topic.
 type topicLayout struct {
 	parts       []plannedPartition
+	first       int  // first is the index of the first partition in layout.parts.
+	hasUnstable bool // hasUnstable is true if some partition is not stable.
 	leaderRacks []string
 	// counts is indexed by host.index. It is nil for a topic with few partitions, which is counted on demand, so that
 	// memory does not grow with topics times brokers.
