@@ -47,6 +47,7 @@
 //	azure.go         a store in Azure Blob Storage
 //	floor.go         the floor for topics: the least protection that a topic may get
 //	units.go         durations and sizes with units, such as 7d and 1GiB
+//	balance_topic.go the topic settings leader.racks and balance.continuous.exclude
 //	growth.go        those of planned moves, and of deleted topics
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

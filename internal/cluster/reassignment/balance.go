@@ -12,6 +12,9 @@ const (
 	// tolerancePercent is how far, in percent, a broker's load may differ from the mean and still count as
 	// balanced.
 	tolerancePercent = 5
+	// startPercent is how far some broker's bytes must be from the mean for a balance to start moving replicas for
+	// their bytes. See startLevels for the reason.
+	startPercent = 8
 	// relieveAbove is how many percentage points above move.disk.max.percent a disk must be before a balance moves
 	// replicas off it regardless of load.
 	relieveAbove = 5
@@ -65,6 +68,12 @@ func (l *layout) balance() {
 // replica in every rack, racks of different sizes have different means. In that case the racks are balanced first,
 // because a broker would otherwise give up too much and then get replicas back from another broker.
 func (l *layout) evenReplicas(c class, open []*host, racks [][]*host) {
+	needsWork := func(h *host) bool {
+		return h.incoming > 0 || max(h.load[c]-h.fair[c], h.fair[c]-h.load[c]) > h.fair[c]/100*startPercent
+	}
+	if c == heavy && len(l.in.Arrived) == 0 && !slices.ContainsFunc(open, needsWork) {
+		return
+	}
 	offers := l.movableReplicas(c, len(racks))
 	evenRacks := func() {
 		for _, rack := range racks {

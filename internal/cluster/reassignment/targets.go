@@ -40,6 +40,9 @@ func (l *layout) setTargets(g goal, open []*host) {
 		var most float64
 		for _, h := range rack {
 			x := portion{weight: 1, most: once}
+			if g == goalReplicas { // A larger disk needs more replicas, unless it gets the larger ones.
+				x.weight = (1 + 1/h.scale) / 2
+			}
 			if g == goalDisk {
 				room := h.disk.bytesAtPercent(l.in.Settings.MoveFill) - (h.used - h.freed - h.gauges[g].value)
 				x = portion{weight: h.capacity(), most: min(once, float64(max(0, room)))}
