@@ -43,7 +43,7 @@
 //	retention_groups.go  the groups that retention waits for
 //	mirror.go        links, and what a mirror takes from its source
 //	archive.go       backups, and their stores
-//	tiering.go, tiering_lock.go  the settings of tiered storage
+//	tiering.go       the settings of tiered storage
 //	azure.go         a store in Azure Blob Storage
 //	floor.go         the floor for topics: the least protection that a topic may get
 //	units.go         durations and sizes with units, such as 7d and 1GiB

@@ -93,7 +93,7 @@ var topicTable = []Key{
 		Doc: "Whether a tiered topic stops evicting records. Backups continue, and evicted records stay readable."},
 	{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",
 		Doc: "Whether remote.storage.enable=false deletes the evicted records. Otherwise they stay readable until retention deletes them."},
-	{Name: "remote.storage.enable", Type: Bool, Default: "false", Rule: tieringRule(), Importance: Medium,
+	{Name: "remote.storage.enable", Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Whether old records may leave the brokers' disks and be read from the store of archive.url."},
 	{Name: "retention.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium, Broker: one("log.retention.bytes"),
 		Doc: "The size of a partition above which its oldest segments are deleted; -1 means no limit."},

@@ -160,16 +160,6 @@ func someOf(words ...string) Rule {
 	}}
 }
 
-// onlyWith allows a single value and says why others are refused.
-func onlyWith(only, why string) Rule {
-	return Rule{Text: "only " + only, Check: func(v Value) error {
-		if !strings.EqualFold(v.Text, only) {
-			return fmt.Errorf("only %s is supported: %s", only, why)
-		}
-		return nil
-	}}
-}
-
 // throttled is the form of the throttled-replica lists: empty, *, or
 // partition:broker pairs.
 func throttled() Rule {
