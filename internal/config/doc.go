@@ -49,6 +49,7 @@
 //	units.go         durations and sizes with units, such as 7d and 1GiB
 //	balance_topic.go the topic settings leader.racks and balance.continuous.exclude
 //	growth.go        those of planned moves, and of deleted topics
+//	continuous_balance.go  those of continuous balancing
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion
 //	policy.go        the settings that the cluster agrees on

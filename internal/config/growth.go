@@ -25,6 +25,7 @@ type Growth struct {
 	// GroupsFill is the disk usage, in percent, at which partitions that retain records only for a group in
 	// retention.groups reject produce requests.
 	GroupsFill int
+	Continuous ContinuousBalance
 }
 
 var growthTable = []Key{
@@ -49,7 +50,8 @@ var growthTable = []Key{
 
 func growthOf(v map[string]Value) Growth {
 	g := Growth{ReplaceAfter: -1, MoveRate: v[MoveRateKey].Int, MoveFill: int(v[MoveFillKey].Int),
-		DeletedKeptFor: millis(v[DeletedKeptForKey].Int), PurgeFill: int(v[PurgeFillKey].Int), GroupsFill: int(v[GroupsFillKey].Int)}
+		DeletedKeptFor: millis(v[DeletedKeptForKey].Int), PurgeFill: int(v[PurgeFillKey].Int), GroupsFill: int(v[GroupsFillKey].Int),
+		Continuous: continuousBalanceOf(v)}
 	if after := v[ReplaceAfterKey].Int; after >= 0 {
 		g.ReplaceAfter = millis(after)
 	}

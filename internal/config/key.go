@@ -208,6 +208,7 @@ func distance(a, b string) int {
 var (
 	topicIndex  = newIndex(topicTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
-		brokerLaterTable, growthTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable, shareBrokerTable,
+		brokerLaterTable, growthTable, continuousBalanceTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable,
+		shareBrokerTable,
 		brokerIgnoredTable, brokerKafkaTable, floorTable)
 )

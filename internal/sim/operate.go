@@ -84,7 +84,8 @@ func (w *World) operate() {
 var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
 		"replication.factor", "log.min.isr", config.FloorPrefix,
-		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey)
+		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey,
+		"balance.continuous.")
 })
 
 // alterSetting sets or removes a random setting of the topic, the cluster or one broker.

@@ -44,6 +44,10 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.LeaderRacksKey:         meta.LevelLoad,
 	config.BalanceExcludeKey:      meta.LevelLoad,
 	config.FloorAcksKey:           meta.LevelGuards,
+
+	config.ContinuousBalanceKey: meta.LevelLoad,
+	config.BalanceBudgetKey:     meta.LevelLoad,
+	config.BalanceWindowKey:     meta.LevelLoad,
 }
 
 // checkKnown rejects settings that the oldest release allowed at the current feature level would reject.
@@ -154,7 +158,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 		}
 	}
 	for _, key := range append(config.FloorKeys(), config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey,
-		config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey) {
+		config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey,
+		config.ContinuousBalanceKey, config.BalanceBudgetKey, config.BalanceWindowKey) {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
 		}

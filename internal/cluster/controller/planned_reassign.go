@@ -11,6 +11,8 @@ import (
 // reassignment is accepted or rejected independently.
 type StartReassignments struct {
 	Moves []PlannedReassignment `json:"Moves"`
+	// At is the time at which the Bytes of the accepted reassignments are charged to the budget.
+	At kafka.Timestamp `json:"At,omitzero"`
 }
 
 // PlannedReassignment gives a partition a new replica set, or reorders its replicas.
@@ -24,6 +26,8 @@ type PlannedReassignment struct {
 	To       []kafka.BrokerID   `json:"To"`
 	Cause    meta.ReassignCause `json:"Cause"`
 	Narrowed bool               `json:"Narrowed"` // Narrowed is copied to meta.PartitionRecord.Narrowed.
+	// Bytes is what the reassignment costs of the daily budget of continuous balancing. It is 0 for other causes.
+	Bytes int64 `json:"Bytes,omitzero"`
 }
 
 func (c StartReassignments) decide(d *decision) (Reply, error) {
@@ -31,6 +35,7 @@ func (c StartReassignments) decide(d *decision) (Reply, error) {
 		return Reply{}, err
 	}
 	var reply Reply
+	var spent int64
 	seen := map[kafka.TopicIDPartition]bool{}
 	for _, m := range c.Moves {
 		result := PartitionResult{TopicID: m.Of.TopicID, Partition: m.Of.Partition, Code: kafka.ErrInvalidUpdateVersion,
@@ -39,8 +44,14 @@ func (c StartReassignments) decide(d *decision) (Reply, error) {
 			t := d.image.TopicByID(m.Of.TopicID)
 			result = resultOf(t, p, m.start(d.transition(t, p)))
 		}
+		if result.Code == kafka.ErrNone && m.Cause == meta.ReassignContinuous {
+			spent += m.Bytes
+		}
 		seen[m.Of] = true
 		reply.Partitions = append(reply.Partitions, result)
+	}
+	if spent > 0 && d.image.FeatureLevel() >= meta.LevelLoad {
+		d.emit(d.image.BalanceSpendingWith(c.At, spent))
 	}
 	return reply, nil
 }

@@ -117,6 +117,9 @@ func (a *applier) apply(r Record) error {
 	case *Balancing:
 		a.next.balancing = r.On
 		return nil
+	case *BalanceSpending:
+		a.next.balanceSpent = r.Hours
+		return nil
 	case *Demotion:
 		return a.applyDemotion(r)
 	case *BrokenPeerLinks:
@@ -173,6 +176,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindBalanceSpending:
+		return LevelLoad
 	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2, kind == KindFlaw && version > 1:
 		return LevelTiering
 	case kind == KindArchive && version > 1:

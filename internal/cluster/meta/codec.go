@@ -40,7 +40,7 @@ var versions = map[Kind]uint8{
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
 	KindArchive: 2, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 2, KindRemoveFlaw: 1, KindAddedPartitions: 1,
-	KindTier: 1,
+	KindTier: 1, KindBalanceSpending: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -171,6 +171,8 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeDeparture(r)
 	case KindBalancing:
 		return &Balancing{On: flag(r)}
+	case KindBalanceSpending:
+		return decodeBalanceSpending(r)
 	case KindBrokenLinks:
 		return decodeBrokenLinks(r)
 	case KindDemotion:

@@ -35,6 +35,7 @@
 //	quota.go            quotas
 //	groups.go           the settings of single groups
 //	reassign_finish.go  when a move has enough copies to end
+//	balance_budget.go   the bytes that continuous balancing has spent
 //	reassign.go         drains, balances, and why a partition moves
 //	demotion.go  the broker that writes do not wait for
 //	broken_links.go     links between brokers that do not work

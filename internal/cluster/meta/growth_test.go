@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// growthSamples returns sample records for meta.LevelMoves and meta.LevelUndelete.
+// growthSamples returns sample records for meta.LevelMoves, meta.LevelUndelete and meta.LevelLoad.
 func growthSamples() map[string]meta.Record {
 	p := *samplesV3()["partition"].(*meta.PartitionRecord)
 	p.Move, p.Narrowed = meta.ReassignSpread, true
@@ -22,9 +22,10 @@ func growthSamples() map[string]meta.Record {
 		"partition-change-all": &meta.PartitionChange{Fields: meta.SetMove<<1 - 1, PartitionRecord: p},
 		"partition-change-moved": &meta.PartitionChange{Fields: meta.SetMove,
 			PartitionRecord: meta.PartitionRecord{TopicID: topicID(3), PartitionEpoch: 9}},
-		"departure": &meta.Departure{Broker: 300, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{4}, {5}}},
-		"balancing": &meta.Balancing{On: true},
-		"topic":     &meta.TopicRecord{ID: topicID(3), Name: "orders", OldProducers: 123456789000, Directory: hidden},
+		"departure":        &meta.Departure{Broker: 300, Stage: meta.Leaving, Retired: []kafka.DirectoryID{{4}, {5}}},
+		"balancing":        &meta.Balancing{On: true},
+		"topic":            &meta.TopicRecord{ID: topicID(3), Name: "orders", OldProducers: 123456789000, Directory: hidden},
+		"balance-spending": &meta.BalanceSpending{Hours: []meta.SpentHour{{Hour: 500_000, Bytes: 1 << 40}, {Hour: 500_003, Bytes: 7}}},
 		"topic-deleted": &meta.TopicLifecycle{ID: topicID(3), Name: hidden,
 			Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{At: 1234567890123, Until: 1234567899999, By: "User:ann", Reused: true}}},
 		"topic-restored": &meta.TopicLifecycle{ID: topicID(3), Name: "orders",
@@ -70,6 +71,7 @@ func TestGrowth_RecordsWaitForTheirLevels(t *testing.T) {
 	narrowed.Narrowed = true
 	for level, entries := range map[meta.FeatureLevel][][]meta.Record{
 		meta.LevelMoves: {{marked}, {narrowed}, {&meta.Departure{Broker: 1, Stage: meta.Draining}}, {&meta.Balancing{On: true}}},
+		meta.LevelLoad:  {{&meta.BalanceSpending{}}},
 		meta.LevelUndelete: {{deletion(1, "a")},
 			{&meta.TopicRecord{ID: topicID(2), Name: "b", Directory: "elsewhere"}, newPartition(topicID(2), 0)}},
 	} {

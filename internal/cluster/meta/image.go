@@ -48,6 +48,8 @@ type Image struct {
 	odd        ordered.Map[string, kafka.TopicID] // topics that are held, or not in the directories of their name; see oddKey
 	deleted    TopicTotals
 
+	balanceSpent []SpentHour // see BalanceSpending
+
 	demotions ordered.Map[kafka.BrokerID, *Demotion]
 	demoted   *Demotion // one of them, see Demoted
 
@@ -262,6 +264,9 @@ func (i *Image) Records() []Record {
 	out = i.appendMembers(out)
 	if i.balancing {
 		out = append(out, &Balancing{On: true})
+	}
+	if len(i.balanceSpent) > 0 {
+		out = append(out, &BalanceSpending{Hours: i.balanceSpent})
 	}
 	out = i.defaults.appendRecords(out)
 	for _, r := range i.BrokerResources() {

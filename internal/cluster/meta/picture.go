@@ -35,6 +35,9 @@ func (i *Image) String() string {
 	if i.balancing {
 		b.WriteString("balancing\n")
 	}
+	if len(i.balanceSpent) > 0 {
+		b.WriteString((&BalanceSpending{Hours: i.balanceSpent}).String() + "\n")
+	}
 	i.defaults.describe(&b)
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))

@@ -115,14 +115,16 @@ func (a *applier) applyDeparture(r *Departure) error {
 	return nil
 }
 
-// isSameDepartures reports whether two images have the same drains, decommissions and rebalancing request.
+// isSameDepartures reports whether two images have the same drains, decommissions, rebalancing request and
+// spending of continuous balancing.
 func isSameDepartures(from, to *Image) bool {
 	for d := range from.Departures() {
 		if other := to.DepartureOf(d.Broker); other.Stage != d.Stage || !slices.Equal(other.Retired, d.Retired) {
 			return false
 		}
 	}
-	return from.balancing == to.balancing && from.departures.Len() == to.departures.Len()
+	return from.balancing == to.balancing && from.departures.Len() == to.departures.Len() &&
+		slices.Equal(from.balanceSpent, to.balanceSpent)
 }
 
 // Target returns the replicas that the partition will have when its reassignment is complete.

@@ -67,6 +67,8 @@ const (
 	KindAddedPartitions Kind = 40 // for LevelGuards
 
 	KindTier Kind = 41 // for LevelTiering
+
+	KindBalanceSpending Kind = 45 // for LevelLoad
 )
 
 var kindNames = map[Kind]string{
@@ -84,7 +86,7 @@ var kindNames = map[Kind]string{
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
 	KindLossRanges: "loss-ranges", KindOmission: "omission", KindAddedPartitions: "added-partitions",
-	KindTier: "tier",
+	KindTier: "tier", KindBalanceSpending: "balance-spending",
 }
 
 // String is the kind's name as pictures and errors print it.
