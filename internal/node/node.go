@@ -117,6 +117,7 @@ type Node struct {
 	server     *server.Server
 	admin      *admin.Server
 	trafficLog admin.TrafficLog
+	load       loadMeter
 	doors      []server.Listener
 	// certificates are those of the listeners with TLS.
 	certificates []*certs.Source

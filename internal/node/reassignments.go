@@ -33,7 +33,7 @@ const (
 
 func newReassigner(n *Node) *reassignmentsvc.Service {
 	return reassignmentsvc.New(reassignmentsvc.Options{Self: n.dir.Identity().NodeID, Quorum: n.quorum, Clock: n.o.Env.Clock,
-		Log: n.o.Log, Config: n.o.Config, Time: n.time.Now, Disk: n.diskOf})
+		Log: n.o.Log, Config: n.o.Config, Time: n.time.Now, Disk: n.diskOf, Load: n.loadOf})
 }
 
 func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*reassignment.Disk, error) {
@@ -103,7 +103,7 @@ func (n *Node) showReassignments(v *admin.View) {
 		return
 	}
 	v.Moves = &admin.Reassignments{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft,
-		DeletedTopics: o.DeletedTopics}
+		DeletedTopics: o.DeletedTopics, Continuous: o.Continuous, BudgetLeft: o.BudgetLeft}
 	for _, text := range o.Warnings {
 		v.Checks = append(v.Checks, admin.Check{Name: "moves", OK: true, Reason: text})
 	}
@@ -121,14 +121,17 @@ func (n *Node) serveReassignRoute(ctx context.Context, route string) ([]byte, er
 	return n.ownPlan(ctx, asked.Path, asked.Query())
 }
 
-// planReport returns the reassignment plan or the list of deleted topics as JSON, and forwards the request to the
-// active controller if necessary. It implements admin.Options.Planned.
+// planReport returns the reassignment plan, the list of deleted topics or the load as JSON, and forwards the request
+// to the active controller if necessary. It implements admin.Options.Planned.
 func (n *Node) planReport(ctx context.Context, route string, query url.Values) ([]byte, error) {
 	if _, err := parsePreview(query); err != nil {
 		return nil, err
 	}
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")
+	}
+	if route == admin.LoadRoute {
+		return json.Marshal(n.mover.Load(ctx, query.Get("figures") != "0"))
 	}
 	leader := n.quorum.Leader()
 	if leader == kafka.NoBroker || n.mover.IsController() {

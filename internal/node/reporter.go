@@ -29,6 +29,8 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 		return []byte("ok"), r.peers.Handshake(asker)
 	case route == admin.ConsoleLinkRoute:
 		return r.console.link()
+	case route == ratesRoute:
+		return asJSON(r.node.ownLoad())
 	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
 		return r.node.serveReassignRoute(ctx, route)
 	}

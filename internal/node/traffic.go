@@ -20,9 +20,11 @@ func (n *Node) traffic() admin.Traffic {
 }
 
 // sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers
-// without a console, because another broker's console charts the whole cluster.
+// without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter.
 func (n *Node) sampleTraffic(ctx context.Context) {
+	n.sampleLoad()
 	for clock.Wait(ctx, n.o.Env.Clock, admin.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())
+		n.sampleLoad()
 	}
 }

@@ -59,4 +59,5 @@
 //	replica_removal.go  whether an operator's reassignment may remove the last intact replica
 //	purge.go            which deleted topics are purged
 //	status.go           the plan as shown to operators
+//	continuous_status.go  continuous balancing as shown to operators
 package reassignment

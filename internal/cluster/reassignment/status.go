@@ -26,6 +26,10 @@ type Status struct {
 
 	// TrafficKnown is true if the plan is based on traffic figures. Otherwise a balance spreads each topic evenly.
 	TrafficKnown bool `json:"traffic_known"`
+	// TrafficUnknown explains why there are no traffic figures. Package reassignmentsvc sets it, and Continuous too.
+	TrafficUnknown string `json:"traffic_unknown,omitempty"`
+	// Continuous is nil if the controller runs an older version.
+	Continuous *ContinuousStatus `json:"continuous,omitempty"`
 	// Hot lists the partitions whose traffic alone makes an even load impossible.
 	Hot []HotStatus `json:"hot_partitions,omitempty"`
 

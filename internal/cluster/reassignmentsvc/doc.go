@@ -12,9 +12,11 @@
 //  2. No deleted topic is purged while deletion is paused, and none is purged by age while the cluster time is
 //     unknown.
 //  3. While there is nothing to do, the service sends no requests and examines no partition that is in its normal
-//     state.
+//     state. Continuous balancing, if it is on, asks the brokers once for each of its checks.
 //  4. A plan is reused for many steps, for at most one minute. Each step checks the current free disk space.
+//  5. The bytes that continuous balancing spends are stored in the same metadata entry that starts its moves.
 //
 // Scheduler turns a view of the cluster into commands, and does no I/O. status.go serves operators' status
 // requests, and summary.go serves health checks and metrics. replica_removal.go validates operators' reassignments.
+// load.go collects the traffic of partitions, and continuous.go runs the checks of continuous balancing.
 package reassignmentsvc

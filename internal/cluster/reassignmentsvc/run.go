@@ -22,29 +22,37 @@ func (m *Service) disks(ctx context.Context, image *meta.Image, sizes bool) map[
 }
 
 func (m *Service) disksOf(ctx context.Context, hosts []*meta.Broker, sizes bool) map[kafka.BrokerID]*reassignment.Disk {
-	ctx, cancel := clock.Within(ctx, m.o.Clock, diskReportTimeout)
+	return askAll(ctx, m.o, hosts, func(ctx context.Context, id kafka.BrokerID) (*reassignment.Disk, error) {
+		return m.o.Disk(ctx, id, sizes)
+	})
+}
+
+// askAll calls `ask` for the unfenced brokers in parallel, and returns the reports that arrive in time.
+func askAll[T any](ctx context.Context, o Options, hosts []*meta.Broker,
+	ask func(context.Context, kafka.BrokerID) (*T, error)) map[kafka.BrokerID]*T {
+	ctx, cancel := clock.Within(ctx, o.Clock, diskReportTimeout)
 	defer cancel()
-	answers := make([]*reassignment.Disk, len(hosts))
+	answers := make([]*T, len(hosts))
 	var group sync.WaitGroup
 	for i, b := range hosts {
 		if b.Fenced {
 			continue
 		}
 		group.Go(func() {
-			d, err := m.o.Disk(ctx, b.ID, sizes)
+			d, err := ask(ctx, b.ID)
 			if err != nil {
-				m.o.Log.Debug("a broker has not told the planner about its disk", "broker", b.ID, "error", err)
+				o.Log.Debug("a broker has not sent its report to the planner", "broker", b.ID, "error", err)
 				return
 			}
 			answers[i] = d
 		})
 	}
 	group.Wait()
-	disks := map[kafka.BrokerID]*reassignment.Disk{}
+	reports := map[kafka.BrokerID]*T{}
 	for i, d := range answers {
 		if d != nil {
-			disks[hosts[i].ID] = d
+			reports[hosts[i].ID] = d
 		}
 	}
-	return disks
+	return reports
 }

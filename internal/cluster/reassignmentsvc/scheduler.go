@@ -28,6 +28,12 @@ type Scheduler struct {
 	// purgeOffset is the metadata offset of the last purge of deleted topics, and purgedAt is its time.
 	purgeOffset kafka.Offset
 	purgedAt    time.Time
+	// completeFigures holds the last traffic figures that were complete, or nil.
+	completeFigures *datedFigures
+	// balanceTraffic points to the traffic with which the running balance began. It is nil until the first plan.
+	balanceTraffic *reassignment.Traffic
+	continuous     reassignment.Continuous
+	decisions      []reassignment.LoggedDecision // decisions is sorted newest first.
 }
 
 // View is the state of the cluster as observed by one planning pass.
@@ -54,9 +60,10 @@ func (c *Scheduler) Observe(image *meta.Image, settings config.Growth, now time.
 	}
 	c.fencedSince = fenced
 	if !image.IsBalancing() {
-		c.arrived = nil
+		c.arrived, c.balanceTraffic = nil, nil
 	}
-	return reassignment.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.progress.Stalls()}
+	return reassignment.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.progress.Stalls(),
+		Continuous: c.continuousInput(image, settings, now)}
 }
 
 // Commands makes a new plan and returns the commands to submit now, in order.
@@ -74,9 +81,12 @@ func planOf(in reassignment.Input) *reassignment.Plan {
 func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller.Command) {
 	c.progress = c.progress.After(plan, s.Now)
 	c.plan, c.planExpiry = plan, s.Now.Add(planTTL(s.Image))
+	if plan != nil && s.Image.IsBalancing() && plan.WaitsFor == kafka.NoBroker {
+		c.balanceTraffic = new(s.Traffic)
+	}
 	var cramped map[kafka.BrokerID]int64
 	if plan != nil {
-		list, cramped = moveCommands(s.Image, plan), plan.SpaceNeeded
+		list, cramped = moveCommands(s, plan), plan.SpaceNeeded
 	}
 	return slices.Concat(list, unregisterCommands(s), c.purges(s, cramped), endHoldCommands(s))
 }
@@ -100,22 +110,30 @@ func (c *Scheduler) resume(s View) (*reassignment.Plan, []controller.Command) {
 	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
 		return nil, nil
 	}
-	return c.plan, moveCommands(s.Image, c.plan)
+	return c.plan, moveCommands(s, c.plan)
 }
 
-func moveCommands(image *meta.Image, plan *reassignment.Plan) []controller.Command {
-	if image.IsBalancing() && plan.IsBalanced() {
+func moveCommands(s View, plan *reassignment.Plan) []controller.Command {
+	if s.Image.IsBalancing() && plan.IsBalanced() {
 		return []controller.Command{controller.SetBalancing{}}
 	}
 	var start controller.StartReassignments
 	for _, m := range plan.Next() {
-		start.Moves = append(start.Moves,
-			controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed})
+		move := controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed}
+		if isContinuousMove(move) {
+			move.Bytes, start.At = m.Bytes, kafka.Timestamp(s.Now.UnixMilli())
+		}
+		start.Moves = append(start.Moves, move)
 	}
 	if len(start.Moves) == 0 {
 		return nil
 	}
 	return []controller.Command{start}
+}
+
+// isContinuousMove reports whether continuous balancing starts the reassignment, and does not cancel it.
+func isContinuousMove(m controller.PlannedReassignment) bool {
+	return m.Cause == meta.ReassignContinuous && m.To != nil
 }
 
 // unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
@@ -170,10 +188,18 @@ func (c *Scheduler) Done(s View, command controller.Command, reply controller.Re
 	case controller.PurgeTopics:
 		c.purgeOffset, c.purgedAt = reply.Offset, s.Now
 	case controller.StartReassignments:
+		var started []kafka.TopicIDPartition
 		for i, m := range command.Moves {
-			if m.Cause == meta.ReassignBalance && reply.Partitions[i].Code == kafka.ErrNone {
+			switch {
+			case reply.Partitions[i].Code != kafka.ErrNone:
+			case m.Cause == meta.ReassignBalance:
 				c.noteArrivals(s.Image, m)
+			case isContinuousMove(m):
+				started = append(started, m.Of)
 			}
+		}
+		if len(started) > 0 {
+			c.continuous.Started(started, s.Now)
 		}
 	}
 }

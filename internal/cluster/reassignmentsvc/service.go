@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/cluster/quorum"
@@ -48,6 +49,8 @@ type Options struct {
 	// Disk fetches the disk report of a broker, which may be the local broker. If `sizes` is true, the report
 	// includes the size of each replica.
 	Disk func(ctx context.Context, id kafka.BrokerID, sizes bool) (*reassignment.Disk, error)
+	// Load fetches the load report of a broker, which may be the local broker.
+	Load func(ctx context.Context, id kafka.BrokerID) (*loadmeter.Report, error)
 }
 
 // Service runs planned reassignments and purges deleted topics while its node is the active controller. It is safe
@@ -61,6 +64,7 @@ type Service struct {
 	scheduler      Scheduler
 	summary        atomic.Pointer[Summary]
 	cachedSettings atomic.Pointer[settingsCache]
+	lastFigures    atomic.Pointer[datedFigures]
 }
 
 // settingsCache holds the settings resolved from one metadata image, so that they are not resolved again in every
@@ -142,10 +146,13 @@ func (m *Service) runPass(ctx context.Context) {
 	if in.Image.FeatureLevel() < meta.LevelMoves {
 		return
 	}
+	if m.checkIfDue(ctx, in) {
+		in = m.input()
+	}
 	if m.moving.Store(reassignment.HasWork(in)); m.moving.Load() && m.resumePlan(ctx, in.Image) {
 		return
 	}
-	disks := m.wantedDisks(ctx, in.Image)
+	disks, figures := m.wantedReports(ctx, in.Image)
 	// Read the metadata again, because collecting the disk reports took time.
 	s := View{Input: m.input(), Now: m.o.Clock.Now()}
 	s.Disks = disks
@@ -154,6 +161,9 @@ func (m *Service) runPass(ctx context.Context) {
 	if reassignment.HasWork(s.Input) && !m.moving.Load() {
 		m.moving.Store(true)
 		return
+	}
+	if figures != nil {
+		s.Traffic, _ = m.traffic(s.Input, figures)
 	}
 	if now, err := m.o.Time(); err == nil {
 		s.Time = now
@@ -198,12 +208,18 @@ func (m *Service) resumePlan(ctx context.Context, image *meta.Image) bool {
 	return true
 }
 
-// wantedDisks fetches only the disk reports that this pass needs. It requests replica sizes only if partitions are
-// being reassigned or a deleted topic may have to be purged for space.
-func (m *Service) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*reassignment.Disk {
+// wantedReports fetches only the reports that this pass needs. The figures are nil unless partitions are being
+// reassigned.
+func (m *Service) wantedReports(ctx context.Context, image *meta.Image) (map[kafka.BrokerID]*reassignment.Disk, *datedFigures) {
 	if m.moving.Load() {
-		return m.disks(ctx, image, true)
+		return m.disksAndFigures(ctx, image)
 	}
+	return m.wantedDisks(ctx, image), nil
+}
+
+// wantedDisks fetches the disk reports for a pass without reassignments. It requests replica sizes only if a deleted
+// topic may have to be purged for space.
+func (m *Service) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*reassignment.Disk {
 	if image.DeletedTotals().Topics == 0 {
 		return m.disksOfLeavers(ctx, image)
 	}

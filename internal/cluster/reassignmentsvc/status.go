@@ -19,11 +19,23 @@ var ErrNotController = fmt.Errorf("the active controller is changing, ask again:
 // Status describes the reassignment plan. If the command `after` is not nil, Status previews the plan as it would
 // be after that command, without executing the command.
 func (m *Service) Status(ctx context.Context, after controller.Command) (reassignment.Status, error) {
-	in, done, err := m.collectInput(ctx, true)
+	if !m.IsController() {
+		return reassignment.Status{}, ErrNotController
+	}
+	disks, figures := m.disksAndFigures(ctx, m.o.Quorum.Image())
+	in, done, err := m.lockInput(ctx, disks)
 	if err != nil {
 		return reassignment.Status{}, err
 	}
 	defer done()
+	var whyUnknown string
+	in.Traffic, whyUnknown = m.traffic(in, figures)
+	s, err := m.preview(in, after)
+	s.TrafficUnknown, s.Continuous = whyUnknown, m.continuousStatus(in.Continuous)
+	return s, err
+}
+
+func (m *Service) preview(in reassignment.Input, after controller.Command) (reassignment.Status, error) {
 	if after == nil {
 		return reassignment.Make(in).Status(), nil
 	}
@@ -50,7 +62,10 @@ func (m *Service) Status(ctx context.Context, after controller.Command) (reassig
 // Deletions reports how long a topic that is deleted now would be kept for undeletion. If `list` is true, it also
 // lists the deleted topics that are being kept.
 func (m *Service) Deletions(ctx context.Context, list bool) (reassignment.Deletions, error) {
-	in, done, err := m.collectInput(ctx, list)
+	if !m.IsController() {
+		return reassignment.Deletions{}, ErrNotController
+	}
+	in, done, err := m.lockInput(ctx, m.disks(ctx, m.o.Quorum.Image(), list))
 	if err != nil {
 		return reassignment.Deletions{}, err
 	}
@@ -62,13 +77,10 @@ func (m *Service) Deletions(ctx context.Context, list bool) (reassignment.Deleti
 	return d, nil
 }
 
-// collectInput fetches the brokers' disk reports, acquires the lock for status requests, and returns the planner's
-// input. The caller must call `done` to release the lock.
-func (m *Service) collectInput(ctx context.Context, sizes bool) (in reassignment.Input, done func(), err error) {
-	if !m.IsController() {
-		return in, nil, ErrNotController
-	}
-	disks := m.disks(ctx, m.o.Quorum.Image(), sizes)
+// lockInput acquires the lock for status requests, and returns the planner's input with the given disk reports. The
+// caller must call `done` to release the lock.
+func (m *Service) lockInput(ctx context.Context, disks map[kafka.BrokerID]*reassignment.Disk) (in reassignment.Input, done func(),
+	err error) {
 	select {
 	case m.statusLock <- struct{}{}:
 	case <-ctx.Done():

@@ -15,13 +15,16 @@ type Summary struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	DeletedTopics           int
+	// Continuous is true if continuous balancing is on. BudgetLeft is what is left of its daily budget, in bytes.
+	Continuous bool
+	BudgetLeft int64
 	// Warnings describe problems that need an operator, and what to do about each.
 	Warnings []string
 }
 
 // summaryOf builds the Summary of a planning pass. `plan` is nil if there is nothing to reassign.
 func summaryOf(in reassignment.Input, plan *reassignment.Plan) *Summary {
-	o := &Summary{DeletedTopics: in.Image.DeletedTotals().Topics}
+	o := &Summary{DeletedTopics: in.Image.DeletedTotals().Topics, Continuous: in.Continuous.Enabled, BudgetLeft: in.Continuous.BytesLeft}
 	if plan != nil {
 		s := plan.Status()
 		o.Running, o.Planned, o.Stuck, o.BytesLeft = s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft
@@ -81,7 +84,7 @@ func adviceOn(in reassignment.Input, b *meta.Broker, hosts int) string {
 	case overdue && reassignment.MayBeCutOff(in.Image, b):
 		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
 			b.ID, clusterCommand("decommission", b.ID))
-	case b.IsLive() && empty && !in.Image.IsBalancing() &&
+	case b.IsLive() && empty && !in.Image.IsBalancing() && !in.Continuous.Enabled &&
 		in.Image.ReplicaCount()-in.Image.DeletedTotals().Replicas >= minReplicasForWarning*hosts:
 		return fmt.Sprintf("broker %d holds no replicas: `holdfast cluster balance` gives it its share", b.ID)
 	}

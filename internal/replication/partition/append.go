@@ -361,5 +361,5 @@ func refuse(err error) AppendResult {
 func (p *Partition) countIn(records, bytes int64) {
 	p.flow.records.Add(records)
 	p.flow.in.Add(bytes)
-	p.outward.totals.appended(records, bytes)
+	p.outward.totals.appended(p, records, bytes)
 }

@@ -282,6 +282,7 @@ type flow struct {
 	records, in, out                atomic.Int64
 	appends, refused, reads, unread atomic.Int64
 	replicated, cut                 atomic.Int64
+	recentIn, recentOut             atomic.Int64 // bytes since the last Totals.TakeTraffic
 }
 
 // weakAcks counts the requests that asked for less than acks=all.

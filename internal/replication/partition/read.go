@@ -222,7 +222,7 @@ func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult)
 			rng = p.log.PassEmpty(rng, r.From, bound, r.MaxBytes, r.MinOne)
 		}
 		p.flow.out.Add(rng.Length)
-		p.outward.totals.read(rng.Length)
+		p.outward.totals.read(p, rng.Length)
 	}
 	switch {
 	case err == nil:

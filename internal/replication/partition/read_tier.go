@@ -97,7 +97,7 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 	case len(got.Batches) > 0:
 		result.Evicted, result.Range = got.Batches, log.Range{Length: int64(len(got.Batches)), Base: got.Base, End: got.End}
 		p.flow.out.Add(result.Range.Length)
-		p.outward.totals.read(result.Range.Length)
+		p.outward.totals.read(p, result.Range.Length)
 	case got.End >= result.Offsets.LocalStart:
 		return p.passEvictedEmpty(r, result)
 	default:

@@ -63,7 +63,7 @@ type Options struct {
 	Brief func() View
 	// Transactions returns the Transactions, and no partitions or groups. Nil: Look does.
 	Transactions func() View
-	// Planned answers MovesRoute and DeletedRoute, in JSON. Nil: there are no such routes.
+	// Planned answers MovesRoute, DeletedRoute and LoadRoute, in JSON. Nil: there are no such routes.
 	Planned func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	// Archive answers ArchiveRoute, in JSON. Nil: there is no such route.
 	Archive func(ctx context.Context, route string, query url.Values) ([]byte, error)

@@ -17,6 +17,10 @@ const (
 	DeletedRoute = "/v1/deleted"
 )
 
+// LoadRoute returns the traffic and disk usage of all brokers as a loadmeter.Status. Any member answers it. With the
+// query figures=0, it returns only the settings.
+const LoadRoute = "/v1/load"
+
 // ErrBadQuery is wrapped in the error that Options.Planned returns for an invalid URL query.
 var ErrBadQuery = errors.New("the query cannot be read")
 
@@ -56,6 +60,9 @@ type Reassignments struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	DeletedTopics           int
+	// Continuous is true if continuous balancing is on. BudgetLeft is what is left of its daily budget, in bytes.
+	Continuous bool
+	BudgetLeft int64
 }
 
 func (e emitter) reassignments(m *Reassignments) {
@@ -70,4 +77,8 @@ func (e emitter) reassignments(m *Reassignments) {
 	e.gauge("holdfast_moves_left_bytes", "Bytes that these reassignments have still to copy. On the active controller.",
 		float64(m.BytesLeft))
 	e.gauge("holdfast_deleted_topics", "Deleted topics that can come back. On the active controller.", float64(m.DeletedTopics))
+	if m.Continuous {
+		e.gauge("holdfast_balance_budget_left_bytes", "Bytes that continuous balancing may still copy within its daily budget. "+
+			"On the active controller, while continuous balancing is on.", float64(m.BudgetLeft))
+	}
 }

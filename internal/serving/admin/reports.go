@@ -46,9 +46,10 @@ func reportRoutes(o Options) *http.ServeMux {
 	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
 	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))
 	if o.Planned != nil {
-		both := clusterReport(o.Planned)
-		mux.HandleFunc("GET "+MovesRoute, both)
-		mux.HandleFunc("GET "+DeletedRoute, both)
+		planned := clusterReport(o.Planned)
+		mux.HandleFunc("GET "+MovesRoute, planned)
+		mux.HandleFunc("GET "+DeletedRoute, planned)
+		mux.HandleFunc("GET "+LoadRoute, planned)
 	}
 	if o.Connections != nil {
 		mux.HandleFunc("GET "+ConnectionsRoute, connections(o))
