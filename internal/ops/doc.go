@@ -31,6 +31,7 @@
 //	admin_login.go        authenticating to admin listeners
 //	broker_error.go       an error code with the broker's message
 //	unavailable.go        errors that mean that a broker or leader is unavailable
+//	load.go               the traffic and disk usage of brokers and topics
 //	metadata.go           metadata requests that skip brokers that are down
 //	controllers.go        the controller quorum, and the lag of each controller
 //	reports.go            reading reports from any broker: reassignment status and cluster members

@@ -16,7 +16,9 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -24,7 +26,7 @@ import (
 )
 
 func (a *app) clusterCommand() *cobra.Command {
-	info := &cobra.Command{Use: "info", Short: "Show the cluster's id and brokers", Args: command.ArgRange(0, 0),
+	info := &cobra.Command{Use: "info", Short: "Show the cluster's id, and its brokers with their load", Args: command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
 	a.OutputFlag(info)
@@ -87,6 +89,19 @@ type clusterBroker struct {
 	Stage      string `json:"stage,omitempty"` // draining or leaving
 	Demoted    bool   `json:"demoted,omitempty"`
 	Hangs      bool   `json:"disk_hangs,omitempty"`
+	// Load is nil if the broker has not reported it, or the user may not describe the cluster.
+	Load *loadmeter.BrokerStatus `json:"load,omitempty"`
+}
+
+// loadCells formats the columns IN, OUT and DISK, with "?" for what is unknown.
+func (b clusterBroker) loadCells() []any {
+	switch {
+	case b.Load == nil:
+		return append(topics.RateCells(nil), "?")
+	case b.Load.DiskPercent < 0:
+		return append(topics.RateCells(&b.Load.Rates), "?")
+	}
+	return append(topics.RateCells(&b.Load.Rates), fmt.Sprintf("%d%%", b.Load.DiskPercent))
 }
 
 func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
@@ -116,6 +131,10 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 	}
 	slices.SortFunc(info.Brokers, func(a, b clusterBroker) int { return cmp.Compare(a.ID, b.ID) })
 	addStages(ctx, a, info.Brokers)
+	load := ops.TryLoad(ctx, a.Conn)
+	for i := range info.Brokers {
+		info.Brokers[i].Load = load.OfBroker(info.Brokers[i].ID)
+	}
 	condition := connect.AskCondition(ctx, a.App.App)
 	info.count(m.Topics, condition.Absent, sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, a.Client) }))
 	defer condition.Tell(a.App.App)
@@ -138,9 +157,17 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 			if b.Demoted {
 				mark += ", demoted"
 			}
-			grid = append(grid, []any{b.ID, b.Host, b.Port, b.Rack, strings.Trim(mark+", "+b.Stage, ", ")})
+			row := []any{b.ID, b.Host, b.Port, b.Rack}
+			if load != nil {
+				row = append([]any{b.ID, b.Host, b.Port, display.Dash(b.Rack)}, b.loadCells()...)
+			}
+			grid = append(grid, append(row, strings.Trim(mark+", "+b.Stage, ", ")))
 		}
-		return a.Grid([]any{"BROKER", "HOST", "PORT", "RACK", ""}, grid)
+		header := []any{"BROKER", "HOST", "PORT", "RACK"}
+		if load != nil {
+			header = append(header, "IN", "OUT", "DISK")
+		}
+		return a.Grid(append(header, ""), grid)
 	}})
 }
 

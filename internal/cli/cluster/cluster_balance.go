@@ -17,9 +17,10 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const balanceLong = `Reassign replicas so that the brokers have even shares of bytes and leaders, for example after you
-have added a broker. The command shows the plan, asks, and then shows the progress. Writes go on
-meanwhile.
+const balanceLong = `Reassign replicas and leaders so that the brokers have even disk usage and traffic, for example
+after you have added a broker. The command shows the plan with each broker's load before and after,
+asks, and then shows the progress. Writes go on meanwhile. To let the cluster balance itself, set
+balance.continuous.enable=true.
 
 The cluster does the work: it goes on after Ctrl-C and under another controller, and waits while
 a broker is down. Each broker copies at most move.bytes.per.second, on top of new writes.`
@@ -33,7 +34,7 @@ type balance struct {
 
 func balanceCommand(a *app) *cobra.Command {
 	o := &balance{operation: operation{app: a}}
-	cmd := &cobra.Command{Use: "balance", Short: "Even out the bytes and leaders of the brokers", Long: balanceLong,
+	cmd := &cobra.Command{Use: "balance", Short: "Even out the disk usage and traffic of the brokers", Long: balanceLong,
 		Args: command.ArgRange(0, 0),
 		Example: "  holdfast cluster balance --dry-run\n  holdfast cluster balance\n  holdfast cluster balance --yes --wait 2h\n" +
 			"  holdfast cluster balance --cancel"}

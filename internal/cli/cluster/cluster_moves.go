@@ -13,11 +13,13 @@ import (
 	"holdfast/internal/ops"
 )
 
-const movesLong = `Show what each broker holds now and will hold, the running and planned reassignments, and the
-partitions that cannot be reassigned, with the reason. -O wide lists up to 1000 of each.
+const movesLong = `Show each broker's replicas, disk usage and traffic now and after the reassignments, the running
+and planned reassignments, the partitions that cannot be reassigned, and the latest decisions of
+continuous balancing. -O wide lists up to 1000 of each, and up to 20 decisions.
 
-The cause of a reassignment is drain (a decommission too), balance, replace (a broker is dead),
-racks (a rack is back), operator ("topic move" or Kafka's tools) or cancel.`
+The cause of a reassignment is drain (a decommission too), balance, continuous (continuous
+balancing), replace (a broker is dead), racks (a rack is back), operator ("topic move" or Kafka's
+tools) or cancel.`
 
 // electionMax is how long `cluster moves` waits for an active controller.
 const electionMax = 15 * time.Second

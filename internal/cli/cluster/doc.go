@@ -24,6 +24,7 @@
 //	operation.go             shared by balance, drain and decommission: flags, the plan, the request
 //	cluster_moves.go         cluster moves
 //	moves_text.go            reassignment plans and progress as text
+//	moves_load_text.go       traffic, hot partitions and continuous balancing as text
 //	cluster_health.go        cluster health
 //	cluster_connections.go   cluster connections
 //	can_stop.go              cluster can-stop

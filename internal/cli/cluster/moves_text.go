@@ -31,7 +31,11 @@ func printMoves(a *app, s reassignment.Status, isPlan bool) error {
 		if wide {
 			shown = reassignment.ListedMax
 		}
-		parts := []string{brokerTableText(s), movesText(s, shown), stuckText(s, shown), summaryText(s, isPlan)}
+		parts := []string{brokerTableText(s), trafficText(s), hotText(s, shown), movesText(s, shown), stuckText(s, shown),
+			summaryText(s, isPlan)}
+		if !isPlan {
+			parts = append(parts, strings.Join(continuousLines(s.Continuous, wide), "\n"))
+		}
 		_, err := io.WriteString(a.Streams.Out, strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "\n\n")+"\n")
 		return err
 	}})
@@ -40,12 +44,7 @@ func printMoves(a *app, s reassignment.Status, isPlan bool) error {
 // brokerTableText formats a table with each broker's replicas, leaders and bytes. A value that the reassignments
 // change is shown as "now -> after".
 func brokerTableText(s reassignment.Status) string {
-	change := func(now, after any) string {
-		if now == after || s.RunningCount+s.PlannedCount == 0 {
-			return fmt.Sprint(now)
-		}
-		return fmt.Sprint(now, " -> ", after)
-	}
+	change := func(now, after any) string { return changeText(s, now, after) }
 	var grid [][]any
 	for _, b := range s.Brokers {
 		state, disk := b.State, "?"
@@ -57,6 +56,9 @@ func brokerTableText(s reassignment.Status) string {
 		}
 		if b.DiskPercent >= 0 {
 			disk = fmt.Sprintf("%d%%", b.DiskPercent)
+		}
+		if b.DiskPercent >= 0 && b.Now.DiskPercent > 0 { // An older controller does not predict the disk usage.
+			disk = change(disk, fmt.Sprintf("%d%%", b.After.DiskPercent))
 		}
 		if b.Crowded {
 			disk += ", takes no more"

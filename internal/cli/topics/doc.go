@@ -11,6 +11,7 @@
 //	topic_replicas.go          topic describe: what each replica holds, and what writes wait for
 //	topic_unknown.go           topic describe: warnings about missing responses, and their timeout
 //	topic_mirror.go            topic list, describe and delete: which topics are mirrors
+//	topic_balance_note.go      topic move and elect: the note that continuous balancing may undo them
 //	topic_archive.go           topic recover, undelete and purge: what the backup archive has
 //	topic_account.go           topic account
 //	topic_added.go             the warning of groups that may skip records in added partitions

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -238,14 +239,17 @@ type listedTopic struct {
 	// OneCopyBytes is the size of one copy of the topic, and Bytes that of all replicas. Each is nil if it is not known.
 	OneCopyBytes *int64 `json:"one_copy_bytes,omitempty"`
 	Bytes        *int64 `json:"bytes,omitempty"`
-	Error        string `json:"error,omitempty"`
+	// Traffic is nil if it is not known.
+	Traffic *loadmeter.Rates `json:"traffic,omitempty"`
+	Error   string           `json:"error,omitempty"`
 }
 
 func (a *App) topicListCommand() *cobra.Command {
 	var internal, deleted bool
 	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics",
 		Long: "List topics. -O wide adds the size of all replicas together (SIZE) and of one copy of the records\n" +
-			"(ONE COPY). A size is \"?\" if a broker is down, or if you may not describe the cluster.",
+			"(ONE COPY). IN and OUT are the bytes per second that producers write and consumers read, averaged\n" +
+			"over five minutes. A figure is \"?\" if a broker is down, or if you may not describe the cluster.",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 			if deleted {
 				return completeDeletedNames(a)(cmd, args, toComplete)
@@ -359,6 +363,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	}
 	if a.Format != command.FormatText {
 		addListedSizes(ctx, adm, list, details)
+		addListedTraffic(ops.TryLoad(ctx, a.Conn), list, details)
 	}
 	rows := make([]any, len(list))
 	for i := range list {
@@ -371,7 +376,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 func (a *App) printListed(list []listedTopic, wide bool) error {
 	header := []any{"NAME", "PARTITIONS", "REPLICAS"}
 	if wide {
-		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID", "SIZE", "ONE COPY")
+		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID", "SIZE", "ONE COPY", "IN", "OUT")
 	}
 	hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
 	if hasMirrors {
@@ -389,6 +394,7 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 		row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
 		if wide {
 			row = append(row, t.UnderReplicated, t.Internal, t.ID, listedSizeText(t.Bytes), listedSizeText(t.OneCopyBytes))
+			row = append(row, RateCells(t.Traffic)...)
 		}
 		if hasMirrors {
 			row = append(row, display.Dash(t.MirrorOf))

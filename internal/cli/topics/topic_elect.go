@@ -73,6 +73,9 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 	if err != nil {
 		return err
 	}
+	if o.dryRun || o.yes || !a.Streams.InTTY { // With a prompt, the second run prints the note.
+		noteContinuousBalancing(ctx, a, adm, name, e.list)
+	}
 	if o.dryRun || len(e.elect) == 0 {
 		return a.resultsHere(e.list, nil)
 	}

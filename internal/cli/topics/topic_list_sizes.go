@@ -6,8 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/kafka"
 )
 
 // addListedSizes sets the sizes of the listed topics. A size stays nil unless all its parts were reported, because
@@ -55,6 +57,23 @@ func topicSizes(t kadm.TopicDetail, dirs kadm.DescribedAllLogDirs) (oneCopy, all
 		return oneCopy, nil
 	}
 	return oneCopy, allReplicas
+}
+
+// addListedTraffic sets the traffic of the listed topics. `load` is nil if it could not be read.
+func addListedTraffic(load *loadmeter.Status, list []listedTopic, details kadm.TopicDetails) {
+	for i := range list {
+		if t := &list[i]; t.Error == "" {
+			t.Traffic = load.OfTopic(kafka.TopicID(details[t.Topic].ID))
+		}
+	}
+}
+
+// RateCells formats traffic for the columns IN and OUT, with "?" if the traffic is unknown.
+func RateCells(rates *loadmeter.Rates) []any {
+	if rates == nil {
+		return []any{"?", "?"}
+	}
+	return []any{display.RateText(rates.In), display.RateText(rates.Out)}
 }
 
 // listedSizeText formats a size for `topic list`, or returns "?" if the size is unknown.

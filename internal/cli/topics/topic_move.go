@@ -86,6 +86,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 	if err != nil {
 		return err
 	}
+	noteContinuousBalancing(ctx, a, adm, name, list)
 	if o.dryRun {
 		return a.resultsHere(list, nil)
 	}

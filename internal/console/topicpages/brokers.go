@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
@@ -273,6 +274,22 @@ type brokersPage struct {
 type brokerRow struct {
 	member
 	replicaCounts
+	Load *loadmeter.BrokerStatus // Load is nil if it is unknown.
+}
+
+// loadOf returns the cluster's traffic. It returns nil if the user may not describe the cluster, or if the report
+// is late, so that a hanging broker does not delay a page.
+func loadOf(r *console.Request) *loadmeter.Status {
+	if !r.SeesCluster() {
+		return nil
+	}
+	load, err := console.CachedIfReady(r, admin.LoadRoute, listEvery, func(ctx context.Context) (loadmeter.Status, error) {
+		return console.ControllerReport[loadmeter.Status](ctx, r, admin.LoadRoute)
+	})
+	if err != nil {
+		return nil
+	}
+	return &load
 }
 
 func showBrokers(r *console.Request) error {
@@ -285,8 +302,9 @@ func showBrokers(r *console.Request) error {
 		return err
 	}
 	page := brokersPage{Allowed: r.SeesCluster()}
+	load := loadOf(r)
 	for _, m := range members {
-		page.Rows = append(page.Rows, brokerRow{member: m, replicaCounts: shares[m.ID]})
+		page.Rows = append(page.Rows, brokerRow{member: m, replicaCounts: shares[m.ID], Load: load.OfBroker(m.ID)})
 	}
 	return r.Render(console.Page{Title: "Brokers", Template: "brokers", Data: page, Live: membersEvery})
 }

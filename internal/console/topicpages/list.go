@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
@@ -39,6 +40,7 @@ type listRow struct {
 	Partitions, Replicas int
 	Records, Bytes       sum
 	State                statusLabel
+	Traffic              *loadmeter.Rates // Traffic is nil if it is unknown.
 }
 
 // topicSummary is the little that the topic list keeps for every topic, including topics on other pages of the
@@ -86,6 +88,10 @@ func showList(r *console.Request) error {
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
 	page.Rows = listRows(r, shown, live, reassignmentsFor(r), now)
+	load := loadOf(r)
+	for i := range page.Rows {
+		page.Rows[i].Traffic = load.OfTopic(shown[i].TopicID)
+	}
 	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
 		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
 	if !r.SeesCluster() {

@@ -87,7 +87,7 @@ func TestOneBroker(t *testing.T) {
 	write(t, hasty, "table", 3)
 
 	shows(t, c, b, "/topics", "1–50 of 51", "many-00", "many-49", "!table")
-	shows(t, c, b, "/topics?page=2", "table 1 1 3 ", "in sync", "!many-")
+	shows(t, c, b, "/topics?page=2", "table 1 1 3 ", "B/s 0 B/s in sync", "!many-")
 	shows(t, c, b, "/topics?q=ANY-4", "many-40", "many-49", "!many-39")
 	shows(t, c, b, "/topics?show=trouble", "No topic matches")
 
@@ -101,7 +101,7 @@ func TestOneBroker(t *testing.T) {
 	shows(t, c, b, "/topics/table/settings?q=jitter", "segment.jitter.ms", "!retention.ms")
 	shows(t, c, b, "/topics/table/compaction", "below offset 0", "none yet")
 	shows(t, c, b, "/topics/many-00/compaction", "not compacted")
-	shows(t, c, b, "/brokers", "Broker 1", " 51 51 ", "free of", "active")
+	shows(t, c, b, "/brokers", "Broker 1", " 51 51 ", "B/s 0 B/s", "free of", "active")
 	shows(t, c, b, "/brokers/1", c.Dir(0), "Size here table 1 1")
 	shows(t, c, b, "/brokers/1/settings?q=node.id", "node.id")
 
@@ -129,11 +129,11 @@ func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
 	}
 	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
 
-	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size")
+	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size", "!B/s")
 	shows(t, c, ann, "/topics/orders", "Records 7", "Describe permission on the cluster", "!durable ends", "!acks.policy")
 	shows(t, c, ann, "/topics/orders/partitions/0", "High watermark 7", "!Durable end")
 	shows(t, c, ann, "/topics/orders/compaction", "Describe permission on the cluster")
-	shows(t, c, ann, "/brokers", "Broker 1", "!free of")
+	shows(t, c, ann, "/brokers", "Broker 1", "!free of", "!B/s")
 	shows(t, c, ann, "/brokers/1", "orders", "!salaries", "!"+c.Dir(0))
 	for _, path := range []string{"/topics/salaries", "/topics/salaries/partitions/0", "/topics/salaries/compaction", "/topics/none",
 		"/topics/orders/settings", "/brokers/1/settings"} {

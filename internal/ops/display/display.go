@@ -94,6 +94,9 @@ func Joined(list []int32, separator string) string {
 // SomeShown is how many items, such as partitions or names, a shortened list shows.
 const SomeShown = 8
 
+// RateText formats bytes per second, such as "1.5 MiB/s".
+func RateText(n int64) string { return BytesText(n) + "/s" }
+
 func BytesText(n int64) string {
 	const step = 1024
 	if n < step {

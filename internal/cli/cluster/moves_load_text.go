@@ -1,0 +1,73 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
+)
+
+// decisionsShown is how many decisions of continuous balancing `cluster moves` lists without -O wide.
+const decisionsShown = 3
+
+// changeText formats a value as "now -> after" if the reassignments change it.
+func changeText(s reassignment.Status, now, after any) string {
+	if now == after || s.RunningCount+s.PlannedCount == 0 {
+		return fmt.Sprint(now)
+	}
+	return fmt.Sprint(now, " -> ", after)
+}
+
+// trafficText formats a table with each broker's traffic before and after the reassignments, or says why the traffic
+// is unknown. It returns "" if the controller runs an older version.
+func trafficText(s reassignment.Status) string {
+	switch {
+	case s.TrafficUnknown != "":
+		return "The traffic is not known: " + display.Clean(s.TrafficUnknown) + ".\nWithout it, a balance spreads each topic evenly."
+	case s.Continuous == nil:
+		return ""
+	case !s.TrafficKnown:
+		return "The brokers have almost no traffic, so a balance spreads each topic evenly."
+	}
+	rate := func(now, after int64) string { return changeText(s, display.RateText(now), display.RateText(after)) }
+	var grid [][]any
+	for _, b := range s.Brokers {
+		grid = append(grid, []any{fmt.Sprint(b.ID), rate(b.Now.WriteRate, b.After.WriteRate), rate(b.Now.LeaderIn, b.After.LeaderIn),
+			rate(b.Now.LeaderOut, b.After.LeaderOut)})
+	}
+	return gridText([]any{"BROKER", "DISK WRITES", "LEADER IN", "LEADER OUT"}, grid, len(grid))
+}
+
+// hotText lists the partitions whose traffic makes an even load impossible.
+func hotText(s reassignment.Status, shown int) string {
+	var grid [][]any
+	for _, h := range s.Hot[:min(len(s.Hot), shown)] {
+		grid = append(grid, []any{h.Place.String(), display.RateText(h.In), display.RateText(h.Out), h.Reason})
+	}
+	return gridText([]any{"HOT PARTITION", "IN", "OUT", "WHY IT STAYS"}, grid, len(s.Hot))
+}
+
+// continuousLines describes the state of continuous balancing, with its latest decisions.
+func continuousLines(c *reassignment.ContinuousStatus, wide bool) []string {
+	switch {
+	case c == nil:
+		return nil
+	case !c.Enabled:
+		return []string{fmt.Sprintf("Continuous balancing is off (%s).", config.ContinuousBalanceKey)}
+	}
+	lines := []string{fmt.Sprintf("Continuous balancing is on, and has %s of its daily budget of %s left.",
+		display.BytesText(c.BytesLeft), display.BytesText(c.BytesPerDay))}
+	for i, d := range c.Decisions {
+		if i == decisionsShown && !wide {
+			break
+		}
+		line := fmt.Sprintf("  %s  %s: %s", time.UnixMilli(int64(d.At)).UTC().Format(time.RFC3339), d.Action, d.Reason)
+		if d.Moves > 0 {
+			line += fmt.Sprintf(" (%d reassignment(s), %s)", d.Moves, display.BytesText(d.Bytes))
+		}
+		lines = append(lines, display.Clean(line))
+	}
+	return lines
+}

@@ -1,0 +1,29 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/reassignment"
+)
+
+func TestMovesText_ShowsTheLoadBeforeAndAfter(t *testing.T) {
+	b := reassignment.BrokerStatus{ID: 4, State: stateUp, Stage: "staying", DiskPercent: 10,
+		Now:   reassignment.BrokerLoad{DiskPercent: 10, LeaderOut: 5},
+		After: reassignment.BrokerLoad{DiskPercent: 45, WriteRate: 3 << 20, LeaderIn: 1 << 20, LeaderOut: 5}}
+	s := reassignment.Status{TrafficKnown: true, PlannedCount: 1, Brokers: []reassignment.BrokerStatus{b},
+		Continuous: &reassignment.ContinuousStatus{},
+		Hot:        []reassignment.HotStatus{{Place: reassignment.Place{Topic: "clicks", Partition: 3}, In: 2048, Reason: "too busy"}}}
+	text := strings.Join(strings.Fields(brokerTableText(s)+" "+trafficText(s)+" "+hotText(s, 1)), " ")
+	for _, want := range []string{"10% -> 45%", "4 0 B/s -> 3.0 MiB/s 0 B/s -> 1.0 MiB/s 5 B/s", "clicks/3 2.0 KiB/s 0 B/s too busy"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in %s", want, text)
+		}
+	}
+
+	b.Now, b.After = reassignment.BrokerLoad{}, reassignment.BrokerLoad{}
+	older := reassignment.Status{PlannedCount: 1, Brokers: []reassignment.BrokerStatus{b}}
+	if text := brokerTableText(older) + trafficText(older); strings.Contains(text, "->") || strings.Contains(text, "traffic") {
+		t.Errorf("the plan of an older controller has figures that it did not report: %s", text)
+	}
+}
