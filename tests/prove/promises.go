@@ -190,6 +190,12 @@ var promises = []promise{
 		core:   true,
 	},
 	{
+		text: "With continuous balancing, two new brokers get their share of the load without a command. No write fails or is " +
+			"lost, even when a broker is killed meanwhile",
+		suites: "cluster",
+		tests:  "TestNewBrokersGetTheirShare",
+	},
+	{
 		text: "A deleted topic can be undeleted with every record and its committed offsets, even after a disk replacement and " +
 			"`kill -9` of all brokers",
 		suites: "cluster",

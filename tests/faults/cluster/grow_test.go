@@ -157,8 +157,11 @@ func (g *growth) command(args ...string) {
 	g.must(<-ended)
 }
 
-func (g *growth) throttle(rate int) {
-	set := g.all[2].Place.Tool(g.t.Context(), rig.Binary(g.t), "cluster", "config", "set", fmt.Sprint("move.bytes.per.second=", rate))
+func (g *growth) throttle(rate int) { g.configure(fmt.Sprint("move.bytes.per.second=", rate)) }
+
+// configure changes a setting of the cluster.
+func (g *growth) configure(setting string) {
+	set := g.all[2].Place.Tool(g.t.Context(), rig.Binary(g.t), "cluster", "config", "set", setting)
 	if out, err := set.CombinedOutput(); err != nil {
 		g.t.Fatalf("%v: %s", err, out)
 	}

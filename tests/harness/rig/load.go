@@ -225,7 +225,10 @@ func (l *Load) waited(d time.Duration) {
 }
 
 // Median is how long the records have waited that were acknowledged since the last call, if there were any.
-func (l *Load) Median() (time.Duration, bool) {
+func (l *Load) Median() (time.Duration, bool) { return l.Percentile(50) }
+
+// Percentile is like Median, for a percentile below 100.
+func (l *Load) Percentile(percent int) (time.Duration, bool) {
 	l.mu.Lock()
 	waits := l.waits
 	l.waits = nil
@@ -234,7 +237,7 @@ func (l *Load) Median() (time.Duration, bool) {
 		return 0, false
 	}
 	slices.Sort(waits)
-	return waits[len(waits)/2], true
+	return waits[len(waits)*percent/100], true
 }
 
 // AllowOldEnds is for accidents after which a leader that others have replaced still
