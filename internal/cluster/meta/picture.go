@@ -32,12 +32,7 @@ func (i *Image) String() string {
 	if len(i.brokenLinks) > 0 {
 		b.WriteString((&BrokenPeerLinks{Pairs: i.brokenLinks}).String() + "\n")
 	}
-	if i.balancing {
-		b.WriteString("balancing\n")
-	}
-	if len(i.balanceSpent) > 0 {
-		b.WriteString((&BalanceSpending{Hours: i.balanceSpent}).String() + "\n")
-	}
+	i.describeBalancing(&b)
 	i.defaults.describe(&b)
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
@@ -197,5 +192,14 @@ func (t *Topic) picturePartitions(b *strings.Builder) {
 	}
 	for l := range t.AllLossRanges() {
 		fmt.Fprintf(b, "  ranges of partition %d: %v, saving from %d\n", l.ID.Partition, l.List, l.SavingFrom)
+	}
+}
+
+func (i *Image) describeBalancing(b *strings.Builder) {
+	if i.balancing {
+		b.WriteString("balancing\n")
+	}
+	if len(i.balanceSpent) > 0 {
+		b.WriteString((&BalanceSpending{Hours: i.balanceSpent}).String() + "\n")
 	}
 }

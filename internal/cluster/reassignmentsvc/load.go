@@ -2,13 +2,11 @@ package reassignmentsvc
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
-	"holdfast/internal/protocol/kafka"
 )
 
 // figuresTTL is how long the brokers' load reports are reused.
@@ -44,16 +42,6 @@ func (m *Service) figures(ctx context.Context, image *meta.Image) *datedFigures 
 		m.lastFigures.Store(f)
 	}
 	return f
-}
-
-// disksAndFigures fetches what a plan needs from the brokers: the disk reports with replica sizes, and the traffic.
-func (m *Service) disksAndFigures(ctx context.Context, image *meta.Image) (map[kafka.BrokerID]*reassignment.Disk, *datedFigures) {
-	var figures *datedFigures
-	var group sync.WaitGroup
-	group.Go(func() { figures = m.figures(ctx, image) })
-	disks := m.disks(ctx, image, true)
-	group.Wait()
-	return disks, figures
 }
 
 // traffic returns the traffic to plan with, or nil and the reason why it is unknown.

@@ -27,6 +27,16 @@ func (m *Service) disksOf(ctx context.Context, hosts []*meta.Broker, sizes bool)
 	})
 }
 
+// disksAndFigures fetches what a plan needs from the brokers: the disk reports with replica sizes, and the traffic.
+func (m *Service) disksAndFigures(ctx context.Context, image *meta.Image) (map[kafka.BrokerID]*reassignment.Disk, *datedFigures) {
+	var figures *datedFigures
+	var group sync.WaitGroup
+	group.Go(func() { figures = m.figures(ctx, image) })
+	disks := m.disks(ctx, image, true)
+	group.Wait()
+	return disks, figures
+}
+
 // askAll calls `ask` for the unfenced brokers in parallel, and returns the reports that arrive in time.
 func askAll[T any](ctx context.Context, o Options, hosts []*meta.Broker,
 	ask func(context.Context, kafka.BrokerID) (*T, error)) map[kafka.BrokerID]*T {
