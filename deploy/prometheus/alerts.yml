@@ -330,6 +330,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the backup storage: see holdfast archive check"
 
+      - alert: HoldfastEvictionStuck
+        expr: holdfast_tier_stuck_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tiered partitions on {{ $labels.instance }} do not evict, so the disks fill: see holdfast cluster health"
+
+      - alert: HoldfastEvictedReadsFail
+        expr: holdfast_tier_unreadable_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve evicted records: see holdfast cluster health"
+
+      - alert: HoldfastTieredPartitionLarge
+        expr: holdfast_tier_fill_ratio >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A tiered partition on {{ $labels.instance }} nears its size limit: see holdfast cluster health"
+
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}

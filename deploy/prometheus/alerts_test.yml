@@ -372,3 +372,28 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, instance: a, severity: warning}
             exp_annotations: {summary: "a cannot use the backup storage: see holdfast archive check"}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_tier_stuck_partitions{job="holdfast",instance="a"}', values: 0x10 2x20}
+      - {series: 'holdfast_tier_unreadable_partitions{job="holdfast",instance="a"}', values: 0x10 1x20}
+      - {series: 'holdfast_tier_fill_ratio{job="holdfast",instance="a"}', values: 0x10 0.9x20}
+    alert_rule_test:
+      - {eval_time: 13m, alertname: HoldfastEvictionStuck}
+      - eval_time: 20m
+        alertname: HoldfastEvictionStuck
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "Tiered partitions on a do not evict, so the disks fill: see holdfast cluster health"}
+      - {eval_time: 13m, alertname: HoldfastEvictedReadsFail}
+      - eval_time: 20m
+        alertname: HoldfastEvictedReadsFail
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "a cannot serve evicted records: see holdfast cluster health"}
+      - {eval_time: 13m, alertname: HoldfastTieredPartitionLarge}
+      - eval_time: 20m
+        alertname: HoldfastTieredPartitionLarge
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "A tiered partition on a nears its size limit: see holdfast cluster health"}

@@ -45,6 +45,8 @@
 //	mirrors.go      links to other clusters
 //	archive.go      backups and restores
 //	tier_read.go    the reader of evicted records
+//	tier_status.go  the reports on tiered partitions and topics
+//	tier_watch.go   how long eviction has waited, and when the disk will be full
 //	audit_log.go    the audit log
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison

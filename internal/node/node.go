@@ -110,6 +110,7 @@ type Node struct {
 	restorer   *restoresvc.Service
 	archiver   *archivesvc.Service
 	tierReader *tierread.Reader
+	evictions  evictionWatch
 	signs      *dropsvc.Store
 	schemas    schemaRegistry
 	api        *api.API

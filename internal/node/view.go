@@ -152,7 +152,7 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 		Planned: state.Move != meta.NotPlanned, Mirror: d.Mirror, Compacted: compacted.SupersedeEnd, Reaped: compacted.Reaped,
 		PageCache: c.Durability == config.DurabilityPageCache, LastStable: min(d.LastStable, d.HighWatermark),
 		LogStart: d.LogStart, HighWatermark: d.HighWatermark, Durable: d.Durable, LogEnd: d.LogEnd,
-		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(),
+		LastEpoch: p.Log().LastEpoch(), Forced: forced, GivenUp: givenUp, Bytes: p.Log().Size(), Tier: n.tieredPartition(p),
 		WeakZero: counts.WeakZero, WeakOne: counts.WeakOne, UnknownProducers: p.Log().ProducerStats().UnknownAccepted,
 		In: admin.Flow{Records: counts.RecordsIn, Bytes: counts.BytesIn}, Out: counts.BytesOut,
 		Appends: admin.Tally{Total: counts.Appends, Failed: counts.Refused}, Reads: admin.Tally{Total: counts.Reads, Failed: counts.Unread},

@@ -42,6 +42,7 @@
 //	disk_space.go         whether data fits on the brokers' disks
 //	call.go               JSON calls carried in DescribeCluster requests
 //	archive.go            backups and restores
+//	tiered.go             the sizes of tiered topics in the store
 //	mirrors.go            the status of mirror links, and calls that manage them
 //	schemas.go            calls to the schema registry
 //	dropped_records.go    evidence that producers have dropped records

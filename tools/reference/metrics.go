@@ -65,7 +65,7 @@ func writeMetrics(p *page) error {
 // oneOfEverything returns a fake broker state in which every metric has at least one series.
 func oneOfEverything() admin.View {
 	return admin.View{
-		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true}},
+		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true, Tier: &archivecall.TieredPartition{}}},
 		Requests:     []admin.Requests{{API: "Produce"}},
 		Certificates: []admin.Certificate{{Listener: "SSL"}},
 		Members:      []admin.Member{{ID: 2}},
@@ -82,6 +82,7 @@ func oneOfEverything() admin.View {
 			Names: map[kafka.TopicID]string{{}: "orders"},
 			Work:  mirrorcall.BrokerStatus{Partitions: []mirrorcall.Progress{{Problem: &mirrorsource.Error{}}}}}},
 		Archive:      &archivecall.Summary{Archive: "0123456789abcdef", Reading: &archivecall.ReadBackStatus{}},
+		ArchiveWork:  archivecall.BrokerStatus{Tier: &archivecall.TierWork{}},
 		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &healthcheck.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

@@ -49,7 +49,7 @@ secret:
   # manifests are made without the cluster (helm template, Argo CD): each run would draw another.
   existing: ""
 
-# Where backups go. They begin with `holdfast archive init`: see docs/guide/kubernetes.md.
+# Where backups and the old records of tiered topics go. Backups begin with `holdfast archive init`: see docs/guide/kubernetes.md.
 archive:
   # s3://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or the path at which to mount volume, such as /mnt/backups.
   url: ""

@@ -49,6 +49,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 		Troubles []archivestatus.Finding `json:"troubles"`
 	}{s, findings}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
+		writeTier(p, s, wide)
 		r.writeRestores(p, s.Restores, wide)
 		for _, t := range findings {
 			writeProblem(p, t)

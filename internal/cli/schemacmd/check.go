@@ -52,6 +52,10 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 		return err
 	}
 	a.NoAnswerTimer.Stop()
+	spans, _ := scan.Begin(ctx, t, scan.Start{Partitions: slices.Sorted(maps.Keys(t.Partitions))}) // Check reports the errors.
+	if text := ops.DownloadText(ctx, a.Conn, t.ID, scan.Evicted(ctx, t, spans)); text != "" {
+		a.Say("the check makes the brokers download %s; Ctrl-C ends it", text)
+	}
 	slow := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
 	c := checkedTopic{topic, a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
 	slow.Stop()

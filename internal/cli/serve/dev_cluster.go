@@ -77,6 +77,8 @@ type devEvent struct {
 	// Registry is the schema.registry.url of clients. NoRegistry is why dev has not taken the usual port.
 	Registry   string `json:"schema_registry,omitempty"`
 	NoRegistry string `json:"no_schema_registry,omitempty"`
+	// Store is the directory of --tiered.
+	Store string `json:"store,omitempty"`
 }
 
 // devCluster is the brokers of one terminal.
@@ -106,6 +108,10 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 			return err
 		}
 	}
+	store, err := a.useDevStore(&o)
+	if err != nil {
+		return err
+	}
 	schemas := a.claimRegistry(&o)
 	defer schemas.close()
 	d, err := a.planCluster(o, security)
@@ -127,9 +133,14 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 	if err := d.begin(ctx); err != nil {
 		return errors.Join(err, d.stop())
 	}
+	if store != "" {
+		if err := d.beginArchive(ctx); err != nil {
+			return errors.Join(fmt.Errorf("begin an archive in %s: %w", store, err), d.stop())
+		}
+	}
 	d.remember(ctx)
 	ready := devEvent{Event: "ready", Brokers: d.brokers, TookMillis: a.Streams.Clock.Since(begun).Milliseconds(), Memory: d.memory(), Single: d.single(ctx)}
-	ready.Retired, ready.Registry, ready.NoRegistry = d.retired, d.openRegistry(), schemas.whyOff
+	ready.Retired, ready.Registry, ready.NoRegistry, ready.Store = d.retired, d.openRegistry(), schemas.whyOff, store
 	if security != nil {
 		ready.Clients = security.clients()
 	}
@@ -590,6 +601,9 @@ func (d *devCluster) welcome(e devEvent) error {
 		fmt.Fprintf(a.Streams.Out, "\nThese topics still have a single copy, from the time with one broker: %s\n"+
 			"To copy them to the other brokers: %s topic alter NAME --replicas %d%s\n",
 			display.SomeNames(e.Single), shell.Word(a.Called()), min(n, 3), flag)
+	}
+	if e.Store != "" {
+		return d.printTiered(e.Store, flag)
 	}
 	_, err := fmt.Fprintf(a.Streams.Out, `
 survives  %s

@@ -12,6 +12,7 @@
 //	dev_registry.go  the proxy on port 8081 for the schema registry of dev's brokers
 //	dev_secure.go    dev --secure: users, ACLs and files for clients
 //	dev_certs.go     dev --secure: certificates
+//	dev_tiered.go    dev --tiered: a store and an archive for tiered topics
 //	dev_child_*.go   tying the brokers' processes to the dev process
 //	start.go         starting the broker of this process
 //	console.go       setting up the broker's web console

@@ -41,6 +41,7 @@ type serverOptions struct {
 	brokers     int  // of dev
 	counted     bool // --brokers was given
 	secure      bool // of dev
+	tiered      bool // of dev
 	child       bool // dev has started this server
 	// schemasDefault is what dev sets schema.registry.listen to; empty: nothing.
 	schemasDefault string
@@ -111,20 +112,25 @@ an empty value leaves port 8081 to another registry.
 the certificates, an administrator and a user, and files for clients in Java, for librdkafka
 and for this program.
 
+--tiered lets you try tiered storage. It begins an archive in the directory dev-store, beside
+the data, and shortens the waits so that records leave the disks within seconds. Later runs use
+that store without the flag, too.
+
 With -O json, dev reports events of its brokers as one JSON object per line.`
 
 func (a *app) devCommand() *cobra.Command {
 	o := serverOptions{dev: true}
 	cmd := &cobra.Command{Use: "dev", Short: "Run three durable brokers on this machine, without configuration", Long: devLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast dev\n  holdfast dev --brokers 1\n  holdfast dev --secure\n  holdfast dev --listeners " +
-			"PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644",
+		Example: "  holdfast dev\n  holdfast dev --brokers 1\n  holdfast dev --secure\n  holdfast dev --tiered\n" +
+			"  holdfast dev --listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			o.counted = cmd.Flags().Changed("brokers")
+			store, _ := a.devStore(o) // serveCluster reports an error.
 			switch {
 			case o.brokers < 1:
 				return failure.Usagef("--brokers %d: at least one is needed", o.brokers)
-			case o.brokers > 1, a.Format != command.FormatText, o.secure:
+			case o.brokers > 1, a.Format != command.FormatText, o.secure, o.tiered, store != "":
 				return a.serveCluster(cmd.Context(), o)
 			}
 			schemas := a.claimRegistry(&o)
@@ -134,6 +140,7 @@ func (a *app) devCommand() *cobra.Command {
 	o.flags(a, cmd)
 	cmd.Flags().IntVar(&o.brokers, "brokers", 3, "how many brokers to run on this machine")
 	cmd.Flags().BoolVar(&o.secure, "secure", false, "encrypt connections, and let clients in by user and password only")
+	cmd.Flags().BoolVar(&o.tiered, "tiered", false, "make a directory the store for tiered topics, and evict records within seconds")
 	a.OutputFlag(cmd)
 	return cmd
 }

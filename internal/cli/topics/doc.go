@@ -27,6 +27,7 @@
 //	topic_move.go              topic move
 //	topic_move_wait.go         topic move: sizes, and --wait
 //	topic_list_sizes.go        topic list: the sizes of topics
+//	topic_tier.go              topic describe, list and purge: local and stored sizes of tiered topics
 //	topic_elect.go             topic elect
 //	topic_loss.go              describes the records that a config change deletes at once
 //	topic_compact.go           topic compact

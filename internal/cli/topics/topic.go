@@ -239,6 +239,9 @@ type listedTopic struct {
 	// OneCopyBytes is the size of one copy of the topic, and Bytes that of all replicas. Each is nil if it is not known.
 	OneCopyBytes *int64 `json:"one_copy_bytes,omitempty"`
 	Bytes        *int64 `json:"bytes,omitempty"`
+	// StoredBytes is the size of a tiered topic in the store. The other sizes count only the disks.
+	StoredBytes *int64 `json:"stored_bytes,omitempty"`
+	IsTiered    bool   `json:"tiered,omitempty"`
 	// Traffic is nil if it is not known.
 	Traffic *loadmeter.Rates `json:"traffic,omitempty"`
 	Error   string           `json:"error,omitempty"`
@@ -364,6 +367,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	if a.Format != command.FormatText {
 		addListedSizes(ctx, adm, list, details)
 		addListedTraffic(ops.TryLoad(ctx, a.Conn), list, details)
+		addListedTiers(ops.TieredTopics(ctx, a.Conn), list)
 	}
 	rows := make([]any, len(list))
 	for i := range list {
@@ -377,6 +381,10 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 	header := []any{"NAME", "PARTITIONS", "REPLICAS"}
 	if wide {
 		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID", "SIZE", "ONE COPY", "IN", "OUT")
+	}
+	hasTiered := slices.ContainsFunc(list, func(t listedTopic) bool { return t.IsTiered })
+	if hasTiered {
+		header = append(header, "STORED SIZE")
 	}
 	hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
 	if hasMirrors {
@@ -395,6 +403,9 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 		if wide {
 			row = append(row, t.UnderReplicated, t.Internal, t.ID, listedSizeText(t.Bytes), listedSizeText(t.OneCopyBytes))
 			row = append(row, RateCells(t.Traffic)...)
+		}
+		if hasTiered {
+			row = append(row, t.storedText())
 		}
 		if hasMirrors {
 			row = append(row, display.Dash(t.MirrorOf))

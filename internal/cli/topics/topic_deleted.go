@@ -159,12 +159,13 @@ func listDeleted(ctx context.Context, a *App, names []string) error {
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
 		header := []any{"NAME", "PARTITIONS", "SIZE", "DELETED", "KEPT-UNTIL", "ID"}
+		tiered := ops.TieredTopics(ctx, a.Conn)
 		if wide {
 			header = append(header, "BY", "NAME-REUSED")
 		}
 		var grid [][]any
 		for _, t := range list {
-			row := []any{t.Topic, t.Partitions, display.BytesText(t.Bytes), timeText(t.DeletedAt), timeText(t.KeptUntil), t.ID}
+			row := []any{t.Topic, t.Partitions, keptSizeText(t.Bytes, t.ID, tiered), timeText(t.DeletedAt), timeText(t.KeptUntil), t.ID}
 			if wide {
 				row = append(row, display.Dash(string(t.By)), t.Reused)
 			}

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -65,6 +66,8 @@ type describedPartition struct {
 	GivenUp []admin.GivenUp `json:"given_up,omitempty"`
 	// Compaction is how far each replica is compacted.
 	Compaction []describedCompaction `json:"compaction,omitempty"`
+	// Tier says where the records of a tiered partition are, according to its leader.
+	Tier *archivecall.TieredPartition `json:"tiering,omitempty"`
 
 	isMirror bool
 }
@@ -115,7 +118,8 @@ min.insync.replicas always, other settings if they differ from the default. It a
 much was written in the last minute, by the records' timestamps, and which clients write with acks=0
 or acks=1. For topics with several replicas it shows what each broker has on stable storage, and why
 writes wait or are refused. For compacted topics it shows clean and dirty bytes, the live keys that
-the last round counted, and what the next round waits for.
+the last round counted, and what the next round waits for. For tiered topics it shows which offsets are
+on the disks and in the store, and what eviction waits for.
 
 The exit status is 11 if an answer is missing, such as the offsets of a partition without a
 leader. A warning says what is unknown.`
@@ -154,6 +158,7 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	stale := knownFromBefore(ctx, open)
 	rows := make([]any, len(list))
 	for i := range list {
+		list[i].addStoredSize()
 		list[i].Stale, rows[i] = stale, &list[i]
 	}
 	defer a.TellTroubles(ctx)
@@ -346,6 +351,9 @@ func (a *App) printTopic(t DescribedTopic) error {
 		grid = append(grid, row)
 	}
 	if err := a.Grid([]any{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END", "SIZE"}, grid); err != nil {
+		return err
+	}
+	if err := a.printTier(t); err != nil {
 		return err
 	}
 	if err := a.printReplicas(t); err != nil {

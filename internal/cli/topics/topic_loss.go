@@ -17,6 +17,10 @@ import (
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
 func ExpiryText(topic string, e plan.Expiry) string {
 	const shown = 5
+	if e.Evicted > 0 {
+		return fmt.Sprintf("an unknown number of records of %s, beginning with its %d evicted record(s), because retention.bytes also "+
+			"counts the store (`holdfast topic describe` shows the stored sizes)", display.Clean(topic), e.Evicted)
+	}
 	if e.Records == 0 && e.Unknown != nil {
 		return fmt.Sprintf("an unknown number of records of %s", display.Clean(topic))
 	}

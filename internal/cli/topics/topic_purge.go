@@ -55,10 +55,15 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		return err
 	}
 	list, bytes := make([]topicResult, len(chosen)), int64(0)
+	tiered, inStore := ops.TieredTopics(ctx, o.Conn), ""
 	for i, t := range chosen {
 		bytes += t.Bytes
+		if _, isTiered := tiered[t.ID]; isTiered {
+			inStore = ", and with evicted records in the store,"
+		}
 		list[i] = topicResult{Topic: t.Topic, ID: t.ID, Result: "would-purge",
-			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, display.BytesText(t.Bytes), timeText(t.DeletedAt))}
+			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, keptSizeText(t.Bytes, t.ID, tiered),
+				timeText(t.DeletedAt))}
 	}
 	if o.dryRun {
 		return o.resultsHere(list, nil)
@@ -67,7 +72,8 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
 	o.noteArchivedCopy(ctx)
-	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s cannot be undone.", len(list), display.BytesText(bytes), o.Target)
+	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s%s cannot be undone.", len(list), display.BytesText(bytes), o.Target,
+		inStore)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}

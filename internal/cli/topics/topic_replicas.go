@@ -131,7 +131,7 @@ func (p *describedPartition) addReplicas(topic string, cached bool, told map[rep
 	}
 	if leader != nil {
 		p.MinISR, p.Waiting, p.Suspended = leader.MinISR, leader.Waiting, leader.Suspended
-		p.RefusesFor, p.isMirror = display.Clean(leader.RefusesFor), leader.Mirror
+		p.RefusesFor, p.isMirror, p.Tier = display.Clean(leader.RefusesFor), leader.Mirror, leader.Tier
 	}
 	for _, id := range p.Replicas {
 		r := describedReplica{Broker: id, InSync: slices.Contains(p.ISR, id), Durable: -1, End: -1, LastEpoch: -1, HighWatermark: -1}

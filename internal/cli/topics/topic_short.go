@@ -18,7 +18,7 @@ func (a *App) printShort(t DescribedTopic) error {
 	}
 	text += fmt.Sprintf(", about %d record(s)", records)
 	if t.Bytes != nil {
-		text += ", " + display.BytesText(*t.Bytes)
+		text += ", " + t.sizeText()
 	}
 	if t.Rate != nil {
 		text += fmt.Sprintf(", %.1f record(s)/s", *t.Rate)

@@ -31,6 +31,9 @@ type traffic struct {
 	Over    float64       `json:"rate_seconds,omitempty"` // the time that Rate is of
 	Weak    *weakRequests `json:"weak_acks,omitempty"`
 	WeakWhy string        `json:"weak_acks_unknown,omitempty"` // why Weak is not known, or lacks a broker
+	// StoredBytes is the size of a tiered topic in the store.
+	IsTiered    bool   `json:"tiered,omitempty"`
+	StoredBytes *int64 `json:"stored_bytes,omitempty"`
 }
 
 // recentWrites is the time that a rate is of when none is measured.
@@ -348,7 +351,7 @@ func parseSample(line string) (name string, labels map[string]string, value int6
 func (t traffic) lines() string {
 	var text strings.Builder
 	if t.Bytes != nil {
-		fmt.Fprintf(&text, "Size:                %s\n", display.BytesText(*t.Bytes))
+		fmt.Fprintf(&text, "Size:                %s\n", t.sizeText())
 	}
 	if t.Rate != nil {
 		over := fmt.Sprintf("over %.1f s", t.Over)

@@ -80,6 +80,11 @@ const (
 	BackupLifecycleRule Cause = "backup-lifecycle-rule"
 	TierUnversioned     Cause = "tier-unversioned"
 	TierRulesUnchecked  Cause = "tier-rules-unchecked"
+	TierEvictionStuck   Cause = "tier-eviction-stuck"
+	TierUnreadable      Cause = "tier-unreadable"
+	TierNearLimit       Cause = "tier-near-limit"
+	TierNeverEvicts     Cause = "tier-never-evicts"
+	TierScrubTooSlow    Cause = "tier-scrub-too-slow"
 )
 
 // Finding describes one risk and how to fix it.

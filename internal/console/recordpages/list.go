@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/scan"
 )
@@ -116,6 +117,8 @@ type listPage struct {
 	Rows     []row
 	Progress *progress
 	Tail     *tailState
+	// Download says how much of a tiered topic the search may download, or is empty.
+	Download string
 }
 
 func searchOf(r *console.Request, topic *scan.Topic) (search, error) {
@@ -155,6 +158,9 @@ func (p *pages) list(r *console.Request) error {
 		g.Total = g.Left.Offsets()
 	} else if err := g.resume(r); err != nil {
 		return err
+	}
+	if g.Search.IsFiltered() {
+		data.Download = ops.DownloadText(r.Context(), r.Conn, topic.ID, scan.Evicted(r.Context(), topic, g.Left))
 	}
 	g.Shown = 0
 	if data.Rows, err = p.advance(r.Context(), topic, g, p.timing.First); err != nil {

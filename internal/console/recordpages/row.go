@@ -12,14 +12,16 @@ import (
 // row is one entry of the record list: a record, a transaction marker or an unreadable batch.
 type row struct {
 	scan.Entry
-	Topic string
-	keys  keyType
+	// IsEvicted is true if only the store of a tiered topic has the record. Lists of records do not set it.
+	IsEvicted bool
+	Topic     string
+	keys      keyType
 }
 
 func rowsOf(s search, entries []scan.Entry) []row {
 	rows := make([]row, len(entries))
 	for i := range entries {
-		rows[i] = row{entries[i], s.topic, s.keys}
+		rows[i] = row{Entry: entries[i], Topic: s.topic, keys: s.keys}
 	}
 	return rows
 }

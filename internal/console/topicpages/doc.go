@@ -30,6 +30,7 @@
 //	findings.go       the doctor's findings for a topic
 //	settings.go       the settings of a topic or a broker
 //	compaction.go     the compaction progress of each replica
+//	tier.go           where the records of tiered partitions are
 //	brokers.go        the broker list
 //	broker.go         the pages of one broker
 //	format.go         status labels and text formatting

@@ -34,6 +34,7 @@ type topicPage struct {
 	Promise  durabilityInfo
 	Findings *findings // Findings is nil if the user may not describe the cluster.
 	Link     string    // Link is the name of the mirror link, if the topic is a mirror.
+	Tier     []tierRow
 }
 
 func showTopic(r *console.Request) error {
@@ -69,6 +70,7 @@ func showTopic(r *console.Request) error {
 			page.Bytes.add(x.Bytes, x.Bytes != unknown)
 		}
 	}
+	page.Tier = tierRows(page.Rows...)
 	every := time.Duration(1+len(chosen)/rowsPerSecond) * time.Second
 	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every,
 		Actions: []console.Link{{Title: "Groups that read it", URL: "/groups" + t.query()}}})
@@ -109,6 +111,7 @@ type partitionPage struct {
 	Partition *partition
 	Ends      bool
 	Losses    []string
+	Tier      []tierRow
 }
 
 func showPartition(r *console.Request) error {
@@ -122,7 +125,7 @@ func showPartition(r *console.Request) error {
 	}
 	p := &partitionsOf(r.Context(), r, t.withPartitions(t.partitions[n:n+1]))[0]
 	p.isMirror = console.LinkOf(r, t.name) != ""
-	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses()}
+	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses(), Tier: tierRows(*p)}
 	var actions []console.Link
 	if t.may(kmsg.ACLOperationRead) {
 		actions = []console.Link{{Title: "Its records", URL: fmt.Sprint(console.TopicURL(t.name), "/records?partition=", n)}}

@@ -93,6 +93,8 @@ type BrokerStatus struct {
 	SharesDisk bool `json:"shares_disk,omitzero"`
 	// Rules is what the broker has last learned about the store's lifecycle rules and versioning.
 	Rules objects.Rules `json:"rules,omitzero"`
+	// Tier is nil if the cluster has no tiered partition.
+	Tier *TierWork `json:"tiering,omitzero"`
 }
 
 // DeletionKind says what is being deleted from the archive. The values appear in reports to users.
@@ -194,4 +196,5 @@ type Status struct {
 	Watch    *ControllerStatus `json:"watch,omitzero"` // Watch is nil if the active controller did not reply.
 	Brokers  []BrokerStatus    `json:"brokers,omitzero"`
 	Restores []RestoreStatus   `json:"restores,omitzero"`
+	Tier     *TierStatus       `json:"tiering,omitzero"` // Tier is nil if the cluster has no tiered partition.
 }

@@ -54,6 +54,8 @@ type Options struct {
 	Removals partition.Listener
 	// Faults enables deliberate bugs. It is zero except in tests.
 	Faults Faults
+	// TierWork returns the report on the tiered partitions that this broker leads. The field may be nil.
+	TierWork func() *archivecall.TierWork
 }
 
 // Service runs one broker's share of the cluster's backups. It is safe for concurrent use.

@@ -32,7 +32,7 @@ func (s *Service) Summary(image *meta.Image) *archivecall.Summary {
 	}
 	countUnowned(image, o)
 	switch {
-	case of == nil && o.URL == "" && o.Restoring == 0 && o.Attached == 0:
+	case of == nil && o.URL == "" && o.Restoring == 0 && image.TierCount() == 0:
 		return nil
 	case of == nil:
 		return o
@@ -77,6 +77,9 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	for _, c := range []*deletionRetry{s.expirer.expireRetry, s.expirer.deleteRetry, s.purger.retry, s.sweeper.retry, s.orphans.retry} {
 		c.fillStatus(&w)
 	}
+	if s.o.TierWork != nil {
+		w.Tier = s.o.TierWork()
+	}
 	sortErrors(w.Failing)
 	return w
 }
@@ -112,7 +115,7 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 			}
 		}}
 	for _, b := range image.Brokers() {
-		if image.Archive() == nil || b.Fenced {
+		if image.Archive() == nil && image.TierCount() == 0 || b.Fenced {
 			continue
 		}
 		asks[int(b.ID)] = func() {

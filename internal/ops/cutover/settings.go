@@ -29,6 +29,9 @@ func uncopied(ofSource map[string]string) (texts []string) {
 		case !known && !slices.Contains([]string{"", "false", "none", "-1"}, value) && !isHarmless(name, value):
 			text = "is no setting of Holdfast"
 		case !known, value == key.Default, isHarmless(name, value):
+		case name == config.RemoteStorageKey:
+			text = "is not copied, so the mirror keeps the whole history on its disks, including what the source has in remote storage, " +
+				"which the estimate of disk space omits; set it on the mirror with `holdfast topic alter`, together with local.retention.ms"
 		case key.Ignored != "":
 			text = "has no effect here: " + key.Ignored
 		default:

@@ -25,6 +25,16 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.TierUnversioned, "a mistaken deletion in the bucket loses old records of tiered topics"
 		case x.Cause == archivestatus.RulesUnchecked:
 			f.Cause, f.What = risk.TierRulesUnchecked, "a lifecycle rule could remove old records of tiered topics unnoticed"
+		case x.Cause == archivestatus.EvictionStuck:
+			f.Cause, f.What = risk.TierEvictionStuck, "tiered topics fill the disks"
+		case x.Cause == archivestatus.TierUnreadable:
+			f.Cause, f.What = risk.TierUnreadable, "consumers cannot read old records of tiered topics"
+		case x.Cause == archivestatus.TierNearLimit:
+			f.Cause, f.What = risk.TierNearLimit, "a tiered partition will stop evicting, and fill the disks"
+		case x.Cause == archivestatus.NeverEvicts:
+			f.Cause, f.What = risk.TierNeverEvicts, "tiering frees no disk space"
+		case x.Cause == archivestatus.ScrubTooSlow:
+			f.Cause, f.What = risk.TierScrubTooSlow, "damage to evicted records is found later than the settings ask"
 		case x.Cause == archivestatus.Unanswered:
 			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
 			continue

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -37,6 +38,8 @@ type Alteration struct {
 
 // Expiry counts the existing records of a topic that retention will delete.
 type Expiry struct {
+	// Evicted counts the evicted records if retention.bytes applies. The estimate for that limit omits their size.
+	Evicted int64
 	Records int64
 	// Most is the worst case. It exceeds Records if retention.bytes decides, because the oldest records may be the
 	// smallest.
@@ -128,6 +131,9 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 	if err == nil && most >= 0 {
 		sizes, unknown = sizesOf(ctx, adm, c.Topic, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
+		if e.Evicted = evictedIn(ctx, adm, c.Topic, kept); e.Evicted > 0 {
+			e.Unknown = cmp.Or(e.Unknown, fmt.Errorf("the size of %d evicted record(s), which %s also counts", e.Evicted, SizeKey))
+		}
 	}
 	waiting := c.Before.waitingAfter(c.Configs)
 	heldFrom := waiting.retainedFrom

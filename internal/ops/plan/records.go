@@ -200,3 +200,16 @@ func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int3
 	})
 	return list, unknown
 }
+
+// evictedIn counts the offsets in `of` that only the store of a tiered topic has.
+func evictedIn(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span) (evicted int64) {
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	local, _ := adm.ListLocalLogStartOffsets(ctx, topic) // A broker without tiered storage may refuse the request.
+	for p, s := range of {
+		if start, err := offsetOf(local, topic, p); err == nil {
+			evicted += max(0, min(start, s.to)-s.from)
+		}
+	}
+	return evicted
+}

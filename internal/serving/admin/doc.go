@@ -60,5 +60,6 @@
 //	metrics_unread.go  what is kept for groups, and what they have missed
 //	metrics_share_groups.go  those of share groups
 //	metrics_archive.go  those of backups
+//	metrics_tier.go     those of tiered storage
 //	metrics_mirrors.go the metrics of links
 package admin

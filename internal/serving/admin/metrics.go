@@ -35,6 +35,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		e.link(&v.Links[i])
 	}
 	e.archive(v.Archive, &v.ArchiveWork)
+	e.tier(v.ArchiveWork.Tier)
 	e.replicaManager(v)
 }
 

@@ -51,7 +51,7 @@ func partitionMetrics() []partitionMetric {
 			kind: gauge, summed: true, value: func(p *Partition) float64 { return number(p.PageCache) }},
 		{name: "holdfast_partition_unknown_producers_total", help: "Batches of unknown idempotent producers that started above sequence 0.",
 			kind: counter, summed: true, value: func(p *Partition) float64 { return float64(p.UnknownProducers) }},
-		{name: "kafka_log_log_size", help: "Bytes of the log.", kind: gauge, summed: true,
+		{name: "kafka_log_log_size", help: "Bytes of the log on this disk.", kind: gauge, summed: true,
 			value: func(p *Partition) float64 { return float64(p.Bytes) }},
 		{name: "kafka_cluster_partition_replicascount", help: "Replicas" + notLed, kind: gauge, summed: true,
 			value: func(p *Partition) float64 { return leaderOnly(p, float64(p.Replicas)) }},
@@ -141,7 +141,7 @@ func partitionStreams(v *View) (streams []stream) {
 	streams = append(streams,
 		stream{counter, "holdfast_partition_weak_acks_total", "Produce requests that asked for less than acks=all.", weakAcks},
 		stream{gauge, "kafka_topic_partitions", "Partitions of the topic, reported by the leader of the first one.", counts})
-	return append(streams, topicStreams(lists[eachReplica])...)
+	return slices.Concat(streams, topicStreams(lists[eachReplica]), tierStreams(lists[theLeader]))
 }
 
 // put writes the metric's series for the listed partitions. The labels in `first` precede the partition and topic

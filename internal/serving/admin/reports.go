@@ -27,6 +27,12 @@ const MirrorsRoute = "/v1/mirrors"
 // ArchiveRoute returns the cluster-wide status of the backup archive as an archivecall.Status.
 const ArchiveRoute = "/v1/archive"
 
+// TieredRoute returns only the field Tier of an archivecall.Status, with all tiered topics. It asks no other broker.
+const (
+	TieredQuery = "tiered"
+	TieredRoute = ArchiveRoute + "?" + TieredQuery
+)
+
 // reportRoutes returns the read-only routes under /v1. Both Reports and the admin listener serve them.
 func reportRoutes(o Options) *http.ServeMux {
 	if o.Brief == nil {

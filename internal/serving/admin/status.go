@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -191,6 +192,8 @@ type PartitionStatus struct {
 	Waiting int `json:"waiting_writes"`
 	// Fetches is how many fetches, of followers and consumers, wait for data here.
 	Fetches int `json:"waiting_fetches"`
+	// Tier is nil unless the partition is tiered. Bytes counts only the local records.
+	Tier *archivecall.TieredPartition `json:"tiering,omitempty"`
 }
 
 // ForcedStatus is the last forced recovery of a partition: what stood from Cut on was
@@ -285,7 +288,7 @@ func (p *Partition) status() PartitionStatus {
 		Arriving: p.Arriving, Planned: p.Planned,
 		LogStart: p.LogStart, HighWatermark: p.HighWatermark, Durable: p.Durable, LogEnd: p.LogEnd, LastEpoch: p.LastEpoch, Bytes: p.Bytes,
 		LastStable: p.LastStable, Fault: p.Fault, Suspended: p.Suspended, Waiting: p.Waiting, Fetches: p.Fetches, GivenUp: p.GivenUp,
-		Electable: p.Electable, PageCache: p.PageCache, Mirror: p.Mirror, Compacted: p.Compacted, Reaped: p.Reaped,
+		Electable: p.Electable, PageCache: p.PageCache, Mirror: p.Mirror, Compacted: p.Compacted, Reaped: p.Reaped, Tier: p.Tier,
 	}
 	if p.Leading && p.Refused != kafka.ErrNone {
 		s.Refused, s.RefusesFor = p.Refused.String(), p.RefusesFor

@@ -174,8 +174,9 @@ type Partition struct {
 	Forced        *Forced           // the last forced recovery; nil: there was none
 	GivenUp       []GivenUp         // what operators have decided to go on without, by offset
 	Bytes         int64
-	WeakZero      int64 // produce requests with acks=0
-	WeakOne       int64 // produce requests with acks=1
+	Tier          *archivecall.TieredPartition // nil unless the partition is tiered
+	WeakZero      int64                        // produce requests with acks=0
+	WeakOne       int64                        // produce requests with acks=1
 	// UnknownProducers counts batches that began above sequence 0 though their producer
 	// was not remembered.
 	UnknownProducers int64

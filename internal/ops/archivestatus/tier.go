@@ -1,0 +1,106 @@
+package archivestatus
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+)
+
+// These causes concern tiered topics.
+const (
+	EvictionStuck  objects.Cause = "eviction-stuck"
+	TierUnreadable objects.Cause = "tier-unreadable"
+	TierNearLimit  objects.Cause = "tier-near-limit"
+	NeverEvicts    objects.Cause = "never-evicts"
+	ScrubTooSlow   objects.Cause = "scrub-too-slow"
+)
+
+const (
+	// fillWarning is the share of a tiered partition's size limit from which health warns.
+	fillWarning = 0.8
+	// fullSoon is how near a full disk must be for stuck eviction to fail the health check.
+	fullSoon = 24 * time.Hour
+)
+
+// tierFindings reports on tiered topics. A cluster can have such topics without owning an archive.
+func tierFindings(s archivecall.Status) (all []Finding) {
+	var neverEvict []string
+	for _, b := range s.Brokers {
+		w := b.Tier
+		if w == nil {
+			continue
+		}
+		neverEvict = append(neverEvict, w.NeverEvict...)
+		if len(w.Stuck) > 0 {
+			all = append(all, stuckFinding(b))
+		}
+		if len(w.FailedReads) > 0 {
+			all = append(all, Finding{Severity: trouble.Problem, Cause: TierUnreadable,
+				Text: fmt.Sprintf("broker %d: readers of evicted records get errors in %s", b.Broker,
+					partitionsText(w.FailedReads, w.FailedReadCount)),
+				Fix: "The readers retry, and skip nothing. `holdfast archive check` tries the store, and `holdfast archive status` names " +
+					"damaged objects."})
+		}
+		if w.Fill >= fillWarning {
+			all = append(all, Finding{Severity: trouble.Warning, Cause: TierNearLimit,
+				Text: fmt.Sprintf("%s has used %.0f%% of the limit of a tiered partition, which is 8 TiB or 500,000 chunks in the store",
+					w.Fullest, 100*w.Fill),
+				Fix: "Eviction stops at the limit. Lower the topic's retention, or add partitions."})
+		}
+	}
+	if slices.Sort(neverEvict); len(neverEvict) > 0 {
+		neverEvict = slices.Compact(neverEvict)
+		names := strings.Join(neverEvict[:min(len(neverEvict), 5)], ", ")
+		if len(neverEvict) > 5 {
+			names += " and others"
+		}
+		all = append(all, Finding{Severity: trouble.Passing, Cause: NeverEvicts, Topics: neverEvict,
+			Text: "these tiered topics have no local retention, so all their records stay on the disks: " + names,
+			Fix:  "Set a limit, for example one day with `holdfast topic alter NAME --set local.retention.ms=86400000`."})
+	}
+	if s.Tier != nil && s.Reading != nil && s.Tier.ScrubTime > s.Reading.ScrubInterval {
+		all = append(all, scrubFinding(s.Tier.ScrubTime, s.Reading.ScrubInterval))
+	}
+	return all
+}
+
+func stuckFinding(b archivecall.BrokerStatus) Finding {
+	w := b.Tier
+	f := Finding{Severity: trouble.Warning, Cause: EvictionStuck,
+		Text: fmt.Sprintf("broker %d: eviction has been stuck for %s in %s", b.Broker, ageText(w.StuckFor),
+			partitionsText(w.Stuck, w.StuckCount)),
+		Fix:  "No record is lost, but a full disk refuses writes. `holdfast archive status` shows what delays uploads and reading back."}
+	if w.FullIn > 0 {
+		f.Text += "; at the present rate, the broker's disk is full in " + longText(w.FullIn)
+	}
+	if w.FullIn > 0 && w.FullIn < fullSoon {
+		f.Severity = trouble.Problem
+	}
+	return f
+}
+
+// scrubFinding suggests an interval with a quarter to spare, because reading back new restore points shares the limits.
+func scrubFinding(needed, interval time.Duration) Finding {
+	f := Finding{Severity: trouble.Passing, Cause: ScrubTooSlow,
+		Text: fmt.Sprintf("a scrub of the tiered topics takes at least %s, but archive.scrub.interval.ms is %s", longText(needed),
+			longText(interval)),
+		Fix: "Raise archive.read.bytes.per.second and archive.read.requests.per.second, or add brokers."}
+	if keeps := (needed + needed/4).Truncate(time.Hour) + time.Hour; keeps <= 365*24*time.Hour {
+		f.Fix += fmt.Sprintf(" With the present limits, the cluster can keep `holdfast cluster config set archive.scrub.interval.ms=%d`.",
+			keeps.Milliseconds())
+	}
+	return f
+}
+
+// longText formats a duration that may be many days.
+func longText(d time.Duration) string {
+	if d < 48*time.Hour {
+		return ageText(d)
+	}
+	return fmt.Sprintf("%.0f days", d.Hours()/24)
+}

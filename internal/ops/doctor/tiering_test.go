@@ -1,0 +1,45 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/storage/objects"
+)
+
+func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
+	const day = 24 * time.Hour
+	in := []archivecall.PartitionError{{Topic: "orders", Partition: 2, Error: objects.Error{Text: "why"}}}
+	for _, c := range []struct {
+		work                   archivecall.TierWork
+		scrub                  time.Duration
+		severity, doctor, says string
+	}{
+		{archivecall.TierWork{WaitingBytes: 9, FullIn: time.Hour, Fill: 0.79}, 7 * day, "", "", ""},
+		{archivecall.TierWork{Stuck: in, StuckCount: 3, StuckFor: time.Hour, FullIn: 3 * day}, 0, "warning", "tier-eviction-stuck",
+			"stuck for 1h0m in orders-2 and 2 more: why; at the present rate, the broker's disk is full in 3 days"},
+		{archivecall.TierWork{Stuck: in, StuckCount: 1, FullIn: time.Hour}, 0, "problem", "tier-eviction-stuck", "full in 1h0m"},
+		{archivecall.TierWork{FailedReads: in, FailedReadCount: 1}, 0, "problem", "tier-unreadable", "get errors in orders-2: why"},
+		{archivecall.TierWork{Fill: 0.8, Fullest: "orders-2"}, 0, "warning", "tier-near-limit", "orders-2 has used 80%"},
+		{archivecall.TierWork{NeverEvict: []string{"b", "a", "b"}}, 0, "passing", "tier-never-evicts", "disks: a, b."},
+		{archivecall.TierWork{}, 8 * day, "passing", "tier-scrub-too-slow", "archive.scrub.interval.ms=867600000"},
+	} {
+		// The cluster has no archive of its own, as after a restore that has attached the history.
+		findings := archivestatus.Findings(archivecall.Status{Tier: &archivecall.TierStatus{ScrubTime: c.scrub},
+			Summary: archivecall.Summary{Reading: &archivecall.ReadBackStatus{ScrubInterval: 7 * day}},
+			Brokers: []archivecall.BrokerStatus{{Broker: 1}, {Broker: 2, Tier: &c.work}}})
+		var cluster risk.Cluster
+		addBackups(&cluster, findings, nil)
+		severity, doctor, says := "", "", ""
+		for i, f := range findings {
+			severity, doctor, says = severity+string(f.Severity), doctor+string(cluster.BackupFindings[i].Cause), says+f.String()
+		}
+		if severity != c.severity || doctor != c.doctor || !strings.Contains(says, c.says) {
+			t.Errorf("%+v: got %s, %s: %s", c, severity, doctor, says)
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// TieredTopics returns what the store has of each tiered topic, by topic id. The result is empty if the cluster does not
+// report that in time, or if the user may not describe the cluster.
+func TieredTopics(ctx context.Context, a *Conn) map[string]archivecall.TieredTopic {
+	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	defer cancel()
+	var status archivecall.Status
+	if readAnyReport(ctx, a, admin.TieredRoute, &status) != nil || status.Tier == nil {
+		return nil
+	}
+	byID := map[string]archivecall.TieredTopic{}
+	for _, t := range status.Tier.Topics {
+		byID[t.ID] = t
+	}
+	return byID
+}
+
+// StoredText formats the size of a tiered topic in the store, or returns "?" if the size is not known.
+func StoredText(t archivecall.TieredTopic) string {
+	if t.Attached > 0 {
+		return "?"
+	}
+	return display.BytesText(t.StoredBytes)
+}
+
+// DownloadText says how much the brokers download to serve so many evicted offsets of a topic. It returns "" for none.
+func DownloadText(ctx context.Context, a *Conn, topic [16]byte, offsets int64) string {
+	if offsets == 0 {
+		return ""
+	}
+	if bytes := TieredTopics(ctx, a)[kafka.UUID(topic).String()].BytesOf(offsets); bytes > 0 {
+		return fmt.Sprintf("about %s (%d evicted records) from the store", display.BytesText(bytes), offsets)
+	}
+	return fmt.Sprintf("about %d evicted records from the store", offsets)
+}
