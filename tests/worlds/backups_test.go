@@ -126,6 +126,11 @@ func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
 	return err
 }
 
+// claimOnce makes one attempt at claimIfDue. The caller is in a loop that shows whether the attempt has failed.
+func (w *world) claimOnce(ctx context.Context, dice *rand.Rand) {
+	_ = w.main.runOnce(ctx, dice, w.claimIfDue)
+}
+
 // listPoints returns the restore points that the cluster reports as complete.
 func (w *world) listPoints(dice *rand.Rand) (points []archive.Head) {
 	w.main.run("archive list", dice, func(ctx context.Context, c *ops.Conn) (err error) {

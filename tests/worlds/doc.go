@@ -40,6 +40,9 @@
 //	restores_test.go      restores from those points; feature: a cancelled restore
 //	store_test.go         the backups' object store, its faults, and a cloned cluster that also uses it
 //	spoilt_test.go        the object store loses, alters and hides objects, or refuses deletions
+//	tiering_test.go       feature: tiered topics with groups, queues, transactions, trims and retention
+//	tiering_probes_test.go     single fetches and look-ups by time in tiered topics
+//	tiering_accidents_test.go  a store that stalls or loses new chunks, a forced recovery, an attach and a claim
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        the source cluster of mirrors, and its faults
 //	schemas_test.go       features: schemas and their restores; a standby that mirrors schemas

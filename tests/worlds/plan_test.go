@@ -43,6 +43,7 @@ func features() []feature {
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
 		{name: "schemas", begin: beginSchemas},
+		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},
 		{name: "claims", needs: "backups", begin: beginClaims},
 	}
 }
@@ -106,6 +107,9 @@ func faults() []fault {
 		{name: "spoilt-objects", needs: "backups", reach: alone, strike: spoilObjects},
 		{name: "refused-deletions", needs: "backups", reach: alone, longest: 30 * time.Second, strike: refuseDeletions},
 		{name: "clone", needs: "backups", reach: alone, strike: cloneCluster},
+		{name: "stalled-store", needs: "backups", survived: true, longest: 20 * time.Second, strike: stallStore},
+		{name: "unsynced-store", needs: "tiering", reach: alone, strike: loseNewChunks},
+		{name: "stale-replica", needs: "tiering", reach: whileWhole, strike: recoverStaleReplica},
 		{name: "source-cut", needs: "standby", strike: cutSource},
 		{name: "source-power-cut", needs: "standby", strike: powerCutSource},
 		{name: "empty-answers", needs: "mirror", longest: 100 * time.Second, strike: emptyAnswers},

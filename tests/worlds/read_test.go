@@ -44,15 +44,11 @@ func (s *site) read(topic string, partition int32, reaches int64) (c content) {
 // readOnce reads a partition with raw Fetch requests, because a consumer does not report when it has passed offsets
 // without records.
 func (s *site) readOnce(ctx context.Context, topic string, partition int32) (c content, _ error) {
-	t, err := s.describe(ctx, topic)
+	t, leader, err := s.leaderOf(ctx, topic, partition)
 	if err != nil {
 		return c, err
 	}
-	if int(partition) >= len(t.Partitions) || t.Partitions[partition].Leader < 0 {
-		return c, errors.New("it has no leader")
-	}
-	leader := s.raw.Broker(int(t.Partitions[partition].Leader))
-	if c.start, err = startOf(ctx, leader, topic, partition); err != nil {
+	if c.start, err = listOffset(ctx, leader, topic, partition, earliest); err != nil {
 		return c, err
 	}
 	for next := c.start; ; {
@@ -71,11 +67,37 @@ func (s *site) readOnce(ctx context.Context, topic string, partition int32) (c c
 	}
 }
 
-func startOf(ctx context.Context, leader *kgo.Broker, topic string, partition int32) (int64, error) {
-	const earliest = -2
+func (s *site) leaderOf(ctx context.Context, topic string, partition int32) (kmsg.MetadataResponseTopic, *kgo.Broker, error) {
+	t, err := s.describe(ctx, topic)
+	if err != nil {
+		return t, nil, err
+	}
+	if int(partition) >= len(t.Partitions) || t.Partitions[partition].Leader < 0 {
+		return t, nil, errors.New("it has no leader")
+	}
+	return t, s.raw.Broker(int(t.Partitions[partition].Leader)), nil
+}
+
+// The timestamps with which ListOffsets asks for the ends of a log.
+const (
+	latest        = -1
+	earliest      = -2
+	earliestLocal = -4
+)
+
+// leaderOffset sends ListOffsets to the leader of partition 0.
+func (s *site) leaderOffset(ctx context.Context, topic string, timestamp int64) (int64, error) {
+	_, leader, err := s.leaderOf(ctx, topic, 0)
+	if err != nil {
+		return 0, err
+	}
+	return listOffset(ctx, leader, topic, 0, timestamp)
+}
+
+func listOffset(ctx context.Context, leader *kgo.Broker, topic string, partition int32, timestamp int64) (int64, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.Timestamp = partition, earliest
+	p.Partition, p.Timestamp = partition, timestamp
 	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, leader)
 	if err != nil {
@@ -85,6 +107,7 @@ func startOf(ctx context.Context, leader *kgo.Broker, topic string, partition in
 	return got.Offset, kerr.ErrorForCode(got.ErrorCode)
 }
 
+// fetch returns the records from an offset on, and the offset to go on with. It waits only for evicted records.
 func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic, partition int32, at int64) (
 	got kgo.FetchPartition, next int64, _ error) {
 	p := kmsg.NewFetchRequestTopicPartition()
@@ -92,14 +115,18 @@ func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic
 	q := kmsg.NewPtrFetchRequest()
 	q.IsolationLevel = 1
 	q.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	answer, err := q.RequestWith(ctx, leader)
-	if err != nil {
-		return got, 0, err
-	}
-	if len(answer.Topics) == 0 {
-		return got, 0, fmt.Errorf("the answer has no partition: %v", kerr.ErrorForCode(answer.ErrorCode))
-	}
 	how := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: partition, Offset: at, IsolationLevel: kgo.ReadCommitted()}
-	got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	return got, next, got.Err
+	for ; ; q.MinBytes, q.MaxWaitMillis = 1, 3000 {
+		answer, err := q.RequestWith(ctx, leader)
+		if err != nil {
+			return got, 0, err
+		}
+		if len(answer.Topics) == 0 {
+			return got, 0, fmt.Errorf("the answer has no partition: %v", kerr.ErrorForCode(answer.ErrorCode))
+		}
+		got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		if got.Err != nil || next > at || at >= got.LastStableOffset || q.MinBytes > 0 {
+			return got, next, got.Err
+		}
+	}
 }

@@ -67,11 +67,15 @@ func (s *store) objects(kind string) (names []string) {
 // spoilObjects damages archive objects. The fault lasts until the damage is reported and a verified restore point
 // has followed, and then the objects are put back.
 func spoilObjects(w *world, b faultTarget) func() {
-	var putBacks []func()
+	var putBacks, onlyCopies []func()
 	for range 1 + b.dice.IntN(3) {
 		names := w.store.objects(oneOf(b.dice, "chunk", "chunk", "chunk", "manifest", "point"))
 		if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(w.store.spoilt, name) }); len(names) > 0 {
-			putBacks = append(putBacks, w.spoil(oneOf(b.dice, names...), b.dice))
+			name, list := oneOf(b.dice, names...), &putBacks
+			if w.tiering != nil && !strings.HasSuffix(name, ".point") { // The operator may tier almost any topic.
+				list = &onlyCopies
+			}
+			*list = append(*list, w.spoil(name, oneOf(b.dice, "loses", "empties", "alters", "cannot read", "hides"), b.dice))
 		}
 	}
 	began := time.Now()
@@ -79,22 +83,30 @@ func spoilObjects(w *world, b faultTarget) func() {
 		// The operator may have stopped a broker, and a partition without a leader makes restore points incomplete.
 		w.main.startMissing()
 		w.awaitArchive("each point that is called complete can be read", began, b.dice, w.findsNoSecretDamage)
-		w.awaitVerifiedPoint(time.Now(), b.dice)
-		for _, putBack := range putBacks {
+		for _, putBack := range onlyCopies { // No broker can upload evicted records again.
 			putBack()
 		}
-		w.awaitArchive("no point is called damaged", time.Now(), b.dice, func(ctx context.Context, c *ops.Conn) error {
-			status, err := ops.Archive(ctx, c)
-			if err == nil && status.Reading != nil && status.Reading.DamageCount > 0 {
-				return fmt.Errorf("%v", status.Reading.Damage)
-			}
-			return err
-		})
+		w.awaitVerifiedPoint(time.Now(), b.dice)
+		w.putBack(putBacks, b.dice)
 	}
 }
 
-func (w *world) spoil(name string, dice *rand.Rand) (putBack func()) {
-	s, how := w.store, oneOf(dice, "loses", "empties", "alters", "cannot read", "hides")
+// putBack restores the damaged objects, and waits until the cluster has noticed that.
+func (w *world) putBack(putBacks []func(), dice *rand.Rand) {
+	for _, putBack := range putBacks {
+		putBack()
+	}
+	w.awaitArchive("no point is called damaged", time.Now(), dice, func(ctx context.Context, c *ops.Conn) error {
+		status, err := ops.Archive(ctx, c)
+		if err == nil && status.Reading != nil && status.Reading.DamageCount > 0 {
+			return fmt.Errorf("%v", status.Reading.Damage)
+		}
+		return err
+	})
+}
+
+func (w *world) spoil(name, how string, dice *rand.Rand) (putBack func()) {
+	s := w.store
 	content, err := vfs.ReadFile(s.Mem, name, 1<<30)
 	if err != nil { // The object has expired.
 		return nothing

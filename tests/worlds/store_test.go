@@ -23,9 +23,11 @@ const (
 // store is the in-memory directory that all brokers mount as the object store for backups.
 type store struct {
 	*vfs.Mem
-	history  time.Duration
-	delay    atomic.Int64 // added to each file open or create
-	claiming sync.Mutex
+	history time.Duration
+	delay   atomic.Int64 // added to each file open or create
+	// stalledUntil is the time in Unix nanoseconds until which each file open or create waits.
+	stalledUntil atomic.Int64
+	claiming     sync.Mutex
 
 	mu     sync.Mutex
 	clones []cloneLife
@@ -63,7 +65,7 @@ func mountStore(w *world) []string {
 	s.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 		switch {
 		case op == vfs.OpOpen || op == vfs.OpCreate:
-			return time.Duration(s.delay.Load())
+			return time.Duration(max(s.delay.Load(), s.stalledUntil.Load()-time.Now().UnixNano()))
 		case op == vfs.OpRead && strings.HasSuffix(name, ".chunk"):
 			return chunkRead
 		}

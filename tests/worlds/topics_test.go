@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -40,37 +41,56 @@ func (s *stream) judgeRemovals(name string) func() {
 }
 
 func beginTrims(w *world) func() {
-	type trim struct {
-		below int64
-		asked time.Time
-	}
-	var trims []trim // guarded by s.mu
 	s := w.lasting("trimmed", 1, "segment.bytes", smallSegments)
-	s.mayLack = func(e *entry, at time.Time) bool {
-		return slices.ContainsFunc(trims, func(t trim) bool { return e.offset < t.below && !t.asked.After(at) })
-	}
+	t := s.newTrims()
+	s.mayLack = t.cover
 	s.load()
-	var confirmed int64
-	w.repeat("trims", 6*time.Second, func(dice *rand.Rand) {
-		written := s.acknowledgedBefore(time.Now())
-		if len(written) == 0 {
-			return
-		}
-		below := oneOf(dice, written...).offset + 1
-		s.mu.Lock()
-		trims = append(trims, trim{below, time.Now()})
-		s.mu.Unlock()
-		w.main.operate(fmt.Sprint("trim below ", below), dice, func(ctx context.Context, c *ops.Conn) error {
-			answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
-			return errors.Join(err, answers.Error())
-		})
-		confirmed = max(confirmed, below)
-	})
+	w.repeat("trims", 6*time.Second, func(dice *rand.Rand) { t.trim(s.acknowledgedBefore(time.Now()), dice) })
 	return func() {
 		s.judgeRemovals("trims")()
-		if start := w.main.read(s.topic, 0, 0).start; start < confirmed {
-			w.fail("%s starts at %d, after a trim below %d was confirmed", s.topic, start, confirmed)
-		}
+		t.judge(w.main)
+	}
+}
+
+// trims remembers the DeleteRecords requests for a topic with one partition.
+type trims struct {
+	s         *stream
+	asked     []trim // guarded by s.mu
+	confirmed atomic.Int64
+}
+
+type trim struct {
+	below int64
+	asked time.Time
+}
+
+func (s *stream) newTrims() *trims { return &trims{s: s} }
+
+// cover reports whether a trim may have deleted record e by the given time. The caller must hold s.mu.
+func (t *trims) cover(e *entry, at time.Time) bool {
+	return slices.ContainsFunc(t.asked, func(x trim) bool { return e.offset < x.below && !x.asked.After(at) })
+}
+
+// trim deletes the records up to one of the candidates.
+func (t *trims) trim(candidates []*entry, dice *rand.Rand) {
+	if len(candidates) == 0 {
+		return
+	}
+	s, below := t.s, oneOf(dice, candidates...).offset+1
+	s.mu.Lock()
+	t.asked = append(t.asked, trim{below, time.Now()})
+	s.mu.Unlock()
+	s.site.operate(fmt.Sprintf("trim %s below %d", s.topic, below), dice, func(ctx context.Context, c *ops.Conn) error {
+		answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
+		return errors.Join(err, answers.Error())
+	})
+	t.confirmed.Store(max(t.confirmed.Load(), below))
+}
+
+// judge fails the world if the topic, or a copy from after the last trim, has trimmed records.
+func (t *trims) judge(at *site) {
+	if start, confirmed := at.read(t.s.topic, 0, 0).start, t.confirmed.Load(); start < confirmed {
+		at.w.fail("%s starts at %d, after a trim below %d was confirmed", t.s.topic, start, confirmed)
 	}
 }
 

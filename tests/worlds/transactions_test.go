@@ -12,13 +12,24 @@ import (
 	"holdfast/internal/trial/history"
 )
 
-// beginTransactions runs a producer that commits, aborts and crashes. Each successor has the same transactional id.
 func beginTransactions(w *world) func() {
 	s := w.lasting("payments", 2)
 	s.follow()
+	judge := s.loadTransactions("payer")
+	return func() {
+		if judge() > 0 {
+			w.meet("transactions")
+		}
+	}
+}
+
+// loadTransactions runs a producer that commits, aborts and crashes. Each successor has the same transactional id.
+// The returned check gives the number of committed records.
+func (s *stream) loadTransactions(id string) (judge func() int) {
+	w := s.w
 	var all [][]*entry
-	w.repeat("transactions", 500*time.Millisecond, func(dice *rand.Rand) {
-		c, writer := w.main.producer(kgo.TransactionalID("payer"), kgo.TransactionTimeout(10*time.Second)), s.newWriter()
+	w.repeat("transactions of "+id, 500*time.Millisecond, func(dice *rand.Rand) {
+		c, writer := w.main.producer(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Second)), s.newWriter()
 		defer c.Close()
 		for w.rest(w.pace(dice)) {
 			entries, err := s.transact(c, writer, dice)
@@ -29,16 +40,14 @@ func beginTransactions(w *world) func() {
 			}
 		}
 	})
-	return func() {
+	return func() int {
 		has := s.judge()
 		for _, entries := range all {
 			if slices.ContainsFunc(entries, func(e *entry) bool { return has[e] != has[entries[0]] }) {
 				w.fail("%s has only a part of the transaction with %v", s.topic, entries)
 			}
 		}
-		if len(has) > 0 {
-			w.meet("transactions")
-		}
+		return len(has)
 	}
 }
 

@@ -37,6 +37,7 @@ type world struct {
 	fickle  *unstableSource // nil without the feature "upheavals"
 	answers responseFaults  // applied to all mirror sources
 	store   *store          // nil without backups
+	tiering *tiering        // nil without the feature "tiering"
 
 	histories histories
 
