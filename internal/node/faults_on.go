@@ -54,6 +54,12 @@ import (
 //	leaders-stay           move no leader that reaches too few replicas
 //	links-hidden           tell health and can-stop of no broken link
 //	retries-unseen         tell a broker that has refused a batch of no retry
+//	evict-unread           evict records that are uploaded but not read back
+//	evict-unsettled        read a point back, and so allow eviction, before archive.settle.ms has passed
+//	start-at-disk          tell clients that a tiered log starts where the local log starts
+//	trim-only-disk         trim a tiered partition without raising its start in the metadata
+//	expire-all-evicted     let retention delete evicted records that are not due
+//	forced-log-stays       lead with a log that ends below the evicted records
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -77,7 +83,8 @@ func (p planted) fs(real vfs.FS) vfs.FS {
 func (p planted) partition() partition.Faults {
 	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"),
 		ForgetProducers: p.has("no-producer-table"),
-		ForgetReaped:    p.has("forget-reaped")}
+		ForgetReaped:    p.has("forget-reaped"), EvictsUnread: p.has("evict-unread"), StartsAtDisk: p.has("start-at-disk"),
+		TrimsOnlyDisk: p.has("trim-only-disk"), ExpiresEvicted: p.has("expire-all-evicted"), KeepsForcedLog: p.has("forced-log-stays")}
 }
 
 func (p planted) lifecycle() lifecycle.Faults {
@@ -109,6 +116,7 @@ func (p planted) mirror() mirrorsvc.Faults {
 
 func (p planted) archiver() archivesvc.Faults {
 	return archivesvc.Faults{ChunksUnread: p.has("chunks-unread"), SchemasSettledEarly: p.has("schemas-settled-early"),
+		ReadsUnsettled: p.has("evict-unsettled"),
 		HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
 		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
 		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),

@@ -169,6 +169,8 @@ func (s *site) claimInConflict(dice *rand.Rand) {
 		return err
 	})
 	s.run("the former owner answers the claim with a conflict", dice, func(ctx context.Context, c *ops.Conn) error {
+		// A cluster lists the store only before a point or a deletion. The conflict makes this call fail.
+		_, _ = s.w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Point})
 		status, err := ops.Archive(ctx, c)
 		if err == nil && status.Ownership != "conflict" {
 			return fmt.Errorf("the ownership is %q", status.Ownership)

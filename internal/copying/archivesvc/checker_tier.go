@@ -46,7 +46,7 @@ func (c *checkerState) mayReadBack(ctx context.Context) (bool, error) {
 	if p.Stored != 0 {
 		age = max(age, time.Duration(c.s.clusterTime()-p.Stored)*time.Millisecond)
 	}
-	if age < settleWait(image, c.s.o.Broker.Settings()) {
+	if age < settleWait(image, c.s.o.Broker.Settings()) && !c.s.o.Faults.Plants(c.s.o.Faults.ReadsUnsettled) {
 		return false, nil
 	}
 	err := c.confirmStore(ctx, image)

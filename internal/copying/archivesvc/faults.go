@@ -21,6 +21,8 @@ type Faults struct {
 	StaleOffsetsCount bool
 	// ChunksUnread counts a restore point as read back without reading the objects of its partitions.
 	ChunksUnread bool
+	// ReadsUnsettled reads a restore point back before it is archive.settle.ms old.
+	ReadsUnsettled bool
 	// SchemasSettledEarly fixes the end offset of a schema registry's topic together with the other topics, instead
 	// of after them.
 	SchemasSettledEarly bool

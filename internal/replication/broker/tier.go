@@ -32,5 +32,8 @@ func (b *Broker) tierOf(id kafka.TopicIDPartition) partition.Tier {
 	if t == nil {
 		return partition.Tier{}
 	}
+	if m := image.Manifest(id); b.o.Faults.Plants(b.o.Faults.EvictsUnread) && m != nil {
+		return partition.Tier{Exists: true, Start: t.Start, Evictable: max(t.Evictable, m.End)}
+	}
 	return partition.Tier{Exists: true, Start: t.Start, Evictable: t.Evictable}
 }

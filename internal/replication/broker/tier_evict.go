@@ -78,6 +78,9 @@ func (b *Broker) evict(ctx context.Context, at kafka.Timestamp, tiered []*partit
 			return
 		}
 		limit, _ := b.evictionLimit(b.newest.Load(), x.p.ID())
+		if b.o.Faults.Plants(b.o.Faults.EvictsUnread) {
+			limit = x.below
+		}
 		done, err := x.p.Tiered().Evict(confirmed, min(x.below, limit))
 		b.sayUpkeep(x.p, done, err)
 	}

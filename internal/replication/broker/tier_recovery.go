@@ -42,7 +42,7 @@ func continuationOf(p *partition.Partition, state meta.Partition, image *meta.Im
 // awaitsTierRecovery reports whether a replica that the metadata makes the leader has to stay without a role until
 // runTierRecovery has changed its log.
 func (b *Broker) awaitsTierRecovery(p *partition.Partition, state meta.Partition, image *meta.Image) bool {
-	if state.Leader != b.o.Self {
+	if state.Leader != b.o.Self || b.o.Faults.Plants(b.o.Faults.KeepsForcedLog) {
 		return false
 	}
 	if _, isNeeded := continuationOf(p, state, image); !isNeeded {
@@ -67,7 +67,7 @@ func (b *Broker) awaitsTierRecovery(p *partition.Partition, state meta.Partition
 func (b *Broker) checkContinuations(led []*partition.Partition) {
 	for _, p := range led {
 		image, state, ok := b.stateOf(p.ID())
-		if !ok || state.Leader != b.o.Self {
+		if !ok || state.Leader != b.o.Self || b.o.Faults.Plants(b.o.Faults.KeepsForcedLog) {
 			continue
 		}
 		if _, isNeeded := continuationOf(p, state, image); isNeeded {

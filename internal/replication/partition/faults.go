@@ -41,6 +41,14 @@ type Faults struct {
 	AwaitsHighWatermark, TrimsOpen bool
 	// CutsInSilence has a follower drop what a blind leader lacks. DatesCopiesAnew has it date copies by its own time.
 	CutsInSilence, DatesCopiesAnew bool
+	// EvictsUnread has a leader evict the records that are uploaded, before they were read back.
+	EvictsUnread bool
+	// StartsAtDisk reports the local start as the log start. TrimsOnlyDisk deletes records without the metadata.
+	StartsAtDisk, TrimsOnlyDisk bool
+	// ExpiresEvicted has retention delete all evictable records as soon as the oldest records are due.
+	ExpiresEvicted bool
+	// KeepsForcedLog lets a replica lead although its log does not continue the records in the store.
+	KeepsForcedLog bool
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

@@ -454,7 +454,9 @@ func (p *Partition) Offsets() Offsets {
 func (p *Partition) offsetsLocked() Offsets {
 	o := Offsets{LocalStart: p.log.Start(), Durable: p.mu.durable, LogEnd: p.log.End(), Epoch: kafka.NoLeaderEpoch,
 		Leading: p.mu.role == leads, Following: p.mu.role == follows}
-	o.LogStart = p.Tier().logStart(o.LocalStart)
+	if o.LogStart = p.Tier().logStart(o.LocalStart); p.planted.Plants(p.planted.StartsAtDisk) {
+		o.LogStart = max(o.LogStart, o.LocalStart)
+	}
 	o.HighWatermark = max(p.highLocked(), o.LocalStart)
 	switch p.mu.role {
 	case leads:

@@ -62,7 +62,7 @@ func (t Tiered) lockUntiered() bool {
 	p.trimming.Take()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if t.isOnLocked() {
+	if t.isOnLocked() && !p.planted.Plants(p.planted.TrimsOnlyDisk) {
 		p.trimming.End()
 		return false
 	}
@@ -132,6 +132,9 @@ type Expiry struct {
 func (t Tiered) ExpireBelow(confirmed permit.Confirmed, x Expiry, released permit.Released) error {
 	if _, err := confirmed.Time(); err != nil {
 		return err
+	}
+	if t.p.planted.Plants(t.p.planted.ExpiresEvicted) {
+		x.Below = t.p.Tier().Evictable
 	}
 	o := t.p.snapshot()
 	start := min(x.Below, t.p.Tier().Evictable, t.p.log.Transactions().Retainable(o.HighWatermark), max(x.Unheld, t.p.releasedEnd(released)))

@@ -27,7 +27,7 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 	if p.mu.role != leads || p.mu.epoch != t.Epoch {
 		return kafka.ErrNotLeaderOrFollower
 	}
-	if p.Tiered().isOnLocked() {
+	if p.Tiered().isOnLocked() && !p.planted.Plants(p.planted.TrimsOnlyDisk) {
 		if p.Tier().Start < t.Start {
 			return kafka.ErrRequestTimedOut
 		}
