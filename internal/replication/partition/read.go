@@ -148,6 +148,10 @@ func (p *Partition) read(r ReadRequest) ReadResult {
 		result.Code = kafka.ErrKafkaStorageError // a leader's committed bytes stay readable; these may not be the leader's
 		return result
 	}
+	if (r.From > o.LogEnd || r.LastFetchedEpoch > o.Epoch) && p.isSuspended() {
+		result.Code = kafka.ErrNotLeaderOrFollower
+		return result
+	}
 	if result.Diverging = p.diverging(r); result.Diverging != nil {
 		return result
 	}
@@ -445,6 +449,9 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 	}
 	if epoch == o.Epoch {
 		return EpochEnd{Epoch: epoch, End: o.LogEnd}, kafka.ErrNone
+	}
+	if epoch > o.Epoch && p.isSuspended() {
+		return EpochEnd{}, kafka.ErrNotLeaderOrFollower
 	}
 	if last, end := p.log.Tail(); last < epoch && epoch < o.Epoch { // an only replica notes no epoch before its first record
 		return EpochEnd{Epoch: epoch, End: p.SharedEnd(epoch, end)}, kafka.ErrNone

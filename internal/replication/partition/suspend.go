@@ -19,6 +19,18 @@ func (p *Partition) Suspend(suspended bool) {
 	p.release(&a)
 }
 
+// isSuspended reports whether this leader may have been replaced. Such a leader sends a consumer that is ahead of its
+// log to look for the leader, because the consumer may have read from the successor.
+//
+// Deviations from Apache Kafka:
+//   - Kafka answers that consumer with OFFSET_OUT_OF_RANGE or an unknown epoch. The consumer then resets its position,
+//     and with auto.offset.reset=latest it skips records.
+func (p *Partition) isSuspended() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.suspended
+}
+
 // Proposes reports whether a change of the ISR is under way: it may have been decided, and
 // then others can be elected.
 func (p *Partition) Proposes() bool {
