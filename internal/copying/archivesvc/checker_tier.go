@@ -103,6 +103,7 @@ func (c *checkerState) confirmStore(ctx context.Context, image *meta.Image) erro
 func (c *checkerState) chooseReader(image *meta.Image, readers []kafka.BrokerID, w *walker, i int) kafka.BrokerID {
 	j, to := &w.plan.open[i], readers[(i+c.rounds)%len(readers)]
 	if w.Of != meta.ReadBack || image.Tier(j.ID) == nil {
+		j.Tier.NeedsOther = false // The topic may have been deleted, or its tiering ended, since the last round.
 		return to
 	}
 	uploader := j.declinedBy
