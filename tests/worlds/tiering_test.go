@@ -54,7 +54,7 @@ func beginTiering(w *world) func() {
 	t.history.load()
 	t.pruned.load()
 	judgeTransactions := t.ledger.loadTransactions("bookkeeper")
-	w.repeat("tiered trims", 12*time.Second, func(dice *rand.Rand) { t.trims.trim(t.pruned.acknowledgedBefore(t.ago(dice)), dice) })
+	w.repeat("tiered trims", 8*time.Second, t.trim)
 	w.repeat("tiered probes", time.Second, t.probe)
 	w.repeat("replays", 10*time.Second, t.replay)
 	w.repeat("tiering switches", 10*time.Second, func(dice *rand.Rand) { t.switchOne(others, dice) })
@@ -78,9 +78,18 @@ func beginTiering(w *world) func() {
 	}
 }
 
-// ago returns a time in the last 20 seconds. Records from before that time may or may not be evicted.
-func (t *tiering) ago(dice *rand.Rand) time.Time {
-	return time.Now().Add(-between(dice, 0, 20*time.Second))
+// trim deletes records of `pruned`, which may or may not be evicted. It checks the log start at once, because retention
+// would soon hide a trim that had no effect.
+func (t *tiering) trim(dice *rand.Rand) {
+	t.trims.trim(t.pruned.acknowledgedBefore(time.Now().Add(-between(dice, 0, 10*time.Second))), dice)
+	<-time.After(200 * time.Millisecond)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	start, err := t.w.main.leaderOffset(ctx, t.pruned.topic, earliest)
+	// During a fault, a deposed leader may not know of the trim.
+	if confirmed := t.trims.confirmed.Load(); err == nil && start < confirmed && t.w.calmFor() > 2*time.Second {
+		t.w.fail("%s starts at %d, after a trim below %d was confirmed", t.pruned.topic, start, confirmed)
+	}
 }
 
 // endOf returns the offset after the last acknowledged record of a partition.
