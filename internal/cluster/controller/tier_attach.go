@@ -49,8 +49,8 @@ func (d *decision) checkAttach(t RestoredTopic, n *naming) *Error {
 		return refuse(kafka.ErrPolicyViolation, "this cluster has just become the owner of an archive, so it must copy the topic")
 	case len(t.Attach) != t.Partitions || slices.ContainsFunc(t.Attach, isMalformed) || id.IsZero() || id == kafka.MetadataTopicID():
 		return refuse(kafka.ErrInvalidRequest, "the point does not describe the records of topic %s correctly", clip(t.Name))
-	case d.image.TopicByID(id) != nil || slices.Contains(slices.Collect(maps.Values(n.ids)), id):
-		return refuse(kafka.ErrTopicAlreadyExists, "another topic has the id %s, which an attached topic must keep", id)
+	case d.image.MayHaveHadTopic(id) || slices.Contains(slices.Collect(maps.Values(n.ids)), id):
+		return refuse(kafka.ErrTopicAlreadyExists, "another topic has or had the id %s, which an attached topic must keep", id)
 	}
 	if n.ids == nil {
 		n.ids = map[string]kafka.TopicID{}

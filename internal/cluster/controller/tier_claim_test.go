@@ -42,7 +42,22 @@ func TestAttach_KeepsTheIDAndIsRefusedToAnOwner(t *testing.T) {
 	if tier := w.image.Tier(attachedID); !tier.IsAttached() || tier.Start != 10 || tier.Evictable != 100 {
 		t.Errorf("the record is %+v", tier)
 	}
-	w.wantAttachRefused("again", "another topic has the id")
+	w.wantAttachRefused("again", "another topic has or had the id")
+}
+
+// A broker that replays the purge at its next start would delete the logs of the topic that has the id again.
+func TestAttach_NeverBringsBackTheIDOfAPurgedTopic(t *testing.T) {
+	w := newWorld(t, 1)
+	w.mustDo(attaching("history"))
+	w.mustDo(controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "history"}}, Now: true})
+	if w.image.TopicByID(attachedID.TopicID) != nil {
+		t.Fatal("the topic was not purged")
+	}
+	w.wantAttachRefused("history", "has or had the id")
+	fromSnapshot, _, err := meta.Empty().Apply(w.image.Offset(), w.image.Records())
+	if err != nil || !fromSnapshot.MayHaveHadTopic(attachedID.TopicID) || fromSnapshot.MayHaveHadTopic(kafka.TopicID{0xa7, 2}) {
+		t.Errorf("a snapshot does not have exactly that id: %v", err)
+	}
 }
 
 func TestTakeArchive_CarriesEvictedRecordsAndNeverLeavesThem(t *testing.T) {

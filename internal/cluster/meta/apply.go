@@ -433,6 +433,9 @@ func (a *applier) applyRemoveTopic(r *RemoveTopic) error {
 			a.setManifest(kafka.TopicIDPartition{TopicID: r.ID, Partition: kafka.PartitionIndex(n)}, nil)
 		}
 	}
+	if a.next.FeatureLevel() >= LevelTiering && (a.next.backups.archive != nil || len(a.tiers) > 0) {
+		a.noteUsedID(r.ID)
+	}
 	a.next.partitions -= len(t.Partitions)
 	a.topics[r.ID] = nil
 	a.names[t.Name] = nil

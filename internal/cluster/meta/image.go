@@ -60,6 +60,8 @@ type Image struct {
 	backups   backups
 	tiers     ordered.Map[kafka.TopicIDPartition, *Tier]
 	restores  []*Restore
+
+	usedIDs ordered.Map[kafka.TopicID, *Tier] // see MayHaveHadTopic; the values are the records for snapshots
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -117,6 +119,7 @@ func Empty() *Image {
 		omissions:   ordered.New[omissionKey, *Omission](omissionKey.compare),
 		backups:     newBackups(nil),
 		tiers:       ordered.New[kafka.TopicIDPartition, *Tier](comparePartitions),
+		usedIDs:     ordered.New[kafka.TopicID, *Tier](compareTopicIDs),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }

@@ -32,7 +32,8 @@ type Tier struct {
 	// Recovered is set by `cluster recover`, because the lost controllers may have raised Evictable further. No broker
 	// leads the partition until the controller has compared the record with the newest restore point.
 	Recovered bool `json:"Recovered,omitzero"`
-	// Ended removes the partition's record.
+	// Ended removes the partition's record, and notes the topic's id for Image.MayHaveHadTopic. In a snapshot, the topic
+	// need not exist.
 	Ended bool `json:"Ended,omitzero"`
 }
 
@@ -120,15 +121,33 @@ func (i *Image) Tiers() iter.Seq[*Tier] { return ordered.Values(i.tiers) }
 // TierCount returns the number of tiered partitions.
 func (i *Image) TierCount() int { return i.tiers.Len() }
 
+// UsedIDsMax is how many ids of former topics the metadata remembers.
+const UsedIDsMax = 100_000
+
+// MayHaveHadTopic reports whether the cluster has a topic with this id, or has had one that a restore point may list as
+// tiered. No new topic may get such an id: brokers delete the logs of a purged topic by its id, and do so again when
+// they replay the metadata at a start. The result is always true once UsedIDsMax ids are remembered.
+func (i *Image) MayHaveHadTopic(id kafka.TopicID) bool {
+	_, wasUsed := ordered.Get(i.usedIDs, id)
+	return wasUsed || i.TopicByID(id) != nil || i.usedIDs.Len() >= UsedIDsMax
+}
+
+func (a *applier) noteUsedID(id kafka.TopicID) {
+	if _, isNoted := ordered.Get(a.next.usedIDs, id); !isNoted && a.next.usedIDs.Len() < UsedIDsMax {
+		a.next.usedIDs = ordered.Set(a.next.usedIDs, id, &Tier{ID: kafka.TopicIDPartition{TopicID: id}, Ended: true})
+	}
+}
+
 func (a *applier) applyTier(r *Tier) error {
+	if r.Ended {
+		a.noteUsedID(r.ID.TopicID)
+		a.setTier(r.ID, nil)
+		return nil
+	}
 	if t := a.topic(r.ID.TopicID); t == nil || int(r.ID.Partition) >= len(t.Partitions) {
 		return fmt.Errorf("partition %d of topic %s: %w", r.ID.Partition, r.ID.TopicID, errUnknown)
 	}
-	if r.Ended {
-		a.setTier(r.ID, nil)
-	} else {
-		a.setTier(r.ID, r)
-	}
+	a.setTier(r.ID, r)
 	return nil
 }
 
@@ -150,6 +169,9 @@ func (a *applier) finishTiers() {
 }
 
 func (i *Image) appendTiers(out []Record) []Record {
+	for t := range ordered.Values(i.usedIDs) { // These come first, because each would remove a record of partition 0.
+		out = append(out, t)
+	}
 	for t := range i.Tiers() {
 		out = append(out, t)
 	}

@@ -15,9 +15,9 @@ func (p *restorePlanner) planAttach(t *archive.Topic, name string) (all []contro
 	case holder != nil && holder.Name == name && holder.Mirror.IsAttached(): // The call resumes the restore that has attached the topic.
 	case !t.IsTiered() || p.image.Archive().IsOwned() || p.image.FeatureLevel() < meta.LevelTiering:
 		return nil
-	case holder != nil:
-		p.warn("the tiered topic %s is copied to the disks, because this cluster still has a live or deleted topic with its id. "+
-			"To attach it, first remove that topic with `holdfast topic delete --now` or `topic purge`", t.Name)
+	case p.image.MayHaveHadTopic(kafka.TopicID(t.ID)):
+		p.warn("the tiered topic %s is copied to the disks with its whole history, because this cluster has or had a topic with its id. "+
+			"To attach it, restore into a new cluster. After `holdfast archive init --beside`, the copy is evicted as it grows", t.Name)
 		return nil
 	case !t.MayAttach():
 		p.warn("the tiered topic %s is copied to the disks, because its tiering had only just begun in this point", t.Name)

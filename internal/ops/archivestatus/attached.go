@@ -36,8 +36,8 @@ func attachFindings(s archivecall.Status) []Finding {
 	case why != nil && why.Cause == archivecall.Expired:
 		return []Finding{{Severity: trouble.Problem, Cause: why.Cause,
 			Text: "readers of attached records get errors as the owner deletes their objects: " + why.Text,
-			Fix: "Save the records that were written here, remove the attached topics with `holdfast topic delete --now`, and " +
-				"restore a newer point."}}
+			Fix: "Save the records that were written here, and restore a newer point into a new cluster. This cluster would copy the " +
+				"whole history, after you have removed the attached topics with `holdfast topic delete --now`."}}
 	case why != nil:
 		return []Finding{{Severity: trouble.Warning, Cause: why.Cause, Fix: Fix(why.Cause),
 			Text: "attached records may be unreadable: " + why.Text}}
