@@ -62,11 +62,12 @@ func (r listRebuilder) rebuild(ctx context.Context) ([]archive.Entry, error) {
 		}
 	}
 	slices.SortFunc(unread, func(x, y archive.Entry) int { return cmp.Compare(y.Version(), x.Version()) })
+	hasRivals := slices.ContainsFunc(unread, func(e archive.Entry) bool { return r.areOfRivalOwners(e, unread[len(unread)-1]) })
 	for {
 		// Whole versions are read, so that the chunks of a failed upload are compared with the accepted ones. The
 		// number doubles, so that a long list is rebuilt only a few times.
 		n := min(max(footersAtOnce, len(found)), len(unread))
-		for n < len(unread) && unread[n].Version() == unread[n-1].Version() {
+		for n < len(unread) && (unread[n].Version() == unread[n-1].Version() || hasRivals && r.isOfEarlierOwner(unread[n-1])) {
 			n++
 		}
 		more, err := r.readFooters(ctx, unread[:n])
@@ -78,6 +79,16 @@ func (r listRebuilder) rebuild(ctx context.Context) ([]archive.Entry, error) {
 			return all, nil
 		}
 	}
+}
+
+func (r listRebuilder) isOfEarlierOwner(e archive.Entry) bool {
+	return e.Version()/meta.VersionsPerGeneration < r.lost.Version/meta.VersionsPerGeneration
+}
+
+// areOfRivalOwners reports whether two chunks are from different generations before that of the lost list. The later of
+// them may be from a cluster that attached the topic, wrote its own records, and lost the archive again.
+func (r listRebuilder) areOfRivalOwners(x, y archive.Entry) bool {
+	return r.isOfEarlierOwner(x) && r.isOfEarlierOwner(y) && x.Version()/meta.VersionsPerGeneration != y.Version()/meta.VersionsPerGeneration
 }
 
 // earlierChunks returns the chunks and the version of the newest readable manifest that an earlier restore point has
@@ -157,17 +168,19 @@ func (a Archive) describeChunk(ctx context.Context, dir string, o archive.Object
 	return e, nil
 }
 
-// withoutContradictions removes the chunks of which two have the same version and different records at the same
-// offsets. One of the two is left from a failed upload, and only the lost list told which.
+// withoutContradictions removes the chunks of which two have different records at the same offsets, and have the same
+// version or rival owners. One of the two is left from a failed upload or another cluster, and only the lost list told
+// which.
 func (r listRebuilder) withoutContradictions(ctx context.Context, chunks []archive.Entry) ([]archive.Entry, error) {
-	slices.SortFunc(chunks, func(x, y archive.Entry) int {
-		return cmp.Or(cmp.Compare(x.Version(), y.Version()), cmp.Compare(x.From, y.From))
-	})
+	slices.SortFunc(chunks, func(x, y archive.Entry) int { return cmp.Compare(x.From, y.From) })
 	doubtful := map[string]bool{}
 	for i, x := range chunks {
 		for _, y := range chunks[i+1:] {
-			if y.Version() != x.Version() || y.From >= x.To {
+			if y.From >= x.To {
 				break
+			}
+			if y.Version() != x.Version() && !r.areOfRivalOwners(x, y) {
+				continue
 			}
 			ours, err := r.samples(ctx, x, y.From, min(x.To, y.To))
 			theirs, other := r.samples(ctx, y, y.From, min(x.To, y.To))

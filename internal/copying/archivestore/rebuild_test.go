@@ -87,6 +87,19 @@ func TestCursor_TrustsNoneOfTwoChunksThatDiffer(t *testing.T) {
 	}
 }
 
+// A drill has attached the topic, claimed the archive and written records. The first cluster has claimed it back.
+func TestCursor_TakesNoRecordsOfAnotherOwner(t *testing.T) {
+	s := newSample(t)
+	s.addRival(t)
+	s.mem[s.path(archive.Name(2*meta.VersionsPerGeneration+1, 2, archive.KindChunk))] = s.mem[s.object(2, archive.KindChunk)]
+	delete(s.mem, s.object(2, archive.KindChunk))
+	s.id, s.part.Version, s.part.Kept = meta.PointID{Generation: 3, Number: 1}, 3*meta.VersionsPerGeneration+1, 12
+	s.part.Manifest.Name = archive.Name(s.part.Version, 1, archive.KindManifest)
+	if got, lost, _ := s.salvage(t); !bytes.HasPrefix(s.batches, got) || len(lost) != 2 || lost[0] != 8 {
+		t.Errorf("read %d bytes, without %v", len(got), lost)
+	}
+}
+
 func TestCursor_TakesTheManifestOfAnEarlierPoint(t *testing.T) {
 	s := newSample(t)
 	s.addRival(t)

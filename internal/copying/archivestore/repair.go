@@ -83,6 +83,15 @@ func (u *Upload) repairEntries(ctx context.Context, entries []archive.Entry) (al
 // uploadAgain uploads the offset range of the entry `e` from the log, and returns the new chunks. It resumes where
 // an earlier Run stopped.
 func (u *Upload) uploadAgain(ctx context.Context, e archive.Entry) ([]archive.Entry, error) {
+	// A chunk must still end at Evictable; see cutList. The names identify the nested uploads.
+	if at := u.Task.Log.Evictable; max(e.From, u.Task.Start) < at && at < e.To && u.Task.KeepsEvicted() {
+		below, err := u.uploadAgain(ctx, archive.Entry{Object: e.Object, From: e.From, To: at})
+		if err != nil {
+			return nil, err
+		}
+		above, err := u.uploadAgain(ctx, archive.Entry{Object: archive.Object{Name: "rest of " + e.Name}, From: at, To: e.To})
+		return slices.Concat(below, above), err
+	}
 	part := u.parts[e.Name]
 	if part == nil {
 		from := max(e.From, u.Task.Start)

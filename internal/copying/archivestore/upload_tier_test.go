@@ -92,6 +92,30 @@ func TestUpload_KeepsTheObjectsOfEvictedRecords(t *testing.T) {
 	}
 }
 
+func TestUpload_ARepairedPageCanStillBeCutAtEvictable(t *testing.T) {
+	l := newTieredLog(t)
+	l.extend(4)
+	l.state.Evictable, l.m.State = l.state.Start+2, meta.PartlyDamaged
+	u := archivestore.Upload{Archive: l.Archive, Replica: plainReplica{l.log}, Previous: l.m, Rand: env.NewSeededRand(1),
+		Buffers: archivestore.NewBuffers(1)}
+	for name, e := range l.listed(archive.ObjectOf(l.m)) {
+		if e.Blocks == 0 && e.To > 0 {
+			u.DamagedNames = append(u.DamagedNames, name)
+		}
+	}
+	l.state.Repair.From = l.state.Start
+	u.Task = archive.NextTask(l.m, l.state, archive.UploadTarget{}, false, datedFrom)
+	u.Next = u.Task.Manifest(l.id, l.m.Version+1, l.m, datedFrom)
+	m, err := u.Run(ctx)
+	if err != nil || len(u.DamagedNames) != 1 {
+		t.Fatalf("the repair of %v: %v", u.DamagedNames, err)
+	}
+	l.m, l.state.Matches = &m, false
+	if l.extend(1); l.m.Start != l.state.Start || l.m.End != l.log.End() {
+		t.Errorf("the manifest is %+v", l.m)
+	}
+}
+
 func TestUpload_RequestsDoNotGrowWithTheHistory(t *testing.T) {
 	readsAfter := func(history int) (reads int) {
 		l := newTieredLog(t)
