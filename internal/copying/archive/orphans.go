@@ -29,6 +29,21 @@ func (l Orphans) MayDelete(newest int64, isFull bool) bool {
 	return newest >= l.Until || isFull && !slices.ContainsFunc(l.Names, isManifest)
 }
 
+// WithoutRebuilt returns the orphans without those that the rebuild of a lost list of evicted records may have chosen,
+// or may be about to choose. A footer does not tell a failed upload's chunk from the accepted one. The sweep deletes
+// such objects later, unless a manifest lists them.
+func (l Orphans) WithoutRebuilt(image *meta.Image) Orphans {
+	tier, m := image.Tier(l.ID), image.Manifest(l.ID)
+	if !tier.MayHaveEvicted() || m == nil {
+		return l
+	}
+	l.Names = slices.DeleteFunc(slices.Clone(l.Names), func(name string) bool {
+		version, _ := VersionOf(name)
+		return version < tier.Rewritten || m.State != meta.Following && version <= m.Version
+	})
+	return l
+}
+
 // UploadKnowledge is what a leader knows about a partition's uploads, gathered after it listed the partition's
 // directory. It is used to identify orphaned objects.
 type UploadKnowledge struct {
@@ -55,7 +70,8 @@ func (x UploadKnowledge) KnowsNext(image *meta.Image) bool {
 
 // Orphans returns the orphaned objects among `names`, the listing of the partition's directory. `image` must be
 // newer than all other inputs: then no later leader wrote any of the objects, and no earlier leader's manifest can
-// still be accepted. An object that the manifest of its own version omits cannot be in any later manifest.
+// still be accepted. An object that the manifest of its own version omits cannot be in any later manifest,
+// except after a rebuild; see Orphans.WithoutRebuilt.
 func (x UploadKnowledge) Orphans(names []string, image *meta.Image) Orphans {
 	l := Orphans{ID: x.ID, Until: image.Archive().NextPoint}
 	next, knowsNext := image.Archive().NextVersion(image.Manifest(x.ID)), x.KnowsNext(image)

@@ -250,7 +250,9 @@ func (t *orphanCleaner) delete(ctx context.Context, claim controller.Claim) {
 	}
 	l, err := t.s.permitObjects(ctx, claim)
 	if err == nil {
-		ready, err = processAll(ready, t.retry, func(f orphanList) error { return l.DeleteOrphans(ctx, f.Orphans) })
+		ready, err = processAll(ready, t.retry, func(f orphanList) error {
+			return l.DeleteOrphans(ctx, f.WithoutRebuilt(t.s.o.Quorum.Image()))
+		})
 		t.s.deleted.Add(l.Deleted)
 	}
 	for _, f := range ready {
