@@ -88,7 +88,7 @@ func (n *Node) tierWork() *archivecall.TierWork {
 	}
 	for _, f := range n.tierReader.Failures() {
 		if t := image.TopicByID(f.ID.TopicID); t != nil {
-			w.FailedReads = append(w.FailedReads, partitionError(t.Name, f.ID, f.Err.Error()))
+			w.FailedReads = append(w.FailedReads, partitionError(t.Name, f.ID, f.Text()))
 		}
 	}
 	slices.SortFunc(w.FailedReads, archivecall.PartitionError.Compare)

@@ -133,6 +133,9 @@ func TestRead_StopsAtDamageAndReportsIt(t *testing.T) {
 				if synctest.Wait(); err == nil || len(got) != 6 || !slices.Equal(r.damaged, []string{bad}) {
 					t.Errorf("read %v, %v, with the damage %v", got, err, r.damaged)
 				}
+				if failed := r.Failures(); len(failed) != 1 || !strings.HasPrefix(failed[0].Text(), "offsets 6 to 7: ") {
+					t.Errorf("the failures are %v", failed)
+				}
 				if got, _, err := r.consume(r.request(0, 8)); err != nil || len(got) != 2 {
 					t.Errorf("behind the damage, read %v, %v", got, err)
 				}

@@ -3,6 +3,7 @@ package tierread
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -108,6 +109,14 @@ type Failure struct {
 	Offset kafka.Offset
 	At     time.Time
 	Err    error
+}
+
+// Text names the offsets that cannot be read, and the reason. It has the whole range of a damaged chunk or page.
+func (f Failure) Text() string {
+	if d, is := archivestore.DamageOf(f.Err); is && d.Entry.From < d.Entry.To {
+		return fmt.Sprintf("offsets %d to %d: %v", d.Entry.From, d.Entry.To-1, f.Err)
+	}
+	return fmt.Sprintf("offset %d: %v", f.Offset, f.Err)
 }
 
 // Failures returns the last failure of each partition whose reads have failed in the last 30 seconds, in no order.
