@@ -232,3 +232,21 @@ func TestBeginAt_AShortLeaderReusesNoStoredOffset(t *testing.T) {
 	}
 	b.wantStarts(0, 10)
 }
+
+func TestMirrorTrim_OfATieredPartitionGoesThroughTheMetadata(t *testing.T) {
+	c := tieredCluster(t, "AB")
+	a := c.leader
+	c.evict()
+	term := c.leadership()
+	term.Epoch, term.IsMirror = term.Epoch+1, true
+	a.Lead(term)
+	for _, step := range []struct{ before, local kafka.Offset }{{2, 3}, {4, 4}} {
+		was := a.Offsets()
+		if code := a.Mirror(term.Epoch).Trim(c.confirmed(), step.before, permit.Released{}); code != kafka.ErrNone {
+			t.Fatalf("the trim to %d: %v", step.before, code)
+		}
+		a.wantStarts(was.LogStart, was.LocalStart)
+		c.raise()
+		a.wantStarts(step.before, step.local)
+	}
+}
