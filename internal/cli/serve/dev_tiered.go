@@ -76,13 +76,12 @@ func (d *devCluster) beginArchive(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReadyMax)
 	defer cancel()
 	c, asks := ops.DefaultClient(), connect.New(d.a.Program)
-	c.Brokers, c.Secured = []string{d.brokers[0].Listener}, d.secured
-	cl, _, err := c.NewClient(d.a.Streams.Clock)
+	c.Brokers, c.SecretFile = []string{d.brokers[0].Listener}, d.first.SecretFile
+	adm, err := asks.ConnectAsOperator(ctx, c)
 	if err != nil {
 		return err
 	}
-	defer cl.Close()
-	asks.Client, asks.Target = cl, c.Target()
+	defer adm.Close()
 	return d.await(ctx, func(ctx context.Context) error {
 		status, err := ops.Archive(ctx, asks.Conn)
 		if err == nil && status.Archive == "" {
