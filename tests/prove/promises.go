@@ -462,6 +462,19 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text: "A tiered topic takes ten times what the disks can hold while brokers are killed and the store stalls. Java, " +
+			"librdkafka and franz-go read every acknowledged record once and in order, also after a restore from the bucket alone",
+		suites:  "tiering",
+		tests:   "TestTenTimesTheDisks",
+		figures: true,
+	},
+	{
+		text:    "After all disks are wiped, a new cluster serves the history of 100 tiered partitions within 10 seconds",
+		suites:  "tiering",
+		tests:   "TestHundredPartitionsAreServedSoon",
+		figures: true,
+	},
+	{
 		text: "No schema id ever refers to a different schema, through broker kills, power cuts, a forced recovery, a restore and " +
 			"a failover",
 		suites:  "meanings",

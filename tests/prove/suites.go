@@ -95,6 +95,7 @@ var suites = []suite{
 	{name: "copier", pkg: "./tests/faults/copier", tags: "rig", full: 90 * time.Minute, ci: "TestCopierCopiesOnce"},
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
+	{name: "tiering", pkg: "./tests/faults/tiering", tags: "rig", full: 30 * time.Minute},
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},

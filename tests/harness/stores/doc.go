@@ -7,6 +7,7 @@
 // machine, or the user's HOME.
 //
 //	store.go      the Store interface, the directory store, and the code that both S3 servers share
+//	delay.go      a proxy that slows down the calls to an S3 server
 //	install.go    installs a server
 //	garage.go     Garage
 //	seaweedfs.go  SeaweedFS

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -106,8 +107,10 @@ func newServer(tb testing.TB, program, region string) *Server {
 func loopback(tb testing.TB) string { return fmt.Sprint("127.0.0.1:", rig.FreePort(tb)) }
 
 // Settings implements Store.
-func (s *Server) Settings() []string {
-	return []string{"archive.url=s3://" + bucketName + "/rig", "archive.s3.endpoint=http://" + s.Addr, "archive.s3.region=" + s.region,
+func (s *Server) Settings() []string { return s.settingsAt("http://" + s.Addr) }
+
+func (s *Server) settingsAt(endpoint string) []string {
+	return []string{"archive.url=s3://" + bucketName + "/rig", "archive.s3.endpoint=" + endpoint, "archive.s3.region=" + s.region,
 		"archive.s3.access.key.id=" + accessKey, "archive.s3.secret.access.key=" + secretKey}
 }
 
@@ -119,6 +122,12 @@ func (s *Server) Start() {
 	s.launch()
 	s.awaitBucket()
 }
+
+// Stall suspends the server until Resume. Connections to the server succeed, but requests get no response.
+func (s *Server) Stall() { s.process.Signal(syscall.SIGSTOP) }
+
+// Resume ends a stall. The server then handles the requests that have waited.
+func (s *Server) Resume() { s.process.Signal(syscall.SIGCONT) }
 
 func (s *Server) launch() {
 	var err error

@@ -4,6 +4,7 @@ package archive_test
 
 import (
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -120,10 +121,15 @@ func newProducer(b *testing.B, h sites.Holdfast) producer {
 
 // create creates a topic and writes one record to each partition.
 func (p producer) create(topic string, partitions int32, backedUp bool) {
+	p.createWith(topic, partitions, map[string]string{"archive.enable": fmt.Sprint(backedUp)})
+}
+
+// createWith is like create, for a topic with the given settings.
+func (p producer) createWith(topic string, partitions int32, configs map[string]string) {
 	adm := kadm.NewClient(p.cl)
 	adm.SetTimeoutMillis(120_000)
 	must(p.b, rig.CreateTopic(p.b.Context(), adm, rig.Topic{Name: topic, Partitions: partitions, Replicas: rig.DefaultReplicas,
-		Configs: map[string]string{"archive.enable": fmt.Sprint(backedUp)}}))
+		Configs: configs}))
 	p.flood(topic, partitions, int(partitions))
 }
 
@@ -142,7 +148,7 @@ func rateOf(records int, since time.Time) float64 {
 }
 
 // pace produces 15 MB/s and returns the p99 latency in ms. A record's latency is measured from its scheduled send
-// time.
+// time, which is also the record's key.
 func (p producer) pace(topic string, d time.Duration) float64 {
 	const each = time.Second / 15_000
 	var answers sync.WaitGroup
@@ -151,7 +157,8 @@ func (p producer) pace(topic string, d time.Duration) float64 {
 		due := began.Add(time.Duration(i) * each).Truncate(time.Millisecond)
 		time.Sleep(time.Until(due))
 		answers.Add(1)
-		p.cl.Produce(p.b.Context(), &kgo.Record{Topic: topic, Partition: int32(i % partitions), Value: p.value},
+		key := binary.BigEndian.AppendUint64(nil, uint64(due.UnixNano()))
+		p.cl.Produce(p.b.Context(), &kgo.Record{Topic: topic, Partition: int32(i % partitions), Key: key, Value: p.value},
 			func(_ *kgo.Record, err error) {
 				if waits[i] = time.Since(due).Seconds() * 1000; err != nil {
 					p.b.Error(err)
