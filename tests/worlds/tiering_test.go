@@ -51,14 +51,19 @@ func beginTiering(w *world) func() {
 	w.main.createTopic(deadLetters, 1, config.DeadLettersKey, "true")
 
 	t.history.writeRecords(30, dice)
+	t.pruned.writeRecords(30, dice)
 	t.history.load()
 	t.pruned.load()
 	judgeTransactions := t.ledger.loadTransactions("bookkeeper")
-	w.repeat("tiered trims", 8*time.Second, t.trim)
 	w.repeat("tiered probes", time.Second, t.probe)
 	w.repeat("replays", 10*time.Second, t.replay)
 	w.repeat("tiering switches", 10*time.Second, func(dice *rand.Rand) { t.switchOne(others, dice) })
-	t.history.awaitEviction(1, dice) // Otherwise the first faults would meet no evicted record.
+	// Without this wait, the first faults would meet no evicted record.
+	t.history.awaitEviction(1, dice)
+	t.trim(t.pruned.acknowledgedBefore(time.Now())[:10], dice) // Later trims mostly meet a fault, which excuses a stale answer.
+	w.repeat("tiered trims", 8*time.Second, func(dice *rand.Rand) {
+		t.trim(t.pruned.acknowledgedBefore(time.Now().Add(-between(dice, 0, 10*time.Second))), dice)
+	})
 
 	return func() {
 		dice := w.dice("last eviction")
@@ -80,8 +85,8 @@ func beginTiering(w *world) func() {
 
 // trim deletes records of `pruned`, which may or may not be evicted. It checks the log start at once, because retention
 // would soon hide a trim that had no effect.
-func (t *tiering) trim(dice *rand.Rand) {
-	t.trims.trim(t.pruned.acknowledgedBefore(time.Now().Add(-between(dice, 0, 10*time.Second))), dice)
+func (t *tiering) trim(candidates []*entry, dice *rand.Rand) {
+	t.trims.trim(candidates, dice)
 	<-time.After(200 * time.Millisecond)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
