@@ -5,6 +5,7 @@ package cli_test
 import (
 	"io"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,10 +18,14 @@ import (
 type tieredDev struct {
 	t             *testing.T
 	broker, admin string
+	secret        string // secret is the path of the broker secret.
 }
 
 func (d tieredDev) run(input, line string) result {
 	d.t.Helper()
+	if strings.HasPrefix(line, "archive ") {
+		line += " -X broker.secret.file=" + d.secret
+	}
 	return hf(d.t, input, append(strings.Fields(strings.ReplaceAll(line, "'", "")), "-b", d.broker)...)
 }
 
@@ -62,7 +67,7 @@ func TestDev_TheGuideToTieredStorage(t *testing.T) {
 	home, text := t.TempDir(), pages.Guide(t, "tiering.md")
 	dev := startDev(t, home, "--tiered", "--brokers", "1")
 	ready := dev.next("ready").Brokers[0]
-	d := tieredDev{t, ready.Listener, ready.Admin}
+	d := tieredDev{t, ready.Listener, ready.Admin, filepath.Join(home, "holdfast/broker.secret.lock")}
 	d.run("", "topic create orders -p 1").want(t, 0)
 	for _, block := range regexp.MustCompile("(?s)```(sh|text|console)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		switch lines := strings.Split(strings.TrimSpace(block[2]), "\n"); {
