@@ -67,7 +67,7 @@ func TestDev_TheGuideToTieredStorage(t *testing.T) {
 	home, text := t.TempDir(), pages.Guide(t, "tiering.md")
 	dev := startDev(t, home, "--tiered", "--brokers", "1")
 	ready := dev.next("ready").Brokers[0]
-	d := tieredDev{t, ready.Listener, ready.Admin, filepath.Join(home, "holdfast/broker.secret.lock")}
+	d := tieredDev{t, ready.Listener, ready.Admin, filepath.Join(home, "holdfast", "broker.secret")}
 	d.run("", "topic create orders -p 1").want(t, 0)
 	for _, block := range regexp.MustCompile("(?s)```(sh|text|console)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		switch lines := strings.Split(strings.TrimSpace(block[2]), "\n"); {
