@@ -184,7 +184,7 @@ func (c *Continuous) needs(l *layout, isMoving bool) (list []need) {
 		return list
 	}
 	if c.isUnfinished && c.last.kind >= needShare {
-		list = append(list, need{kind: needRest, reason: c.last.reason})
+		list = append(list, need{kind: needRest, reason: "the reassignments of an earlier decision are not finished"})
 	}
 	return append(list, c.history.needs(l)...)
 }
@@ -203,8 +203,12 @@ func (c *Continuous) meet(n need, in Input) Decision {
 		return Decision{Action: ActionNone, Reason: n.reason + ", but no allowed move helps"}
 	}
 	chosen, bytes := l.choose(moves)
-	if len(chosen) == 0 {
-		return Decision{Action: ActionWait, Reason: n.reason + ", but the daily budget of bytes is used up"}
+	// The free moves of a plan fit the layout after its copies. If they were made again and again without the copies,
+	// the leaders would change at almost every check until there is budget.
+	onlyFreeAgain := c.isUnfinished && (n.kind == needRest || n.kind == needShare) && bytes == 0 &&
+		len(chosen) < min(len(moves), choicesMax)
+	if len(chosen) == 0 || onlyFreeAgain {
+		return Decision{Action: ActionWait, Reason: n.reason + ", but too little of the daily budget is left"}
 	}
 	if c.pending = chosen; n.kind >= needShare || !c.isUnfinished {
 		c.last, c.isUnfinished = n, n.kind >= needShare && len(chosen) < len(moves)

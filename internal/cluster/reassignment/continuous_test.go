@@ -171,6 +171,23 @@ func TestContinuous_KeepsTheBudgetAndGoesOnTheNextDay(t *testing.T) {
 	})
 }
 
+func TestContinuous_ChangesNoLeadersWhileItWaitsForBudget(t *testing.T) {
+	scenario(t, "aaaaa", func(c *cluster) {
+		c.threeBusy()
+		c.load(slices.Concat(alike(8, 0, 0, 1, 2, 3), alike(8, 0, 0, 2, 3, 1))...)
+		x, busy := c.switchOn(25*mib), c.partitions()
+		x.wantMoves(time.Hour, "broker 4")
+		x.shape = func() {
+			for n, p := range busy {
+				if c.traffic[idOf(p)].In > 0 {
+					c.traffic[idOf(p)] = reassignment.Rate{In: mib, Out: int64((n+int(x.elapsed/time.Hour))%3) * 2 * mib}
+				}
+			}
+		}
+		x.wantStill(12*time.Hour, reassignment.ActionWait, "an earlier decision are not finished, but too little of the daily budget")
+	})
+}
+
 func TestContinuous_RelievesADiskWithoutTrafficFigures(t *testing.T) {
 	scenario(t, "aaaa", func(c *cluster) {
 		c.threeBusy()
