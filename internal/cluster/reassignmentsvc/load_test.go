@@ -28,12 +28,17 @@ func TestScheduler_ChoosesTheTrafficToPlanWith(t *testing.T) {
 		reported float32 // With 0, no broker reports.
 		want     int64   // With 0, the traffic is unknown.
 	}{
+		{balancing, 0, 0, 0},   // A new controller takes over a balance,
+		{balancing, 0, 50, 50}, // and uses the figures as soon as it has them.
+		{balancing, 0, 70, 50},
 		{idle, 0, 100, 100},
 		{idle, period - 1, 0, 100}, // The last figures replace a late report,
 		{idle, period, 0, 0},       // but not for long.
 		{balancing, period, 200, 200},
 		{balancing, 2 * period, 300, 200}, // A balance keeps its first figures.
 		{idle, 2 * period, 300, 300},
+		{balancing, 4 * period, 0, 0}, // A balance that began without figures keeps the plan that the operator saw.
+		{balancing, 4 * period, 400, 0},
 	} {
 		now, reports := time.Unix(0, 0).Add(step.at), map[kafka.BrokerID]*loadmeter.Report{}
 		if step.reported > 0 {

@@ -32,8 +32,10 @@ type Scheduler struct {
 	completeFigures *datedFigures
 	// balanceTraffic points to the traffic with which the running balance began. It is nil until the first plan.
 	balanceTraffic *reassignment.Traffic
-	continuous     reassignment.Continuous
-	decisions      []reassignment.LoggedDecision // decisions is sorted newest first.
+	// sawNoBalance is false as long as the running balance is one that an earlier controller began.
+	sawNoBalance bool
+	continuous   reassignment.Continuous
+	decisions    []reassignment.LoggedDecision // decisions is sorted newest first.
 }
 
 // View is the state of the cluster as observed by one planning pass.
@@ -60,7 +62,7 @@ func (c *Scheduler) Observe(image *meta.Image, settings config.Growth, now time.
 	}
 	c.fencedSince = fenced
 	if !image.IsBalancing() {
-		c.arrived, c.balanceTraffic = nil, nil
+		c.arrived, c.balanceTraffic, c.sawNoBalance = nil, nil, true
 	}
 	return reassignment.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.progress.Stalls(),
 		Continuous: c.continuousInput(image, settings, now)}
@@ -81,7 +83,9 @@ func planOf(in reassignment.Input) *reassignment.Plan {
 func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller.Command) {
 	c.progress = c.progress.After(plan, s.Now)
 	c.plan, c.planExpiry = plan, s.Now.Add(planTTL(s.Image))
-	if plan != nil && s.Image.IsBalancing() && plan.WaitsFor == kafka.NoBroker {
+	// A change of controller usually comes with a restart, after which the traffic is unknown for some minutes. A
+	// balance that this controller has taken over must not ignore the traffic for all of its remaining hours.
+	if plan != nil && s.Image.IsBalancing() && plan.WaitsFor == kafka.NoBroker && (s.Traffic != nil || c.sawNoBalance) {
 		c.balanceTraffic = new(s.Traffic)
 	}
 	var cramped map[kafka.BrokerID]int64
