@@ -34,6 +34,10 @@ func trafficText(s reassignment.Status) string {
 	rate := func(now, after int64) string { return changeText(s, display.RateText(now), display.RateText(after)) }
 	var grid [][]any
 	for _, b := range s.Brokers {
+		if b.State != stateUp {
+			grid = append(grid, []any{fmt.Sprint(b.ID), "?", "?", "?"})
+			continue
+		}
 		grid = append(grid, []any{fmt.Sprint(b.ID), rate(b.Now.WriteRate, b.After.WriteRate), rate(b.Now.LeaderIn, b.After.LeaderIn),
 			rate(b.Now.LeaderOut, b.After.LeaderOut)})
 	}
@@ -46,7 +50,7 @@ func hotText(s reassignment.Status, shown int) string {
 	for _, h := range s.Hot[:min(len(s.Hot), shown)] {
 		grid = append(grid, []any{h.Place.String(), display.RateText(h.In), display.RateText(h.Out), h.Reason})
 	}
-	return gridText([]any{"HOT PARTITION", "IN", "OUT", "WHY IT STAYS"}, grid, len(s.Hot))
+	return gridText([]any{"HOT PARTITION", "IN", "OUT", "PROBLEM"}, grid, len(s.Hot))
 }
 
 // continuousLines describes the state of continuous balancing, with its latest decisions.

@@ -27,3 +27,11 @@ func TestMovesText_ShowsTheLoadBeforeAndAfter(t *testing.T) {
 		t.Errorf("the plan of an older controller has figures that it did not report: %s", text)
 	}
 }
+
+func TestMovesText_ShowsNoTrafficForABrokerThatIsDown(t *testing.T) {
+	b := reassignment.BrokerStatus{ID: 4, State: "down", Now: reassignment.BrokerLoad{WriteRate: 1 << 20}}
+	s := reassignment.Status{TrafficKnown: true, Brokers: []reassignment.BrokerStatus{b}, Continuous: &reassignment.ContinuousStatus{}}
+	if text := strings.Join(strings.Fields(trafficText(s)), " "); !strings.HasSuffix(text, "4 ? ? ?") {
+		t.Errorf("a broker that is down is shown with traffic: %s", text)
+	}
+}
