@@ -15,7 +15,8 @@ func TestMovesText_ShowsTheLoadBeforeAndAfter(t *testing.T) {
 		Continuous: &reassignment.ContinuousStatus{},
 		Hot:        []reassignment.HotStatus{{Place: reassignment.Place{Topic: "clicks", Partition: 3}, In: 2048, Reason: "too busy"}}}
 	text := strings.Join(strings.Fields(brokerTableText(s)+" "+trafficText(s)+" "+hotText(s, 1)), " ")
-	for _, want := range []string{"10% -> 45%", "4 0 B/s -> 3.0 MiB/s 0 B/s -> 1.0 MiB/s 5 B/s", "clicks/3 2.0 KiB/s 0 B/s too busy"} {
+	for _, want := range []string{"10% -> 45%", "4 0 B/s -> 3.0 MiB/s 0 B/s -> 1.0 MiB/s 5 B/s",
+		"PROBLEM clicks/3 2.0 KiB/s 0 B/s too busy"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in %s", want, text)
 		}

@@ -189,8 +189,12 @@ func (a *App) addSecretHint(err error) error {
 	if f, ok := errors.AsType[*failure.Failure](err); ok && f.Fix != "" {
 		login, err = f.Fix+"\nOr", f.Err
 	}
+	otherFile := ""
+	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); refused {
+		otherFile = "\n-X broker.secret.file=FILE or HOLDFAST_BROKER_SECRET_FILE names the file that the broker uses."
+	}
 	return failure.WithFix(err, "%s run the command on a broker's machine as somebody who can read the\nbroker's secret. "+
-		"That was no login here: %v.", login, a.operatorErr)
+		"The login with the secret has failed: %v.%s", login, a.operatorErr, otherFile)
 }
 
 // ConnectAsOperator connects with the broker secret, and only to brokers on this machine. The local broker forwards

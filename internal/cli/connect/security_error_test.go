@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/security/client"
 )
 
@@ -16,5 +19,14 @@ func TestIsSecurityError_CountsALoginThatCannotBeSigned(t *testing.T) {
 	}
 	if IsSecurityError(io.EOF) {
 		t.Error("a closed connection counts as a security error")
+	}
+}
+
+// After `holdfast dev`, the user has a secret that other clusters refuse.
+func TestSecretHint_SaysHowToNameAnotherFile(t *testing.T) {
+	a := &App{operatorErr: &ops.BrokerError{}}
+	f, _ := errors.AsType[*failure.Failure](a.addSecretHint(io.EOF))
+	if f == nil || !strings.Contains(f.Fix, "-X broker.secret.file=FILE") {
+		t.Errorf("%#v does not say how to name the secret", f)
 	}
 }

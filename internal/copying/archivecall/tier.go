@@ -19,7 +19,8 @@ type TieredPartition struct {
 	// IsAttached is true if the evicted records are read from a restore point of an archive that the cluster does not own.
 	IsAttached bool `json:"attached,omitzero"`
 	// WaitingBytes is the size of the segments that exceed the local retention and may not be evicted yet. WaitsFor says
-	// why they may not, or why the partition evicts nothing at all. Only the leader sets these fields.
+	// why they may not, why the partition evicts nothing at all, or that a retention check is awaited. Only the leader
+	// sets these fields.
 	WaitingBytes int64  `json:"waiting_bytes"`
 	WaitsFor     string `json:"waits_for,omitzero"`
 }

@@ -104,7 +104,7 @@ func BytesText(n int64) string {
 	}
 	f, units := float64(n), []string{"KiB", "MiB", "GiB", "TiB", "PiB"}
 	i := -1
-	for f >= step && i+1 < len(units) {
+	for f >= step-0.05 && i+1 < len(units) { // 1023.95 and above would be printed as 1024.0.
 		f /= step
 		i++
 	}

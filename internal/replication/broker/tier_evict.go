@@ -17,7 +17,7 @@ type Eviction struct {
 	// local retention is then unlimited.
 	Bytes int64
 	// WaitsFor says why those segments may not be evicted. It is also set if Bytes is 0, provided that the
-	// partition may evict nothing at all.
+	// partition may evict nothing at all, or that a retention check has yet to roll or evict a segment.
 	WaitsFor string
 }
 
@@ -36,7 +36,15 @@ func (b *Broker) Eviction(p *partition.Partition) Eviction {
 	if _, allowed := p.Tiered().Due(now, limit); allowed < due {
 		return Eviction{Bytes: due - allowed, WaitsFor: why}
 	}
-	return Eviction{}
+	isRollDue := p.Tiered().IsRollDue(now)
+	switch {
+	case due == 0 && !isRollDue:
+		return Eviction{}
+	case due == 0 && limit < p.Offsets().LogEnd: // Rolling the active segment would not be enough.
+		return Eviction{WaitsFor: why}
+	}
+	return Eviction{WaitsFor: fmt.Sprintf("for the next retention check, which runs every %v (log.retention.check.interval.ms)",
+		b.Settings().RetentionCheckInterval)}
 }
 
 // evictionLimit returns the offset below which a partition may evict now, and why it may not evict more.
@@ -49,7 +57,7 @@ func (b *Broker) evictionLimit(image *meta.Image, id kafka.TopicIDPartition) (li
 		return r.From, fmt.Sprintf("the mirror's records from offset %d on could not be compared with the source", r.From)
 	}
 	if m := image.Manifest(id); m.End <= tier.Evictable {
-		return tier.Evictable, fmt.Sprintf("the records from offset %d on are not uploaded yet", tier.Evictable)
+		return tier.Evictable, fmt.Sprintf("the records from offset %d on are not in a restore point yet", tier.Evictable)
 	}
 	return tier.Evictable, fmt.Sprintf("the records from offset %d on are not read back from the store yet", tier.Evictable)
 }

@@ -99,6 +99,29 @@ func TestTier_EvictionSaysWhatItWaitsFor(t *testing.T) {
 	})
 }
 
+func TestTier_EvictionSaysWhatItWaitsForBetweenTwoChecks(t *testing.T) {
+	inBubble(t, func(r *rig) {
+		id, topic := r.onlyReplica(), meta.TopicResource("t")
+		want := func(why string) {
+			t.Helper()
+			got := r.Eviction(r.partition(id))
+			if got.Bytes != 0 || (got.WaitsFor == "") != (why == "") || !strings.Contains(got.WaitsFor, why) {
+				t.Errorf("%+v, want no bytes and the reason %q", got, why)
+			}
+		}
+		r.write(&meta.Archive{ID: "00000000000000a1", Generation: 1, Claim: 1, Ownership: meta.Owner, NextPoint: 1},
+			&meta.Manifest{ID: id, Version: 1, Size: 1, State: meta.Following, End: 12, OldestAge: 1}, &meta.Tier{ID: id, Evictable: 12},
+			&meta.Config{Resource: topic, Key: config.RemoteStorageKey, Value: new("true")},
+			&meta.Config{Resource: topic, Key: config.LocalRetentionMsKey, Value: new("1000")})
+		want("next retention check")
+		r.settle(10 * time.Minute)
+		want("")
+		r.produce(id, 10)
+		r.settle(2 * time.Second)
+		want("from offset 12 on are not in a restore point")
+	})
+}
+
 func TestTier_AnAttachedHistoryMovesTheLeadersLog(t *testing.T) {
 	inBubble(t, func(r *rig) {
 		id := r.create("t", "1", self)

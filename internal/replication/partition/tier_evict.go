@@ -26,6 +26,11 @@ func (t Tiered) Due(now kafka.Timestamp, below kafka.Offset) (end kafka.Offset, 
 	return t.p.log.DueForEviction(t.localRetention(), now, min(below, o.HighWatermark))
 }
 
+// IsRollDue reports whether the active segment has records beyond local.retention.ms, so that a retention check rolls it.
+func (t Tiered) IsRollDue(now kafka.Timestamp) bool {
+	return t.p.log.IsRollDue(t.localRetention(), now)
+}
+
 // Evict deletes a leader's oldest segments that exceed the local retention at a confirmed time, up to the offset
 // `below` and never beyond Tier.Evictable. Clients lose no record by that, so retention.groups does not apply, and the
 // listener is not told. Followers follow the new local start. Evict blocks on disk I/O.

@@ -40,17 +40,21 @@ func (l *Log) DueForEviction(r LocalRetention, now kafka.Timestamp, below kafka.
 // RollForEviction rolls the active segment if its first append is older than local.retention.ms. With the default
 // segment.ms of a week, a slow partition would otherwise evict nothing. Only the log's writer may call it.
 func (l *Log) RollForEviction(r LocalRetention, now kafka.Timestamp) error {
-	if r.Ms < 0 {
-		return nil
-	}
-	l.mu.Lock()
-	s := l.activeLocked()
-	isDue := s.size > 0 && s.oldLocked(&Config{SegmentMs: max(r.Ms, 1)}, now)
-	l.mu.Unlock()
-	if !isDue || !l.files.mayRoll() {
+	if !l.IsRollDue(r, now) || !l.files.mayRoll() {
 		return nil
 	}
 	return l.Roll()
+}
+
+// IsRollDue reports whether the first append to the active segment is older than local.retention.ms.
+func (l *Log) IsRollDue(r LocalRetention, now kafka.Timestamp) bool {
+	if r.Ms < 0 {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.activeLocked()
+	return s.size > 0 && s.oldLocked(&Config{SegmentMs: max(r.Ms, 1)}, now)
 }
 
 // BytesFrom estimates the size of the records at and above an offset. A segment that contains the offset counts in
