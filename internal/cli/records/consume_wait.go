@@ -152,8 +152,8 @@ func (p *presence) watch(ctx context.Context, a *app) {
 		case refusal == "":
 			refusal = p.refusal()
 			if strings.HasPrefix(refusal, kerr.KafkaStorageError.Message) {
-				a.Talk("waiting: a broker cannot read the next records of %s from its disk until they are repaired or given up; "+
-					"`holdfast cluster health` says more", strings.Trim(refusal[len(kerr.KafkaStorageError.Message):], "{}"))
+				a.Talk("waiting: a broker cannot read the next records of %s from its disk, or from the store of a tiered topic; "+
+					"trying again (`holdfast cluster health` says why)", strings.Trim(refusal[len(kerr.KafkaStorageError.Message):], "{}"))
 			} else {
 				a.Talk("waiting for %s: it answers %s; trying again (`holdfast cluster health` may say why)", p.why.where(), refusal)
 			}

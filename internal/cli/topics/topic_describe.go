@@ -140,11 +140,14 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 		}
 	}
 	var unknown missingInfo
-	list, err := a.withOffsets(ctx, adm, names, details, &unknown)
-	if err != nil {
-		return err
+	list := make([]DescribedTopic, len(names))
+	for i, name := range names {
+		list[i] = DescribeTopic(details[name], nil, nil)
 	}
 	if err := describeSettings(ctx, adm, list, o.all, &unknown); err != nil {
+		return err
+	}
+	if err := a.describeOffsets(ctx, adm, list, details, &unknown); err != nil {
 		return err
 	}
 	unknown.addSizes(list, Sizes(ctx, adm, list))
@@ -244,15 +247,12 @@ func knownFromBefore(ctx context.Context, open []ops.Door) string {
 	return healthcheck.NoController(brokers)
 }
 
-// withOffsets describes the topics with the first and the last offset of every partition, and the rate of the last minute.
+// describeOffsets adds the first and the last offset of every partition, and the rate of the last minute.
 // The questions go at once, or a leader that does not answer the first would leave no time for the others.
-func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string, details kadm.TopicDetails, unknown *missingInfo) (
-	[]DescribedTopic, error) {
-	partitions := 0
-	for _, d := range details {
-		partitions += len(d.Partitions)
-	}
-	short, cancel := context.WithTimeout(ctx, scaledTimeout(position.OffsetsMax, partitions))
+func (a *App) describeOffsets(ctx context.Context, adm *kadm.Client, list []DescribedTopic, details kadm.TopicDetails,
+	unknown *missingInfo) error {
+	names := namesOf(list)
+	short, cancel := context.WithTimeout(ctx, scaledTimeout(position.OffsetsMax, partitionsOf(list)))
 	defer cancel()
 	var starts, ends, recent kadm.ListedOffsets
 	var failed [2]error
@@ -261,22 +261,21 @@ func (a *App) withOffsets(ctx context.Context, adm *kadm.Client, names []string,
 	var arrivals ops.Reassignments
 	all.Go(func() { arrivals = ops.ReassignmentsIn(short, a.Client, details.Sorted()...) })
 	all.Go(func() { starts, failed[0] = adm.ListStartOffsets(short, names...) })
-	all.Go(func() { recent, _ = adm.ListOffsetsAfterMilli(short, since, names...) })
+	all.Go(func() { recent = offsetsSince(short, a.Conn, list, since) })
 	all.Go(func() { ends, failed[1] = adm.ListEndOffsets(short, names...) })
 	all.Wait()
 	for _, err := range failed {
 		if _, partly := errors.AsType[*kadm.ShardErrors](err); err != nil && !partly && short.Err() == nil {
-			return nil, err
+			return err
 		}
 	}
-	list := make([]DescribedTopic, len(names))
 	for i, name := range names {
-		list[i] = DescribeTopic(details[name], starts, ends)
+		list[i].Partitions = DescribeTopic(details[name], starts, ends).Partitions
 		list[i].ReplicationFactor = arrivals.ReplicationFactor(details[name])
 		list[i].rateOf(recent)
 	}
 	unknown.addOffsets(list, recent)
-	return list, ctx.Err()
+	return ctx.Err()
 }
 
 func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) DescribedTopic {

@@ -1,12 +1,41 @@
 package topics
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 )
+
+// offsetsSince looks up the first offset at or after a time in each partition, and omits the partitions that get no
+// answer. In a tiered topic, that look-up waits for the store, and a broker answers the requests of a connection in order.
+// The look-up therefore gets connections of its own, so that a failing store delays no other answer.
+func offsetsSince(ctx context.Context, conn *ops.Conn, list []DescribedTopic, ms int64) kadm.ListedOffsets {
+	cl := conn.Client
+	if slices.ContainsFunc(list, DescribedTopic.mayBeTiered) {
+		c, err := conn.CurrentConfig()
+		if err != nil {
+			return nil
+		}
+		if cl, _, err = c.NewClient(conn.Clock); err != nil {
+			return nil
+		}
+		defer cl.Close()
+	}
+	found, _ := kadm.NewClient(cl).ListOffsetsAfterMilli(ctx, ms, namesOf(list)...)
+	return found
+}
+
+// mayBeTiered reports whether the topic sets remote.storage.enable. Evicted records remain after a change to false.
+func (t DescribedTopic) mayBeTiered() bool {
+	return slices.ContainsFunc(t.Configs, func(c describedConfig) bool { return c.Key == config.RemoteStorageKey && c.Source != "default" })
+}
 
 // printTier shows which offsets of a tiered topic are on the leaders' disks, which are in the store, and what eviction
 // waits for. It prints nothing for other topics.
