@@ -17,7 +17,7 @@ import (
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
 	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.ProducerFindings),
-		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
+		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(c.Topics), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
 	sum := newMarginAccumulator()
 	for i := range c.Topics {
@@ -142,10 +142,13 @@ func (a *assessment) hasRacks() bool {
 	return len(a.members.where(func(m Member) bool { return m.Rack != "" })) > 0
 }
 
-func (a *assessment) assumed() []string {
+func (a *assessment) assumed(topics []Topic) []string {
 	list := []string{"disks keep what they have synced", "brokers with different host names are on different machines"}
 	if !a.hasRacks() {
 		list = append(list, "hosts fail one by one (broker.rack names those that do not)")
+	}
+	if slices.ContainsFunc(topics, func(t Topic) bool { return t.IsTiered }) {
+		list = append(list, "the store keeps the evicted records of tiered topics, of which it has the only copy")
 	}
 	return list
 }

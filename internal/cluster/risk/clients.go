@@ -104,12 +104,13 @@ const warningAt = 0.8
 func AgeOfWarning(retentionMs int64) int64 { return int64(warningAt * float64(retentionMs)) }
 
 // unreadBytes estimates the bytes that the group has not committed yet, assuming that all records of the partition
-// have the same size.
-func (r GroupPosition) unreadBytes() float64 {
+// have the same size. The size on the disks omits evicted records, which retention.bytes counts.
+func (r GroupPosition) unreadBytes(t *Topic) float64 {
 	if r.End <= r.Start {
 		return 0
 	}
-	return float64(r.Bytes) * float64(r.End-max(r.Committed, r.Start)) / float64(r.End-r.Start)
+	unread := float64(r.End - max(r.Committed, r.Start))
+	return max(float64(r.Bytes)*unread/float64(r.End-r.Start), t.StoredBytesPerOffset*unread)
 }
 
 func (r GroupPosition) isNearAgeLimit(t *Topic) bool {
@@ -117,7 +118,7 @@ func (r GroupPosition) isNearAgeLimit(t *Topic) bool {
 }
 
 func (r GroupPosition) isNearSizeLimit(t *Topic) bool {
-	return t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes)
+	return t.RetentionBytes >= 0 && r.unreadBytes(t) > warningAt*float64(t.RetentionBytes)
 }
 
 // retention holds values for retention.ms and retention.bytes.
@@ -132,7 +133,7 @@ func suggestedRetention(t *Topic) retention {
 			keep.ms = max(keep.ms, r.Oldest.Milliseconds())
 		}
 		if r.isNearSizeLimit(t) {
-			keep.bytes = max(keep.bytes, r.Bytes)
+			keep.bytes = max(keep.bytes, r.Bytes, int64(r.unreadBytes(t)))
 		}
 	}
 	return retention{twice(keep.ms), twice(keep.bytes)}

@@ -64,6 +64,10 @@ type Topic struct {
 	// RetentionMs and RetentionBytes are the retention limits, with -1 for unlimited. They are needed only to
 	// assess the groups in Readers.
 	RetentionMs, RetentionBytes int64
+	// IsTiered is true if the store may have the only copy of old records. StoredBytesPerOffset is the average size of
+	// a record in the store, or 0 if it is unknown.
+	IsTiered             bool
+	StoredBytesPerOffset float64
 	// Waiting describes how retention waits for consumer groups. It is nil if that is unknown or the cluster does
 	// not support it.
 	Waiting *GroupRetention

@@ -2,10 +2,23 @@ package doctor
 
 import (
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/trouble"
 )
+
+// addTiers marks the tiered topics. `tiered` may also have a deleted topic with the name of a live topic.
+func addTiers(c *risk.Cluster, tiered map[string]archivecall.TieredTopic) {
+	topics := byName(c.Topics)
+	for _, x := range tiered {
+		if t := topics[x.Topic]; t != nil && !x.IsDeleted {
+			if t.IsTiered = true; x.StoredOffsets > 0 {
+				t.StoredBytesPerOffset = float64(x.StoredBytes) / float64(x.StoredOffsets)
+			}
+		}
+	}
+}
 
 // addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
 // destroy them together with a replica.
@@ -29,6 +42,8 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.TierEvictionStuck, "tiered topics fill the disks"
 		case x.Cause == archivestatus.TierUnreadable:
 			f.Cause, f.What = risk.TierUnreadable, "consumers cannot read old records of tiered topics"
+		case x.Cause == archivestatus.EvictedLost:
+			f.Cause, f.What = risk.TierUnreadable, "acknowledged records of tiered topics are lost, unless their objects are put back"
 		case x.Cause == archivestatus.TierNearLimit:
 			f.Cause, f.What = risk.TierNearLimit, "a tiered partition will stop evicting, and fill the disks"
 		case x.Cause == archivestatus.NeverEvicts:

@@ -27,6 +27,7 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	addWriters(ctx, s.AdminEndpoints(), &facts)
 	if !s.Foreign {
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
+		addTiers(&facts, ops.TieredTopics(ctx, a))
 	}
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,30 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 		}
 		if severity != c.severity || doctor != c.doctor || !strings.Contains(says, c.says) {
 			t.Errorf("%+v: got %s, %s: %s", c, severity, doctor, says)
+		}
+	}
+}
+
+func TestTiering_ALostObjectIsMoreThanALateBackup(t *testing.T) {
+	var c risk.Cluster
+	addBackups(&c, []archivestatus.Finding{{Cause: archivestatus.EvictedLost}}, nil)
+	if f := c.BackupFindings[0]; f.Cause != risk.TierUnreadable || !strings.Contains(f.What, "are lost") {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestTiering_DoctorCountsEvictedRecords(t *testing.T) {
+	for _, isDeleted := range []bool{false, true} {
+		// The disks are empty, and the group has not read 9,000 of the 10,000 bytes that retention keeps.
+		c := risk.Cluster{Topics: []risk.Topic{{Name: "orders", RetentionMs: -1, RetentionBytes: 10_000,
+			Readers: []risk.GroupPosition{{Group: "away", Committed: 100, End: 1000}}}}}
+		addTiers(&c, map[string]archivecall.TieredTopic{
+			"id": {Topic: "orders", IsDeleted: isDeleted, StoredBytes: 10_000, StoredOffsets: 1000}})
+		report := fmt.Sprintf("%+v", risk.Assess(c))
+		for _, text := range []string{"of retention.bytes", "the store keeps the evicted records"} {
+			if strings.Contains(report, text) == isDeleted {
+				t.Errorf("deleted: %v; %q in %s", isDeleted, text, report)
+			}
 		}
 	}
 }
