@@ -24,7 +24,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer s.reads.cancelParked()
 	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
 	for s.o.Quorum.Image().Archive() == nil {
-		s.endTiers(ctx) // A restored topic can be tiered in a cluster without an archive.
+		s.endTiers(ctx)   // A restored topic can be tiered in a cluster without an archive.
 		s.tiers.poll(ctx) // A cluster without an archive may have attached topics.
 		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, pollInterval), nil) {
 			return

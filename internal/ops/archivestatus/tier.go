@@ -74,7 +74,7 @@ func stuckFinding(b archivecall.BrokerStatus) Finding {
 	f := Finding{Severity: trouble.Warning, Cause: EvictionStuck,
 		Text: fmt.Sprintf("broker %d: eviction has been stuck for %s in %s", b.Broker, ageText(w.StuckFor),
 			partitionsText(w.Stuck, w.StuckCount)),
-		Fix:  "No record is lost, but a full disk refuses writes. `holdfast archive status` shows what delays uploads and reading back."}
+		Fix: "No record is lost, but a full disk refuses writes. `holdfast archive status` shows what delays uploads and reading back."}
 	if w.FullIn > 0 {
 		f.Text += "; at the present rate, the broker's disk is full in " + longText(w.FullIn)
 	}
