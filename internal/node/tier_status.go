@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -39,9 +40,21 @@ func (n *Node) tieredPartition(p *partition.Partition) *archivecall.TieredPartit
 		t.WaitsFor = noLocalRetention
 	default:
 		e := n.broker.Eviction(p)
-		t.WaitingBytes, t.WaitsFor = e.Bytes, e.WaitsFor
+		t.WaitingBytes, t.WaitsFor = e.Bytes, waitText(e.WaitsFor, o.LogStart >= o.LogEnd, n.archiver.IsStoreFailing())
 	}
 	return t
+}
+
+// waitText corrects the reason why eviction waits with two facts that the metadata lacks: an empty partition has nothing
+// to upload, and the store may be failing.
+func waitText(why string, isEmpty, isStoreFailing bool) string {
+	switch {
+	case why == "", isEmpty && strings.HasSuffix(why, "are uploaded yet"):
+		return ""
+	case isStoreFailing:
+		return "the leader cannot use the store (see `holdfast archive status`); " + why
+	}
+	return why
 }
 
 // neverEvicts reports whether tiering is on, but has no local retention. A pause of deletion hides the retention.

@@ -27,3 +27,22 @@ func TestEvictionWatch_AWaitEndsWithProgress_AndTheDiskFillsAtItsRecentRate(t *t
 		t.Errorf("the limits are %v and %v", late, soon)
 	}
 }
+
+func TestWaitText_KnowsOfEmptyPartitionsAndOutages(t *testing.T) {
+	const notUploaded, paused = "no records of the partition are uploaded yet", "deletion is paused"
+	for _, c := range []struct {
+		why                string
+		isEmpty, isFailing bool
+		want               string
+	}{
+		{notUploaded, true, true, ""},
+		{notUploaded, false, false, notUploaded},
+		{paused, true, false, paused},
+		{"", false, true, ""},
+		{notUploaded, false, true, "the leader cannot use the store (see `holdfast archive status`); " + notUploaded},
+	} {
+		if got := waitText(c.why, c.isEmpty, c.isFailing); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -115,6 +115,9 @@ func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	}
 	if r.Unread > 0 {
 		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)
+		if r.NextPercent == 0 && r.Settle > 0 {
+			p.Line("With tiered topics, a point is read back only when it is %s old (archive.settle.ms).", durationText(r.Settle))
+		}
 	}
 	if r.ScrubAge != archivecall.Never {
 		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ScrubAge))

@@ -80,12 +80,38 @@ func (a *app) lossListCommand() *cobra.Command {
 // warnOfStaleOffsets warns about the effect on consumers' offsets if the entries include data loss or a deleted
 // topic. The user may not have seen that warning, if no Holdfast command caused the entry.
 func warnOfStaleOffsets(a *app, entries []admin.Incident) {
-	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Loss }) {
+	if mayReuseOffsets(entries) {
 		a.Talk("%s", healthcheck.PositionsAfterLoss)
 	}
 	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Cause == meta.TopicDeleted.String() }) {
 		a.Talk("%s", healthcheck.PositionsAfterDeletion)
 	}
+}
+
+// evictedLossReason is part of the reason that controller.NoteEvictedDamage gives a lost object of a tiered partition.
+const evictedLossReason = "objects of the archive with evicted records"
+
+// mayReuseOffsets reports whether new records may get the offsets of a loss among the entries. The offsets of lost
+// evicted records are never used again, even after an operator has given the records up.
+func mayReuseOffsets(entries []admin.Incident) bool {
+	isEvicted := func(x admin.Incident) bool {
+		return x.Cause == meta.RecordsLost.String() && strings.HasPrefix(x.Reason, evictedLossReason)
+	}
+	var evicted []admin.IncidentRange
+	for _, x := range entries {
+		if isEvicted(x) {
+			evicted = append(evicted, x.Ranges...)
+		}
+	}
+	isElsewhere := func(r admin.IncidentRange) bool {
+		return !slices.ContainsFunc(evicted, func(e admin.IncidentRange) bool { return e.Topic == r.Topic && e.Partition == r.Partition })
+	}
+	return slices.ContainsFunc(entries, func(x admin.Incident) bool {
+		if x.Cause == meta.RecordsDeclaredLost.String() && len(x.Ranges) > 0 {
+			return slices.ContainsFunc(x.Ranges, isElsewhere)
+		}
+		return x.Loss && !isEvicted(x)
+	})
 }
 
 // lossAccept holds the arguments and flags of `loss accept`.

@@ -37,5 +37,6 @@
 //	topic_recover.go           topic recover: partitions without a leader
 //	topic_given_up.go          topic describe: the records that a recovery recorded as lost
 //	topic_goon.go              topic recover: partitions that lack records
+//	topic_leader_racks.go      the warning about racks in leader.racks that no broker has
 //	topic_few_replicas.go      warnings about topics with too few replicas
 package topics

@@ -170,6 +170,7 @@ func (a *App) topicCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME...", Short: "Create topics", Args: command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast topic create orders -p 6\n" +
 			"  holdfast topic create audit -p 1 --set retention.ms=-1 --set acks.policy=reject\n" +
+			"  holdfast topic create events --set remote.storage.enable=true --set local.retention.ms=1d --set retention.ms=365d\n" +
 			"  holdfast topic create orders --if-not-exists",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.createTopics(ctx, adm, args, o) })
@@ -191,6 +192,7 @@ func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string
 		return err
 	}
 	a.warnCosts(settings)
+	a.warnUnknownRacks(ctx, settings)
 	warner := replicationWarner{a: a}
 	create := adm.CreateTopics
 	done := "created"

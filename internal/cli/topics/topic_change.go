@@ -116,6 +116,7 @@ func alterAlso(changes []kadm.AlterConfig, c kadm.AlterConfig) []kadm.AlterConfi
 func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter, changes []kadm.AlterConfig) error {
 	settings, _ := settingFlags(o.Set) // checked before
 	a.warnCosts(settings)
+	a.warnUnknownRacks(ctx, settings)
 	done := "altered"
 	alter, grow := adm.AlterTopicConfigs, adm.UpdatePartitions
 	if o.dryRun {

@@ -16,7 +16,7 @@ import (
 // modify `c`.
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
-	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.ProducerFindings),
+	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.TierFindings, c.ProducerFindings),
 		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(c.Topics), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
 	sum := newMarginAccumulator()
@@ -90,6 +90,7 @@ type assessment struct {
 	// unknown.
 	majority        *Failure
 	clusterFindings []Finding // clusterFindings holds the findings that apply to every topic.
+	tierFindings    []Finding // tierFindings holds the findings that apply to every tiered topic.
 	voterFindings   []Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
 	unknown         []string
 
@@ -120,6 +121,7 @@ func newAssessment(c Cluster) *assessment {
 		a.domains = append(a.domains, p)
 	}
 	a.clusterFindings = append(a.clusterFindings, c.BackupFindings...)
+	a.tierFindings = c.TierFindings
 	a.clusterFindings = append(a.clusterFindings, a.members.connectionFindings()...)
 	a.noteUnknownDomains()
 	a.assessVoters(c.NoController)
@@ -252,6 +254,9 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 		missedFindings(t), shareGroupFindings(t), t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.voterFindings...)
+	}
+	if t.IsTiered {
+		r.Findings = append(r.Findings, a.tierFindings...)
 	}
 	r.Findings = append(r.Findings, a.floorFindings(t)...)
 	r.Advice = shareGroupAdvice(t)

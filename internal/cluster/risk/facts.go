@@ -27,6 +27,8 @@ type Cluster struct {
 	UnknownOfClients []string
 	// BackupFindings holds the findings about the backup archive, which apply to every topic.
 	BackupFindings []Finding
+	// TierFindings holds the findings that apply to every tiered topic, and to no other topic.
+	TierFindings []Finding
 	// ProducerFindings holds the findings about clients whose topic is unknown, deleted or missing. They
 	// do not affect any topic's level.
 	ProducerFindings []Finding

@@ -136,6 +136,13 @@ func (r *storeMonitor) fail(ctx context.Context, err error, ofUpload bool) {
 	r.failures++
 }
 
+// IsStoreFailing reports whether this broker's latest attempt to use the store has failed.
+func (s *Service) IsStoreFailing() bool {
+	s.monitor.mu.Lock()
+	defer s.monitor.mu.Unlock()
+	return s.monitor.lastError != nil
+}
+
 func (r *storeMonitor) isFull() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -44,6 +44,9 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.TierUnreadable, "consumers cannot read old records of tiered topics"
 		case x.Cause == archivestatus.EvictedLost:
 			f.Cause, f.What = risk.TierUnreadable, "acknowledged records of tiered topics are lost, unless their objects are put back"
+			f.Level = risk.CanLose
+			c.TierFindings = append(c.TierFindings, f)
+			continue
 		case x.Cause == archivestatus.TierNearLimit:
 			f.Cause, f.What = risk.TierNearLimit, "a tiered partition will stop evicting, and fill the disks"
 		case x.Cause == archivestatus.NeverEvicts:

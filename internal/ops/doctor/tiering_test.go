@@ -48,7 +48,7 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 func TestTiering_ALostObjectIsMoreThanALateBackup(t *testing.T) {
 	var c risk.Cluster
 	addBackups(&c, []archivestatus.Finding{{Cause: archivestatus.EvictedLost}}, nil)
-	if f := c.BackupFindings[0]; f.Cause != risk.TierUnreadable || !strings.Contains(f.What, "are lost") {
+	if f := c.TierFindings[0]; f.Level != risk.CanLose || f.Cause != risk.TierUnreadable || !strings.Contains(f.What, "are lost") {
 		t.Errorf("%+v", f)
 	}
 }

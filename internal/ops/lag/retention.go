@@ -55,16 +55,35 @@ func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int
 	m := s.fetchLogOffsets(ctx, []string{topic.Name})
 	var partitions kadm.TopicsSet
 	partitions.Add(topic.Name, slices.Collect(maps.Keys(m.ends[topic.Name]))...)
+	evicted := s.evictedBytes(ctx, topic.Name, m.starts)
 	brokers, _ := adm.DescribeAllLogDirs(ctx, partitions)
 	brokers.Each(func(dir kadm.DescribedLogDir) {
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
 			start, hasStart := m.starts.Lookup(p.Topic, p.Partition)
 			end, hasEnd := m.ends.Lookup(p.Topic, p.Partition)
-			if hasStart && hasEnd && start.Err == nil && end.Err == nil && p.Size > limit {
-				over := float64(p.Size-limit) / float64(p.Size)
+			if size := p.Size + evicted[p.Partition]; hasStart && hasEnd && start.Err == nil && end.Err == nil && size > limit {
+				over := float64(size-limit) / float64(size)
 				kept[p.Partition] = max(kept[p.Partition], start.Offset+int64(over*float64(end.Offset-start.Offset)))
 			}
 		})
 	})
 	return kept
+}
+
+// evictedBytes estimates the size of each partition's evicted records, which retention.bytes also counts. It omits the
+// partitions for which that size is not known.
+func (s Source) evictedBytes(ctx context.Context, topic string, starts kadm.ListedOffsets) map[int32]int64 {
+	bytes := map[int32]int64{}
+	for _, tiered := range ops.TieredTopics(ctx, s.Conn) {
+		if tiered.Topic != topic || tiered.IsDeleted {
+			continue
+		}
+		locals, _ := s.admin().ListLocalLogStartOffsets(ctx, topic)
+		locals.Each(func(local kadm.ListedOffset) {
+			if start, has := starts.Lookup(topic, local.Partition); has && start.Err == nil && local.Err == nil {
+				bytes[local.Partition] = tiered.BytesOf(max(0, local.Offset-start.Offset))
+			}
+		})
+	}
+	return bytes
 }

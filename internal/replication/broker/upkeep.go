@@ -86,14 +86,20 @@ func (b *Broker) expire(ctx context.Context, at kafka.Timestamp, due []expiring,
 	}
 }
 
+// isEviction reports whether clients can still read the records of a deleted segment from the store. A follower evicts
+// by following its leader's local start, so its log gives the same reason as for a trim.
+func isEviction(d log.Deleted, t partition.Tier) bool {
+	return d.Reason == log.Evicted || d.Reason == log.BelowStart && t.Start < d.End && d.End <= t.Evictable
+}
+
 func (b *Broker) sayUpkeep(p *partition.Partition, done partition.Upkeep, err error) {
 	if here, _ := b.ByID(p.ID().TopicID, p.ID().Partition); err != nil && here == p { // otherwise it was deleted meanwhile
 		b.o.Log.Error("retention failed", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 	}
 	for _, d := range done.Deleted {
 		what := "retention deleted a segment"
-		if d.Reason == log.Evicted {
-			what = "evicted a segment whose records are in the store"
+		if isEviction(d, p.Tier()) {
+			what, d.Reason = "evicted a segment whose records are in the store", log.Evicted
 		}
 		b.o.Log.Info(what, "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
 			"bytes", d.Size, "reason", d.Reason.String())

@@ -116,7 +116,8 @@ func (r Report) RefusedText(topic, group string, partitions int) string {
 	}
 	text := fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and ", topic, partitions)
 	if kept == 0 {
-		return text + fmt.Sprintf("the last room is for the commits of %s. Make room: nothing of the topic is overdue here", group)
+		return text + fmt.Sprintf("the last room is for the commits of %s. Make room: nothing of the topic is overdue on this disk",
+			group)
 	}
 	return text + fmt.Sprintf("it keeps its records for %s (%s past its retention). Let the group read, make room, or give the "+
 		"records up with `%s`", group, sizeText(kept), shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))

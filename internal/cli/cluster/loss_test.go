@@ -1,0 +1,30 @@
+package cluster
+
+import (
+	"testing"
+
+	"holdfast/internal/serving/admin"
+)
+
+func TestMayReuseOffsets_NotAfterALostObject(t *testing.T) {
+	entry := func(cause, topic, reason string) admin.Incident {
+		x := admin.Incident{Cause: cause, Loss: true, Ranges: []admin.IncidentRange{{Topic: topic}}}
+		x.Reason = reason
+		return x
+	}
+	object := entry("records-lost", "orders", "objects of the archive with evicted records are missing or corrupt")
+	for _, c := range []struct {
+		other admin.Incident
+		want  bool
+	}{
+		{object, false},
+		{entry("records-given-up", "orders", "deleted by a script"), false},
+		{entry("records-given-up", "pay", ""), true},
+		{entry("records-lost", "orders", ""), true},
+		{entry("recovery-forced", "orders", object.Reason), true},
+	} {
+		if got := mayReuseOffsets([]admin.Incident{object, c.other}); got != c.want {
+			t.Errorf("with %+v: got %v", c.other, got)
+		}
+	}
+}
