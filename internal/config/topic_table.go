@@ -58,8 +58,9 @@ var topicTable = []Key{
 	{Name: LeaderRacksKey, Type: List, Rule: rackNames(), Importance: Low,
 		Doc: "The racks (broker.rack) in which the topic's leaders should be. This is a preference: if no replica in these racks can " +
 			"lead, another in-sync replica does."},
-	{Name: "local.retention.bytes", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.bytes"),
-		Doc: "The size of a tiered partition on a broker's disk above which its oldest segments are evicted; -2 follows retention.bytes."},
+	{Name: "local.retention.bytes", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium,
+		Broker: one("log.local.retention.bytes"),
+		Doc:    "The size of a tiered partition on a disk above which its oldest segments are evicted; -2 follows retention.bytes."},
 	{Name: "local.retention.ms", Type: Long, Default: "-2", Rule: atLeast(-2), Importance: Medium, Broker: one("log.local.retention.ms"),
 		Doc: "How long the records of a tiered topic stay on the brokers' disks; -2 follows retention.ms."},
 	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Rule: atLeast(1), Importance: Medium,

@@ -20,6 +20,7 @@ func tierRecovery(failed map[*partition.Partition]error) []admin.Check {
 		return nil
 	}
 	slices.Sort(places)
-	return []admin.Check{{Name: "tier recovery", OK: true, Damage: true, Reason: "these tiered partitions serve no requests, because this " +
-		"broker cannot set aside the local records that the store replaces, and keeps trying: " + healthcheck.ListNames(places)}}
+	return []admin.Check{{Name: "tier recovery", OK: true, Damage: true,
+		Reason: "these tiered partitions serve no requests, because this " +
+			"broker cannot set aside the local records that the store replaces, and keeps trying: " + healthcheck.ListNames(places)}}
 }

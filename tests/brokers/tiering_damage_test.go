@@ -37,7 +37,8 @@ func (v archiveRig) wantUploadsToGoOn() {
 	v.t.Helper()
 	v.produce(v.admin, "orders", 0, 9, 10)
 	v.point()
-	if m := v.metadata().Manifest(v.partitionID("orders", 0)); m.Start != 0 || m.End != 10 || m.State != meta.Following || m.OldestAge == 0 {
+	if m := v.metadata().Manifest(v.partitionID("orders", 0)); m.Start != 0 || m.End != 10 || m.State != meta.Following ||
+		m.OldestAge == 0 {
 		v.t.Fatalf("the manifest is %+v", m)
 	}
 }

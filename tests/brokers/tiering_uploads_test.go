@@ -46,7 +46,8 @@ func TestReadBack_NeedsASecondMember(t *testing.T) {
 			<-time.After(time.Minute)
 			s := v.state()
 			if s.Reading.Verified == point || s.Watch.ReadError == nil || !strings.Contains(s.Watch.ReadError.Text, text) {
-				t.Fatalf("point %s should wait with %q: %s is verified, and the error is %v", point, text, s.Reading.Verified, s.Watch.ReadError)
+				t.Fatalf("point %s should wait with %q: %s is verified, and the error is %v", point, text, s.Reading.Verified,
+					s.Watch.ReadError)
 			}
 		}
 		wantUnread("stale mount")

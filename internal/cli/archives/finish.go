@@ -113,7 +113,8 @@ func (r *run) awaitFinished(ctx context.Context, c restore.Cluster, number int64
 	case err != nil:
 		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and ends by itself. %s", number, atOnce))
 	case f.stage == restore.Damaged:
-		return failure.WithFix(fmt.Errorf("restore %d cannot go on: %s", number, display.Clean(restore.Damage(f.seen)[0].Text)), "%s", atOnce)
+		return failure.WithFix(fmt.Errorf("restore %d cannot go on: %s", number, display.Clean(restore.Damage(f.seen)[0].Text)), "%s",
+			atOnce)
 	case f.stage == restore.Cancelled:
 		return f.failure()
 	}

@@ -102,7 +102,8 @@ func (f *restoreWait) failure() error {
 				"- Put the object back, as from an older version in the bucket. The restore goes on by itself.\n"+
 				"- Delete the topics that have stopped, and restore them from another point that `holdfast archive verify --point "+
 				"POINT` passes. The other topics then open.\n"+
-				"- `%s` gives up the damaged records, copies the others, and opens the topics.", shell.Holdfast("archive finish", fmt.Sprint(n)))
+				"- `%s` gives up the damaged records, copies the others, and opens the topics.",
+			shell.Holdfast("archive finish", fmt.Sprint(n)))
 	case restore.CutShort:
 		return failure.WithFix(fmt.Errorf("restore %d was cut short, so its topics lack records", n), "`holdfast loss list` names them.")
 	case restore.Cancelled:

@@ -71,12 +71,15 @@ func (c tieringChange) check(d *decision, settings config.Topic) *Error {
 	case conflict == "":
 	case !settings.Tiering.Enabled:
 		return refuse(kafka.ErrInvalidConfig, "topic %s cannot have %s while the store may have the only copy of its old records, because "+
-			"%s. Wait until retention has deleted those records, or delete them with %s=true", c.name, conflict, why, config.RemoteDeleteKey)
+			"%s. Wait until retention has deleted those records, or delete them with %s=true", c.name, conflict, why,
+			config.RemoteDeleteKey)
 	case wasEnabled:
-		return refuse(kafka.ErrInvalidConfig, "topic %s is tiered and cannot have %s, because %s. Set %s=false first", c.name, conflict, why,
+		return refuse(kafka.ErrInvalidConfig, "topic %s is tiered and cannot have %s, because %s. Set %s=false first", c.name, conflict,
+			why,
 			config.RemoteStorageKey)
 	default:
-		return refuse(kafka.ErrInvalidConfig, "topic %s cannot be tiered with %s, because %s. Set %s, or leave %s out", c.name, conflict, why,
+		return refuse(kafka.ErrInvalidConfig, "topic %s cannot be tiered with %s, because %s. Set %s, or leave %s out", c.name, conflict,
+			why,
 			fix, config.RemoteStorageKey)
 	}
 	if c.isCopy {

@@ -101,7 +101,8 @@ func TestRaiseEvictable_OnlyForObjectsThatWereReadBack(t *testing.T) {
 		between(w)
 		w.mustDo(raise)
 		got := w.blocker()
-		if isRaised := w.image.Tier(w.id).Evictable == 10; isRaised != (blocker == "") || isRaised != (got == "") || !strings.Contains(got, blocker) {
+		if isRaised := w.image.Tier(w.id).Evictable == 10; isRaised != (blocker == "") || isRaised != (got == "") ||
+			!strings.Contains(got, blocker) {
 			t.Errorf("%q: the record is %+v, and the blocker is %q", blocker, w.image.Tier(w.id), got)
 		}
 	}
@@ -189,8 +190,9 @@ func TestTiering_Refusals(t *testing.T) {
 	bare.wantSettingRefused("archive init", bare.plainTopic("orders"), tieringOn)
 
 	w := archiving(t)
-	w.mustDo(controller.CreateTopics{Own: true, Topics: []controller.NewTopic{{Name: kafka.OffsetsTopic, Partitions: 1, ReplicationFactor: 3,
-		Configs: []controller.Setting{{Key: "cleanup.policy", Value: new("compact")}}}}})
+	w.mustDo(controller.CreateTopics{Own: true, Topics: []controller.NewTopic{{Name: kafka.OffsetsTopic, Partitions: 1,
+		ReplicationFactor: 3,
+		Configs:           []controller.Setting{{Key: "cleanup.policy", Value: new("compact")}}}}})
 	w.wantSettingRefused("must read while the store is down", meta.TopicResource(kafka.OffsetsTopic), tieringOn)
 	conflicts := []string{"cleanup.policy=compact,delete", "archive.enable=false", "durability=page-cache"}
 	for _, conflict := range conflicts {
@@ -221,7 +223,8 @@ func TestTiering_OutlastsDefaultsAndTheOldAlterConfigs(t *testing.T) {
 		w.state(id + 1)
 	}
 	got := w.policyOf("orders")
-	if got.Compact || got.Durability != config.DurabilityFsync || got.RetentionMs != -1 || !got.Tiering.Enabled || got.Tiering.LocalMs != 10 {
+	if got.Compact || got.Durability != config.DurabilityFsync || got.RetentionMs != -1 || !got.Tiering.Enabled || got.Tiering.LocalMs !=
+		10 {
 		t.Errorf("the settings are %+v", got)
 	}
 	if w.wantChange(kafka.ErrNone, meta.ClusterResource(), "deletion.paused=true"); w.policyOf("orders").Tiering.LocalMs >= 0 {
@@ -232,15 +235,17 @@ func TestTiering_OutlastsDefaultsAndTheOldAlterConfigs(t *testing.T) {
 func TestTiering_NeverFailsACopy(t *testing.T) {
 	for level, isKept := range map[meta.FeatureLevel]bool{meta.LevelGuards: false, meta.LevelTiering: true} {
 		w := worldBelow(t, level)
-		reply := w.mustDo(controller.BeginRestore{Last: true, Topics: []controller.RestoredTopic{{Name: "orders", Partitions: 1, Replicas: 3,
-			Settings: map[string]string{config.RemoteStorageKey: "true"}}}})
+		reply := w.mustDo(controller.BeginRestore{Last: true,
+			Topics: []controller.RestoredTopic{{Name: "orders", Partitions: 1, Replicas: 3,
+				Settings: map[string]string{config.RemoteStorageKey: "true"}}}})
 		if restored := w.image.TopicByName("orders"); restored == nil || config.TieringSwitches(restored.Configs).Enabled != isKept {
 			t.Errorf("at level %d without an archive: %+v", level, reply.Topics)
 		}
 	}
 	w := newTieredWorld(t)
 	mirror := *w.image.TopicByName("orders")
-	if got := controller.WithSourceSettings(w.image, &mirror, map[string]string{"cleanup.policy": "compact,delete"}); controller.Compacts(got) {
+	if got := controller.WithSourceSettings(w.image, &mirror,
+		map[string]string{"cleanup.policy": "compact,delete"}); controller.Compacts(got) {
 		t.Errorf("a tiered mirror takes compaction from its source: %v", got)
 	}
 }

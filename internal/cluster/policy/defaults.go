@@ -60,7 +60,8 @@ type Defaults struct {
 // Read returns the Defaults in a metadata image.
 func Read(image *meta.Image) Defaults {
 	cluster := image.Config(meta.ClusterResource())
-	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster), isBelowTiering: image.FeatureLevel() < meta.LevelTiering}
+	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster),
+		isBelowTiering: image.FeatureLevel() < meta.LevelTiering}
 	if stored := image.Stored(); stored != nil {
 		d.Stored = Values{}
 		maps.Copy(d.Stored, stored.Values)

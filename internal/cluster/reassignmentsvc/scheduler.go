@@ -123,7 +123,8 @@ func moveCommands(s View, plan *reassignment.Plan) []controller.Command {
 	}
 	var start controller.StartReassignments
 	for _, m := range plan.Next() {
-		move := controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause, Narrowed: m.Narrowed}
+		move := controller.PlannedReassignment{Of: m.ID(), Epoch: m.Partition.PartitionEpoch, To: m.To, Cause: m.Cause,
+			Narrowed: m.Narrowed}
 		if isContinuousMove(move) {
 			move.Bytes, start.At = m.Bytes, kafka.Timestamp(s.Now.UnixMilli())
 		}

@@ -69,7 +69,8 @@ func (l LostList) chain(chunks []Entry) (all []Entry) {
 		reached[e.To] = reached[e.To] || connected(e) == 1
 	}
 	slices.SortFunc(chunks, func(x, y Entry) int {
-		return cmp.Or(cmp.Compare(y.To, x.To), connected(y)-connected(x), cmp.Compare(y.Version(), x.Version()), cmp.Compare(x.Name, y.Name))
+		return cmp.Or(cmp.Compare(y.To, x.To), connected(y)-connected(x), cmp.Compare(y.Version(), x.Version()),
+			cmp.Compare(x.Name, y.Name))
 	})
 	at := l.To
 	for _, e := range chunks {

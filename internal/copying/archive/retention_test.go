@@ -12,9 +12,11 @@ func TestRetention_End(t *testing.T) {
 	// Chunk i has the offsets [10i, 10i+10), 100 bytes and the age 1000(i+1). Chunks 0 to 3 are in two pages.
 	var chunks []archive.Entry
 	for i := range kafka.Offset(6) {
-		chunks = append(chunks, archive.Entry{Object: archive.Object{Size: 100}, From: 10 * i, To: 10*i + 10, Age: kafka.Timestamp(1000 * (i + 1))})
+		chunks = append(chunks, archive.Entry{Object: archive.Object{Size: 100}, From: 10 * i, To: 10*i + 10,
+			Age: kafka.Timestamp(1000 * (i + 1))})
 	}
-	list := archive.ChunkList{Pages: []archive.Entry{{To: 20, Bytes: 200, Age: 2000}, {From: 20, To: 40, Bytes: 200, Age: 4000}}, Chunks: chunks[4:]}
+	list := archive.ChunkList{Pages: []archive.Entry{{To: 20, Bytes: 200, Age: 2000}, {From: 20, To: 40, Bytes: 200, Age: 4000}},
+		Chunks: chunks[4:]}
 	for name, x := range map[string]struct {
 		archive.Retention
 		want  kafka.Offset

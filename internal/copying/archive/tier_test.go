@@ -40,7 +40,8 @@ func TestNextTask_OfATieredPartition(t *testing.T) {
 
 func TestCoverage_OfATieredPartition(t *testing.T) {
 	m := &meta.Manifest{Version: 5, State: meta.Following, Start: 10, End: 100, Size: 1}
-	c := archive.Coverage{Before: m, Tier: &meta.Tier{Start: 20, Evictable: 80}, End: &archive.LeaderOffsets{High: 100, Matches: true, Version: 5}}
+	c := archive.Coverage{Before: m, Tier: &meta.Tier{Start: 20, Evictable: 80},
+		End: &archive.LeaderOffsets{High: 100, Matches: true, Version: 5}}
 	if p, _ := c.Evaluate(m, 0); p.From != 20 || p.To != 100 || p.Evictable != 80 || !p.Tiered || !p.MatchesLog || p.Lacks != "" {
 		t.Errorf("the partition is %+v", p)
 	}

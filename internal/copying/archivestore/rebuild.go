@@ -88,7 +88,8 @@ func (r listRebuilder) isOfEarlierOwner(e archive.Entry) bool {
 // areOfRivalOwners reports whether two chunks are from different generations before that of the lost list. The later of
 // them may be from a cluster that attached the topic, wrote its own records, and lost the archive again.
 func (r listRebuilder) areOfRivalOwners(x, y archive.Entry) bool {
-	return r.isOfEarlierOwner(x) && r.isOfEarlierOwner(y) && x.Version()/meta.VersionsPerGeneration != y.Version()/meta.VersionsPerGeneration
+	return r.isOfEarlierOwner(x) && r.isOfEarlierOwner(y) && x.Version()/meta.VersionsPerGeneration !=
+		y.Version()/meta.VersionsPerGeneration
 }
 
 // earlierChunks returns the chunks and the version of the newest readable manifest that an earlier restore point has

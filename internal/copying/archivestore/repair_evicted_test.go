@@ -26,7 +26,8 @@ func (s *sample) sampleDamage(random uint64, kind string) *meta.DamagedObject {
 func (s *sample) repairEvicted(state meta.ManifestState, damaged ...*meta.DamagedObject) (archivestore.EvictedRepair, error) {
 	old := &meta.Manifest{ID: s.partition, Version: sampleVersion, Random: 1, Size: s.part.Manifest.Size, Sum: s.part.Manifest.Sum,
 		State: state, End: 12}
-	l := archive.LogState{Stable: 12, High: 12, End: 12, LocalStart: 12, Evictable: 12, Tiered: true, Matches: true, IsDated: true, Now: 5000}
+	l := archive.LogState{Stable: 12, High: 12, End: 12, LocalStart: 12, Evictable: 12, Tiered: true, Matches: true, IsDated: true,
+		Now: 5000}
 	u := &archivestore.Upload{Archive: s.Archive, Previous: old, Rand: env.NewSeededRand(1), PageChunks: 2}
 	l.Repair, u.DamagedNames = archive.RepairOfTiered(old, damaged, l.LocalStart)
 	l.Repair.From = 0

@@ -74,7 +74,8 @@ func (u *Upload) cutList(ctx context.Context, end kafka.Offset) error {
 		}
 	}
 	if l.Chunks = slices.DeleteFunc(l.Chunks, func(e archive.Entry) bool { return e.To > end }); l.End() != end {
-		return fmt.Errorf("no chunk of manifest %s ends at offset %d, from which the log replaces it", archive.ObjectOf(u.Previous).Name, end)
+		return fmt.Errorf("no chunk of manifest %s ends at offset %d, from which the log replaces it", archive.ObjectOf(u.Previous).Name,
+			end)
 	}
 	return nil
 }

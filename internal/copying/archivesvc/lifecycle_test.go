@@ -35,7 +35,8 @@ func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 		isNew := w.record(now, objects.Rules{Hazard: step.found}, step.err)
 		var status archivecall.BrokerStatus
 		w.fillStatus(&status)
-		if isNew != step.isNew || w.hazard() != step.hazard || strings.Contains(status.Rules.Unchecked, "not checked") != (step.err != nil) {
+		if isNew != step.isNew || w.hazard() != step.hazard || strings.Contains(status.Rules.Unchecked, "not checked") !=
+			(step.err != nil) {
 			t.Errorf("step %d: got the hazard %q (new: %t) and the status %+v", i, w.hazard(), isNew, status.Rules)
 		}
 		if now = now.Add(step.pause); w.isDue(now.Add(-time.Second)) || !w.isDue(now) {

@@ -22,7 +22,8 @@ func (s *Service) endTiers(ctx context.Context) {
 		}
 		// Cluster health reports replicas that fail to open.
 		if p, _ := s.o.Broker.ByID(state.TopicID, state.Index); p != nil && p.AllLogsStartAt(tier.Start, state.LeaderEpoch) {
-			command.Partitions = append(command.Partitions, controller.RaisedStart{ID: tier.ID, Epoch: state.LeaderEpoch, Start: tier.Start})
+			command.Partitions = append(command.Partitions,
+				controller.RaisedStart{ID: tier.ID, Epoch: state.LeaderEpoch, Start: tier.Start})
 		}
 	}
 	if len(command.Partitions) == 0 {

@@ -1,6 +1,7 @@
 package tierread
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -168,6 +169,9 @@ func (r *Reader) admit(x archivestore.Extent, most int, now time.Time) bool {
 // refill returns how many bytes the rate limit allows now. Unused allowance accumulates for one second.
 func (r *Reader) refill(now time.Time) float64 {
 	rate := float64(r.o.BytesPerSecond())
+	if rate < 1 {
+		rate = math.MaxInt64
+	}
 	r.allowance, r.allowanceAt = min(rate, r.allowance+rate*max(0, now.Sub(r.allowanceAt).Seconds())), now
 	return r.allowance
 }

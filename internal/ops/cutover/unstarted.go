@@ -135,7 +135,8 @@ func (m *GroupMigration) beginAtStarts(partitions []kafka.TopicPartition, logs m
 		}
 		m.Offsets = append(m.Offsets, mirrorsource.Commit{Topic: x.Topic, Partition: x.Partition, Offset: log.start})
 		if log.end > log.start {
-			m.Changes = append(m.Changes, Change{Kind: Unstarted, Topic: x.Topic, Partition: x.Partition, From: kafka.NoOffset, To: log.start})
+			m.Changes = append(m.Changes, Change{Kind: Unstarted, Topic: x.Topic, Partition: x.Partition, From: kafka.NoOffset,
+				To: log.start})
 		}
 	}
 	slices.SortFunc(m.Offsets, byPartition)

@@ -27,7 +27,8 @@ func (b *Broker) runStarts(ctx context.Context) {
 		b.checkContinuations(led)
 		waiting = b.applyStarts(led)
 		if err := b.raiseStarts(ctx, led); err != nil && ctx.Err() == nil {
-			b.o.Log.Warn("cannot store the log start offsets of tiered partitions; their records are kept until the next attempt", "error", err)
+			b.o.Log.Warn("cannot store the log start offsets of tiered partitions; their records are kept until the next attempt", "error",
+				err)
 			b.pause(ctx, time.Second)
 			return false, true
 		}

@@ -192,7 +192,8 @@ func TestTier_GoingOnLeavesNoHole(t *testing.T) {
 				r.open()
 				r.settle(5 * time.Second)
 				text, err := r.GoOn(t.Context(), id, broker.Decision{Reason: "burnt"}, true)
-				if err != nil || !strings.Contains(text, "are read from the store") || strings.HasPrefix(text, "no offsets") != (x.gapEnd == 0) {
+				if err != nil || !strings.Contains(text, "are read from the store") || strings.HasPrefix(text, "no offsets") !=
+					(x.gapEnd == 0) {
 					t.Fatalf("%q, %v", text, err)
 				}
 				r.settle(5 * time.Second)
@@ -219,7 +220,8 @@ func TestTier_CorruptStoredRecordsAreEvicted(t *testing.T) {
 			}
 			return decide()
 		})
-		if text, err := r.GoOn(t.Context(), id, broker.Decision{Reason: "burnt"}, true); err != nil || !strings.HasPrefix(text, "no offsets") {
+		if text, err := r.GoOn(t.Context(), id, broker.Decision{Reason: "burnt"}, true); err != nil ||
+			!strings.HasPrefix(text, "no offsets") {
 			t.Fatalf("%q, %v", text, err)
 		}
 		o := r.partition(id).Offsets()

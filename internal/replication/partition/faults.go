@@ -119,7 +119,8 @@ func (p *Partition) appendFaultyLocked(r AppendRequest, h record.Header, now kaf
 	f.table.Apply(h, now)
 	f.pending = append(f.pending, aheadBatch{data: bytes.Clone(r.Records), header: h})
 	p.clock.AfterFunc(ackedAhead, p.writeLate)
-	result = AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(), Receipt: Receipt{Epoch: h.LeaderEpoch, Base: h.BaseOffset, End: h.End()}}
+	result = AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(),
+		Receipt: Receipt{Epoch: h.LeaderEpoch, Base: h.BaseOffset, End: h.End()}}
 	if h.Attributes.LogAppendTime() {
 		result.AppendTime = h.MaxTimestamp
 	}

@@ -137,7 +137,8 @@ func (t Tiered) ExpireBelow(confirmed permit.Confirmed, x Expiry, released permi
 		x.Below = t.p.Tier().Evictable
 	}
 	o := t.p.snapshot()
-	start := min(x.Below, t.p.Tier().Evictable, t.p.log.Transactions().Retainable(o.HighWatermark), max(x.Unheld, t.p.releasedEnd(released)))
+	start := min(x.Below, t.p.Tier().Evictable, t.p.log.Transactions().Retainable(o.HighWatermark),
+		max(x.Unheld, t.p.releasedEnd(released)))
 	if start > o.LogStart {
 		t.wantStart(x.Epoch, start, false)
 	}

@@ -49,7 +49,8 @@ func (a *API) listOffsets(r *Request) (*Reply, Pending) {
 	out, version, committed := wire.NewListOffsetsResponse(), r.Header.Version, q.IsolationLevel == 1
 	var inStore []offsetLookup
 	for _, asked := range q.Topics {
-		t := wire.ListOffsetsResponseTopic{Topic: asked.Topic, Partitions: make([]wire.ListOffsetsResponseTopicPartition, len(asked.Partitions))}
+		t := wire.ListOffsetsResponseTopic{Topic: asked.Topic,
+			Partitions: make([]wire.ListOffsetsResponseTopicPartition, len(asked.Partitions))}
 		for j, in := range asked.Partitions {
 			l := offsetLookup{topic: t.Topic, in: in, out: &t.Partitions[j]}
 			*l.out = wire.NewListOffsetsResponseTopicPartition()

@@ -75,7 +75,8 @@ func TestAzuriteConforms(t *testing.T) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
-	for name, login := range map[string]string{"key": withKey, "sas": withSAS(t, "sas", allPermissions, time.Hour), "identity": withIdentity} {
+	for name, login := range map[string]string{"key": withKey, "sas": withSAS(t, "sas", allPermissions, time.Hour),
+		"identity": withIdentity} {
 		t.Run(name, func(t *testing.T) {
 			createContainer(t, a, name)
 			objectstest.Conform(t, openAzure(t, a, name, login), 50)

@@ -71,7 +71,8 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 		w.write("ca.pem", ca.PEM())
 		w.write("token", podToken)
 		w.entra.Accepts.Store(new(podToken))
-		certificate := ca.IssueWith(t, pkix.Name{}, 1000*time.Hour, func(c *x509.Certificate) { c.DNSNames = []string{storeHost, loginHost} })
+		certificate := ca.IssueWith(t, pkix.Name{}, 1000*time.Hour,
+			func(c *x509.Certificate) { c.DNSNames = []string{storeHost, loginHost} })
 		for _, address := range own {
 			listener, err := network.Listen(address)
 			must(t, err)
@@ -193,7 +194,8 @@ func (w *world) listPage(p io.Writer, query url.Values) {
 		if dir, _, isDir := strings.Cut(key[len(prefix):], "/"); isDir {
 			fmt.Fprintf(p, "<BlobPrefix><Name>%s%s/</Name></BlobPrefix>", prefix, dir)
 		} else {
-			fmt.Fprintf(p, "<Blob><Name>%s</Name><Properties><Content-Length>%d</Content-Length></Properties></Blob>", key, len(w.blobs[key]))
+			fmt.Fprintf(p, "<Blob><Name>%s</Name><Properties><Content-Length>%d</Content-Length></Properties></Blob>", key,
+				len(w.blobs[key]))
 		}
 	}
 	fmt.Fprintf(p, "</Blobs><NextMarker>%s</NextMarker></EnumerationResults>", next)

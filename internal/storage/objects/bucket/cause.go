@@ -40,7 +40,8 @@ var byCode = map[string]httpstore.Diagnosis{
 	"AuthorizationHeaderMalformed":       noRegion,
 	"IllegalLocationConstraintException": noRegion,
 	"InvalidRegion":                      noRegion, // sent by MinIO
-	"TemporaryRedirect":                  httpstore.Long(objects.Unreachable, "the bucket is too new for this address; set archive.s3.region"),
+	"TemporaryRedirect": httpstore.Long(objects.Unreachable,
+		"the bucket is too new for this address; set archive.s3.region"),
 
 	"InvalidAccessKeyId":    wrongKey,
 	"SignatureDoesNotMatch": wrongSecret,

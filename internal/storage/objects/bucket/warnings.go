@@ -53,7 +53,8 @@ func (s *store) Rules(ctx context.Context) (objects.Rules, error) {
 	}
 	versioned, err := s.isVersioned(ctx)
 	if err != nil {
-		found.unchecked = cmp.Or(found.unchecked, "the bucket's versioning was not checked, which needs s3:GetBucketVersioning: "+err.Error())
+		found.unchecked = cmp.Or(found.unchecked,
+			"the bucket's versioning was not checked, which needs s3:GetBucketVersioning: "+err.Error())
 	}
 	return objects.Rules{Hazard: found.hazard, Unchecked: found.unchecked, Unversioned: err == nil && !versioned}, nil
 }
