@@ -216,10 +216,15 @@ func (c NotePoint) decide(d *decision) (Reply, error) {
 // ExpiryBlocker returns the reason why restore points may not expire and archive objects may not be deleted, or ""
 // if they may. `settings` are the effective broker settings.
 func ExpiryBlocker(image *meta.Image, settings *config.Broker) string {
+	return deletionBlocker(image, settings, image.OpenLosses() > 0) // A restore point may hold the lost records.
+}
+
+// deletionBlocker returns the reasons that stop both expiry and eviction. The caller decides which losses count.
+func deletionBlocker(image *meta.Image, settings *config.Broker, hasOpenLoss bool) string {
 	switch {
 	case !image.Archive().IsOwned():
 		return "this cluster does not own the archive"
-	case image.OpenLosses() > 0: // A restore point may hold the lost records.
+	case hasOpenLoss:
 		return "a loss is open; see `holdfast loss list --open`"
 	}
 	return settings.DeletionPauseReason()

@@ -75,7 +75,8 @@ func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPa
 	}
 	t := image.TopicByID(id.TopicID)
 	p, _ := image.Partition(id) // A partition with a record exists.
-	switch tiering, paused := config.TieringSwitches(t.Configs), ExpiryBlocker(image, settings); {
+	paused := deletionBlocker(image, settings, slices.ContainsFunc(image.Losses(), stopsEviction))
+	switch tiering := config.TieringSwitches(t.Configs); {
 	case t.Deleted != nil:
 		return "the topic is deleted"
 	case !tiering.Enabled:
@@ -103,6 +104,11 @@ func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPa
 	}
 	return ""
 }
+
+// stopsEviction reports whether an entry of the loss ledger keeps all partitions from evicting. A tail that was set
+// aside does not, because a crash of all brokers is enough to cause that entry, and the disks would fill. Eviction
+// cannot harm such records: they are in holdfast.kept, and no restore point expires while the entry is open.
+func stopsEviction(x *meta.Incident) bool { return x.IsOpen() && x.Cause != meta.TailSetAside }
 
 // EvictionBlocker returns the reason why the partition's replicas may not evict records now, or "" if they may evict
 // below meta.Tier.Evictable. `settings` are the effective broker settings.

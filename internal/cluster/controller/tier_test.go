@@ -141,6 +141,23 @@ func TestEvictionBlocker_WaitsUntilARepairWasReadBack(t *testing.T) {
 	}
 }
 
+// A crash of all brokers is enough to leave a tail-set-aside entry. The disks would fill if eviction waited for an operator.
+func TestEvictionBlocker_IgnoresTailsThatACrashExplains(t *testing.T) {
+	w := newTieredWorld(t)
+	report := func(restored bool) {
+		w.mustDo(controller.ReportTails{Broker: 1, Epoch: w.epoch(1),
+			Tails: []controller.Tail{{ID: w.id, Span: controller.Span{From: 10, To: 12}, Restored: restored}}})
+	}
+	report(false)
+	if w.mustDo(w.readPoint()); w.blocker() != "" || w.image.Tier(w.id).Evictable != 10 {
+		t.Errorf("after a crash, the record is %+v, and the blocker is %q", w.image.Tier(w.id), w.blocker())
+	}
+	w.refusesWith("a loss is open", controller.ExpirePoints{Claim: firstClaim, Horizon: 1, At: 9999})
+	if report(true); !strings.Contains(w.blocker(), "a loss is open") {
+		t.Errorf("after records were lost, the blocker is %q", w.blocker())
+	}
+}
+
 func TestOfferManifests_KeepsEvictedOffsets(t *testing.T) {
 	w := newTieredWorld(t)
 	w.mustDo(w.readPoint())

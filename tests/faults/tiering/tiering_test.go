@@ -3,14 +3,17 @@
 package tiering_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -67,6 +70,7 @@ func TestTenTimesTheDisks(t *testing.T) {
 	rig.Kafka(t)
 	began, seed, rounds, diskMiB := time.Now(), rig.Seed(t), rig.Rounds(t, 3, 24), sizetest.Pick[int64](64, 192)
 	s := &stage{t: t, rng: rand.New(rand.NewPCG(seed, 0)), store: stores.StartGarage(t), ledger: drill.NewLedger()}
+	defer s.explainFailure()
 	s.startCluster(diskMiB, s.store.Settings())
 	s.createTopic(partitions)
 	room := s.room()
@@ -104,6 +108,71 @@ func TestTenTimesTheDisks(t *testing.T) {
 		Figures: fmt.Sprintf("%d MiB were written to disks of %d MiB with room for %d MiB; three clients read %d records and none "+
 			"of %d aborted ones; %d look-ups by time found the right evicted record; the history was served %.1f s after the restore began",
 			l.bytes.Load()>>20, diskMiB, room>>20, v.Kept, v.Aborted, lookups, served.Seconds())})
+}
+
+// After a crash of all brokers, a former leader sets its unreplicated records aside. Nobody accepts that ledger entry.
+func TestEvictionContinuesAfterATailWasSetAside(t *testing.T) {
+	s := &stage{t: t, store: stores.StartGarage(t)}
+	defer s.explainFailure()
+	s.startCluster(0, s.store.Settings())
+	s.createTopic(1)
+	s.crashWithTail()
+	s.brokers.AwaitOutput("tail-set-aside", "loss", "list", "--open")
+	cl := s.newClient()
+	last, err := cl.ProduceSync(within(t), &kgo.Record{Topic: topic}).First()
+	must(t, err)
+	sites.Await(t, "the newest record is evicted", func() error {
+		starts, err := kadm.NewClient(cl).ListLocalLogStartOffsets(within(t), topic)
+		if start := starts[topic][0].Offset; start <= last.Offset {
+			return errors.Join(err, fmt.Errorf("the local log starts at %d, want more than %d", start, last.Offset))
+		}
+		return nil
+	})
+}
+
+// crashWithTail kills all brokers while only the leader has a record, and starts that leader after another one is elected.
+func (s *stage) crashWithTail() {
+	cl := s.newClient()
+	must(s.t, cl.ProduceSync(within(s.t), &kgo.Record{Topic: topic}).FirstErr())
+	topics, err := kadm.NewClient(cl).ListTopics(within(s.t), topic)
+	must(s.t, err)
+	leader := int(topics[topic].Partitions[0].Leader) - 1
+	followers := []int{(leader + 1) % 3, (leader + 2) % 3}
+	for _, i := range followers {
+		s.brokers.Processes()[i].Signal(syscall.SIGSTOP)
+	}
+	key := []byte("only the leader has this record")
+	cl.Produce(within(s.t), &kgo.Record{Topic: topic, Key: key}, nil)
+	sites.Await(s.t, "the leader has written the record", func() error { return findInFiles(s.brokers.Places[leader].DataDir, key) })
+	s.brokers.KillAll()
+	cl.Close()
+	s.brokers.StartExcept(leader)
+	other := rig.NewClient(s.t, s.brokers.Places[followers[0]].Addr)
+	must(s.t, other.ProduceSync(within(s.t), &kgo.Record{Topic: topic}).FirstErr())
+	s.brokers.Start()
+}
+
+// findInFiles returns an error unless a file below `dir` contains `text`.
+func findInFiles(dir string, text []byte) error {
+	result := fmt.Errorf("no file in %s contains %q", dir, text)
+	err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, _ error) error {
+		if content, err := os.ReadFile(name); err == nil && bytes.Contains(content, text) {
+			result = nil
+		}
+		return nil
+	})
+	return errors.Join(err, result)
+}
+
+// explainFailure logs the state of the cluster if the test has failed, for example because a wait has timed out.
+func (s *stage) explainFailure() {
+	if !s.t.Failed() || s.brokers.Cluster == nil {
+		return
+	}
+	for _, command := range []string{"cluster health", "topic describe " + topic, "archive status", "txn list", "loss list --open"} {
+		out, err := s.brokers.Try(strings.Fields(command)...)
+		s.t.Logf("$ holdfast %s (error: %v)\n%s", command, err, out)
+	}
 }
 
 // The store adds 50 ms to each call. Only a full run is held to the limit.

@@ -44,12 +44,21 @@ func (c *Cluster) Processes() []*rig.Process { return c.procs }
 // Start starts the brokers that are not running, and waits until all brokers are ready.
 func (c *Cluster) Start() {
 	c.tb.Helper()
+	c.StartExcept(-1)
+}
+
+// StartExcept is like Start, but leaves out the broker with the zero-based index `down`.
+func (c *Cluster) StartExcept(down int) {
+	c.tb.Helper()
 	for i, p := range c.Places {
-		if c.procs[i] == nil || !c.procs[i].Alive() {
+		if i != down && (c.procs[i] == nil || !c.procs[i].Alive()) {
 			c.procs[i] = rig.StartBroker(c.tb, c.target, p)
 		}
 	}
 	for i, p := range c.Places {
+		if i == down {
+			continue
+		}
 		if err := rig.WaitReady(c.target, p, c.procs[i], waitTimeout); err != nil {
 			c.tb.Fatal(err)
 		}
