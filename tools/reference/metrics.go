@@ -75,7 +75,7 @@ func oneOfEverything() admin.View {
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },
 		Signs:        admin.DropStats{Totals: []drop.Entry{{}}},
-		Moves:        &admin.Reassignments{},
+		Moves:        &admin.Reassignments{Continuous: true},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Controller: &mirrorcall.ControllerStatus{}},

@@ -142,6 +142,9 @@ func fill(t *testing.T, rng *rand.Rand, v reflect.Value, at string) {
 			if v.Type().Field(i).Type == reflect.TypeFor[Arrival]() {
 				continue // the receiver fills it in
 			}
+			if v.Type().Field(i).Tag.Get("json") == "-" {
+				continue // only the controller sets it
+			}
 			fill(t, rng, v.Field(i), at+"."+v.Type().Field(i).Name)
 		}
 	default:

@@ -62,7 +62,7 @@ func TestScrape_EachMetricStandsOnceInEveryFormat(t *testing.T) {
 
 func TestScrape_ByNameAndWithoutGzip(t *testing.T) {
 	w := scraped(leading(1), "/metrics?name[]=kafka_log_log_size", http.Header{"Accept-Encoding": {"br, gzip; q=0"}})
-	want := "# HELP kafka_log_log_size Bytes of the log.\n# TYPE kafka_log_log_size gauge\n" +
+	want := "# HELP kafka_log_log_size Bytes of the log on this disk.\n# TYPE kafka_log_log_size gauge\n" +
 		`kafka_log_log_size{partition="0",topic="t0"} 10` + "\n"
 	if w.Body.String() != want {
 		t.Errorf("%q", w.Body)
