@@ -71,7 +71,7 @@ func TestTier_ATrimWaitsForTheController(t *testing.T) {
 		r.controller.set(func(controller.Command, func() (controller.Reply, error)) (controller.Reply, error) {
 			return controller.Reply{}, errUnanswered
 		})
-		p.Trim(4, permit.Overruled())
+		_, _ = p.Trim(4, permit.Overruled())
 		r.settle(time.Minute)
 		r.controller.set(nil)
 		r.settle(time.Minute)

@@ -115,7 +115,7 @@ func (t Tiered) wantStart(epoch kafka.LeaderEpoch, start kafka.Offset, byTrim bo
 func (t Tiered) expireLocal(epoch kafka.LeaderEpoch, at kafka.Timestamp, below kafka.Offset, released permit.Released) {
 	due := t.p.log.Due(at, min(below, t.p.releasedEnd(released)))
 	if o := t.p.snapshot(); o.LocalStart <= o.LogStart && due > o.LogStart {
-		t.wantStart(epoch, due, false)
+		_ = t.wantStart(epoch, due, false) // After a change of leader, the new leader applies the retention.
 	}
 }
 
@@ -140,7 +140,7 @@ func (t Tiered) ExpireBelow(confirmed permit.Confirmed, x Expiry, released permi
 	start := min(x.Below, t.p.Tier().Evictable, t.p.log.Transactions().Retainable(o.HighWatermark),
 		max(x.Unheld, t.p.releasedEnd(released)))
 	if start > o.LogStart {
-		t.wantStart(x.Epoch, start, false)
+		_ = t.wantStart(x.Epoch, start, false) // After a change of leader, the new leader applies the retention.
 	}
 	return nil
 }
