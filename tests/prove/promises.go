@@ -465,7 +465,7 @@ var promises = []promise{
 		text: "A tiered topic takes ten times what the disks can hold while brokers are killed and the store stalls. Java, " +
 			"librdkafka and franz-go read every acknowledged record once and in order, also after a restore from the bucket alone",
 		suites:  "tiering",
-		tests:   "TestTenTimesTheDisks",
+		tests:   "TestTenTimesTheDisks TestEvictionContinuesAfterATailWasSetAside",
 		figures: true,
 	},
 	{
