@@ -312,6 +312,8 @@ func (p *txnProducer) send(b *txnBatch, next func()) {
 			switch {
 			case !ok || a.code.Retriable(), a.code == kafka.ErrOutOfOrderSequenceNumber && state.Leader != to.id:
 				again()
+			case a.code == kafka.ErrPolicyViolation && w.mirroring != nil: // The leader has not heard of the promotion yet.
+				again()
 			case a.code == kafka.ErrNone:
 				w.check.ledger.acked(b, a.receipt.Base)
 				next()
