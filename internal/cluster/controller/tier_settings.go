@@ -90,7 +90,7 @@ func (c tieringChange) check(d *decision, settings config.Topic) *Error {
 			return err
 		}
 	}
-	// A contradiction that a changed default has caused blocks no other change.
+	// A local retention above the total retention is refused only if this change causes it, not if a changed default did.
 	was, _ := config.ResolveTopic(d.settings(), c.before) // Invalid settings yield the zero Topic, which has no contradiction.
 	is, _ := config.ResolveTopic(d.settings(), c.after)
 	if err, old := is.CheckLocalRetention(), was.CheckLocalRetention(); err != nil && (old == nil || old.Error() != err.Error()) {

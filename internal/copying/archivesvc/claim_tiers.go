@@ -17,8 +17,8 @@ import (
 // archive.history.ms says. A former owner that is alive answers the claim within about two minutes; see answerClaim.
 const answerGrace = 10 * time.Minute
 
-// keepWithHistory removes from `c.local` the tiered topic itself if this cluster lacks some of the history that the
-// restore point has. If no topic remains, it returns an error that says what is lacking.
+// keepWithHistory stops counting the local tiered topic as a copy of the backed-up topic if this cluster lacks evicted
+// records that the restore point has. If `c.local` has no other copy, the returned error says what is lacking.
 func (h localTopics) keepWithHistory(c *comparison, marks map[kafka.TopicIDPartition]archive.LeaderOffsets) *objects.Error {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(c.listed.ID), Partition: c.index}
 	why := lackedHistory(h.image, id, c.listed.Partition(c.index), marks[id].Start)
