@@ -99,6 +99,10 @@ func featuresFromLevel15(level int) []string {
 		return []string{"topics can keep their old records in the backup store only (remote.storage.enable)"}
 	case 27:
 		return []string{"the cluster can balance its load continuously", "a topic can name the racks of its leaders (leader.racks)"}
+	case 28:
+		return []string{"brokers write small batches to many partitions faster, through a larger journal"}
+	case 29:
+		return []string{"ACLs for the groups in a token, such as Group:payments, take effect"}
 	}
 	return nil
 }

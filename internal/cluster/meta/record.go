@@ -119,7 +119,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelLoad
+	FeatureLevelMax FeatureLevel = LevelGroupACLs
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -209,6 +209,12 @@ const LevelTiering FeatureLevel = 26
 // LevelLoad allows continuous balancing and leader.racks. An older broker cannot decode ReassignContinuous, and an
 // older controller would ignore the settings.
 const LevelLoad FeatureLevel = 27
+
+// LevelLargeJournal allows version 2 of the journal's format, which an older broker cannot open.
+const LevelLargeJournal FeatureLevel = 28
+
+// LevelGroupACLs makes ACLs for the groups in a token count. An older broker would ignore a DENY for a group.
+const LevelGroupACLs FeatureLevel = 29
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
