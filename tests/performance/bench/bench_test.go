@@ -357,3 +357,35 @@ func TestSizingHasTheFiguresOfCloudVolumes(t *testing.T) {
 		}
 	}
 }
+
+func TestEachBuildIsComparedWithKafkaAndHasItsDiskWrites(t *testing.T) {
+	r := measured(t, 3, 8, "prodlz4")
+	builds := otherBuilds([]string{"/a/old", "/b/older"})
+	r.f.systems, r.f.disks = append(r.f.systems, builds...), disks{"loop0"}
+	for i, s := range builds {
+		if !r.rows[0].measures(s) {
+			t.Errorf("%s is not measured", s.title)
+		}
+		r.add(0, r.rows[0], s, parse(fmt.Sprintf("msgs/s=%d diskWrites/s=%d diskFlushes/s=30 diskMB/s=5.5", 2<<i, 700+i)))
+	}
+	for _, want := range []string{
+		"| Holdfast, old | Holdfast, older |",
+		"| 2 [2-2]; ÷ Kafka: 2 [2-2]; ours: 4 [4-4] times that | 4 [4-4]; ÷ Kafka: 4 [4-4]; ours: 2 [2-2] times that |",
+		"| 700 [700-700] | 701 [701-701] |", "| 30 [30-30] |", "| 5.5 [5.5-5.5] |",
+	} {
+		if text := r.full(); !strings.Contains(text, want) {
+			t.Errorf("the report lacks %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestUnusableFileSystemsAreRefused(t *testing.T) {
+	for want, o := range map[string]options{
+		"choose ext4 or xfs":            {fs: "fat", rows: []string{"prod16k100"}},
+		"does not apply to the rows on": {fs: "xfs", rows: []string{"cloud16k100"}},
+	} {
+		if err := bench(t.Context(), o, 3); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", o, err, want)
+		}
+	}
+}

@@ -121,11 +121,19 @@ func (c *client) measure(ctx context.Context, f *field, s *system, topic string,
 	if err != nil {
 		return measurement{}, err
 	}
-	out, used, err := runMetered(cmd, s.procs)
-	if err != nil {
-		return measurement{}, fmt.Errorf("%s: %w\n%s", c.title, err, out[max(0, len(out)-2000):])
+	var seconds float64
+	m, err := f.disks.during(func() (measurement, error) {
+		out, used, err := runMetered(cmd, s.procs)
+		if err != nil {
+			return measurement{}, fmt.Errorf("%s: %w\n%s", c.title, err, out[max(0, len(out)-2000):])
+		}
+		seconds = used.seconds
+		return c.result(out, count, used)
+	})
+	if rate, ok := m.values["diskMB/s"]; ok && !c.reads {
+		m.values["diskBytes/byte"] = rate * 1e6 * seconds / float64(count*clientRecord)
 	}
-	return c.result(out, count, used)
+	return m, err
 }
 
 func (c *client) command(ctx context.Context, f *field, s *system, topic string) (cmd *exec.Cmd, err error) {

@@ -11,7 +11,8 @@
 //	go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -systems holdfast,kafka
 //	go run ./tests/performance/bench -rows cloud16k100      on simulated cloud volumes (cloud.go); needs root
 //	go run ./tests/performance/bench -rows sync1 -blocks 1 -systems holdfast,l1f -print
-//	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before -print
+//	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before,./holdfast-older -print
+//	go run ./tests/performance/bench -rows prod16k100 -fs xfs   on a new file system (disk.go); needs root
 //
 // Apache Kafka is fetched with Maven; where that fails, the report leaves it out and
 // says NOT SHOWN. Compare systems: absolute figures depend on the machine and the hour.
@@ -50,7 +51,10 @@ type options struct {
 	systems    []string
 	out        string
 	print      bool
-	beside     string
+	beside     []string
+	fs         string
+	fsGiB      int
+	kbench     string
 	tries      int
 	given      []string // the flags that were set and have a bearing on figures
 }
@@ -73,7 +77,13 @@ func main() {
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
 	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the pages with the tables lie beside it")
 	flag.BoolVar(&o.print, "print", false, "print only")
-	flag.StringVar(&o.beside, "beside", "", "another build of Holdfast, measured in the same blocks")
+	flag.Func("beside", "comma-separated other builds of Holdfast, measured in the same blocks", func(list string) error {
+		o.beside = append(o.beside, strings.Split(list, ",")...)
+		return nil
+	})
+	flag.StringVar(&o.fs, "fs", "", "ext4 or xfs: keep the data on a new file system on a loop device, and leave the manual's pages alone")
+	flag.IntVar(&o.fsGiB, "fs-gib", 24, "size of that file system in GiB")
+	flag.StringVar(&o.kbench, "kbench", "", "a ready build of the load generator; it is compiled when empty")
 	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
 	flag.Parse()
 	if flag.Arg(0) == touchWord {
@@ -89,13 +99,7 @@ func main() {
 	if *rowList != "" {
 		o.rows = strings.Split(*rowList, ",")
 	}
-	flag.Visit(func(f *flag.Flag) {
-		if f.Name == "beside" { // its directory means nothing to a reader
-			o.given = append(o.given, "-beside", "./"+filepath.Base(o.beside))
-		} else if !slices.Contains([]string{"brokers", "rows", "out", "print"}, f.Name) {
-			o.given = append(o.given, "-"+f.Name, f.Value.String())
-		}
-	})
+	o.given = givenFlags(o)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	var err error
 	for _, text := range strings.Split(*brokers, ",") {
@@ -115,9 +119,28 @@ func main() {
 	}
 }
 
+// givenFlags returns the flags that were set and affect the figures.
+func givenFlags(o options) (given []string) {
+	flag.Visit(func(f *flag.Flag) {
+		if !slices.Contains([]string{"brokers", "rows", "out", "print", "kbench", "beside"}, f.Name) {
+			given = append(given, "-"+f.Name, f.Value.String())
+		}
+	})
+	for _, binary := range o.beside { // its directory means nothing to a reader
+		given = append(given, "-beside", "./"+filepath.Base(binary))
+	}
+	return given
+}
+
 // bench measures on the machine's own disk, and then on cloud volumes.
 func bench(ctx context.Context, o options, brokers int) error {
 	rows, err := chosen(o.rows, brokers)
+	if o.fs != "" {
+		if o.rows != nil && len(onDisk(rows, true)) > 0 {
+			return errors.New("-fs does not apply to the rows on cloud volumes, which have their own ext4: measure them in another run")
+		}
+		rows = onDisk(rows, false)
+	}
 	for _, cloud := range []bool{false, true} {
 		if some := onDisk(rows, cloud); err == nil && len(some) > 0 {
 			err = benchRows(ctx, o, brokers, some)
@@ -131,16 +154,16 @@ func onDisk(rows []row, cloud bool) []row {
 }
 
 // benchRows starts the systems, warms the peers, runs the blocks, writes the table.
-func benchRows(ctx context.Context, o options, brokers int, rows []row) error {
+func benchRows(ctx context.Context, o options, brokers int, rows []row) (err error) {
 	sizes := strings.NewReplacer("%d", strconv.Itoa(o.idle), "%t", strconv.Itoa(o.topics), "%g", strconv.Itoa(o.topics/topicsPerGroup))
 	for i := range rows {
 		rows[i].title = sizes.Replace(rows[i].title)
 	}
-	dir, err := os.MkdirTemp("", "holdfast-bench-")
+	dir, remove, err := workDir(o)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { err = errors.Join(err, remove()) }()
 	f, err := newField(dir, o, brokers)
 	if err != nil {
 		return err
@@ -153,6 +176,9 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) error {
 		} else if err != nil {
 			return err
 		}
+	}
+	if err := f.findDisks(); err != nil {
+		return err
 	}
 	r := newReport(o, f, f.runnable(rows))
 	if err := r.all(ctx, f); err != nil {
@@ -177,9 +203,15 @@ func (r *report) write() error {
 	} else if r.f.brokers == 1 {
 		ending = oneBroker
 	}
+	if r.o.fs != "" {
+		name += "-" + r.o.fs
+	}
 	full := filepath.Join(rig.Root(), "bin", "bench", name+".md")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
+	}
+	if r.o.fs != "" { // A page shows the figures of one file system.
+		return nil
 	}
 	front := r.o.out
 	if !filepath.IsAbs(front) {
@@ -238,8 +270,11 @@ func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) error
 				if !row.measures(s) {
 					continue
 				}
-				began := time.Now()
-				m, err := row.measure(ctx, f, s, fmt.Sprintf("b%d-%s-%s", block, row.name, s.name))
+				began, topic := time.Now(), fmt.Sprintf("b%d-%s-%s", block, row.name, s.name)
+				if err := f.syncData(); err != nil {
+					return err
+				}
+				m, err := f.disks.during(func() (measurement, error) { return row.measure(ctx, f, s, topic) })
 				if err != nil {
 					return fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
 				}

@@ -84,7 +84,9 @@ func (r *report) full() string {
 		}
 	}
 	r.ratios(&b)
-	r.absolutes(&b)
+	b.WriteString("\n### Figures\n")
+	r.figureTable(&b, func(row row) []figure { return row.figures })
+	r.diskTable(&b)
 	for _, n := range r.f.notShown {
 		fmt.Fprintf(&b, "NOT SHOWN %s\n\n", n)
 	}
@@ -117,6 +119,9 @@ func (r *report) ratios(b *strings.Builder) {
 // against is the ratio of ours to theirs in each block that has both.
 func (r *report) against(row row, fig figure, ours string, fl floor) (ratios []float64) {
 	for block, m := range r.got[row.name][ours] {
+		if _, has := m.values[fig.key]; !has {
+			continue
+		}
 		if fl.against == "" {
 			ratios = append(ratios, m.values[fig.key])
 		} else if t, ok := r.got[cmp.Or(fl.inRow, row.name)][fl.against][block]; ok && t.values[fig.key] > 0 {
@@ -148,15 +153,15 @@ func (r *report) verdict(row row, fig figure, fl floor) string {
 	return spread(ratios) + " | " + fl.String() + " | " + word
 }
 
-// absolutes is the table of the figures themselves.
-func (r *report) absolutes(b *strings.Builder) {
-	b.WriteString("\n### Figures\n\n| row | figure |")
+// figureTable writes a table with the values of the figures that figuresOf selects for each row.
+func (r *report) figureTable(b *strings.Builder, figuresOf func(row) []figure) {
+	b.WriteString("\n| row | figure |")
 	for _, s := range r.f.systems {
 		fmt.Fprintf(b, " %s |", s.title)
 	}
 	b.WriteString("\n|---|---|" + strings.Repeat("---|", len(r.f.systems)) + "\n")
 	for _, row := range r.rows {
-		for _, fig := range row.figures {
+		for _, fig := range figuresOf(row) {
 			fmt.Fprintf(b, "| %s | %s |", row.title, strings.TrimSuffix(fig.title+", "+fig.unit, ", "))
 			for _, s := range r.f.systems {
 				fmt.Fprintf(b, " %s |", r.cell(row, fig, s))
@@ -182,10 +187,17 @@ func (r *report) cell(row row, fig figure, s *system) string {
 	if len(values) == 0 {
 		return "-"
 	}
-	if ratios := r.against(row, fig, "holdfast", floor{against: s.name}); s.maker == otherBuild && len(ratios) > 0 {
-		return spread(values) + "; ours: " + spread(ratios) + " times that"
+	text := spread(values)
+	if s.maker != holdfast && s.maker != otherBuild {
+		return text
 	}
-	return spread(values)
+	if ratios := r.against(row, fig, s.name, floor{against: "kafka"}); len(ratios) > 0 {
+		text += "; ÷ Kafka: " + spread(ratios)
+	}
+	if ratios := r.against(row, fig, "holdfast", floor{against: s.name}); s.maker == otherBuild && len(ratios) > 0 {
+		text += "; ours: " + spread(ratios) + " times that"
+	}
+	return text
 }
 
 // rival is whose figure a floor compares with.

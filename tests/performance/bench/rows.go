@@ -54,7 +54,7 @@ type row struct {
 // measures reports whether the row is run on the system.
 func (r row) measures(s *system) bool {
 	if s.maker == otherBuild {
-		return r.young || !r.tls && !r.alone() && r.commit == 0 && r.coordinated == nil
+		return r.young || !r.alone()
 	}
 	return (r.systems == nil || slices.Contains(r.systems, s.name)) && (s.rows == nil || slices.Contains(s.rows, r.name))
 }
@@ -130,6 +130,9 @@ func table() []row {
 		smallBatches(1), smallBatches(6),
 		{name: "prod16k100", title: "write throughput with producer batches of 16 KB, 100 partitions", leads: true,
 			partitions: 100, systems: withLimit, args: likeJava,
+			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
+		{name: "prodlz4", title: "write throughput with keys and lz4, 100 partitions", leads: true,
+			partitions: 100, systems: withLimit, args: append(slices.Clone(likeJava), "-keys", "100000", "-lz4"),
 			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
 		{name: "young", title: "write throughput of a newly started cluster, producer batches of 16 KB", leads: true,
 			young: true, partitions: 1, systems: []string{"holdfast"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type system struct {
 	name    string
 	title   string
 	maker   maker             // whose brokers it uses
+	binary  string            // of another build of Holdfast
 	mode    string            // of a limit broker
 	configs map[string]string // of its topics
 	retains bool              // they have retention by size
@@ -31,7 +33,13 @@ type system struct {
 	*cluster
 }
 
-// maker is whose brokers they are. Systems of one maker share their processes,
+// program identifies the brokers that systems share.
+type program struct {
+	maker  maker
+	binary string
+}
+
+// maker is whose brokers they are. Systems of one maker and binary share their processes,
 // but for the limit brokers, which start anew for each measurement.
 type maker int
 
@@ -79,7 +87,8 @@ type field struct {
 	kbench   string
 	holdfast string
 	systems  []*system
-	running  map[maker]*cluster
+	running  map[program]*cluster
+	disks    disks
 	volumes  volumes
 	notShown []string
 	warmed   string    // what became of the warm-up, as a sentence behind another
@@ -110,7 +119,7 @@ func everybody(brokers int) []*system {
 
 // newField builds the load generator and our broker, and fetches the peers.
 func newField(dir string, o options, brokers int) (*field, error) {
-	f := &field{o: o, brokers: brokers, dir: dir, running: map[maker]*cluster{}}
+	f := &field{o: o, brokers: brokers, dir: dir, running: map[program]*cluster{}}
 	if err := f.buildKbench(); err != nil {
 		return nil, err
 	}
@@ -130,10 +139,17 @@ func newField(dir string, o options, brokers int) (*field, error) {
 			f.systems = append(f.systems, s)
 		}
 	}
-	if o.beside != "" {
-		f.systems = append(f.systems, &system{name: "beside", title: "Holdfast, " + filepath.Base(o.beside), maker: otherBuild})
-	}
+	f.systems = append(f.systems, otherBuilds(o.beside)...)
 	return f, nil
+}
+
+// otherBuilds returns one system for each binary of the flag -beside.
+func otherBuilds(binaries []string) (systems []*system) {
+	for i, binary := range binaries {
+		systems = append(systems, &system{name: fmt.Sprint("beside", i+1), title: "Holdfast, " + filepath.Base(binary),
+			maker: otherBuild, binary: binary})
+	}
+	return systems
 }
 
 // runnable leaves out the rows whose client is not installed, and has the report say so.
@@ -152,6 +168,9 @@ func (f *field) runnable(rows []row) []row {
 
 // buildKbench compiles the load generator, which is a module of its own.
 func (f *field) buildKbench() error {
+	if f.kbench = f.o.kbench; f.kbench != "" {
+		return nil
+	}
 	f.kbench = filepath.Join(f.dir, "kbench")
 	cmd := exec.Command("go", "build", "-o", f.kbench, ".")
 	cmd.Dir = filepath.Join(rig.Root(), "tests", "performance", "bench", "kbench")
@@ -163,21 +182,22 @@ func (f *field) buildKbench() error {
 
 // start starts the brokers that live through all blocks.
 func (f *field) start(ctx context.Context) error {
+	f.tls = true // The benchmarks that start their own brokers have run by now, without TLS.
 	for _, s := range f.systems {
-		f.tls = s.maker != otherBuild // which may be older than TLS; a start is measured without it, too
 		if s.maker == limitBroker {
 			continue
 		}
-		if f.running[s.maker] == nil {
+		p := program{s.maker, s.binary}
+		if f.running[p] == nil {
 			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000",
 				fmt.Sprintf("transaction.state.log.replication.factor=%d", f.brokers),
 				fmt.Sprintf("transaction.state.log.min.isr=%d", f.brokers/2+1))
 			if err != nil {
 				return fmt.Errorf("start %s: %w", s.name, err)
 			}
-			f.running[s.maker] = c
+			f.running[p] = c
 		}
-		s.cluster = f.running[s.maker]
+		s.cluster = f.running[p]
 	}
 	return nil
 }
@@ -185,17 +205,11 @@ func (f *field) start(ctx context.Context) error {
 // launch starts the system's brokers on empty directories, with settings that both makers know, and
 // waits for them.
 func (f *field) launch(s *system, dir string, settings ...string) (*cluster, error) {
-	switch s.maker {
-	case apacheKafka:
+	if s.maker == apacheKafka {
 		return f.launchKafka(dir, settings)
-	case otherBuild:
-		if f.volumes != nil { // earlier builds refuse this setting
-			settings = append(settings, "topic.delete.retention.ms=0")
-		}
-		return f.launchBuild(f.o.beside, dir, settings)
-	default: // the topics of earlier measurements would fill the disk
-		return f.launchBuild(f.holdfast, dir, append(settings, "topic.delete.retention.ms=0"))
 	}
+	// Deleted topics are purged at once, or those of earlier measurements would fill the disk.
+	return f.launchBuild(cmp.Or(s.binary, f.holdfast), dir, append(settings, "topic.delete.retention.ms=0"))
 }
 
 // stop ends every process, by its id.
@@ -363,7 +377,8 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 
 // kbenchOn runs one load on a topic that is there, and returns its line; also when ctx has ended it early.
 func (f *field) kbenchOn(ctx context.Context, s *system, topic string, partitions int, args []string) (string, error) {
-	where := []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions)}
+	where := []string{"-topic", topic, "-addr", s.addr, "-pids", s.pids, "-parts", strconv.Itoa(partitions),
+		"-disks", strings.Join(f.disks, ",")}
 	full := slices.Concat(args[:1], where, args[1:]) // what args says comes last, and counts
 	cmd := exec.CommandContext(ctx, f.kbench, full...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(os.Interrupt) }, 10*time.Second

@@ -30,7 +30,7 @@ func (o options) reader(k int) (*kgo.Client, error) {
 
 // consume reads the topic from its start. With -total the start of the clients counts, too.
 func consume(ctx context.Context, o options) (string, error) {
-	m, err := newMeter(o.pids)
+	m, err := newMeter(o)
 	if err != nil {
 		return "", err
 	}

@@ -133,7 +133,7 @@ func closeAll(clients []*kgo.Client) {
 
 // openLoop writes -rate records a second and measures from the moment when each was due.
 func openLoop(ctx context.Context, o options) (string, error) {
-	m, err := newMeter(o.pids)
+	m, err := newMeter(o)
 	if err != nil {
 		return "", err
 	}

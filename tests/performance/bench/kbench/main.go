@@ -8,14 +8,15 @@
 //	kbench broker -mode file|fsync|journal -dir DIR              a limit broker; it empties DIR first
 //
 // Each load prints one line of key=value pairs. With -pids it includes the processor time
-// and the memory of those processes. The key foreign is how many processors everybody else
-// used; measure again when it is above 0.25. Compare brokers only in runs that take turns.
+// and the memory of those processes, and with -disks the writes to those block devices. The key
+// foreign is how many processors everybody else used; measure again when it is above 0.25.
+// Compare brokers only in runs that take turns.
 // Behind the word each, prod has the MB of every second, and lat the p99 of every measured one.
 //
 // A limit broker stores and replicates records and does nothing else: it has no elections,
 // groups or recovery. It shows what the machine allows.
 //
-// Files: options.go (flags and clients), meter.go (processor time), series.go (a figure for each
+// Files: options.go (flags and clients), meter.go (processor time, disk writes), series.go (a figure for each
 // second), prod.go, cons.go, sync.go and lat.go (one load each), crowd.go (many connections), groups.go;
 // broker.go (start of a limit broker), disk.go, journal.go and keep.go
 // (its files), commit.go (what is committed), replicate.go (leader and follower), conn.go,

@@ -21,7 +21,9 @@ import (
 // options are those of every load; each one uses what it needs.
 type options struct {
 	addr, topic, pids string
-	ca                string
+	ca, disks         string
+	lz4               bool
+	keys              int
 	create            bool
 	replicas          int
 	partitions        int
@@ -46,6 +48,9 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.IntVar(&o.replicas, "rf", 1, "replicas of a topic that -create makes")
 	f.IntVar(&o.partitions, "parts", 6, "partitions of the topic")
 	f.StringVar(&o.pids, "pids", "", "processes whose time and memory are measured, separated by commas")
+	f.StringVar(&o.disks, "disks", "", "block devices whose writes are counted, as /proc/diskstats names them, separated by commas")
+	f.BoolVar(&o.lz4, "lz4", false, "compress batches with lz4")
+	f.IntVar(&o.keys, "keys", 0, "distinct keys of the records of prod, which choose their partitions; 0: no keys")
 	f.IntVar(&o.clients, "clients", 1, "clients, each with connections of its own")
 	f.IntVar(&o.readers, "readers", 0, "consumers of lat, each of one partition; 0: one of all partitions")
 	f.IntVar(&o.groups, "groups", 0, "consumer groups that follow prod or lat, each with one member")
@@ -87,11 +92,15 @@ func reach(addr, ca string) ([]kgo.Opt, error) {
 // with adds to how the brokers are reached.
 func (o options) with(more ...kgo.Opt) []kgo.Opt { return slices.Concat(o.reach, more) }
 
-// producer are the options of a client that writes: acks=all, idempotent, uncompressed.
+// producer are the options of a client that writes: acks=all, idempotent, uncompressed without -lz4.
 func (o options) producer() []kgo.Opt {
+	codec := kgo.NoCompression()
+	if o.lz4 {
+		codec = kgo.Lz4Compression()
+	}
 	return o.with(
 		kgo.DefaultProduceTopic(o.topic), kgo.ProducerBatchMaxBytes(int32(o.batch)), kgo.ProducerLinger(o.linger),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(100_000), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(codec), kgo.MaxBufferedRecords(100_000), kgo.MetadataMinAge(100*time.Millisecond),
 	)
 }
 
@@ -133,6 +142,14 @@ func texts(size, n int) [][]byte {
 		all[i] = text[:size]
 	}
 	return all
+}
+
+// recordKeys returns n distinct keys.
+func recordKeys(n int) (keys [][]byte) {
+	for i := range n {
+		keys = append(keys, fmt.Appendf(nil, "user-%08d", i))
+	}
+	return keys
 }
 
 // wait returns early when ctx ends.

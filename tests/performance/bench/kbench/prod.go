@@ -20,7 +20,7 @@ const (
 // writer is one client that writes as fast as its buffer empties.
 type writer struct {
 	cl            *kgo.Client
-	values        [][]byte
+	keys, values  [][]byte
 	records       sync.Pool
 	acked, failed *atomic.Int64
 }
@@ -40,6 +40,9 @@ func (w *writer) write(ctx context.Context, total int64) {
 	for i := int64(0); ctx.Err() == nil && (total == 0 || i < total); i++ {
 		r := w.records.Get().(*kgo.Record)
 		r.Value = w.values[i%int64(len(w.values))]
+		if len(w.keys) > 0 {
+			r.Key = w.keys[i%int64(len(w.keys))]
+		}
 		w.cl.Produce(ctx, r, w.done)
 	}
 	_ = w.cl.Flush(ctx) // after the measurement nobody waits: a full buffer takes a slow broker a minute
@@ -48,7 +51,7 @@ func (w *writer) write(ctx context.Context, total int64) {
 
 // produce is the closed loop of writers.
 func produce(ctx context.Context, o options) (string, error) {
-	m, err := newMeter(o.pids)
+	m, err := newMeter(o)
 	if err != nil {
 		return "", err
 	}
@@ -69,13 +72,14 @@ func produce(ctx context.Context, o options) (string, error) {
 			}
 		})
 	}
-	values := texts(o.size, 1024)
+	keys, values := recordKeys(o.keys), texts(o.size, 1024)
 	for range o.clients {
 		cl, err := kgo.NewClient(o.producer()...)
 		if err != nil {
 			return "", err
 		}
-		w := &writer{cl: cl, values: values, records: sync.Pool{New: func() any { return new(kgo.Record) }}, acked: &acked, failed: &failed}
+		w := &writer{cl: cl, keys: keys, values: values, acked: &acked, failed: &failed,
+			records: sync.Pool{New: func() any { return new(kgo.Record) }}}
 		clients.Go(func() { w.write(writing, o.total) })
 	}
 	each := make(chan series, 1)
@@ -91,9 +95,9 @@ func produce(ctx context.Context, o options) (string, error) {
 	errs := failed.Load()
 	stop()
 	bytes := float64(n) * float64(o.size)
-	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f read=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v %v",
+	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f read=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v%s %v",
 		o.size, o.clients, float64(n)/used.seconds, bytes/1e6/used.seconds, readBytes/1e6/used.seconds, used.brokers/(bytes/1e9),
-		float64(used.memory)/(1<<20), errs, used, <-each), err
+		float64(used.memory)/(1<<20), errs, used, used.amplification(bytes), <-each), err
 }
 
 // last returns when the measurement is over: after -dur, or when count has reached total.

@@ -15,7 +15,7 @@ import (
 // produceInTurn has each client write a record, wait for its answer and write the next one.
 // The percentiles are those of the whole run, its first second included.
 func produceInTurn(ctx context.Context, o options) (string, error) {
-	m, err := newMeter(o.pids)
+	m, err := newMeter(o)
 	if err != nil {
 		return "", err
 	}
