@@ -1,8 +1,8 @@
 package worlds_test
 
 import (
+	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -37,9 +36,6 @@ const (
 
 const (
 	worldsSmall, worldsFull = 6, 1000
-	// worldMax is the wall-clock limit of one world. Only a world in a busy loop reaches it, and then prints its
-	// goroutines.
-	worldMax = 3 * time.Minute
 	// findingsMax is the number of failed worlds that ends a campaign, because each of them leaves a trace on disk.
 	findingsMax = 20
 )
@@ -155,22 +151,19 @@ func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	if err != nil {
 		return err
 	}
-	// The timeout is enforced here and not by a timer in the child, so that Go detects the deadlock at once when a
-	// mutex stalls the synctest clock.
-	ctx, cancel := context.WithTimeout(t.Context(), worldMax)
-	defer cancel()
-	process := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestWorld$")
-	process.Cancel = func() error { return process.Process.Signal(syscall.SIGQUIT) }
+	var said bytes.Buffer
+	process := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWorld$")
+	process.Stdout, process.Stderr = &said, &said
 	process.Env = append(os.Environ(), "GOMAXPROCS=1", "GOTRACEBACK=all", "GOGC=400", dirVariable+"="+dir,
 		fmt.Sprint(seedVariable, "=", seed), withVariable+"="+strings.Join(c.with, ","), plantedVariable+"="+c.planted)
-	said, failure := process.CombinedOutput()
+	stuck, failure := worldWatchdog.run(process)
 	if process.ProcessState == nil {
 		return failure
 	}
 	o, err := readOutcome(dir)
 	if o.Finding == "" && (failure != nil || err != nil) {
-		firstLine, _, _ := strings.Cut(string(said), "\n")
-		o.Finding = fmt.Sprintf("the process has ended (%v): %s", cmp.Or(failure, err), firstLine)
+		firstLine, _, _ := strings.Cut(said.String(), "\n")
+		o.Finding = cmp.Or(stuck, fmt.Sprintf("the process has ended (%v): %s", cmp.Or(failure, err), firstLine))
 	}
 
 	c.mu.Lock()
@@ -179,7 +172,7 @@ func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	if o.Finding != "" {
 		t.Logf("seed %d has a finding: %s", seed, dir)
 		c.findings = append(c.findings, finding{seed, o.Finding, dir})
-		return os.WriteFile(filepath.Join(dir, "process.log"), said, 0o644)
+		return os.WriteFile(filepath.Join(dir, "process.log"), said.Bytes(), 0o644)
 	}
 	c.ended = append(c.ended, o)
 	if os.Getenv(keepVariable) == "1" {

@@ -18,6 +18,7 @@
 // # File map
 //
 //	campaign_test.go      runs many worlds, each in a process, and reports which pairs were covered
+//	watchdog_test.go      ends the process of a world that loops or hangs
 //	planted_test.go       checks that the worlds detect deliberate bugs in the brokers
 //	plan_test.go          the tables of features and faults, and the plan that a seed selects from them
 //	world_test.go         runs one world from its start to its final checks; helpers to wait and to fail
@@ -34,6 +35,7 @@
 //	topics_test.go        features: plain writes, DeleteRecords, retention, compaction, elections, undeletion
 //	groups_test.go        feature: consumer groups
 //	added_test.go         feature: partitions are added while groups read with auto.offset.reset=latest
+//	balancing_test.go     feature: continuous balancing, leader.racks and an operator's balance
 //	transactions_test.go  feature: transactions
 //	queues_test.go        feature: share groups
 //	backups_test.go       feature: backups, with restore points that are created, listed and verified

@@ -45,6 +45,7 @@ func features() []feature {
 		{name: "schemas", begin: beginSchemas},
 		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},
 		{name: "claims", needs: "backups", begin: beginClaims},
+		{name: "balancing", prepare: balancingSettings, begin: beginBalancing},
 	}
 }
 

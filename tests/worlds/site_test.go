@@ -59,6 +59,9 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 		w.giveNewDisk(b)
 		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ","),
 			"schema.registry.listen", b.Host + registryPort}
+		if w.hasRacks {
+			own = append(own, "broker.rack", b.Host)
+		}
 		sources := config.Sources{Hostname: b.Host}
 		for pair := range slices.Chunk(slices.Concat(own, usualSettings, settings), 2) {
 			sources.Flags = append(sources.Flags, config.Setting{Key: pair[0], Value: pair[1], Origin: "test"})
@@ -153,12 +156,16 @@ func (s *site) producer(opts ...kgo.Opt) (c *kgo.Client) {
 
 // createTopic creates a topic with a replica on every broker. `settings` are alternating keys and values.
 func (s *site) createTopic(name string, partitions int32, settings ...string) {
+	s.createReplicatedTopic(name, partitions, len(s.brokers), settings...)
+}
+
+func (s *site) createReplicatedTopic(name string, partitions int32, replicas int, settings ...string) {
 	configs := map[string]*string{}
 	for pair := range slices.Chunk(settings, 2) {
 		configs[pair[0]] = &pair[1]
 	}
 	s.w.insist("create "+name, func(ctx context.Context) error {
-		_, err := s.admin.CreateTopic(ctx, partitions, int16(len(s.brokers)), configs, name)
+		_, err := s.admin.CreateTopic(ctx, partitions, int16(replicas), configs, name)
 		if errors.Is(err, kerr.TopicAlreadyExists) { // The response to an earlier attempt was lost.
 			return nil
 		}
@@ -223,7 +230,11 @@ func (s *site) checkInSync(ctx context.Context, b *broker) error {
 	}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
-			if p.Leader < 0 || len(p.ISR) < len(s.brokers) {
+			replicas := len(s.brokers)
+			if *t.Topic == balancedTopic {
+				replicas = len(p.Replicas)
+			}
+			if p.Leader < 0 || len(p.ISR) < replicas {
 				return fmt.Errorf("%s-%d has leader %d and the ISR %v", *t.Topic, p.Partition, p.Leader, p.ISR)
 			}
 		}

@@ -69,6 +69,11 @@ func (e *entry) wasAcknowledgedBefore(t time.Time) bool {
 // newStream creates a topic and returns its stream. `settings` are alternating keys and values.
 func (s *site) newStream(topic string, partitions int32, settings ...string) *stream {
 	s.createTopic(topic, partitions, settings...)
+	return s.streamOf(topic, partitions)
+}
+
+// streamOf returns the stream of a topic that exists and is empty.
+func (s *site) streamOf(topic string, partitions int32) *stream {
 	return &stream{w: s.w, site: s, topic: topic, partitions: partitions, checker: history.New(), byValue: map[history.Value]*entry{}}
 }
 

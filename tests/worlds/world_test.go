@@ -30,6 +30,7 @@ type world struct {
 	seed    uint64
 	dir     string
 	planted string // bugs planted in the brokers, in a build with the tag "faults"
+	plan    plan
 	*trace
 	ground  *env.Test
 	main    *site
@@ -38,6 +39,8 @@ type world struct {
 	answers responseFaults  // applied to all mirror sources
 	store   *store          // nil without backups
 	tiering *tiering        // nil without the feature "tiering"
+
+	hasRacks bool // hasRacks is true if each broker is in a rack that has the name of its host.
 
 	histories histories
 
@@ -97,6 +100,7 @@ func (w *world) run(p plan) {
 	for line := range strings.SplitSeq(p.String(), "\n") {
 		w.note("%s", line)
 	}
+	w.plan = p
 	w.ground.Network.SetUsualLink(usualLink)
 	var settings []string
 	for _, f := range p.features {
