@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -56,5 +57,48 @@ func TestRestore_NeedsNoManifest(t *testing.T) {
 			w.must(w.store.Remove(name))
 		}
 		w.wantRestored("orders", "", want)
+	})
+}
+
+// A stopped partition is retried again and again, and each retry passes its divergence check before it meets the damage.
+func TestRestore_FinishSeesTheDamageDuringEveryRetry(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		w := v.successor("")
+		w.must(w.store.Remove(w.stored(".chunk")[1]))
+		plan := archivecall.Call{Kind: archivecall.Finish, Number: w.beginRestore(restoreOrders), SkipDamage: true, DryRun: true}
+		wasSeen := false
+		for range 500 {
+			a := w.call(plan)
+			if wasSeen && !a.Shortfall.GoesOn {
+				t.Fatalf("the restore would end at once, without its intact records: %+v", a.Lacking)
+			}
+			wasSeen = a.Shortfall.GoesOn
+			time.Sleep(3 * time.Millisecond)
+		}
+		if !wasSeen {
+			t.Error("the restore has not met the damage")
+		}
+	})
+}
+
+// The operator has confirmed a plan that gives up only damaged records, and the leader restarts before the call.
+func TestRestore_FinishKeepsToTheConfirmedPlan(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startArchiveRig(t, 1)
+		v.backUpThreeChunks()
+		want := slices.Delete(v.records("orders"), 3, 6)
+		w := v.successor("")
+		w.must(w.store.Remove(w.stored(".chunk")[1]))
+		number := w.restoreHalf(restoreOrders)
+		w.stopAll()
+		w.slowReads(time.Second)
+		w.startAll()
+		w.call(archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: true})
+		w.awaitRestore(number)
+		if got := w.records("orders"); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	})
 }

@@ -105,7 +105,8 @@ type Call struct {
 	Beside bool `json:"beside,omitzero"`
 	// Force allows claiming an archive even if the cluster lacks some of the archive's records, or the owner is alive.
 	Force bool `json:"force,omitzero"`
-	// SkipDamage asks Finish to copy the records after damaged objects before the restore ends.
+	// SkipDamage asks Finish to copy the records after damaged objects before the restore ends. A dry run
+	// tells in Shortfall.GoesOn whether damage has stopped the restore.
 	SkipDamage bool            `json:"skip_damage,omitzero"`
 	After      kafka.Timestamp `json:"after,omitzero"`
 	Position   VerifyPosition  `json:"place,omitzero"`

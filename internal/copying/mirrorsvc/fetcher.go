@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/objects"
 )
 
 const (
@@ -292,9 +293,16 @@ func (l *sourceFetcher) handleResponse(ctx context.Context, i int, f mirrorsourc
 		if !wasChecking {
 			r.pause = 0
 		}
-		r.publish(l.now())
+		r.publish(l.now(), wasChecking && l.retriesDamage(r))
 	}
 	return nil
+}
+
+// retriesDamage reports whether a damaged object has stopped the replica's restore, and the replica has yet to read
+// that object again. The divergence check passes in every retry, because it reads only the records before the damage.
+func (l *sourceFetcher) retriesDamage(r *replica) bool {
+	why := r.view.Load().problem
+	return meta.IsRestoreLink(l.c.name) && why != nil && objects.Cause(why.Cause).IsDamage() && r.copyState.IsStarved()
 }
 
 // append appends the buffered batches to the replica's log. It first waits until the previous append is committed,

@@ -193,12 +193,12 @@ func refusalOf(result partition.AppendResult) *mirrorsource.Error {
 }
 
 // publish updates the replica's view after a fetch response. The last problem stays visible until the divergence
-// check has passed, so that the status does not flicker.
-func (r *replica) publish(now time.Time) {
+// check has passed, so that the status does not flicker. With keepsProblem, the problem stays visible after that too.
+func (r *replica) publish(now time.Time, keepsProblem bool) {
 	s := *r.view.Load()
 	marks, wasAt := r.copyState.SourceOffsets(), s.copyState.From()
 	s.copyState = r.copyState
-	if !r.copyState.IsChecking() && s.state != mirrorcall.Copying {
+	if !r.copyState.IsChecking() && !keepsProblem && s.state != mirrorcall.Copying {
 		s.state, s.problem, s.resumed = mirrorcall.Copying, nil, now
 	}
 	if !r.copyState.IsStarved() || wasAt != r.copyState.From() {

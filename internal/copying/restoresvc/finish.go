@@ -117,12 +117,18 @@ func (e *restoreWatcher) poll(ctx context.Context, r *meta.Restore) (err error) 
 }
 
 // Finish implements `archive finish`. It ends a restore early, opens the topics with the records copied so far, and
-// returns what they lack. If the call asks for that, a restore that damage has stopped skips the damage instead.
+// returns what they lack. With call.SkipDamage, the restore goes on and skips damaged objects instead.
 func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) (a archivecall.Reply, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
 	if i < 0 {
 		return a, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
+	}
+	// The operator has agreed to give up only damaged records. That holds even if no partition reports damage any more.
+	if call.SkipDamage && !call.DryRun {
+		a.Shortfall.GoesOn = true
+		_, err := submit(ctx, controller.SkipDamage{Number: call.Number})
+		return a, err
 	}
 	command := controller.EndRestore{Force: true}
 	// The whole call must take less than a minute.
@@ -145,10 +151,6 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	}
 	if a.Shortfall.GoesOn = call.SkipDamage && point != nil && s.canSkipDamage(x); call.DryRun {
 		return a, nil
-	}
-	if a.Shortfall.GoesOn {
-		_, err := submit(ctx, controller.SkipDamage{Number: call.Number})
-		return a, err
 	}
 	command.Lacking = x.lacking[:min(len(x.lacking), controller.ArchiveStep)]
 	return a, s.end(ctx, point, x, command, submit)
