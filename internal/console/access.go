@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/admin"
 )
 
@@ -75,8 +76,9 @@ func (c *Console) checkAccess(next http.Handler) http.Handler {
 
 // visitor is the identity behind an HTTP request.
 type visitor struct {
-	user    kafka.Principal // user is empty if the visitor must log in first.
-	session bool            // session is true if the visitor logged in with a password or a login link.
+	user    kafka.Principal   // user is empty if the visitor must log in first.
+	groups  access.UserGroups // groups holds the groups from the token of the visitor's session.
+	session bool              // session is true if the visitor logged in with a password or a login link.
 }
 
 // identify determines the visitor from the session cookie, or else from the TLS client certificate. It falls back

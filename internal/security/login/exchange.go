@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/credential"
 )
 
@@ -20,6 +21,8 @@ type Exchange interface {
 // Identity describes an authenticated client.
 type Identity struct {
 	Principal kafka.Principal
+	// Groups holds the groups from the client's token. A client without a token is in no group.
+	Groups access.UserGroups
 	// Expires is when the client's token expires. The zero time means no expiry.
 	Expires time.Time
 	// Credential is the stored SCRAM credential that the password was verified against. It is nil for a token and
