@@ -33,6 +33,9 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "Who has to have issued a token. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Importance: Low,
 		Doc: "The claim of a token that has the name of the user."},
+	{Name: GroupsClaimKey, Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The claim of a token that lists the user's groups, for ACLs such as Group:payments. Dots lead into nested objects, " +
+			"as in realm_access.roles. If this is not set, or a token has no complete list, every DENY for a group applies to the user."},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Most: tokenSkewMax, Importance: Low,
 		Doc: "How far the clocks of this broker and of the issuer may be apart."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low,
@@ -41,6 +44,9 @@ var brokerLoginTable = perListener([]Key{
 	{principalKey, Class, "", "the user of a connection", defaultClassOnly},
 	{validatorKey, Class, "", "the class that checks tokens", defaultClassOnly},
 })
+
+// GroupsClaimKey is the setting that names the claim with a user's groups.
+const GroupsClaimKey = "sasl.oauthbearer.groups.claim.name"
 
 const plainWithoutTLSKey = "sasl.plain.without.encryption"
 

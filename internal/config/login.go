@@ -27,12 +27,13 @@ type Login struct {
 
 // Tokens holds the settings that decide which OAUTHBEARER tokens are accepted.
 type Tokens struct {
-	Keys      string // URL of a JSON Web Key Set
-	Audiences []string
-	Issuer    string
-	UserClaim string
-	Skew      time.Duration
-	Refresh   time.Duration
+	Keys        string // URL of a JSON Web Key Set
+	Audiences   []string
+	Issuer      string
+	UserClaim   string
+	GroupsClaim string // GroupsClaim is empty if the listener reads no groups from tokens.
+	Skew        time.Duration
+	Refresh     time.Duration
 	// Truststore holds the CAs for verifying the server of the JSON Web Key Set. The zero value selects the
 	// system's CAs.
 	Truststore Truststore
@@ -166,6 +167,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Issuer:    value(m, "sasl.oauthbearer.expected.issuer").Text, UserClaim: value(m, "sasl.oauthbearer.sub.claim.name").Text,
 				Skew:    time.Duration(min(max(value(m, "sasl.oauthbearer.clock.skew.seconds").Int, 0), tokenSkewMax)) * time.Second,
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
+			login.Tokens.GroupsClaim = value(m, GroupsClaimKey).Text
 			login.Tokens.Truststore = l.issuerTruststore(on)
 			// Default to the largest message size, because a token may list thousands of groups.
 			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") {

@@ -86,8 +86,8 @@ func (l *cacheLoad) isCurrentAt(revision int64) bool {
 	return l.err == nil && revision != noRevision && revision == l.revision
 }
 
-// Cached returns the result of `load`, cached per user and IP address for the interval `every`. Only one load runs
-// per key at a time. If a reload is slow, Cached returns the previous value, and the page is marked as stale once
+// Cached returns the result of `load`, cached per user, groups and IP address for the interval `every`. Only one load
+// runs per key at a time. If a reload is slow, Cached returns the previous value, and the page is marked as stale once
 // that value is long overdue. Callers must not modify the value.
 //
 // `load` may outlive the HTTP request. It must use the context passed to it, and may use the request only for its

@@ -30,8 +30,8 @@ import (
 // olderForBob makes broker 3 appear, to the user bob only, to run a version without the console.
 type olderForBob struct{ admin.Host }
 
-func (h olderForBob) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
-	if who == "User:CN=bob" && address == "broker3:9092" {
+func (h olderForBob) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
+	if who.Principal == "User:CN=bob" && address == "broker3:9092" {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("it is older: %w", kafka.ErrUnsupportedVersion)}
 	}
 	return h.Host.Dial(ctx, address, who, from)

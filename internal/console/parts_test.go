@@ -30,7 +30,7 @@ type loneHost struct {
 
 func (h loneHost) Entry() admin.Entry { return h.entry }
 
-func (loneHost) Dial(context.Context, string, kafka.Principal, netip.AddrPort) (net.Conn, error) {
+func (loneHost) Dial(context.Context, string, admin.User, netip.AddrPort) (net.Conn, error) {
 	return nil, errors.New("no broker")
 }
 
@@ -121,7 +121,7 @@ func TestSeats_AreBoundedAndEndWhenNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := userPool{ctx: t.Context(), clock: clock.Real{}, host: loneHost{}}
 		take := func(i int) (*userState, error) {
-			return s.acquire(kafka.Principal(fmt.Sprint("User:", i)), netip.MustParseAddrPort("127.0.0.1:1"))
+			return s.acquire(admin.User{Principal: kafka.Principal(fmt.Sprint("User:", i))}, netip.MustParseAddrPort("127.0.0.1:1"))
 		}
 		var taken []*userState
 		for i := range userStatesMax {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"html/template"
@@ -56,9 +57,11 @@ type Request struct {
 	clients []*kgo.Client // clients holds the Kafka clients created by NewClient for this request.
 }
 
-// Viewer returns a key made of the client's IP address and the principal. Requests with the same key have the same
-// permissions, because ACLs depend only on user and host.
-func (r *Request) Viewer() string { return addressOf(r.Request).Addr().String() + " " + string(r.User) }
+// Viewer returns a key made of the client's IP address, the user's groups and the principal. Requests with the same
+// key have the same permissions, because ACLs depend on nothing else.
+func (r *Request) Viewer() string {
+	return fmt.Sprintf("%s %x %s", addressOf(r.Request).Addr(), sha256.Sum256([]byte(r.visitor.groups)), r.User)
+}
 
 // isRefresh reports whether a request is a background refresh sent by the script of an open page.
 func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
@@ -95,7 +98,7 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
-	if r.state, err = r.console.users.acquire(r.User, addressOf(r.Request)); err != nil {
+	if r.state, err = r.console.users.acquire(admin.User{Principal: r.User, Groups: r.visitor.groups}, addressOf(r.Request)); err != nil {
 		return err
 	}
 	defer r.console.users.release(r.state)

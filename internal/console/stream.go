@@ -19,8 +19,9 @@ const (
 )
 
 var (
-	errStopping  = &httpError{http.StatusServiceUnavailable, "the broker is stopping"}
-	errLoggedOut = &httpError{http.StatusUnauthorized, "the session has ended: load the page again to log in"}
+	errStopping      = &httpError{http.StatusServiceUnavailable, "the broker is stopping"}
+	errLoggedOut     = &httpError{http.StatusUnauthorized, "the session has ended: load the page again to log in"}
+	errGroupsChanged = &httpError{http.StatusConflict, "your groups have changed: load the page again"}
 )
 
 // Stream updates elements of an open page through server-sent events. It is safe for concurrent use until the page
@@ -57,11 +58,13 @@ func (s *Stream) keepAlive() error {
 	r, c := s.r, s.r.console
 	for clock.Wait(r.Context(), c.o.Env.Clock, keepAliveInterval, nil) {
 		e := c.o.Host.Entry()
-		switch {
+		switch v := c.identify(r.Request, e); {
 		case e.Starting != "":
 			r.cancel(errStopping)
-		case c.identify(r.Request, e).user != r.User || c.denialReason(r.Request, e) != "":
+		case v.user != r.User || c.denialReason(r.Request, e) != "":
 			r.cancel(errLoggedOut)
+		case v.groups != r.visitor.groups: // The stream's Kafka clients have the permissions of the earlier groups.
+			r.cancel(errGroupsChanged)
 		default:
 			_ = s.send(event{Do: "alive"}) // A failed send cancels the request context, which ends the loop.
 		}

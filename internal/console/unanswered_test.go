@@ -16,14 +16,13 @@ import (
 	"holdfast/internal/console/planpages"
 	"holdfast/internal/console/txnpages"
 	"holdfast/internal/console/userpages"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
 // deafHost fails every DescribeCluster request, which the console uses to check the user's cluster permission.
 type deafHost struct{ admin.Host }
 
-func (h deafHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
+func (h deafHost) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
 	conn, err := h.Host.Dial(ctx, address, who, from)
 	if err != nil {
 		return nil, err

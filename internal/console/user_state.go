@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -29,10 +28,10 @@ const (
 	clientID = "holdfast-console"
 )
 
-// userKey identifies a userState by principal and IP address, the only two properties of a client that ACLs depend
-// on.
+// userKey identifies a userState by principal, groups and IP address, the only properties of a client that ACLs
+// depend on. A user whose groups change thus gets new connections and an empty cache.
 type userKey struct {
-	user kafka.Principal
+	user admin.User
 	from netip.Addr
 }
 
@@ -75,7 +74,7 @@ var errBusy = &httpError{http.StatusTooManyRequests, "the console of this broker
 
 // acquire returns the userState for a user and IP address, creating it if needed. The caller must call release
 // afterwards.
-func (s *userPool) acquire(user kafka.Principal, from netip.AddrPort) (*userState, error) {
+func (s *userPool) acquire(user admin.User, from netip.AddrPort) (*userState, error) {
 	key := userKey{user, from.Addr()}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 )
 
 // accessStatus returns this broker's security mode, its SASL listeners, and the client requests that the ACLs would
-// have denied while security.mode is observe.
+// have denied while security.mode is observe. It also lists the accesses that ACLs for groups gave.
 func (n *Node) accessStatus() admin.AccessStatus {
 	mode, log, refusals := n.api.Observed()
 	self := n.dir.Identity().NodeID
@@ -25,8 +25,14 @@ func (n *Node) accessStatus() admin.AccessStatus {
 	}
 	for _, r := range refusals {
 		s.Refusals = append(s.Refusals, admin.AccessRefusal{Principal: r.Principal, Host: r.Host, Listener: r.Listener,
-			Software:  r.Software,
+			Software: r.Software, DeniedFor: r.Verdict.Group, Reason: r.Verdict.Reason(),
 			Operation: r.Operation.String(), Resource: r.Resource.String(), Name: r.Name, Count: r.Count, First: r.First, Last: r.Last})
+	}
+	uses, lost := n.api.GroupUses()
+	s.GroupUsesLost = lost
+	for _, u := range uses {
+		s.GroupUses = append(s.GroupUses, admin.GroupUse{Principal: u.Principal, Group: u.Group, Host: u.Host,
+			Operation: u.Operation.String(), Resource: u.Resource.String(), Name: u.Name})
 	}
 	return s
 }

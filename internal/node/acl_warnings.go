@@ -2,9 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
 )
 
 // ineffectiveACLs returns warnings about ACLs that have no effect, because the operator who created them probably
@@ -23,8 +25,34 @@ func ineffectiveACLs(image *meta.Image, mode string) (reasons []string) {
 	if n := rules.ForNetworks(); n > 0 && image.FeatureLevel() < meta.LevelDeletion {
 		reasons = append(reasons, fmt.Sprintf("%d are for networks, and match nobody until `holdfast cluster upgrade`", n))
 	}
+	if n := rules.ForGroups(); n > 0 && image.FeatureLevel() < meta.LevelGroupACLs {
+		reasons = append(reasons, fmt.Sprintf("%d are for groups of users, and match nobody until `holdfast cluster upgrade`", n))
+	}
 	if n := rules.Unmatchable(); n > 0 {
 		reasons = append(reasons, fmt.Sprintf("%d can match no request; `holdfast acl list` says which, and why", n))
 	}
 	return reasons
+}
+
+// unreadGroups returns a warning if the cluster has ACLs for groups of users, and a listener of this broker accepts
+// tokens without reading their groups, or no listener accepts tokens.
+func unreadGroups(image *meta.Image, c *config.Broker) []string {
+	n, acceptsTokens := image.Rules().ForGroups(), false
+	if n == 0 {
+		return nil
+	}
+	for _, l := range c.Listeners {
+		login := c.Login(l.Name)
+		if !slices.Contains(login.Mechanisms, kafka.OAuthBearer) {
+			continue
+		}
+		if acceptsTokens = true; login.Tokens.GroupsClaim == "" {
+			return []string{fmt.Sprintf("%d are for groups of users, but listener %s reads no groups from tokens, so a DENY for a group "+
+				"refuses every user with a token: set %s", n, l.Name, config.GroupsClaimKey)}
+		}
+	}
+	if acceptsTokens {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d are for groups of users, but no listener accepts tokens (OAUTHBEARER), which name the groups", n)}
 }

@@ -151,8 +151,8 @@ func sameCertMapping(l config.Listener, own *config.TLS) bool {
 }
 
 // Dial implements admin.Host. It connects only to members of the cluster.
-func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
-	n, guest := h.n, api.ConsoleUser{Principal: who, From: from}
+func (h consoleHost) Dial(_ context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
+	n, guest := h.n, api.ConsoleUser{Principal: who.Principal, Groups: who.Groups, From: from}
 	// A dial error makes the console's Kafka client try another broker.
 	failed := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	if !n.ready.Load() {
@@ -165,7 +165,7 @@ func (h consoleHost) Dial(_ context.Context, address string, who kafka.Principal
 		go n.server.ServeConsoleUser(far, n.o.Config.InterBrokerListener, guest)
 		return near, nil
 	}
-	nc, err := n.peers.Tunnel(member, guest.Message())
+	nc, err := n.peers.Tunnel(member, guest.Message(), string(guest.Groups))
 	if err != nil {
 		return nil, failed(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/login"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/schemaapi"
 )
@@ -26,6 +27,11 @@ func (g schemaAuth) Has(by schema.Caller, perm schemaapi.Permission, subject str
 	return g.n.api.HasSchemaPermission(by, perm, subject)
 }
 
+// GrantingGroup implements schemaapi.Authorizer.
+func (g schemaAuth) GrantingGroup(by schema.Caller, perm schemaapi.Permission, subject string) kafka.Principal {
+	return g.n.api.SchemaGrantingGroup(by, perm, subject)
+}
+
 // DescribeRight implements schemaapi.Authorizer.
 func (g schemaAuth) DescribeRight(by schema.Caller, subject string) schemaapi.Right {
 	return g.n.api.SchemaDescribeRight(by, subject)
@@ -39,12 +45,12 @@ func (g schemaAuth) logIn(ctx context.Context, v schemaapi.HTTPCaller) (schema.C
 	case err != nil:
 		return schema.Caller{}, schema.Errorf(schema.NoLogin, "%v", err)
 	}
-	return schema.Caller{Principal: who, From: v.From, Listener: schemaapi.ListenerName}, nil
+	return schema.Caller{Principal: who.Principal, Groups: string(who.Groups), From: v.From, Listener: schemaapi.ListenerName}, nil
 }
 
-// authenticate returns the principal of a schema registry request. It ignores credentials of a kind that no
+// authenticate returns the identity of a schema registry request. It ignores credentials of a kind that no
 // listener accepts, because clients keep sending their configured credentials to a cluster without authentication.
-func (g schemaAuth) authenticate(ctx context.Context, v schemaapi.HTTPCaller) (kafka.Principal, error) {
+func (g schemaAuth) authenticate(ctx context.Context, v schemaapi.HTTPCaller) (login.Identity, error) {
 	c, listener := g.n.o.Config, ""
 	switch {
 	case v.Token != "":
@@ -54,17 +60,19 @@ func (g schemaAuth) authenticate(ctx context.Context, v schemaapi.HTTPCaller) (k
 	}
 	switch {
 	case listener != "" && !v.IsEncrypted && !c.Schemas.AllowsCleartext && !config.IsLoopback(v.From):
-		return "", errors.New("logins are only accepted over TLS: set schema.registry.listen=https://HOST:PORT on the broker, " +
-			"or accept them with sasl.plain.without.encryption=true")
+		return login.Identity{}, errors.New("logins are only accepted over TLS: set schema.registry.listen=https://HOST:PORT " +
+			"on the broker, or accept them with sasl.plain.without.encryption=true")
 	case listener != "":
 		return g.n.api.CheckSchemaLogin(ctx, listener, v)
 	case v.Certificate != nil &&
 		slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return sameCertMapping(l, c.Schemas.TLS) }):
-		return g.n.schemas.listener.User(v.Certificate)
+		who, err := g.n.schemas.listener.User(v.Certificate)
+		return login.Identity{Principal: who}, err
 	case g.isOpenTo(v.From):
-		return kafka.Anonymous, nil
+		return login.Identity{Principal: kafka.Anonymous}, nil
 	}
-	return "", errors.New("log in as at the broker's listeners: with a user and its password (HTTP Basic), a token or a certificate")
+	return login.Identity{}, errors.New("log in as at the broker's listeners: with a user and its password (HTTP Basic), " +
+		"a token or a certificate")
 }
 
 // isOpenTo reports whether any listener would accept an unauthenticated client from the address `from`.

@@ -65,7 +65,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	for _, reason := range n.openListeners() {
 		say("open listener", reason, false)
 	}
-	for _, reason := range ineffectiveACLs(image, n.broker.Settings().Access.Mode) {
+	for _, reason := range append(ineffectiveACLs(image, n.broker.Settings().Access.Mode), unreadGroups(image, n.o.Config)...) {
 		say("access rules", reason, false)
 	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)

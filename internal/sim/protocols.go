@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/coordruntime"
-	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -36,7 +35,7 @@ func (m classicProtocol) join() {
 		SessionTimeoutMillis: int32(memberSession.Milliseconds()), RebalanceTimeoutMillis: int32(rebalanceLimit.Milliseconds()),
 		Protocols: []wire.JoinGroupRequestProtocol{{Name: "random"}}}
 	m.call(rebalanceLimit+requestLimit, func(h *groupHost, w *purgatory.Waiter) *coordruntime.Ticket {
-		return h.Join(w, group.Caller{ClientID: m.name}, "", 5, q)
+		return h.Join(w, groupconsumer.Caller{ClientID: m.name}, 5, q)
 	}, func(a groupReply) {
 		switch r, ok := a.Value.(*wire.JoinGroupResponse); {
 		case !ok:

@@ -121,7 +121,8 @@ func TestSchemas_CertificatesAndTokensLogIn(t *testing.T) {
 			"ssl.keystore.location", "/own.pem", "ssl.truststore.location", "/ca.pem", "listener.name.ssl.ssl.client.auth", "required",
 			"listener.name.schemas.ssl.client.auth", "requested", "super.users", "User:CN=ann",
 			"sasl.enabled.mechanisms", "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url", "file:///keys.json",
-			"sasl.oauthbearer.expected.audience", "kafka", "sasl.oauthbearer.expected.issuer", "us")
+			"sasl.oauthbearer.expected.audience", "kafka", "sasl.oauthbearer.expected.issuer", "us",
+			"sasl.oauthbearer.groups.claim.name", "groups")
 		files := map[string]string{"/own.pem": own.KeyPEM(t) + own.PEM(), "/ca.pem": authority.PEM(), "/keys.json": string(keys)}
 		for name, text := range files {
 			if err := vfs.WritePrivateFile(f.boxes[0].ground.Disk, name, []byte(text)); err != nil {
@@ -134,7 +135,7 @@ func TestSchemas_CertificatesAndTokensLogIn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		claims := map[string]any{"sub": "bob", "aud": "kafka", "iss": "us", "exp": time.Now().Unix() + 60}
+		claims := map[string]any{"sub": "bob", "aud": "kafka", "iss": "us", "exp": time.Now().Unix() + 60, "groups": []string{"pay"}}
 		token, err := jwt.Signed(signer).Claims(claims).Serialize()
 		pair, pairErr := tls.X509KeyPair([]byte(ann.PEM()), []byte(ann.KeyPEM(t)))
 		if err != nil || pairErr != nil {
@@ -154,6 +155,12 @@ func TestSchemas_CertificatesAndTokensLogIn(t *testing.T) {
 		u.want("GET /subjects", "", "!40101")
 		u.with("Authorization", "Bearer x"+token).want("GET /subjects", "", "!40101")
 		u.with("Authorization", "Bearer "+token).want("DELETE /subjects/a", "", "~User:bob needs")
+		rule := kadm.NewACLs().Topics("b").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDelete).
+			Allow("Group:pay").AllowHosts("*")
+		if got, err := kadm.NewClient(c).CreateACLs(t.Context(), rule); err != nil || got[0].Err != nil {
+			t.Fatal(err, got)
+		}
+		u.with("Authorization", "Bearer "+token).want("DELETE /subjects/b", "", "!40401")
 		u.tls.Certificates = []tls.Certificate{pair}
 		u.want("DELETE /subjects/a", "", "!40401")
 	})

@@ -59,6 +59,9 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	if text := a.firstDefaults(ctx, adm, l); text != "" {
 		a.Talk("%s", text)
 	}
+	if text := a.pendingGroupACLs(ctx, l); text != "" {
+		a.Talk("%s", text)
+	}
 	reportSlowBrokers(ctx, a, adm)
 	if dryRun {
 		a.Talk("nothing was changed")

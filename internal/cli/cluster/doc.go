@@ -31,6 +31,7 @@
 //	waiting.go               --wait, including the wait for brokers that are starting
 //	cluster_upgrade.go       cluster upgrade
 //	upgrade_compaction.go    the topics that an upgrade begins to compact
+//	upgrade_group_acls.go    the stored ACLs for groups that an upgrade makes effective
 //	upgrade_check.go         upgrade-check
 //	feature_levels.go        the feature levels that brokers support, and the finalised level
 //	console_link.go          console

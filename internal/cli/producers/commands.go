@@ -50,11 +50,11 @@ func (a *app) withFilter(cmd *cobra.Command, run func(drop.Filter) error) *cobra
 			f.Topic = topic
 		}
 		if cmd.Flags().Changed("user") {
-			principals, err := accessadmin.Principals([]string{*user})
-			if err != nil || *user == "*" {
+			principal := accessadmin.UserPrincipal(*user)
+			if principal == "User:" || *user == "*" {
 				return failure.Usagef("--user %q: expected the name of one user", *user)
 			}
-			f.User = &principals[0]
+			f.User = &principal
 		}
 		return run(f)
 	})

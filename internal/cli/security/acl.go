@@ -19,7 +19,9 @@ func (a *App) aclCommand() *cobra.Command {
 		a.aclGrantCommand(), a.aclRevokeCommand(), a.aclListCommand(), a.aclCreateCommand(), a.aclDeleteCommand(), a.aclReportCommand())
 }
 
-const aclNamesHelp = `A name is one topic or group; orders-* is every name that begins with orders-, and
+const aclNamesHelp = `USER is the name of a user, or Group:NAME for all users whose token lists the group NAME.
+
+A name is one topic or group; orders-* is every name that begins with orders-, and
 * is every name. --subject NAME names a subject of the schema registry, and is stored as the topic
 name /subjects/NAME. The ACLs of the topic T already apply to the subjects T-key and T-value.`
 
@@ -48,7 +50,8 @@ func aclTable(rows []accessadmin.ACLRow) (header []any, grid [][]any) {
 		if r.Permission == "deny" {
 			may = "not " + may
 		}
-		line := []any{display.Clean(strings.TrimPrefix(r.Principal, "User:")), may, r.Resource, display.Clean(r.Shown), display.Clean(r.Host)}
+		who := accessadmin.ShownName(kafka.Principal(r.Principal))
+		line := []any{display.Clean(who), may, r.Resource, display.Clean(r.Shown), display.Clean(r.Host)}
 		if r.Result != "" {
 			line = append(line, r.Result)
 		}
@@ -89,7 +92,8 @@ func (a *App) printACLs(list []accessadmin.ACLRow) error {
 }
 
 const aclListLong = `List ACLs. With a topic or group, list the ACLs that apply to it, including prefixed and wildcard
-ACLs. With a user, list the ACLs for that user and for all users.`
+ACLs. With a user, list the ACLs for that user and for all users. Only a token says which groups
+a user is in, so add each Group:NAME whose ACLs you want to see.`
 
 func (a *App) aclListCommand() *cobra.Command {
 	var n accessadmin.ACLNames
@@ -97,6 +101,7 @@ func (a *App) aclListCommand() *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl list\n" +
 			"  holdfast acl list ann\n" +
+			"  holdfast acl list Group:payments\n" +
 			"  holdfast acl list --topic orders           everybody who may do something with it",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			who, err := accessadmin.Principals(args)

@@ -87,6 +87,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 		Args:              command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast acl create ann --allow read,write --topic 'orders-*'\n" +
+			"  holdfast acl create Group:payments --allow read --topic orders  for a group in tokens\n" +
 			"  holdfast acl create '*' --deny delete --topic audit             for everybody\n" +
 			"  holdfast acl create ann --allow read --topic orders --host 10.0.0.7\n" +
 			"  holdfast acl create ci --allow write --subject 'shop/*'          register Protobuf imports",

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,8 @@ type subject struct {
 	entity quota.Entity
 	at     *command.Node
 	isUser bool // isUser is true if the files list it as a user, and so define all its ACLs, even if there are none.
+	// group is set for a group of users, which has only ACLs. The entity is then empty, and isUser is false.
+	group  kafka.Principal
 	rules  []access.Rule
 	quotas quota.Values
 	login  *desiredLogin // login is nil if the files specify no password.
@@ -43,7 +46,9 @@ type desiredLogin struct {
 
 func (s *subject) name() string { return s.entity.User.Text }
 
-func (s *subject) principal() kafka.Principal { return kafka.Principal("User:" + s.name()) }
+func (s *subject) principal() kafka.Principal {
+	return cmp.Or(s.group, kafka.Principal("User:"+s.name()))
+}
 
 // desiredState is the content of the files given to `user apply`. Any unknown field is an error, because it may
 // have been meant to deny access.
@@ -53,12 +58,14 @@ type desiredState struct {
 	notes    []string                   // messages to print for the user
 
 	byEntity map[quota.Entity]*subject
+	byGroup  map[kafka.Principal]*subject
 	cluster  string // cluster is the strimzi.io/cluster label of the KafkaUser resources.
 	rules    int
 }
 
 func readDesired(documents []*command.Node) (*desiredState, error) {
-	w := &desiredState{secrets: map[string][]*command.Node{}, byEntity: map[quota.Entity]*subject{}}
+	w := &desiredState{secrets: map[string][]*command.Node{}, byEntity: map[quota.Entity]*subject{},
+		byGroup: map[kafka.Principal]*subject{}}
 	for _, d := range documents {
 		var err error
 		switch kind := d.Kind(); kind {
@@ -115,8 +122,29 @@ func (w *desiredState) addUser(name string, at *command.Node) (*subject, error) 
 	return s, err
 }
 
-// String names the user or quota entity in the same words as `quota set`.
-func (s *subject) String() string { return entityText(entityOf(s.entity)) }
+func (w *desiredState) addGroup(name string, at *command.Node) (*subject, error) {
+	group := kafka.Principal(name)
+	if why := (access.Rule{Principal: group, Host: access.Wildcard}).WhyUnmatchable(); why != "" {
+		return nil, at.Errorf("%q names no group: %s", name, why)
+	}
+	if name != strings.TrimSpace(name) || strings.HasPrefix(name, access.GroupPrefix+" ") {
+		return nil, at.Errorf("the name of the group in %q begins or ends with a space", name)
+	}
+	if first := w.byGroup[group]; first != nil {
+		return nil, at.Errorf("%s is listed twice; the first is in line %d of %s", first, first.at.Line, first.at.File)
+	}
+	s := &subject{group: group, at: at}
+	w.byGroup[group], w.subjects = s, append(w.subjects, s)
+	return s, nil
+}
+
+// String names the user or quota entity in the same words as `quota set`, and a group of users by its principal.
+func (s *subject) String() string {
+	if s.group != "" {
+		return string(s.group)
+	}
+	return entityText(entityOf(s.entity))
+}
 
 func entityOf(e quota.Entity) (parts kadm.ClientQuotaEntity) {
 	for _, kind := range quota.Types() {

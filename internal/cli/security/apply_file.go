@@ -45,10 +45,14 @@ func (w *desiredState) readUser(n *command.Node) error {
 	if err != nil {
 		return err
 	}
-	if strings.HasPrefix(name, "Group:") {
-		return n.Errorf("there are no groups of users: list each user")
+	add := w.addUser
+	if strings.HasPrefix(name, access.GroupPrefix) {
+		if onlyKeys(n, "name", "acls") != nil {
+			return n.Errorf("a group of users has only a name and ACLs: passwords and quotas belong to users")
+		}
+		add = w.addGroup
 	}
-	s, err := w.addUser(strings.TrimPrefix(name, "User:"), n)
+	s, err := add(strings.TrimPrefix(name, "User:"), n)
 	if err != nil {
 		return err
 	}

@@ -85,6 +85,10 @@ func (p *planner) add(c change) {
 
 func (p *planner) plan(subjects []*subject) error {
 	for _, s := range subjects {
+		if s.group != "" {
+			p.planRules(s)
+			continue
+		}
 		if s.login != nil {
 			if err := p.planLogin(s); err != nil {
 				return err

@@ -299,9 +299,9 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 // warnOfRules warns if ACLs remain for the deleted users, because a future user with the same name would get the
 // same permissions.
 func (a *App) warnOfRules(ctx context.Context, names []string) {
-	who, err := accessadmin.Principals(names)
-	if err != nil {
-		return
+	var who []kafka.Principal
+	for _, name := range names {
+		who = append(who, accessadmin.UserPrincipal(name))
 	}
 	rules, err := accessadmin.FindACLs(ctx, a.Client, filtersFor(who)...)
 	if err != nil || len(rules) == 0 {

@@ -110,6 +110,9 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 	if why := r.WhyUnmatchable(); why != "" {
 		return refuse(kafka.ErrInvalidRequest, "the ACL could match no request: %s", why)
 	}
+	if access.IsGroup(r.Principal) {
+		return d.needLevel(meta.LevelGroupACLs, "an ACL for a group of users")
+	}
 	if r.IsForSubjects() { // An older broker that leads __schemas would ignore the ACL, even a DENY.
 		return d.needLevel(meta.LevelGuards, "an ACL for a subject")
 	}
@@ -134,7 +137,7 @@ func checkACL(r access.Rule) *Error {
 	}
 	switch {
 	case !strings.Contains(string(r.Principal), ":"):
-		return refuse(code, "the principal %q has no type: a user's begins with User:", clip(string(r.Principal)))
+		return refuse(code, "the principal %q has no type: a user's begins with User:, and a group's with Group:", clip(string(r.Principal)))
 	case r.Resource == access.Cluster && r.Name != access.ClusterName:
 		return refuse(code, "the cluster's name in ACLs is %s, not %q", access.ClusterName, clip(r.Name))
 	case !r.IsValid():

@@ -26,7 +26,8 @@ func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
 	star.Pattern = access.Prefixed
 	for _, r := range []access.Rule{readsFrom("localhost"), readsFrom("10.0.0.*"), readsFrom("0.0.0.0"), readsFrom("10.0.0.0/33"),
 		readsFrom("10.0.0.1,10.0.0.2"), readsFrom("2001:DB8::1"), readsFrom("::ffff:10.0.0.1"), readsFrom("::ffff:10.0.0.0/104"),
-		reads("t", "Group:a"), reads("t", "user:a"), reads("t", "User:"), reads("orders-*", "User:a"), reads("a,b", "User:a"), star} {
+		reads("t", "Role:a"), reads("t", "Group:"), reads("t", "Group:*"), reads("t", "Group:a\nb"),
+		reads("t", "user:a"), reads("t", "User:"), reads("orders-*", "User:a"), reads("a,b", "User:a"), star} {
 		if code := add(r); code != kafka.ErrInvalidRequest {
 			t.Errorf("new: %v: %v", r, code)
 		}
@@ -43,5 +44,15 @@ func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
 	w = levelled(t, meta.LevelDeletion-1, meta.FeatureLevelMax)
 	if code := add(readsFrom("10.0.0.0/8")); code != kafka.ErrUnsupportedVersion {
 		t.Errorf("a network while older brokers may run: %v", code)
+	}
+}
+
+func TestAlterACLs_GroupsNeedTheirLevel(t *testing.T) {
+	for level, want := range map[meta.FeatureLevel]kafka.ErrorCode{
+		meta.LevelGroupACLs - 1: kafka.ErrUnsupportedVersion, meta.LevelGroupACLs: kafka.ErrNone} {
+		w := levelled(t, level, meta.FeatureLevelMax)
+		if got := w.mustDo(controller.AlterACLs{Add: []access.Rule{reads("t", "Group:a")}}).ACLs[0].Code; got != want {
+			t.Errorf("level %d: %v", level, got)
+		}
 	}
 }

@@ -185,12 +185,21 @@ type Permissions struct {
 	AllowIfNoACL bool // AllowIfNoACL allows everyone to use a resource that has no ACL.
 }
 
-// Allow reports whether the request q is authorized. `decide` is Rules.Decide or Rules.DecideAnywhere.
-func (p Permissions) Allow(q access.Request, decide func(*access.Rules, access.Request) access.Decision) bool {
+// Authorize returns the verdict on the request q, which is Allowed or Refused. `explain` evaluates the ACLs, as
+// Rules.Explain does.
+func (p Permissions) Authorize(q access.Request, explain func(*access.Rules, access.Request) access.Verdict) access.Verdict {
 	if slices.Contains(p.SuperUsers, q.Principal) {
-		return true
+		return access.Verdict{Decision: access.Allowed}
 	}
 	q.Networks = p.Image.FeatureLevel() >= LevelDeletion
-	answer := decide(p.Image.Rules(), q)
-	return answer == access.Allowed || answer == access.NoACL && p.AllowIfNoACL
+	if p.Image.FeatureLevel() < LevelGroupACLs { // Older brokers know no groups, and all brokers must decide alike.
+		q.Groups = ""
+	}
+	v := explain(p.Image.Rules(), q)
+	if v.Decision == access.NoACL {
+		if v.Decision = access.Refused; p.AllowIfNoACL {
+			v.Decision = access.Allowed
+		}
+	}
+	return v
 }

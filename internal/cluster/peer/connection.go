@@ -155,7 +155,12 @@ func refusal(code int16, message *string) error {
 
 // ask sends one request and reads its answer, before anything is pipelined.
 func (c *connection) ask(key kafka.APIKey, request, response wire.Message) error {
-	e := c.l.exchange(&Call{Key: key, Request: request}, nil)
+	return c.askAt(key, 0, request, response)
+}
+
+// askAt is like ask, with the given version of the request.
+func (c *connection) askAt(key kafka.APIKey, version int16, request, response wire.Message) error {
+	e := c.l.exchange(&Call{Key: key, Version: version, Request: request}, nil)
 	if _, err := c.stream.Write(e.sent); err != nil {
 		return err
 	}
@@ -163,11 +168,11 @@ func (c *connection) ask(key kafka.APIKey, request, response wire.Message) error
 	if err != nil {
 		return err
 	}
-	_, body, err := wire.ParseResponseHeader(frame, key, 0)
+	_, body, err := wire.ParseResponseHeader(frame, key, version)
 	if err != nil {
 		return err
 	}
-	return response.Decode(body, 0)
+	return response.Decode(body, version)
 }
 
 // send writes requests with one system call. What nobody waits for any more is not

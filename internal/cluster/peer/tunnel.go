@@ -11,10 +11,11 @@ import (
 )
 
 // Tunnel opens an authenticated connection to a broker, encrypted like any other broker connection, and switches it
-// to the identity of the console user named in the message `guest`. The caller uses the connection as that client
-// and must close it. Tunnel returns ErrUnsupportedVersion for a broker of an older version.
-func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte) (net.Conn, error) {
-	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest) })
+// to the identity of the console user named in the message `guest`, who is in the given groups. The caller uses the
+// connection as that client and must close it.
+// Tunnel returns ErrUnsupportedVersion for a broker of an older version.
+func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte, groups string) (net.Conn, error) {
+	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest, groups) })
 }
 
 // DialPush opens a dedicated, authenticated connection on which the follower has agreed to receive records that
@@ -58,10 +59,11 @@ func (p *Peers) dialDedicated(ctx context.Context, broker kafka.BrokerID, agree 
 	return c.stream, nil
 }
 
-func (c *connection) handOver(guest []byte) error {
+func (c *connection) handOver(guest []byte, groups string) error {
+	const version = 2 // the first version with tagged fields
 	q, answer := wire.NewSASLAuthenticateRequest(), wire.NewSASLAuthenticateResponse()
-	q.SASLAuthBytes = guest
-	if err := c.ask(wire.KeySASLAuthenticate, &q, &answer); err != nil {
+	q.SASLAuthBytes, q.ConsoleGroups = guest, groups
+	if err := c.askAt(wire.KeySASLAuthenticate, version, &q, &answer); err != nil {
 		return err
 	}
 	// The connection still has a broker's privileges, and must not be handed to the console user.

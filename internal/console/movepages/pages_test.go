@@ -135,7 +135,7 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 // requests.
 type olderHost struct{ admin.Host }
 
-func (h olderHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
+func (h olderHost) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
 	conn, err := h.Host.Dial(ctx, address, who, from)
 	if err != nil {
 		return nil, err

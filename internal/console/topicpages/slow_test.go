@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/console/overview"
 	"holdfast/internal/console/topicpages"
 	"holdfast/internal/ops"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -24,7 +23,7 @@ type busyHost struct {
 	address *atomic.Value
 }
 
-func (h busyHost) Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error) {
+func (h busyHost) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
 	conn, err := h.Host.Dial(ctx, address, who, from)
 	if err != nil || address != h.address.Load() {
 		return conn, err

@@ -26,11 +26,11 @@ type rulesPage struct {
 func aclFilterOf(r *console.Request) (c accessadmin.ACLFilter, words string) {
 	var parts []string
 	for _, part := range []struct {
-		parameter, prefix string
-		list              *[]string
-	}{{"user", "User:", &c.Users}, {"topic", "", &c.Topics}, {"group", "", &c.Groups}} {
+		parameter string
+		list      *[]string
+	}{{"user", &c.Users}, {"topic", &c.Topics}, {"group", &c.Groups}} {
 		if name := r.FormValue(part.parameter); name != "" {
-			*part.list, parts = []string{part.prefix + name}, append(parts, part.parameter+" "+name)
+			*part.list, parts = []string{name}, append(parts, part.parameter+" "+name)
 		}
 	}
 	return c, strings.Join(parts, " and ")

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/protocol/kafka"
 )
 
 // user is a principal that has SCRAM credentials, ACLs or both. Users who authenticate with a certificate or a
@@ -51,6 +52,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 		if d.Err != nil {
 			return nil, fmt.Errorf("user %q: %w", name, &ops.BrokerError{Err: d.Err, Message: d.ErrMessage})
 		}
+		name = accessadmin.ShownName(kafka.Principal("User:" + name))
 		found[name] = &user{Name: name}
 		for _, c := range d.CredInfos {
 			found[name].Mechanisms = append(found[name].Mechanisms, c.Mechanism.String())

@@ -61,8 +61,9 @@ type JoinRequest struct {
 	*wire.JoinGroupRequest
 	Version int16
 	Caller  Caller
-	// Principal decides which topics a group of the consumer protocol assigns to the member.
-	Principal kafka.Principal
+	// Principal and UserGroups decide which topics a group of the consumer protocol assigns to the member.
+	Principal  kafka.Principal
+	UserGroups string
 	// NewMemberID is a fresh id, unique for ever, drawn for every request; it is
 	// used only when a new member needs one. See MemberIDPrefix.
 	NewMemberID string

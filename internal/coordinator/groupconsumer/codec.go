@@ -22,9 +22,10 @@ const (
 
 // These are the tagged fields of the records. Tags from 10,000 up are Holdfast extensions.
 const (
-	tagClassic   = 0      // in a member metadata record: the classic protocol's fields
-	tagPrincipal = 10_000 // in a member metadata record: the member's principal
-	tagEpochs    = 10_000 // in an assignment record: the epoch of each partition of a topic
+	tagClassic    = 0      // in a member metadata record: the classic protocol's fields
+	tagPrincipal  = 10_000 // in a member metadata record: the member's principal
+	tagUserGroups = 10_001 // in a member metadata record: the groups in the member's token
+	tagEpochs     = 10_000 // in an assignment record: the epoch of each partition of a topic
 )
 
 // These are Kafka's member states in an assignment record. Holdfast writes the state but ignores it on replay.
@@ -107,12 +108,19 @@ func (n groupName) profileRecord(id string, p *profile) effect.Record {
 	dst = bin.AppendNullableString(dst, nullable(p.pattern), true)
 	dst = bin.AppendInt32(dst, p.rebalanceTimeout)
 	dst = bin.AppendNullableString(dst, nullable(p.assignor), true)
+	tags := uint32(1)
+	if p.UserGroups != "" {
+		tags++
+	}
 	if p.isClassic() {
-		dst = appendTag(bin.AppendUvarint(dst, 2), tagClassic, classicPayload(p))
+		dst = appendTag(bin.AppendUvarint(dst, tags+1), tagClassic, classicPayload(p))
 	} else {
-		dst = bin.AppendUvarint(dst, 1)
+		dst = bin.AppendUvarint(dst, tags)
 	}
 	dst = appendTag(dst, tagPrincipal, bin.AppendString(nil, string(p.Principal), true))
+	if p.UserGroups != "" {
+		dst = appendTag(dst, tagUserGroups, bin.AppendString(nil, p.UserGroups, true))
+	}
 	return effect.Record{Key: n.key(keyProfile, id), Value: dst}
 }
 
@@ -144,6 +152,8 @@ func readProfile(r *bin.Reader) *profile {
 			readClassic(r, p)
 		case tagPrincipal:
 			p.Principal = kafka.Principal(r.String(true))
+		case tagUserGroups:
+			p.UserGroups = r.String(true)
 		default:
 			return false
 		}

@@ -69,10 +69,10 @@ type topicSet struct {
 }
 
 // patternSubscriber holds everything that determines the topics of a member with a regex subscription: the pattern
-// key, and the host and principal that ACLs are checked against.
+// key, and the host, principal and groups that ACLs are checked against.
 type patternSubscriber struct {
-	key, host string
-	principal kafka.Principal
+	key, host, groups string
+	principal         kafka.Principal
 }
 
 func (v *assignorInput) newTopicSet(names []string) *topicSet {
@@ -94,7 +94,7 @@ func (v *assignorInput) topicSetOf(p *profile) *topicSet {
 	if p.pattern == "" {
 		return v.newTopicSet(p.topics)
 	}
-	who := patternSubscriber{key: p.patternKey(), host: p.Host, principal: p.Principal}
+	who := patternSubscriber{key: p.patternKey(), host: p.Host, principal: p.Principal, groups: p.UserGroups}
 	if w := v.bySubscriber[who]; w != nil {
 		return w
 	}

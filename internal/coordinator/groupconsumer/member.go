@@ -38,7 +38,8 @@ func (p *profile) patternKey() string {
 // sameSubscription reports whether the profiles p and q give the assignor the same input, so that replacing one
 // with the other needs no new target assignment.
 func (p *profile) sameSubscription(q *profile) bool {
-	sameAccess := p.pattern == "" && !p.isClassic() && !q.isClassic() || p.Principal == q.Principal && p.Host == q.Host
+	sameAccess := p.pattern == "" && !p.isClassic() && !q.isClassic() ||
+		p.Principal == q.Principal && p.UserGroups == q.UserGroups && p.Host == q.Host
 	return sameAccess && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
 		slices.Equal(p.topics, q.topics)
 }
@@ -116,7 +117,7 @@ const (
 )
 
 func (p *profile) weight() int64 {
-	n := len(p.ClientID) + len(p.Host) + len(p.Principal) + len(p.instance) + len(p.rack) + len(p.pattern)
+	n := len(p.ClientID) + len(p.Host) + len(p.Principal) + len(p.UserGroups) + len(p.instance) + len(p.rack) + len(p.pattern)
 	for _, topic := range p.topics {
 		n += nameWeight + len(topic)
 	}

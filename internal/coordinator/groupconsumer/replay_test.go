@@ -10,7 +10,7 @@ import (
 
 func TestRecords_AreWhatTheFormatSays(t *testing.T) {
 	g := New("g", 7)
-	p := profile{Caller: Caller{"c", "/h", "U:a"}, rack: "r", topics: []string{"t"}, rebalanceTimeout: 5}
+	p := profile{Caller: Caller{ClientID: "c", Host: "/h", Principal: "U:a"}, rack: "r", topics: []string{"t"}, rebalanceTimeout: 5}
 	h := currentAssignment{epoch: 7, previous: 6, revoking: []grant{{partition{TopicID: idOf("t"), Partition: 2}, 4}}}
 	for i, r := range []effect.Record{g.record(), g.name.profileRecord("m", &p), g.name.assignmentRecord("m", &h)} {
 		want := []string{

@@ -126,6 +126,9 @@ func (r *Request) updatedProfile(p profile) profile {
 	if q.SubscribedTopicRegex != nil {
 		p.pattern = *q.SubscribedTopicRegex
 	}
+	if p.pattern == "" { // The groups can be large, and only the topics of a pattern are authorized later.
+		p.UserGroups = ""
+	}
 	if q.ServerAssignor != nil {
 		p.assignor = *q.ServerAssignor
 	}

@@ -36,6 +36,8 @@ type Caller struct {
 	ClientID  string
 	Host      string // the client's address in Kafka's format, such as "/127.0.0.1"
 	Principal kafka.Principal
+	// UserGroups holds the groups from the client's token, as an access.UserGroups. Only Metadata.MayDescribe reads it.
+	UserGroups string
 }
 
 // Step carries the inputs of one call to a Group, such as the time, the settings and the metadata, and collects the

@@ -81,7 +81,8 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 			a.mu.topics[after.Name] = struct{}{}
 		}
 	}
-	a.mu.permissionsChanged = a.mu.permissionsChanged || delta.Security() || delta.ConfigsOfBrokers()
+	a.mu.permissionsChanged = a.mu.permissionsChanged || delta.Security() || delta.ConfigsOfBrokers() ||
+		delta.From().FeatureLevel() != image.FeatureLevel() // Some ACLs apply only from a certain level on.
 	if a.mu.permissionsChanged || len(a.mu.topics) > 0 {
 		a.poke()
 	}

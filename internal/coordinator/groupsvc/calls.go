@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -15,8 +16,9 @@ import (
 // wait for one arrival per ticket.
 
 // Join handles JoinGroup: *wire.JoinGroupResponse. It may wait for other members.
-func (c *Coordinator) Join(w *purgatory.Waiter, caller group.Caller, who kafka.Principal, version int16, q *wire.JoinGroupRequest) *Ticket {
-	r := group.JoinRequest{JoinGroupRequest: q, Version: version, Caller: caller, Principal: who,
+func (c *Coordinator) Join(w *purgatory.Waiter, who groupconsumer.Caller, version int16, q *wire.JoinGroupRequest) *Ticket {
+	caller := group.Caller{ClientID: who.ClientID, Host: who.Host}
+	r := group.JoinRequest{JoinGroupRequest: q, Version: version, Caller: caller, Principal: who.Principal, UserGroups: who.UserGroups,
 		NewMemberID: group.MemberIDPrefix(caller.ClientID, q.InstanceID) + "-" + c.freshUUID()}
 	return c.shardOf(q.Group).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Join(now, id, r)

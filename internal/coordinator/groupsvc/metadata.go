@@ -78,9 +78,10 @@ func (m metadata) MayDescribe(who groupconsumer.Caller, topic string) bool {
 	if s.Mode != config.SecurityEnforce {
 		return true
 	}
-	q := access.Request{Principal: who.Principal, Host: strings.TrimPrefix(who.Host, "/"),
+	q := access.Request{Principal: who.Principal, Groups: access.UserGroups(who.UserGroups), Host: strings.TrimPrefix(who.Host, "/"),
 		Operation: access.Describe, Resource: access.Topic, Name: topic}
-	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, (*access.Rules).Decide)
+	permissions := meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}
+	return permissions.Authorize(q, (*access.Rules).Explain).Allows()
 }
 
 // catalog implements group.Catalog for one metadata image.

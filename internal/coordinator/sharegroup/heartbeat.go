@@ -147,6 +147,7 @@ func (t *Table) admit(s *Step, q *wire.ShareGroupHeartbeatRequest) (*member, *Re
 func (m *member) updatedBy(s *Step, who groupconsumer.Caller, q *wire.ShareGroupHeartbeatRequest) *member {
 	next := *m
 	next.Caller, next.assigned = who, nil
+	next.UserGroups = "" // The groups are not stored, because every heartbeat brings them.
 	if q.RackID != nil {
 		next.rack = *q.RackID
 	}

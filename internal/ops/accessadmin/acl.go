@@ -77,25 +77,45 @@ func parseNames(flag string, texts []string) (names []access.Name, err error) {
 	return names, nil
 }
 
-// Principals converts user names to principals by adding the prefix "User:". A name that already has the prefix is
-// left unchanged.
+// Principals converts the names of users and of groups to principals. A name gets the prefix "User:" unless it
+// already begins with "User:" or "Group:".
 func Principals(users []string) (list []kafka.Principal, err error) {
 	for _, user := range users {
 		if user == "" || user == "User:" {
 			return nil, failure.Usagef("the name of the user is empty; * stands for everybody")
 		}
-		if !strings.HasPrefix(user, "User:") {
-			user = "User:" + user
+		if user == access.GroupPrefix {
+			return nil, failure.Usagef("the name of the group is empty; write Group:NAME")
 		}
-		list = append(list, kafka.Principal(user))
+		if access.IsGroup(kafka.Principal(user)) {
+			list = append(list, kafka.Principal(user))
+		} else {
+			list = append(list, UserPrincipal(user))
+		}
 	}
 	return list, nil
 }
 
+// UserPrincipal returns the principal of a user, even if the user's name begins with "Group:". The name may already
+// have the prefix "User:".
+func UserPrincipal(name string) kafka.Principal {
+	return kafka.Principal("User:" + strings.TrimPrefix(name, "User:"))
+}
+
+// ShownName returns a principal as tables show it: a user's without "User:", unless the rest would look like a group
+// or like another user. Principals converts the result back to p.
+func ShownName(p kafka.Principal) string {
+	short := strings.TrimPrefix(string(p), "User:")
+	if strings.HasPrefix(short, access.GroupPrefix) || strings.HasPrefix(short, "User:") {
+		return string(p)
+	}
+	return short
+}
+
 // UserArgument returns the shortest safe command-line argument that Principals converts back to p.
 func UserArgument(p kafka.Principal) string {
-	short := strings.TrimPrefix(string(p), "User:")
-	if short == "" || strings.HasPrefix(short, "-") || strings.HasPrefix(short, "User:") {
+	short := ShownName(p)
+	if short == "" || strings.HasPrefix(short, "-") {
 		return string(p)
 	}
 	return short

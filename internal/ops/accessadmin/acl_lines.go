@@ -2,9 +2,10 @@ package accessadmin
 
 import (
 	"context"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
 )
 
 // ACLFilter selects ACLs by user and resource names, written as for `acl list`. The zero value selects all ACLs.
@@ -12,7 +13,7 @@ type ACLFilter struct{ Users, Topics, Groups, TransactionalIDs []string }
 
 // ACLLine is a group of ACLs that differ only in their operation, formatted as the commands print them.
 type ACLLine struct {
-	User       string // User is "*" for all users.
+	User       string // User is "*" for all users, and Group:NAME for a group of users.
 	Denies     bool
 	Operations []string
 	Resource   string
@@ -43,7 +44,7 @@ func ACLLines(ctx context.Context, cl *kgo.Client, c ACLFilter) (lines []ACLLine
 	}
 	joined, operations := JoinRows(rows)
 	for _, r := range joined {
-		lines = append(lines, ACLLine{User: strings.TrimPrefix(r.Principal, "User:"), Denies: r.Permission == "deny",
+		lines = append(lines, ACLLine{User: ShownName(kafka.Principal(r.Principal)), Denies: r.Permission == "deny",
 			Operations: operations[r], Resource: r.Resource, Name: r.Shown, Host: r.Host, Idle: idle[r]})
 	}
 	return lines, nil

@@ -33,6 +33,10 @@ type AccessReport struct {
 	// Open lists the brokers that do not enforce ACLs although other brokers do. Mode is then the mode of the open
 	// brokers.
 	Open []int32 `json:"open_brokers,omitempty"`
+	// ThroughGroups lists the permissions that users have used through ACLs for groups. ThroughGroupsLost counts the
+	// uses that brokers had no room to record.
+	ThroughGroups     []GroupAccess `json:"through_groups,omitempty"`
+	ThroughGroupsLost int64         `json:"through_groups_lost,omitempty"`
 }
 
 // Failure returns the reason why the report cannot be relied on, or nil if the report is complete and consistent.
@@ -65,6 +69,9 @@ type MissingPermission struct {
 	Software  []string  `json:"software,omitempty"`
 	Count     int64     `json:"count"`
 	Last      time.Time `json:"last"`
+	// DeniedFor is the group whose DENY ACL refuses the permission, and Reason says how that ACL applies to the user.
+	DeniedFor kafka.Principal `json:"denied_for,omitempty"`
+	Reason    string          `json:"reason,omitempty"`
 }
 
 // Report fetches the ACL denials that each node has recorded and merges them into one report.
@@ -92,6 +99,7 @@ func Report(ctx context.Context, m kadm.Metadata, endpoints []ops.Door) (AccessR
 	}
 	r := joinAccess(all)
 	r.Unasked = unasked
+	r.ThroughGroups, r.ThroughGroupsLost = joinGroupAccess(all)
 	return r, nil
 }
 
@@ -131,6 +139,9 @@ func joinAccess(all []admin.AccessStatus) AccessReport {
 				users[x.Principal][key] = need
 			}
 			need.Count += x.Count
+			if x.DeniedFor != "" {
+				need.DeniedFor, need.Reason = x.DeniedFor, x.Reason
+			}
 			need.Hosts = appendUnique(need.Hosts, x.Host)
 			need.Software = appendUnique(need.Software, x.Software)
 			if x.Last.After(need.Last) {
@@ -174,6 +185,9 @@ func flagWord(name string) string { return strings.ReplaceAll(strings.ToLower(na
 // isImplied reports whether granting another of the user's missing permissions would also grant n, as READ implies
 // DESCRIBE.
 func isImplied(needs map[refusedKey]*MissingPermission, n *MissingPermission) bool {
+	if n.DeniedFor != "" {
+		return false
+	}
 	stronger := map[string][]string{"describe": {"read", "write", "delete", "alter"}, "describe-configs": {"alter-configs"}}
 	for _, op := range stronger[n.Operation] {
 		if needs[refusedKey{op, n.Resource, n.Name}] != nil {
@@ -200,6 +214,10 @@ func grantCommands(u RefusedUser) (steps []string) {
 	operations := map[place][]string{}
 	var order []place
 	for _, n := range u.Needs {
+		if n.DeniedFor != "" { // An ALLOW ACL would not help.
+			steps = appendUnique(steps, fmt.Sprintf("# %s: see %s", n.Reason, shell.Holdfast("acl list", string(n.DeniedFor))))
+			continue
+		}
 		p := place{n.Resource, n.Name}
 		if why := ungrantableAdvice(p.resource, p.name); why != "" {
 			steps = appendUnique(steps, why)

@@ -62,7 +62,8 @@ const textMax = 1000
 
 // whyUnsupported returns why an access file cannot express the ACL with the same meaning, or "" if it can.
 func whyUnsupported(r access.Rule) string {
-	name, user := access.Name{Pattern: r.Pattern, Text: r.Name}, strings.TrimPrefix(string(r.Principal), "User:")
+	name := access.Name{Pattern: r.Pattern, Text: r.Name}
+	_, user, _ := strings.Cut(string(r.Principal), ":")
 	switch {
 	case !r.IsValid() || ruleFields[r.Resource] == "":
 		return "Holdfast has no such resource or operation"
@@ -237,18 +238,15 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 const accessFix = "Give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster at the source"
 
 func (g grants) file() (f AccessFile) {
-	users := map[string]*FileUser{}
-	userOf := func(name string) *FileUser {
-		if users[name] == nil {
-			users[name] = &FileUser{Name: accessadmin.UserArgument(kafka.Principal("User:" + name))}
-			if strings.HasPrefix(name, "Group:") {
-				users[name].Name = "User:" + name
-			}
+	users := map[kafka.Principal]*FileUser{}
+	userOf := func(p kafka.Principal) *FileUser {
+		if users[p] == nil {
+			users[p] = &FileUser{Name: accessadmin.UserArgument(p)}
 		}
-		return users[name]
+		return users[p]
 	}
 	for _, name := range g.users {
-		userOf(name)
+		userOf(kafka.Principal("User:" + name))
 	}
 	entries := map[access.Rule]map[string]any{} // keyed by the ACL without its operation
 	for _, r := range g.rules {
@@ -259,12 +257,12 @@ func (g grants) file() (f AccessFile) {
 			continue
 		}
 		entries[r] = entryOf(r, operation)
-		u := userOf(strings.TrimPrefix(string(r.Principal), "User:"))
+		u := userOf(r.Principal)
 		u.ACLs = append(u.ACLs, entries[r])
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(g.quotas), quota.Entity.Compare) {
 		// Put the quota into the user's own entry, because a file must not list a user twice.
-		if u := users[e.User.Text]; u != nil && e == (quota.Entity{User: quota.Only(e.User.Text)}) {
+		if u := users[kafka.Principal("User:"+e.User.Text)]; u != nil && e == (quota.Entity{User: quota.Only(e.User.Text)}) {
 			u.Quotas = g.quotas[e]
 			continue
 		}

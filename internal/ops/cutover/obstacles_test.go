@@ -184,7 +184,7 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 	}{
 		{mirrorsource.ACL{Resource: token, Name: "t", Pattern: literal, Principal: "User:a", Host: "*",
 			Operation: read, Permission: allow}, false},
-		{mirrorsource.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
+		{mirrorsource.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Role:a", Host: "*",
 			Operation: read, Permission: deny}, true},
 	} {
 		if g := grantsOf(mirrorsource.Access{ACLs: []mirrorsource.ACL{c.acl}}); len(g.unsupported) != 1 || g.denies != c.denies ||

@@ -168,8 +168,12 @@ func (r *Report) checkLogins(there, here grants) {
 	if len(both) > 0 {
 		r.add(Finding{Level: Fine, About: "users", Text: "passwords cannot be copied or compared, so try a login of", Names: both})
 	}
-	var others []string
+	var others, groups []string
 	for _, rule := range there.rules {
+		if access.IsGroup(rule.Principal) {
+			groups = append(groups, string(rule.Principal))
+			continue
+		}
 		name := strings.TrimPrefix(string(rule.Principal), "User:")
 		if rule.Principal != wildcardPrincipal && name != "ANONYMOUS" && !slices.Contains(there.users, name) &&
 			!slices.Contains(here.users, name) {
@@ -179,4 +183,7 @@ func (r *Report) checkLogins(there, here grants) {
 	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these have ACLs at the source, and log in there in a way that does not move",
 		Names: slices.Compact(slices.Sorted(slices.Values(others))),
 		Fix:   "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
+	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these groups have ACLs at the source, and only tokens name their members",
+		Names: slices.Compact(slices.Sorted(slices.Values(groups))),
+		Fix:   "Set " + config.GroupsClaimKey + " on the brokers here, and check that your identity provider uses the same names"})
 }

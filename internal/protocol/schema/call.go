@@ -26,8 +26,10 @@ type Call struct {
 // Caller identifies the client whose permissions apply to a schema registry request.
 type Caller struct {
 	Principal kafka.Principal `json:"principal,omitzero"`
-	From      string          `json:"from,omitzero"` // From is the client's address as HOST:PORT.
-	Listener  string          `json:"listener,omitzero"`
+	// Groups holds the groups from the caller's token, as an access.UserGroups.
+	Groups   string `json:"groups,omitzero"`
+	From     string `json:"from,omitzero"` // From is the client's address as HOST:PORT.
+	Listener string `json:"listener,omitzero"`
 	// IsBroker is true if the request comes from a broker's own backup, restore or mirror link. Such a caller has
 	// all permissions.
 	IsBroker bool `json:"broker,omitzero"`

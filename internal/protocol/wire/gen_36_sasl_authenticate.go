@@ -10,6 +10,7 @@ import (
 // SASLAuthenticateRequest is the request of key 36 (SaslAuthenticate), versions 0 to 2.
 type SASLAuthenticateRequest struct {
 	SASLAuthBytes []byte
+	ConsoleGroups string // tag 100
 }
 
 // NewSASLAuthenticateRequest returns the defaults.
@@ -47,15 +48,39 @@ func (v *SASLAuthenticateRequest) Append(dst []byte, version int16) []byte {
 
 func (v *SASLAuthenticateRequest) decode(r *bin.Reader, version int16, flex bool) {
 	v.SASLAuthBytes = r.Bytes(flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.ConsoleGroups = r.String(flex)
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
 func (v *SASLAuthenticateRequest) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendBytes(dst, v.SASLAuthBytes, flex)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasConsoleGroups := v.ConsoleGroups != ""
+	if hasConsoleGroups {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasConsoleGroups {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.ConsoleGroups, flex)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -8,7 +8,8 @@ import (
 // Request is an authorization request: may the principal perform the operation on the named resource?
 type Request struct {
 	Principal kafka.Principal
-	Host      string // the client's IP address
+	Groups    UserGroups // Groups is empty while ACLs for groups do not apply.
+	Host      string     // the client's IP address
 	Operation Operation
 	Resource  Resource
 	Name      string
@@ -29,31 +30,49 @@ const (
 )
 
 // Decide evaluates the ACLs for the authorization request q.
-func (r *Rules) Decide(q Request) Decision {
+func (r *Rules) Decide(q Request) Decision { return r.Explain(q).Decision }
+
+// Explain is like Decide, but also says which group's ACL led to the decision.
+func (r *Rules) Explain(q Request) Verdict {
 	c := r.collector(q)
 	c.add(resourcePattern{q.Resource, Literal, q.Name})
 	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	c.addPrefixes(q.Resource, q.Name)
-	return c.decide(q.Operation)
+	return c.verdict()
 }
 
 // DecideAnywhere decides whether the operation is allowed on at least one resource of the type, and ignores q.Name.
 // For example, an idempotent producer needs write permission on some topic.
-func (r *Rules) DecideAnywhere(q Request) Decision {
+func (r *Rules) DecideAnywhere(q Request) Decision { return r.ExplainAnywhere(q).Decision }
+
+// ExplainAnywhere is like DecideAnywhere, but also says which group's ACL led to the decision.
+func (r *Rules) ExplainAnywhere(q Request) Verdict {
 	q.Name = placeholderName
-	answer := r.Decide(q)
-	if answer == Allowed {
-		return Allowed
+	answer := r.Explain(q)
+	if answer.Allows() && answer.Group == "" {
+		return answer
 	}
 	from := r.originOf(q)
-	for _, principal := range []kafka.Principal{q.Principal, Everybody} {
+	principals := []kafka.Principal{q.Principal, Everybody}
+	for _, name := range q.Groups.Names() {
+		principals = append(principals, kafka.Principal(GroupPrefix+name))
+	}
+	for _, principal := range principals {
 		first := aclKey{resourcePattern: resourcePattern{resource: q.Resource}, principal: principal}
 		for about, s := range ordered.From(r.byPrincipal, first) {
 			if about.principal != principal || about.resource != q.Resource {
 				break
 			}
-			if s.allowed&(q.Operation.bit()|All.bit()) != 0 && from.has(about.host) && !r.deniesAll(q, about.resourcePattern) {
-				return Allowed
+			if s.allowed&(q.Operation.bit()|All.bit()) == 0 || !from.has(about.host) {
+				continue
+			}
+			switch denial := r.denialOfAll(q, about.resourcePattern); {
+			case denial.Decision != Refused && IsGroup(principal):
+				return Verdict{Decision: Allowed, Group: principal}
+			case denial.Decision != Refused:
+				return Verdict{Decision: Allowed}
+			case denial.Group != "" && answer.Decision == Refused:
+				answer = denial
 			}
 		}
 	}
@@ -64,8 +83,9 @@ func (r *Rules) DecideAnywhere(q Request) Decision {
 // matter.
 const placeholderName = "hardcode"
 
-// deniesAll reports whether DENY ACLs forbid the request's operation on every resource that the pattern p matches.
-func (r *Rules) deniesAll(q Request, p resourcePattern) bool {
+// denialOfAll returns Refused if DENY ACLs forbid the request's operation on every resource that the pattern p
+// matches, and Allowed otherwise.
+func (r *Rules) denialOfAll(q Request, p resourcePattern) Verdict {
 	c := r.collector(q)
 	c.add(resourcePattern{q.Resource, Literal, Wildcard})
 	if p.pattern == Literal {
@@ -74,7 +94,7 @@ func (r *Rules) deniesAll(q Request, p resourcePattern) bool {
 	if p.pattern == Prefixed || p.name != Wildcard {
 		c.addPrefixes(q.Resource, p.name)
 	}
-	return c.ops.denied&(q.Operation.bit()|All.bit()) != 0
+	return c.denial()
 }
 
 // collector accumulates the allowed and denied operations from all ACLs that apply to one principal, client address
@@ -82,21 +102,27 @@ func (r *Rules) deniesAll(q Request, p resourcePattern) bool {
 type collector struct {
 	rules      *Rules
 	principals [2]kafka.Principal
+	groups     UserGroups
 	from       origin
-	ops        operationSet
+	op         Operation
+	ops        operationSet // ops holds the operations of the ACLs for the two principals.
+	matches    groupMatches
 	hasACL     bool // hasACL is true if the resource has an ACL for any principal.
 }
 
 func (r *Rules) collector(q Request) collector {
-	return collector{rules: r, principals: [2]kafka.Principal{q.Principal, Everybody}, from: r.originOf(q)}
+	return collector{rules: r, principals: [2]kafka.Principal{q.Principal, Everybody}, groups: q.Groups, from: r.originOf(q), op: q.Operation}
 }
 
 // linearScanMax is how many entries of a resource pattern are scanned in order before collector.add switches to
 // direct lookups.
 const linearScanMax = 8
 
-// add accumulates the ACLs of the resource pattern p that apply to the request's principal and address.
+// add accumulates the ACLs of the resource pattern p that apply to the request's principal, groups and address.
 func (c *collector) add(p resourcePattern) {
+	if c.groups != "" && c.rules.groups > 0 {
+		c.addGroups(p)
+	}
 	at := ordered.Seek(c.rules.byResource, aclKey{resourcePattern: p})
 	for range linearScanMax {
 		about, s, ok := at.Next()
@@ -162,17 +188,31 @@ func (c *collector) addPrefixes(resource Resource, name string) {
 	}
 }
 
-func (c *collector) decide(op Operation) Decision {
-	exactly := op.bit() | All.bit()
+// denial returns Refused if one of the accumulated DENY ACLs applies or could apply, and Allowed otherwise.
+func (c *collector) denial() Verdict {
 	switch {
-	case c.ops.denied&exactly != 0:
-		return Refused
-	case c.ops.allowed&(exactly|impliedBy(op)) != 0:
-		return Allowed
-	case c.hasACL:
-		return Refused
+	case c.ops.denied&(c.op.bit()|All.bit()) != 0:
+		return Verdict{Decision: Refused}
+	case c.matches.denies != "":
+		return Verdict{Decision: Refused, Group: c.matches.denies}
+	case c.matches.mayDeny != "":
+		return Verdict{Decision: Refused, Group: c.matches.mayDeny, Unlisted: true}
 	}
-	return NoACL
+	return Verdict{Decision: Allowed}
+}
+
+func (c *collector) verdict() Verdict {
+	switch denial := c.denial(); {
+	case !denial.Allows():
+		return denial
+	case c.ops.allowed&(c.op.bit()|All.bit()|impliedBy(c.op)) != 0:
+		return Verdict{Decision: Allowed}
+	case c.matches.allows != "":
+		return Verdict{Decision: Allowed, Group: c.matches.allows}
+	case c.hasACL:
+		return Verdict{Decision: Refused}
+	}
+	return Verdict{Decision: NoACL}
 }
 
 // impliedBy returns the bit set of operations whose ALLOW ACL also allows `op`. For example, Read implies Describe.

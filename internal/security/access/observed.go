@@ -22,6 +22,8 @@ type Refusal struct {
 	Count       int64
 	First, Last time.Time
 	Software    string // Software is the client software that the most recent requester reported.
+	// Verdict is left for the caller of Refusals to fill in, with the verdict of the current ACLs.
+	Verdict Verdict
 }
 
 // These limits on the entries and bytes of an Observed log are sized for about a hundred clients with about a
@@ -36,13 +38,15 @@ const (
 type Observed struct {
 	since time.Time
 	by    map[DeniedRequest]*Refusal
-	bytes int
-	lost  int64
+	// groups holds one copy of each list of groups, which the entries share.
+	groups map[UserGroups]UserGroups
+	bytes  int
+	lost   int64
 }
 
 // NewObserved returns an empty log of denied requests whose observation period starts at `since`.
 func NewObserved(since time.Time) *Observed {
-	return &Observed{since: since, by: map[DeniedRequest]*Refusal{}}
+	return &Observed{since: since, by: map[DeniedRequest]*Refusal{}, groups: map[UserGroups]UserGroups{}}
 }
 
 // Since returns the start of the observation period.
@@ -57,11 +61,17 @@ func (l *Observed) Add(a DeniedRequest, software string, now time.Time) {
 	r := l.by[a]
 	if r == nil {
 		size := len(a.Principal) + len(a.Host) + len(a.Name) + len(a.Listener)
+		if shared, known := l.groups[a.Groups]; known {
+			a.Groups = shared
+		} else {
+			size += len(a.Groups)
+		}
 		if len(l.by) >= refusalsMax || l.bytes+size > bytesMax {
 			l.lost++
 			return
 		}
 		l.bytes += size
+		l.groups[a.Groups] = a.Groups
 		a.Name = strings.Clone(a.Name)
 		r = &Refusal{DeniedRequest: a, First: now}
 		l.by[a] = r
@@ -79,7 +89,7 @@ func (l *Observed) Refusals() []Refusal {
 	slices.SortFunc(list, func(a, b Refusal) int {
 		return cmp.Or(strings.Compare(string(a.Principal), string(b.Principal)), strings.Compare(a.Host, b.Host),
 			cmp.Compare(a.Resource, b.Resource), strings.Compare(a.Name, b.Name), cmp.Compare(a.Operation, b.Operation),
-			strings.Compare(a.Listener, b.Listener))
+			strings.Compare(a.Listener, b.Listener), cmp.Compare(a.Groups, b.Groups))
 	})
 	return list
 }

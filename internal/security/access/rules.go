@@ -18,6 +18,7 @@ type Rules struct {
 	byPrincipal           ordered.Map[aclKey, operationSet]
 	count                 int
 	unmatchable, networks int // These count the ACLs that no request can match, and the other ACLs whose host is a CIDR network.
+	groups                int // groups counts the ACLs for groups of users that a request can match.
 }
 
 // aclKey is the index key shared by ACLs that differ only in operation and permission type.

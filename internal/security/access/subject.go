@@ -23,13 +23,19 @@ func (r Rule) IsForSubjects() bool {
 // DecideSubject evaluates the ACLs of a subject together with the ACLs of the subject's topic, which q names. A DENY
 // ACL on either name takes precedence.
 func (r *Rules) DecideSubject(q Request, subject string) Decision {
+	return r.ExplainSubject(q, subject).Decision
+}
+
+// ExplainSubject is like DecideSubject, but also says which group's ACL led to the decision.
+func (r *Rules) ExplainSubject(q Request, subject string) Verdict {
 	c := r.collectSubject(q, subject)
-	return c.decide(q.Operation)
+	return c.verdict()
 }
 
 // DeniesSubject reports whether a DENY ACL on the subject, or on the subject's topic that q names, forbids the request.
 func (r *Rules) DeniesSubject(q Request, subject string) bool {
-	return r.collectSubject(q, subject).ops.denied&(q.Operation.bit()|All.bit()) != 0
+	c := r.collectSubject(q, subject)
+	return !c.denial().Allows()
 }
 
 func (r *Rules) collectSubject(q Request, subject string) collector {

@@ -12,8 +12,10 @@ func (r Rule) WhyUnmatchable() string { return r.indexKey().whyUnmatchable() }
 func (s aclKey) whyUnmatchable() string {
 	everyName := s.pattern == Literal && s.name == Wildcard
 	switch user, ok := strings.CutPrefix(string(s.principal), "User:"); {
-	case !ok || user == "":
-		return "the principal of every client is User:NAME"
+	case IsGroup(s.principal) && !isGroupName(strings.TrimPrefix(user, GroupPrefix)):
+		return "the name of a group has 1 to 994 bytes and no control characters, and is not *; User:* stands for all users"
+	case !IsGroup(s.principal) && (!ok || user == ""):
+		return "a principal is User:NAME, or Group:NAME for a group in a token"
 	case s.resource == Topic && strings.HasPrefix(s.name, SubjectPrefix):
 		if s.pattern == Literal && (s.name == SubjectPrefix || strings.HasSuffix(s.name, Wildcard)) {
 			return "the name of a subject follows " + SubjectPrefix + "; a prefix is a pattern type, and has no *"
@@ -35,14 +37,21 @@ func (r *Rules) Unmatchable() int { return r.unmatchable }
 // ForNetworks returns the number of ACLs whose host is a CIDR network, excluding ACLs that no request can match.
 func (r *Rules) ForNetworks() int { return r.networks }
 
+// ForGroups returns the number of ACLs for groups of users, excluding ACLs that no request can match.
+func (r *Rules) ForGroups() int { return r.groups }
+
 // tally updates the set's counters after `more` ACLs were added under the key `about`. A negative `more` means that
 // ACLs were removed.
 func (r *Rules) tally(about aclKey, more int) {
 	r.count += more
-	switch {
-	case about.whyUnmatchable() != "":
+	if about.whyUnmatchable() != "" {
 		r.unmatchable += more
-	case isNetwork(about.host):
+		return
+	}
+	if isNetwork(about.host) {
 		r.networks += more
+	}
+	if IsGroup(about.principal) {
+		r.groups += more
 	}
 }

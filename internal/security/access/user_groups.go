@@ -13,11 +13,13 @@ import (
 // the user's token, and has nothing to do with consumer groups.
 const GroupPrefix = "Group:"
 
+// groupNameBytesMax is the maximum length of a group's name in an ACL.
+const groupNameBytesMax = 1000 - len(GroupPrefix)
+
 // These are the limits on the groups of one user. A group that exceeds a limit is left out, which makes the list
 // incomplete.
 const (
-	UserGroupsMax     = 1000
-	GroupNameBytesMax = 1000
+	UserGroupsMax = 1000
 	// UserGroupsBytesMax limits the encoded list, in which each group takes 7 bytes more than its name.
 	UserGroupsBytesMax = 32_000
 )
@@ -36,12 +38,16 @@ const (
 )
 
 // NewUserGroups returns the list of the named groups. `incomplete` says that the user may be in further groups.
+// A name that no ACL can have is ignored.
 func NewUserGroups(names []string, incomplete bool) UserGroups {
 	var text strings.Builder
 	count := 0
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		size := len(GroupPrefix) + len(name) + 1
-		if !isGroupName(name) || count == UserGroupsMax || text.Len()+size+len(incompleteMark) > UserGroupsBytesMax {
+		if !isGroupName(name) {
+			continue
+		}
+		if count == UserGroupsMax || text.Len()+size+len(incompleteMark) > UserGroupsBytesMax {
 			incomplete = true
 			continue
 		}
@@ -55,7 +61,7 @@ func NewUserGroups(names []string, incomplete bool) UserGroups {
 }
 
 func isGroupName(name string) bool {
-	return name != "" && name != Wildcard && len(name) <= GroupNameBytesMax && utf8.ValidString(name) &&
+	return name != "" && name != Wildcard && len(name) <= groupNameBytesMax && utf8.ValidString(name) &&
 		!strings.ContainsFunc(name, unicode.IsControl)
 }
 

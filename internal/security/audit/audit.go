@@ -7,6 +7,8 @@ import "holdfast/internal/protocol/kafka"
 type Log interface {
 	// Refused records that a request was denied by authorization.
 	Refused(Refusal)
+	// Allowed records an access that a user had through a group. The caller must not report every repeat.
+	Allowed(Access)
 	// LoginFailed records a failed authentication.
 	LoginFailed(FailedLogin)
 	// Changed records an administrative change to the cluster, or a failed attempt at such a change.
@@ -16,9 +18,17 @@ type Log interface {
 // Caller identifies the client that caused an audit event. Unknown fields are empty.
 type Caller struct {
 	Principal kafka.Principal
-	Host      string // the client's address, with or without a port
-	Listener  string // the listener that the client connected to
-	ClientID  string
+	// Group is the group of users whose ACL allowed or denied the request, if the user's own ACLs did not.
+	Group    kafka.Principal
+	Host     string // the client's address, with or without a port
+	Listener string // the listener that the client connected to
+	ClientID string
+}
+
+// Access describes one allowed request in ACL terms.
+type Access struct {
+	Caller
+	Operation, Resource, Name string
 }
 
 // Refusal describes one denied request in ACL terms.
@@ -27,6 +37,7 @@ type Refusal struct {
 	Operation string // the ACL operation, such as Write
 	Resource  string // the resource type, such as Topic
 	Name      string // the resource name
+	Reason    string // Reason is set if the DENY ACL of a group refused the request.
 }
 
 // FailedLogin describes a failed authentication. The principal is the unverified identity that the client claimed.
@@ -70,6 +81,9 @@ type NopLog struct{}
 
 // Refused implements Log.
 func (NopLog) Refused(Refusal) {}
+
+// Allowed implements Log.
+func (NopLog) Allowed(Access) {}
 
 // LoginFailed implements Log.
 func (NopLog) LoginFailed(FailedLogin) {}

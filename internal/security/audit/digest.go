@@ -37,8 +37,16 @@ func (d *Digest) WindowEnd() (at time.Time, open bool) { return d.ends, !d.ends.
 // Refused appends the line for a denied request to dst. A repeat within the current window is only counted.
 func (d *Digest) Refused(dst []byte, now time.Time, r Refusal) []byte {
 	l := lineOf(eventAccess, resultRefused, r.Caller)
-	l.Operation, l.Resource, l.Name = clip(r.Operation), clip(r.Resource), clip(r.Name)
+	l.Operation, l.Resource, l.Name, l.Reason = clip(r.Operation), clip(r.Resource), clip(r.Name), clip(r.Reason)
 	return d.appendOrCount(dst, now, l)
+}
+
+// Allowed appends the line for an access through a group to dst. Such lines do not count towards a window's limits,
+// so that they cannot displace denials.
+func Allowed(dst []byte, now time.Time, a Access) []byte {
+	l := lineOf(eventAccess, resultAllowed, a.Caller)
+	l.Operation, l.Resource, l.Name = clip(a.Operation), clip(a.Resource), clip(a.Name)
+	return l.append(dst, now)
 }
 
 // LoginFailed appends the line for a failed authentication to dst. A repeat within the current window is only

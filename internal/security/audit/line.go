@@ -28,6 +28,7 @@ const (
 	eventLost   = "lost"
 
 	resultRefused = "refused"
+	resultAllowed = "allowed"
 	resultFailed  = "failed"
 	resultDone    = "done"
 )
@@ -39,6 +40,7 @@ type line struct {
 	Event     string `json:"event"`
 	Result    string `json:"result,omitempty"`
 	Principal string `json:"principal,omitempty"`
+	Group     string `json:"group,omitempty"`
 	Host      string `json:"host,omitempty"`
 	Listener  string `json:"listener,omitempty"`
 	ClientID  string `json:"client_id,omitempty"`
@@ -52,8 +54,8 @@ type line struct {
 }
 
 func lineOf(event, result string, c Caller) line {
-	return line{Event: event, Result: result, Principal: clip(string(c.Principal)), Host: clip(address(c.Host)),
-		Listener: clip(c.Listener), ClientID: clipTo(clientMax, c.ClientID)}
+	return line{Event: event, Result: result, Principal: clip(string(c.Principal)), Group: clip(string(c.Group)),
+		Host: clip(address(c.Host)), Listener: clip(c.Listener), ClientID: clipTo(clientMax, c.ClientID)}
 }
 
 // address strips the port from a client's address, because the port differs for each connection.

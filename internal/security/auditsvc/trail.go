@@ -82,6 +82,11 @@ func (t *Trail) Refused(r audit.Refusal) {
 	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.Refused(dst, now, r) })
 }
 
+// Allowed implements audit.Log.
+func (t *Trail) Allowed(a audit.Access) {
+	t.enqueue(false, func(dst []byte, now time.Time) []byte { return audit.Allowed(dst, now, a) })
+}
+
 // LoginFailed implements audit.Log.
 func (t *Trail) LoginFailed(f audit.FailedLogin) {
 	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.LoginFailed(dst, now, f) })

@@ -55,7 +55,9 @@ type TokenRules struct {
 	Audiences []string // A token must have one of the Audiences in its "aud" claim, or in "client_id" if it has no "aud".
 	Issuer    string
 	UserClaim string // the claim that holds the user name
-	Skew      time.Duration
+	// GroupsClaim is the claim that holds the user's groups. If it is empty, the groups of every user are unknown.
+	GroupsClaim string
+	Skew        time.Duration
 }
 
 // Validate verifies a token's signature and claims, and returns the identity in the token. Errors never quote the
@@ -89,7 +91,7 @@ func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identit
 	if name == "" || len(name) > userMax {
 		return Identity{}, fmt.Errorf("the token names no user in its claim %q", r.UserClaim)
 	}
-	return Identity{Principal: principalOf(name), Expires: standard.Expiry.Time().Add(r.Skew)}, nil
+	return Identity{Principal: principalOf(name), Groups: groupsOf(all, r.GroupsClaim), Expires: standard.Expiry.Time().Add(r.Skew)}, nil
 }
 
 // verify checks the token's signature against the key set, and decodes the payload into `claims`. It returns

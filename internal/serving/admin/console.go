@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // Console is the web console. It receives every request whose path this package does not serve, and does its own
@@ -67,7 +68,13 @@ type Host interface {
 	Certified(shown *x509.Certificate) kafka.Principal
 	// Dial connects to the broker that advertises `address`. The broker treats the connection as authenticated as
 	// `who` and as coming from the address `from`.
-	Dial(ctx context.Context, address string, who kafka.Principal, from netip.AddrPort) (net.Conn, error)
+	Dial(ctx context.Context, address string, who User, from netip.AddrPort) (net.Conn, error)
+}
+
+// User is a user of the console, with the groups from the user's token.
+type User struct {
+	Principal kafka.Principal
+	Groups    access.UserGroups
 }
 
 // Entry describes a broker to its console: the broker's identity, its state, and how users can authenticate.

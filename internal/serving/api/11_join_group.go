@@ -41,5 +41,5 @@ func (a *API) joinGroup(r *Request) (*Reply, Pending) {
 			return refuse(parts[0].Code)
 		}
 		return parts[0].Value.(*wire.JoinGroupResponse)
-	}, a.o.Coord.Join(g.waiter, caller(r), r.Conn.Principal, version, &q))
+	}, a.o.Coord.Join(g.waiter, memberCaller(r), version, &q))
 }

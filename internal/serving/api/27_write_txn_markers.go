@@ -85,7 +85,8 @@ func (c txnCall) endForOperator(ctx context.Context, m *wire.WriteTxnMarkersRequ
 	if m.Committed {
 		action = "commit"
 	}
-	c.a.o.Audit.Changed(audit.Change{Caller: c.request.caller(), Kind: audit.Transactions, Action: action, Name: result.TransactionalID,
+	c.a.o.Audit.Changed(audit.Change{Caller: c.a.administrator(c.request), Kind: audit.Transactions, Action: action,
+		Name:   result.TransactionalID,
 		Detail: fmt.Sprintf("producer=%d epoch=%d partition=%s", m.ProducerID, m.ProducerEpoch, partitionName(p.Topic, p.Partition)),
 		Result: result.Code})
 	return result

@@ -88,7 +88,13 @@ func (a *API) checkedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest
 			return nil, &groupconsumer.Refusal{Code: code, Why: needs(r.Conn, key, "Topics", topic)}
 		}
 	}
-	from := caller(r)
-	who := groupconsumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	who := memberCaller(r)
 	return groupconsumer.NewRequest(q, r.Header.Version, who, a.o.Coord.NewMemberID)
+}
+
+// memberCaller returns the sender of a request with everything that the coordinator needs to authorize its topics.
+func memberCaller(r *Request) groupconsumer.Caller {
+	from := caller(r)
+	return groupconsumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal,
+		UserGroups: string(r.Conn.UserGroups())}
 }

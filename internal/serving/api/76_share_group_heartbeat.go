@@ -14,7 +14,6 @@ package api
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
@@ -50,8 +49,7 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 		a.complainOfHeartbeat(r, q.GroupID, no.Code, no.Why)
 		return respond(r, &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
-	g, from := a.newGrouped(r, 1, groupWait), caller(r)
-	who := groupconsumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	g, who := a.newGrouped(r, 1, groupWait), memberCaller(r)
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}

@@ -15,57 +15,71 @@ import (
 // aclCache caches the topic permissions that the ACLs have granted to one connection. Without the cache, a fetch of
 // a thousand partitions costs about 50% more.
 //
-// The entries are valid only for the ACLs and settings from which they were computed. Both are immutable and are
-// replaced on every change, so a new ACL takes effect with the next request.
+// The entries are valid only for the ACLs, settings and groups from which they were computed. All are immutable and
+// are replaced on every change, so a new ACL or a new token takes effect with the next request.
 type aclCache struct {
 	mu       sync.Mutex
 	who      kafka.Principal
+	groups   access.UserGroups
+	restarts int64 // After the log of uses through groups has restarted, each use must be recorded again.
 	rules    *access.Rules
 	settings *config.Broker
-	level    meta.FeatureLevel // Determines whether ACLs for network ranges apply.
-	known    map[aclCacheKey]struct{}
-	all      *atomic.Int64 // The number of cache entries of all connections together.
+	level    meta.FeatureLevel               // Determines whether ACLs for network ranges and for groups apply.
+	known    map[aclCacheKey]kafka.Principal // The value is the group that gave the permission, or empty.
+	all      *atomic.Int64                   // The number of cache entries of all connections together.
 	closed   bool
 }
 
 type aclCacheKey struct {
 	permission *permission
 	topic      string
+	uses       bool
 }
 
 // aclCacheMax limits the total number of entries in the ACL caches of all connections.
 const aclCacheMax = 200_000
 
-// allowedByACLs reports whether the ACLs grant the client the permission x on the named resource. It caches
+// authorizeByACLs returns the verdict of the ACLs on the client's permission x for the named resource. It caches
 // positive results for topics.
-func (a *API) allowedByACLs(c *Conn, x *permission, name string) bool {
+func (a *API) authorizeByACLs(c *Conn, x *permission, name string, uses bool) access.Verdict {
+	evaluate := func(groups access.UserGroups) access.Verdict {
+		q := question(c, x.op, x.resource, name)
+		q.Groups = groups // A concurrent re-authentication must not put a verdict into the cache of other groups.
+		v := a.evaluate(q, x.extra)
+		if uses {
+			a.recordGroupUse(c, x, name, v)
+		}
+		return v
+	}
+	groups := c.UserGroups()
 	if x.resource != access.Topic {
-		return a.satisfied(question(c, x.op, x.resource, name), x.extra)
+		return evaluate(groups)
 	}
 	settings, image := a.settings(), a.o.Quorum.Image()
-	rules, level := image.Rules(), image.FeatureLevel()
+	rules, level, restarts := image.Rules(), image.FeatureLevel(), a.groupUses.restarts.Load()
 	has := &c.clearances
 	has.mu.Lock()
 	defer has.mu.Unlock()
-	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.level != level {
+	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.level != level ||
+		has.groups != groups || has.restarts != restarts {
 		has.forgetLocked()
 		has.rules, has.settings, has.who, has.level, has.all = rules, settings, c.Principal, level, &a.clearances
 	}
-	if _, known := has.known[aclCacheKey{x, name}]; known {
-		return true
+	// Assign even if the groups are equal: the comparison above is quick only for strings that share their bytes.
+	has.groups, has.restarts = groups, restarts
+	if group, known := has.known[aclCacheKey{x, name, uses}]; known {
+		return access.Verdict{Decision: access.Allowed, Group: group}
 	}
-	if !a.satisfied(question(c, x.op, x.resource, name), x.extra) {
-		return false
-	}
-	if has.closed || len(name) > controller.TopicNameMax || has.all.Load() >= aclCacheMax {
-		return true
+	v := evaluate(groups)
+	if !v.Allows() || has.closed || len(name) > controller.TopicNameMax || has.all.Load() >= aclCacheMax {
+		return v
 	}
 	has.all.Add(1)
 	if has.known == nil {
-		has.known = map[aclCacheKey]struct{}{}
+		has.known = map[aclCacheKey]kafka.Principal{}
 	}
-	has.known[aclCacheKey{x, strings.Clone(name)}] = struct{}{}
-	return true
+	has.known[aclCacheKey{x, strings.Clone(name), uses}] = v.Group
+	return v
 }
 
 func (c *aclCache) forgetLocked() {

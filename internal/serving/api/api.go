@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/quota/usage"
@@ -86,6 +87,9 @@ type Conn struct {
 	session    atomic.Pointer[openSession] // the last one that was used
 	shares     sharepartitionsvc.Connection
 	admission  authState
+	// userGroups is replaced at each re-authentication. Nil means no groups.
+	userGroups      atomic.Pointer[access.UserGroups]
+	lastGroupDenial atomic.Pointer[groupDenial]
 	// The reader's own: whether anything was asked, the handshake under way, and what
 	// seals the connection after it.
 	asked     bool
@@ -301,6 +305,7 @@ type API struct {
 	// complaints are what clients were refused for.
 	complaints refusallog.Limiter
 	watch      observedDenials // of what access rules would refuse
+	groupUses  groupUseLog
 	producers  producerIDs
 	listening  followerContact
 	logins     *loginsvc.Logins

@@ -35,9 +35,12 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 	if err := a.mayMutate(r, command); err != nil {
 		return controller.Reply{}, err
 	}
+	before := a.administrator(r) // A change of ACLs may remove the ACL that allowed the change.
 	reply, err := a.submit(ctx, controller.WithPrincipal(command, r.Conn.Principal, a.o.Quorum.Image().FeatureLevel()))
 	for _, change := range auditevents.ForCommand(command, &reply, codeOf(err)) {
-		change.Caller = r.caller()
+		if change.Caller = before; change.Kind != audit.Rules {
+			change.Caller = a.changeCaller(r, change)
+		}
 		a.o.Audit.Changed(change)
 	}
 	return reply, err

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -15,19 +16,24 @@ import (
 // cluster.
 func (a *API) may(c *Conn, key kafka.APIKey, field, name string) bool {
 	x := permissionFor(key, field)
-	return a.has(c, x, name) || a.admitsWithout(c, x, name)
+	v := a.authorize(c, x, name, true)
+	return v.Allows() || a.admitsWithout(c, x, name, v)
 }
 
 // admitsWithout reports whether a client that lacks a permission may go on, as in observe mode. It records the request
-// for `acl report` or in the audit log.
-func (a *API) admitsWithout(c *Conn, x *permission, name string) bool {
+// for `acl report` or in the audit log. v is the verdict that refused the permission.
+func (a *API) admitsWithout(c *Conn, x *permission, name string, v access.Verdict) bool {
 	if a.settings().Access.Mode == config.SecurityObserve && !x.administers() && x.extra != guarded && c.Principal != kafka.Operator {
 		a.observe(c, x, name)
 		return true
 	}
-	q := question(c, x.op, x.resource, name)
-	a.o.Audit.Refused(audit.Refusal{Caller: audit.Caller{Principal: c.Principal, Host: q.Host, Listener: c.listenerLabel()},
-		Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name})
+	q, by := question(c, x.op, x.resource, name), c.caller()
+	if by.Group = v.Group; v.Group != "" {
+		c.lastGroupDenial.Store(&groupDenial{permission: x, name: strings.Clone(name), reason: v.Reason()})
+	} else {
+		c.lastGroupDenial.Store(nil)
+	}
+	a.o.Audit.Refused(audit.Refusal{Caller: by, Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name, Reason: v.Reason()})
 	return false
 }
 
@@ -56,24 +62,36 @@ func needs(c *Conn, key kafka.APIKey, field, name string) string {
 			"on a broker's machine or in its container. super.users=%[1]s would give every permission to everybody", c.Principal, x.op)
 	}
 	if x.resource == access.Cluster {
-		return fmt.Sprintf("%s needs the %s permission on the cluster", c.Principal, x.op)
+		return fmt.Sprintf("%s needs the %s permission on the cluster", c.Principal, x.op) + c.denialSuffix(x, name)
 	}
-	return fmt.Sprintf("%s needs the %s permission on %s %q", c.Principal, x.op, x.resource, clipName(name))
+	return fmt.Sprintf("%s needs the %s permission on %s %q", c.Principal, x.op, x.resource, clipName(name)) + c.denialSuffix(x, name)
 }
 
 // has reports whether the client has a right, or needs none.
 func (a *API) has(c *Conn, x *permission, name string) bool {
-	if isBroker(c) || x.op == noOperation {
-		return true
+	return a.authorize(c, x, name, false).Allows()
+}
+
+// allowed is the verdict for a request that needs no ACL.
+var allowed = access.Verdict{Decision: access.Allowed}
+
+// authorize returns the verdict on a permission of the client. `uses` is true if the client asks to use the
+// permission, and false for a check that only filters a response. A use through a group is recorded.
+func (a *API) authorize(c *Conn, x *permission, name string, uses bool) access.Verdict {
+	if isBroker(c) || x.op == noOperation || c.Principal == kafka.Operator && operates(x) {
+		return allowed
 	}
 	if c.Principal == kafka.Operator {
-		return operates(x)
+		return access.Verdict{Decision: access.Refused}
 	}
 	mode := a.settings().Access.Mode
 	if mode != config.SecurityObserve {
 		a.watch.end()
 	}
-	return mode == config.SecurityOff && !x.administers() || a.allowedByACLs(c, x, name)
+	if mode == config.SecurityOff && !x.administers() {
+		return allowed
+	}
+	return a.authorizeByACLs(c, x, name, uses)
 }
 
 // operates reports whether an operator has a right: to manage users, rules and quotas, and to see
@@ -87,31 +105,32 @@ func question(c *Conn, op access.Operation, resource access.Resource, name strin
 	if resource == access.Cluster {
 		name = access.ClusterName
 	}
-	return access.Request{Principal: c.Principal, Host: c.Host(), Operation: op, Resource: resource, Name: name}
+	return access.Request{Principal: c.Principal, Groups: c.UserGroups(), Host: c.Host(), Operation: op, Resource: resource, Name: name}
 }
 
-// satisfied reports whether the rules allow what is asked for, or something as good.
-func (a *API) satisfied(q access.Request, or permissionFlag) bool {
-	if a.allows(q) {
-		return true
+// evaluate returns the verdict of the ACLs on the request q, or on the alternative that the flag `or` accepts.
+func (a *API) evaluate(q access.Request, or permissionFlag) access.Verdict {
+	v := a.ruled(q, (*access.Rules).Explain)
+	if v.Allows() {
+		return v
 	}
 	switch or {
 	case clusterwide:
 		q.Resource, q.Name = access.Cluster, access.ClusterName
-		return a.allows(q)
+		return v.Or(a.ruled(q, (*access.Rules).Explain))
 	case anyTopicWriter:
 		q.Operation, q.Resource = access.Write, access.Topic
-		return a.ruled(q, (*access.Rules).DecideAnywhere)
+		return v.Or(a.ruled(q, (*access.Rules).ExplainAnywhere))
 	}
-	return false
+	return v
 }
 
 // allows reports whether the rules say yes.
-func (a *API) allows(q access.Request) bool { return a.ruled(q, (*access.Rules).Decide) }
+func (a *API) allows(q access.Request) bool { return a.ruled(q, (*access.Rules).Explain).Allows() }
 
-func (a *API) ruled(q access.Request, decide func(*access.Rules, access.Request) access.Decision) bool {
+func (a *API) ruled(q access.Request, explain func(*access.Rules, access.Request) access.Verdict) access.Verdict {
 	s := &a.settings().Access
-	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Allow(q, decide)
+	return meta.Permissions{Image: a.o.Quorum.Image(), SuperUsers: s.SuperUsers, AllowIfNoACL: s.AllowIfNoACL}.Authorize(q, explain)
 }
 
 // The operations that Kafka knows for a kind of resource. ClusterAction is not among them:

@@ -90,7 +90,9 @@ func (c *compactRequest) compact(p *partition.Partition, below kafka.Offset) com
 		if err := c.a.o.Cleaner.Request(p, below); err != nil {
 			return compaction.Report{Stuck: true, State: err.Error()}
 		}
-		c.a.o.Audit.Changed(audit.Change{Caller: c.caller, Kind: audit.Topics, Action: "compact",
+		by := c.caller
+		by.Group = c.a.grantingGroup(c.conn, permissionFor(wire.KeyIncrementalAlterConfigs, "Topics"), p.Topic())
+		c.a.o.Audit.Changed(audit.Change{Caller: by, Kind: audit.Topics, Action: "compact",
 			Name: partitionName(p.Topic(), p.ID().Partition), Detail: fmt.Sprint("below=", below)})
 	}
 	report, _ := c.a.o.Cleaner.Report(p)

@@ -3,7 +3,8 @@ package api
 // A broker's web console sends Kafka requests on behalf of a browser, with the permissions of the browser's user
 // and with the browser's address (decisions/0027). To reach another broker, the console authenticates as a broker,
 // and then hands the connection over to the user with a SaslAuthenticate request that carries the principal and the
-// address. An older broker responds with ILLEGAL_SASL_STATE.
+// address. An older broker responds with ILLEGAL_SASL_STATE. The user's groups are in a tagged field, which brokers
+// below meta.LevelGroupACLs skip. The groups are sent at every level, because the connection may outlive an upgrade.
 
 import (
 	"context"
@@ -15,6 +16,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/login"
 )
@@ -33,10 +35,11 @@ func (c *Conn) listenerLabel() string {
 // ConsoleUser is a user of the web console, with the address of the user's browser.
 type ConsoleUser struct {
 	Principal kafka.Principal
+	Groups    access.UserGroups
 	From      netip.AddrPort
 }
 
-// Message encodes the console user for another broker as ADDRESS:PORT, a space, and the principal.
+// Message encodes the console user, without the groups, as ADDRESS:PORT, a space, and the principal.
 func (g ConsoleUser) Message() []byte { return []byte(g.From.String() + " " + string(g.Principal)) }
 
 // IsUser reports whether the address is valid and the principal is an ordinary user. A console connection must
@@ -63,6 +66,7 @@ func (d *Door) handOver(r *Request) *Reply {
 	if !ok {
 		return d.refuse(r, "a console speaks for somebody who is no user")
 	}
+	guest.Groups = access.UserGroups(strings.Clone(q.ConsoleGroups))
 	r.Conn.guest = &guest
 	out := wire.NewSASLAuthenticateResponse()
 	return respond(r, &out)

@@ -45,6 +45,7 @@
 //	observe.go        what would have been refused while security.mode is observe
 //	authorize.go      the one place where authorisation is asked
 //	acl_cache.go      what a connection was allowed before
+//	user_groups.go    the groups in a client's token, and which group gave an access
 //	audited.go        what the audit log hears of changes
 //	console_users.go  users of the console: their passwords and connections
 //	admin_auth.go     who may read what the admin listener shows

@@ -41,6 +41,7 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyElectLeaders, "", ""))
 	}
 	change := audit.Change{Caller: r.Conn.caller(), Kind: audit.DropEvidence, Action: "accept", Name: call.Accept.Query().Encode()}
+	change.Group = a.grantingGroup(r.Conn, &alterCluster, "")
 	change.ClientID = r.sender().writer.ClientID
 	return answer(func(ctx context.Context) any {
 		report := a.o.Signs.Report(ctx, call)

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -127,6 +128,8 @@ func (n *openSession) endLocked() {
 type consumerContext struct {
 	rules     *access.Rules
 	settings  *config.Broker
+	level     meta.FeatureLevel // Some ACLs apply only from a certain level on.
+	groups    access.UserGroups
 	client    string // The client's HOST:PORT, because ACLs can depend on the host.
 	rack      string
 	isolation int8
@@ -136,8 +139,9 @@ type consumerContext struct {
 func (f *fetching) due() []*session.Partition {
 	n := f.session
 	if !f.reader.isReplica() {
-		now := consumerContext{rules: f.a.o.Quorum.Image().Rules(), settings: f.a.settings(), client: f.request.Conn.Client,
-			rack: f.reader.rack, isolation: f.q.IsolationLevel}
+		image, c := f.a.o.Quorum.Image(), f.request.Conn
+		now := consumerContext{rules: image.Rules(), settings: f.a.settings(), level: image.FeatureLevel(), groups: c.UserGroups(),
+			client: c.Client, rack: f.reader.rack, isolation: f.q.IsolationLevel}
 		if now != n.view {
 			n.view = now
 			n.of.MarkAllDue()

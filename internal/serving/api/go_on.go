@@ -46,7 +46,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 			code, what = kafka.ErrKafkaStorageError, err.Error()
 		}
 		if !f.ValidateOnly {
-			a.o.Audit.Changed(audit.Change{Caller: r.caller(), Kind: audit.Cluster, Action: "continue without lost records",
+			a.o.Audit.Changed(audit.Change{Caller: a.administrator(r), Kind: audit.Cluster, Action: "continue without lost records",
 				Name: partitionName(t.Name, id.Partition), Detail: detail, Result: code})
 		}
 		answer := electionRefused(q, code, what)

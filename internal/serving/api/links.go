@@ -53,7 +53,7 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 			return a.submitFor(ctx, r, command)
 		})
 		for _, change := range auditevents.ForMirrorCall(call, answer) {
-			change.Caller = r.caller()
+			change.Caller = a.changeCaller(r, change)
 			a.o.Audit.Changed(change)
 		}
 		report, err := json.Marshal(answer)

@@ -64,7 +64,7 @@ func (a *API) Observed() (mode string, log *access.Observed, refusals []access.R
 		case r.Operation == access.IdempotentWrite:
 			or = anyTopicWriter
 		}
-		if !a.satisfied(r.Request, or) {
+		if r.Verdict = a.evaluate(r.Request, or); !r.Verdict.Allows() {
 			refusals = append(refusals, r)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
+	"holdfast/internal/security/login"
 	"holdfast/internal/serving/schemaapi"
 )
 
@@ -28,7 +29,9 @@ func (a *API) callSchemas(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	}
 	conn, answer := r.Conn, a.o.Schemas.AnswerHere
 	if !isBroker(conn) {
-		call.By, answer = schema.Caller{Principal: conn.Principal, From: conn.Client, Listener: conn.listenerLabel()}, a.o.Schemas.Answer
+		call.By = schema.Caller{Principal: conn.Principal, Groups: string(conn.UserGroups()), From: conn.Client,
+			Listener: conn.listenerLabel()}
+		answer = a.o.Schemas.Answer
 	}
 	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
 		report, err := json.Marshal(answer(ctx, call))
@@ -51,7 +54,9 @@ var schemaRows = [...]struct {
 // connOf returns a temporary Conn for authorizing a schema registry caller. Its ACL cache is disabled, because the
 // Conn is never closed and so would never release the entries.
 func connOf(by schema.Caller) *Conn {
-	return &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: aclCache{closed: true}}
+	c := &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: aclCache{closed: true}}
+	c.SetUserGroups(access.UserGroups(by.Groups))
+	return c
 }
 
 // SchemaRefusal returns why the caller is denied the permission on the subject, or "" if the caller has it. It backs
@@ -59,7 +64,9 @@ func connOf(by schema.Caller) *Conn {
 func (a *API) SchemaRefusal(by schema.Caller, perm schemaapi.Permission, subject string) string {
 	c, row := connOf(by), schemaRows[perm]
 	x := permissionFor(row.key, row.field)
-	if a.hasOnSubject(c, x, subject) {
+	v := a.authorizeSubject(c, x, subject)
+	if v.Allows() {
+		a.recordGroupUse(c, x, access.SubjectPrefix+subject, v)
 		return ""
 	}
 	// Name the ACL that an administrator would create: the topic's for T-key and T-value, and otherwise the subject's.
@@ -70,65 +77,78 @@ func (a *API) SchemaRefusal(by schema.Caller, perm schemaapi.Permission, subject
 		name = access.SubjectPrefix + subject
 	}
 	switch {
-	case a.admitsWithout(c, x, name):
+	case a.admitsWithout(c, x, name, v):
 		return ""
 	case isOfTopic || x.resource != access.Topic:
 		return needs(c, row.key, row.field, name)
 	}
-	return fmt.Sprintf("%s needs the %s permission on subject %q (`holdfast acl create --subject`)", c.Principal, x.op, clipName(subject))
+	return fmt.Sprintf("%s needs the %s permission on subject %q (`holdfast acl create --subject`)", c.Principal, x.op, clipName(subject)) +
+		c.denialSuffix(x, name)
+}
+
+// SchemaGrantingGroup returns the group through which the caller has the permission on the subject, or "". It backs
+// schemaapi.Authorizer.GrantingGroup.
+func (a *API) SchemaGrantingGroup(by schema.Caller, perm schemaapi.Permission, subject string) kafka.Principal {
+	if v := a.authorizeSubject(connOf(by), permissionFor(schemaRows[perm].key, schemaRows[perm].field), subject); v.Allows() {
+		return v.Group
+	}
+	return ""
 }
 
 // HasSchemaPermission reports whether the caller has the permission on the subject, without auditing a denial. It
 // backs schemaapi.Authorizer.Has.
 func (a *API) HasSchemaPermission(by schema.Caller, perm schemaapi.Permission, subject string) bool {
 	return a.settings().Access.Mode == config.SecurityObserve && by.Principal != kafka.Operator ||
-		a.hasOnSubject(connOf(by), permissionFor(schemaRows[perm].key, schemaRows[perm].field), subject)
+		a.authorizeSubject(connOf(by), permissionFor(schemaRows[perm].key, schemaRows[perm].field), subject).Allows()
 }
 
 // SchemaDescribeRight returns what the ACLs say about describing the subject. It backs
 // schemaapi.Authorizer.DescribeRight.
 func (a *API) SchemaDescribeRight(by schema.Caller, subject string) schemaapi.Right {
 	c, row := connOf(by), schemaRows[schemaapi.Describe]
-	unlessDenied := func(rules *access.Rules, q access.Request) access.Decision {
+	unlessDenied := func(rules *access.Rules, q access.Request) access.Verdict {
 		if rules.DeniesSubject(q, subject) {
-			return access.Refused
+			return access.Verdict{Decision: access.Refused}
 		}
-		return access.Allowed
+		return allowed
 	}
 	switch {
-	case a.hasOnSubject(c, permissionFor(row.key, row.field), subject):
+	case a.authorizeSubject(c, permissionFor(row.key, row.field), subject).Allows():
 		return schemaapi.Allowed
-	case a.ruled(question(c, access.Describe, access.Topic, schema.TopicOf(subject)), unlessDenied):
+	case a.ruled(question(c, access.Describe, access.Topic, schema.TopicOf(subject)), unlessDenied).Allows():
 		return schemaapi.NotAllowed
 	}
 	return schemaapi.Denied
 }
 
-// hasOnSubject is like has, but decides a permission on a topic by the ACLs of the subject and of its topic together.
-func (a *API) hasOnSubject(c *Conn, x *permission, subject string) bool {
+// authorizeSubject is like authorize, but decides a permission on a topic by the ACLs of the subject and of its topic
+// together. It records nothing.
+func (a *API) authorizeSubject(c *Conn, x *permission, subject string) access.Verdict {
 	topic := schema.TopicOf(subject)
 	if x.resource != access.Topic || c.Principal == kafka.Operator || a.settings().Access.Mode == config.SecurityOff {
-		return a.has(c, x, topic)
+		return a.authorize(c, x, topic, false)
 	}
-	decide := func(rules *access.Rules, q access.Request) access.Decision { return rules.DecideSubject(q, subject) }
-	return a.ruled(question(c, x.op, access.Topic, topic), decide) ||
-		x.extra == clusterwide && a.allows(question(c, x.op, access.Cluster, ""))
+	explain := func(rules *access.Rules, q access.Request) access.Verdict { return rules.ExplainSubject(q, subject) }
+	v := a.ruled(question(c, x.op, access.Topic, topic), explain)
+	if x.extra == clusterwide {
+		v = v.Or(a.evaluate(question(c, x.op, access.Cluster, ""), 0))
+	}
+	return v
 }
 
 // CheckSchemaLogin authenticates a schema registry client as the given listener would. It checks the bearer token
 // if there is one, and otherwise the password.
-func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemaapi.HTTPCaller) (kafka.Principal, error) {
+func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemaapi.HTTPCaller) (login.Identity, error) {
 	c := &Conn{Listener: listener, Principal: kafka.Anonymous, Client: v.From, Gone: ctx.Done()}
 	by := audit.Caller{Principal: kafka.Anonymous, Host: c.Host(), Listener: schemaapi.ListenerName}
 	if v.Token == "" {
-		who, err := a.checkPassword(ctx, c, by, v.User, v.Password)
-		return who.Principal, err
+		return a.checkPassword(ctx, c, by, v.User, v.Password)
 	}
 	who, err := a.logins.ValidateToken(a.loginClient(c), v.Token)
 	if err != nil {
 		a.stats.LoginsFailed.Add(1)
 		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: by, Mechanism: kafka.OAuthBearer, Reason: err.Error()})
-		return "", errors.New("the token is not accepted; the broker's audit log says why")
+		return login.Identity{}, errors.New("the token is not accepted; the broker's audit log says why")
 	}
-	return who.Principal, nil
+	return who, nil
 }

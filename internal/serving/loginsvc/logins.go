@@ -98,7 +98,7 @@ func (l *Logins) nonce() string {
 // the keys and tries once more.
 func (l *Logins) ValidateToken(c Client, token string) (login.Identity, error) {
 	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
-	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, Skew: t.Skew}
+	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, GroupsClaim: t.GroupsClaim, Skew: t.Skew}
 	who, err := rules.Validate(token, keys.Current(), l.clock.Now())
 	if errors.Is(err, login.ErrUnknownKey) {
 		return rules.Validate(token, keys.Refetch(c.Gone), l.clock.Now())

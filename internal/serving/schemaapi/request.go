@@ -31,6 +31,8 @@ type request struct {
 	// grantingSubject is the subject through which the caller may read the returned schema. It becomes
 	// schema.Answer.Subject.
 	grantingSubject string
+	// grantingGroup is the group of users that gave the caller the last required permission, for the audit log.
+	grantingGroup kafka.Principal
 	// confirmsDenial is true if a denial depends on the registry's references, which a deposed leader may not know.
 	confirmsDenial bool
 	rights         map[string]Right   // rights holds the results of describeRight.
@@ -49,6 +51,9 @@ func (r *request) require(perm Permission, subject string) error {
 	}
 	if why := r.s.o.Authorizer.Refusal(r.By, perm, subject); why != "" {
 		return schema.Errorf(schema.Forbidden, "%s", why)
+	}
+	if perm != Describe && r.By.Groups != "" {
+		r.grantingGroup = r.s.o.Authorizer.GrantingGroup(r.By, perm, subject)
 	}
 	return nil
 }
@@ -199,6 +204,6 @@ func (r *request) audit(c audit.Change, err error) {
 	} else if !r.HasWritten() {
 		return
 	}
-	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Host: r.By.From, Listener: r.By.Listener}
+	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Group: r.grantingGroup, Host: r.By.From, Listener: r.By.Listener}
 	r.s.o.Audit.Changed(c)
 }

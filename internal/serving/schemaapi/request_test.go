@@ -3,6 +3,7 @@ package schemaapi
 import (
 	"testing"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -12,6 +13,8 @@ type onlyRight Permission
 func (r onlyRight) Has(_ schema.Caller, right Permission, _ string) bool {
 	return right == Permission(r)
 }
+
+func (onlyRight) GrantingGroup(schema.Caller, Permission, string) kafka.Principal { return "" }
 
 func (r onlyRight) DescribeRight(by schema.Caller, subject string) Right {
 	if r.Has(by, Describe, subject) {

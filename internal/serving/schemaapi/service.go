@@ -60,6 +60,8 @@ type Authorizer interface {
 	Refusal(by schema.Caller, right Permission, subject string) string
 	// Has reports whether the caller has the permission, without auditing a denial. It is used to filter responses.
 	Has(by schema.Caller, right Permission, subject string) bool
+	// GrantingGroup returns the group of users through which the caller has the permission, or "" if there is none.
+	GrantingGroup(by schema.Caller, right Permission, subject string) kafka.Principal
 	// DescribeRight returns what the ACLs say about describing the subject. In observe mode it answers as if the ACLs
 	// were enforced, so that `acl report` lists only what enforcing them would deny.
 	DescribeRight(by schema.Caller, subject string) Right

@@ -130,8 +130,9 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	c.lastFrame.Store(c.acceptedAt)
 	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
 		Client: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), Wake: c.poke, Gone: c.gone, Quiet: c.isQuiet}
-	if listener.guest != "" {
-		c.api.Principal, c.api.Console = listener.guest, true
+	if listener.guest.Principal != "" {
+		c.api.Principal, c.api.Console = listener.guest.Principal, true
+		c.api.SetUserGroups(listener.guest.Groups)
 	}
 	if s.o.Appended != nil {
 		c.appended.Store(s.o.Appended())

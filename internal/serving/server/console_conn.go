@@ -34,7 +34,7 @@ func (s *Server) ServeConsoleUser(nc net.Conn, listener string, g api.ConsoleUse
 		return
 	}
 	defer s.group.Done()
-	if c := s.admit(consoleConn{nc, net.TCPAddrFromAddrPort(g.From)}, &Listener{Name: listener, guest: g.Principal}); c != nil {
+	if c := s.admit(consoleConn{nc, net.TCPAddrFromAddrPort(g.From)}, &Listener{Name: listener, guest: g}); c != nil {
 		c.serve()
 	}
 }

@@ -100,7 +100,7 @@ type Listener struct {
 	User  func(*x509.Certificate) (kafka.Principal, error)
 	Login bool // clients have to log in before they may ask for anything
 	// guest is who speaks on the one connection of a listener that ServeConsoleUser has made up.
-	guest kafka.Principal
+	guest api.ConsoleUser
 }
 
 // Options are what a server is made of. All fields but Connections are set.

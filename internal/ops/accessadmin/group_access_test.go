@@ -1,0 +1,35 @@
+package accessadmin
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+func TestPrincipals_TellGroupsFromUsers(t *testing.T) {
+	want := []kafka.Principal{"User:ann", "Group:pay", "User:Group:pay", "User:User:x"}
+	for i, name := range []string{"ann", "Group:pay", "User:Group:pay", "User:User:x"} {
+		if got, err := Principals([]string{name}); err != nil || got[0] != want[i] || ShownName(got[0]) != name {
+			t.Errorf("%s is %v, %v", name, got, err)
+		}
+	}
+}
+
+func TestReport_NamesGroups(t *testing.T) {
+	from := func(host string) admin.AccessStatus {
+		return admin.AccessStatus{GroupUsesLost: 1,
+			GroupUses: []admin.GroupUse{{Principal: "User:ann", Group: "Group:pay", Host: host, Operation: "READ", Resource: "TOPIC", Name: "t"}},
+			Refusals: []admin.AccessRefusal{{Principal: "User:bob", Operation: "READ", Resource: "TOPIC", Name: "t",
+				DeniedFor: "Group:temps", Reason: "denied"}}}
+	}
+	all := []admin.AccessStatus{from("b"), from("a"), from("b")}
+	if list, lost := joinGroupAccess(all); fmt.Sprint(list, lost) != "[{User:ann Group:pay read topic t [a b]}] 3" {
+		t.Errorf("%v, %d lost", list, lost)
+	}
+	if steps := joinAccess(all).Refused[0].Steps; !slices.Equal(steps, []string{"# denied: see holdfast acl list Group:temps"}) {
+		t.Errorf("steps against a DENY: %q", steps)
+	}
+}
