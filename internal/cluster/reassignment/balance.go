@@ -147,37 +147,22 @@ type movableReplica struct {
 
 // movableReplicas returns, for each broker, the replicas of class `c` that a balance may move, the largest first.
 func (l *layout) movableReplicas(c class, racks int) map[*host][]movableReplica {
-	type offer struct {
-		movableReplica
-		from []*host
+	largestFirst := l.sortedByPrice(1, func(p *plannedPartition) (float64, bool) {
+		return 1 / float64(p.weight()), p.class == c && p.isMovable()
+	})
+	if len(largestFirst) == 0 {
+		return nil
 	}
-	var free []offer
-	var room []*host
-	counts := make([]int, len(l.hosts))
-	for i := range l.parts {
-		p, first := &l.parts[i], len(room)
-		if p.class != c || !p.isMovable() {
-			continue
-		}
-		if free == nil {
-			free, room = make([]offer, 0, len(l.parts)-i), make([]*host, 0, l.in.Image.ReplicaCount())
-		}
+	lists, offers := make([][]movableReplica, len(l.hosts)), map[*host][]movableReplica{}
+	for i, h := range l.hosts {
+		lists[i] = make([]movableReplica, 0, h.replicas)
+	}
+	for _, p := range largestFirst {
+		o := movableReplica{p.weight(), p, len(p.to) == racks && racksOf(p.to) == racks}
 		for _, h := range p.to {
 			if l.mayMoveFrom(p, h) {
-				room = append(room, h)
-				counts[h.index]++
+				lists[h.index] = append(lists[h.index], o)
 			}
-		}
-		free = append(free, offer{movableReplica{p.weight(), p, len(p.to) == racks && racksOf(p.to) == racks}, room[first:]})
-	}
-	slices.SortFunc(free, func(a, b offer) int { return cmp.Compare(b.weight, a.weight) })
-	lists, offers := make([][]movableReplica, len(l.hosts)), map[*host][]movableReplica{}
-	for i, n := range counts {
-		lists[i] = make([]movableReplica, 0, n)
-	}
-	for _, o := range free {
-		for _, h := range o.from {
-			lists[h.index] = append(lists[h.index], o.movableReplica)
 		}
 	}
 	for i, h := range l.hosts {

@@ -190,6 +190,32 @@ func (l *layout) partition(id kafka.TopicIDPartition) *plannedPartition {
 	return nil
 }
 
+// sortedByPrice returns the included partitions, the lowest price first. A price must not be negative. Partitions of
+// equal price come in the order in which steps of `stride` visit l.parts.
+func (l *layout) sortedByPrice(stride int, priceOf func(*plannedPartition) (price float64, included bool)) []*plannedPartition {
+	const excluded = -1
+	prices := make([]float32, len(l.parts))
+	for i := range l.parts {
+		prices[i] = excluded
+		if price, included := priceOf(&l.parts[i]); included {
+			prices[i] = float32(price)
+		}
+	}
+	// Integers sort several times faster than structs, and the bits of non-negative floats have the order of the floats.
+	keys := make([]uint64, 0, len(prices))
+	for n := range prices {
+		if price := prices[n*stride%len(prices)]; price != excluded {
+			keys = append(keys, uint64(math.Float32bits(price))<<32|uint64(n))
+		}
+	}
+	slices.Sort(keys)
+	sorted := make([]*plannedPartition, len(keys))
+	for i, key := range keys {
+		sorted[i] = &l.parts[int(uint32(key))*stride%len(prices)]
+	}
+	return sorted
+}
+
 // openHosts returns the live brokers that are not being emptied.
 func (l *layout) openHosts() []*host {
 	return slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.state != hostOpen })

@@ -1,7 +1,6 @@
 package reassignment
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -23,7 +22,7 @@ type search struct {
 }
 
 const (
-	workMax = 16_000_000
+	workMax = 12_000_000
 	// A sweep pauses after sweepWork, plus stepWork for each step that it has taken.
 	sweepWork, stepWork = 100_000, 100
 	// receiversMax is how many possible receivers of one replica are compared.
@@ -103,40 +102,26 @@ func (s *search) orderOf(st stage) []*plannedPartition {
 	if order, cached := s.orders[st]; cached {
 		return order
 	}
-	type ranked struct {
-		price float64
-		of    *plannedPartition
-	}
 	var bytes, demand float64
 	for i := range s.parts {
 		bytes, demand = bytes+float64(s.parts[i].demand[goalDisk]), demand+float64(s.parts[i].demand[st.goal])
 	}
-	list := make([]ranked, 0, len(s.parts))
-	for i := range s.parts {
-		p := &s.parts[i*scatterPrime%len(s.parts)] // Scatter partitions of equal price, so that all topics take part.
-		if p.demand[st.goal] == 0 || !p.isMovable() {
-			continue
-		}
-		price := float64(p.size) / float64(p.demand[st.goal])
+	// Partitions of equal price are scattered, so that all topics take part.
+	s.orders[st] = s.sortedByPrice(scatterPrime, func(p *plannedPartition) (price float64, included bool) {
 		switch {
+		case p.demand[st.goal] == 0 || !p.isMovable():
+			return 0, false
 		case st.goal == goalDisk: // Disturb the traffic as little as possible.
-			price = float64(p.rate.In+1) / float64(p.size)
+			return float64(p.rate.In+1) / float64(p.size), true
 		case st.goal == goalLeaders:
-			price = float64(p.demand[goalLeaderTraffic])
+			return float64(p.demand[goalLeaderTraffic]), true
 		case st.leadOnly:
-			price = -float64(p.demand[st.goal])
-		case st.goal != goalReplicas && price > worthDivisor*bytes/demand:
-			continue
+			return 1 / float64(p.demand[st.goal]), true
 		}
-		list = append(list, ranked{price, p})
-	}
-	slices.SortFunc(list, func(a, b ranked) int { return cmp.Compare(a.price, b.price) })
-	order := make([]*plannedPartition, len(list))
-	for i, x := range list {
-		order[i] = x.of
-	}
-	s.orders[st] = order
-	return order
+		price = float64(p.size) / float64(p.demand[st.goal])
+		return price, st.goal == goalReplicas || price <= worthDivisor*bytes/demand
+	})
+	return s.orders[st]
 }
 
 // sortBy orders the brokers by their level, and reports whether any of them needs work. It uses insertion sort,
