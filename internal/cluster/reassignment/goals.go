@@ -48,11 +48,12 @@ const (
 	diskToleranceMax = 2.0
 )
 
-// goalWeights expresses the priority of the goals. In addition, a disk beyond actLevel costs diskPriority, which
-// outweighs all other goals.
+// goalWeights expresses the priority of the goals.
 var goalWeights = [goals]float64{0.25, 1, 0.2, 0.002, 0.002}
 
-const diskPriority = 1e4
+// penalties holds what a broker costs in addition beyond a level. The penalty of a disk outweighs all other goals.
+// The penalty of traffic lets the search relieve a broker that is far off, even if others end a little less even.
+var penalties = [goals]struct{ level, weight float64 }{goalDisk: {actLevel, 1e4}, goalWrites: {2.5, 3}, goalLeaderTraffic: {2.5, 3}}
 
 func (m *gauge) add(n int64) {
 	m.value += n
@@ -76,8 +77,8 @@ func excess(level float64) float64 {
 
 func costAt(g goal, level float64) float64 {
 	cost := goalWeights[g] * excess(level)
-	if beyond := math.Abs(level) - actLevel; g == goalDisk && beyond > 0 {
-		cost += diskPriority * beyond * (1 + beyond)
+	if beyond := math.Abs(level) - penalties[g].level; beyond > 0 {
+		cost += penalties[g].weight * beyond * (1 + beyond)
 	}
 	return cost
 }

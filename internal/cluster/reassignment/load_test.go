@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -166,19 +165,20 @@ func (c *cluster) skewed() {
 	c.checkSecondBalance()
 }
 
-// The search is local, and about one seed in a hundred leaves the leaders' traffic above 15 %. See decision 0067.
 func TestProperty_ABalanceEvensOutSkewedLoadAndUnequalDisks(t *testing.T) {
-	seeds := sizetest.Pick[uint64](25, 1000)
-	var missed []string
-	for seed := range seeds {
-		if found := catch(newCluster(seed).skewed); strings.HasPrefix(string(found), "the leaders' traffic") {
-			missed = append(missed, fmt.Sprintf("seed %d: %s", seed, found))
-		} else if found != "" {
-			t.Fatalf("seed %d: %s", seed, found)
+	for seed := range sizetest.Pick[uint64](25, 1000) {
+		if found := catch(newCluster(seed).skewed); found != "" {
+			t.Errorf("seed %d: %s", seed, found)
 		}
 	}
-	if len(missed) > int(seeds/50) {
-		t.Error(strings.Join(missed, "\n"))
+}
+
+// In these clusters, a few partitions carry nearly all traffic, so only a trial with its repair finds an even layout.
+func TestBalance_EvensOutFewLargePartitions(t *testing.T) {
+	for _, seed := range []uint64{136, 236, 617, 647} {
+		if found := catch(newCluster(seed).skewed); found != "" {
+			t.Errorf("seed %d: %s", seed, found)
+		}
 	}
 }
 
