@@ -148,7 +148,7 @@ func (c *Continuous) Check(in Input, now time.Time) Decision {
 	c.history.observe(l, min(now.Sub(previous), 2*in.Continuous.checkInterval()))
 	if now.Sub(c.calmSince) < in.Continuous.observation() {
 		return Decision{Action: ActionObserve, Reason: fmt.Sprintf("the controller observes the cluster for %s before it moves anything",
-			in.Continuous.observation().Round(time.Second))}
+			max(in.Continuous.observation(), time.Second).Round(time.Second))}
 	}
 	isMoving := countMoving(in.Image) > 0
 	if !isMoving && c.startedAt.Before(previous) { // The remaining choices are void.
@@ -196,8 +196,12 @@ func (c *Continuous) meet(n need, in Input) Decision {
 	moves := l.moves()
 	if !helps || len(moves) == 0 {
 		c.history.forget(n)
-		if n.kind == needRest {
+		switch n.kind {
+		case needRest:
 			c.isUnfinished = false
+			return Decision{}
+		case needReview:
+			c.history.awaitsReview = false
 			return Decision{}
 		}
 		return Decision{Action: ActionNone, Reason: n.reason + ", but no allowed move helps"}
@@ -215,6 +219,7 @@ func (c *Continuous) meet(n need, in Input) Decision {
 	}
 	if n.kind >= needShare {
 		clear(c.history.lasted)
+		c.history.awaitsReview = !c.history.coversWindow(in.Continuous)
 	}
 	return Decision{Action: ActionMove, Reason: n.reason, Moves: len(chosen), Bytes: bytes}
 }
@@ -225,8 +230,10 @@ func (c *Continuous) layoutFor(n need, in Input) *layout {
 		in.Traffic = c.history.traffic()
 	}
 	in.Arrived = map[Replica]bool{}
-	for r := range c.arrived {
-		in.Arrived[r] = true
+	if n.kind != needReview { // The new replicas are what a review corrects.
+		for r := range c.arrived {
+			in.Arrived[r] = true
+		}
 	}
 	l := newLayout(in)
 	l.left = map[departure]bool{}

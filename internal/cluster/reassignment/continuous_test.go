@@ -81,7 +81,7 @@ func (c *cluster) threeBusy() *meta.Topic {
 
 // Each topic has its peak at another hour, and one partition has a burst every day.
 func TestContinuous_AWeekWithADailyWaveMovesNothingAfterTheFirstDay(t *testing.T) {
-	for seed := range sizetest.Pick[uint64](2, 10) {
+	for seed := range sizetest.Pick[uint64](2, 40) {
 		c := newCluster(seed)
 		if found := catch(func() {
 			specs := c.evenLayout()

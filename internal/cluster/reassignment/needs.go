@@ -25,6 +25,7 @@ const (
 	needShare                           // A broker has almost nothing, typically because it is new.
 	needEvenLoad                        // A large imbalance has lasted.
 	needRest                            // The budget did not pay for all moves of an earlier need.
+	needReview                          // An earlier need was met with the traffic of only a part of the window.
 )
 
 // imbalance says that a broker is far above (side 1) or below (side -1) its target in a goal. With goalReplicas, it
@@ -50,6 +51,14 @@ type history struct {
 	// average holds each partition's mean rates in and out over the period `covered`.
 	average map[kafka.TopicIDPartition][2]float64
 	covered time.Duration
+	// awaitsReview is true if partitions were placed by an average that did not cover the window. Such a placement may
+	// suit only some hours of the day, so it is reviewed once, when the average covers the window.
+	awaitsReview bool
+}
+
+// coversWindow reports whether the average stands for the whole window, apart from one observation period.
+func (y *history) coversWindow(in ContinuousInput) bool {
+	return y.covered >= in.window()-in.observation()
 }
 
 // observe adds the present state, which stands for the time `passed`. Without traffic figures it adds nothing.
@@ -61,7 +70,7 @@ func (y *history) observe(l *layout, passed time.Duration) {
 		l.setGoals()
 	}
 	window, large := l.in.Continuous.window(), l.imbalances()
-	if len(y.lasted) == 0 && len(large) > 0 { // The load has changed, so the older figures should count for little.
+	if len(y.lasted) == 0 && len(large) > 0 && !y.awaitsReview { // The load has changed, so older figures should count for little.
 		y.covered = min(y.covered, window/8)
 	}
 	lasted := map[imbalance]time.Duration{}
@@ -141,7 +150,12 @@ func (y *history) needs(l *layout) []need {
 		}
 	}
 	list := append(shares, loads...)
-	return list[:min(len(list), needsMax)]
+	list = list[:min(len(list), needsMax)]
+	if y.awaitsReview && y.coversWindow(l.in.Continuous) {
+		list = append(list, need{kind: needReview,
+			reason: "an earlier decision knew the traffic of only a part of the window, and the average of the whole window is uneven"})
+	}
+	return list
 }
 
 // forget makes an imbalance that no move helps start again, so that other imbalances get their turn.
@@ -211,6 +225,11 @@ func (l *layout) planFor(n need) (helps bool) {
 	case needLeaderRacks:
 		l.preferLeaderRacks()
 		return true
+	case needReview:
+		if !slices.ContainsFunc(l.openHosts(), (*host).hasUnevenTraffic) {
+			return false
+		}
+		fallthrough
 	case needRest:
 		l.balance()
 		return true
@@ -225,4 +244,9 @@ func (l *layout) planFor(n need) (helps bool) {
 		return h.replicas > replicas
 	}
 	return n.about.side*(level-h.gauges[n.about.goal].level) >= 1
+}
+
+// hasUnevenTraffic reports whether the broker's traffic is far enough from its share for a balance to start.
+func (h *host) hasUnevenTraffic() bool {
+	return h.gauges[goalWrites].isUneven() || h.gauges[goalLeaderTraffic].isUneven()
 }
