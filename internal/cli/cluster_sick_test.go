@@ -33,7 +33,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 	b.Await("/", "Broker 3 is demoted")
 	b.Await("/brokers", "demoted Broker 3 is demoted")
 	b.Await("/brokers/3", "a write takes")
-	b.Await("/topics/orders", "demoted")
+	b.Await("/topics/orders/partitions", "demoted")
 
 	p.run("cluster promote 3").want(t, 0, "broker 3 is promoted")
 	p.settle()

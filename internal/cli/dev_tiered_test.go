@@ -91,7 +91,7 @@ func TestDev_TheGuideToTieredStorage(t *testing.T) {
 	d.run("", "schema check events").want(t, 0, "(1000 evicted records) from the store")
 	d.run("", "topic alter events --set retention.bytes=1000000").want(t, 0, "1000 evicted record(s)")
 	d.wantPage("/metrics", `holdfast_tier_stored_bytes{topic="events"}`, "holdfast_tier_stuck_partitions 0")
-	d.wantPage("/topics/events", "Where the records are", "offsets 0 to 999")
+	d.wantPage("/topics/events/partitions", "Where the records are", "offsets 0 to 999")
 	d.wantPage("/topics/events/records?value=7", "(1000 evicted records) from the store")
 	d.wantPage("/topics/events/records/0/5", "only the store has this record")
 	dev.stop()

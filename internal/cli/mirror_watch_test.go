@@ -51,12 +51,12 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 		p.run("doctor -O json").want(t, command.ExitBad, `"mirror-behind"`).out,
 		p.run("cluster config get").want(t, 0).out,
 		browser.Await("/mirrors", "left out (name-taken)").Body,
-		browser.Await("/topics/orders", "This topic is a mirror").Body,
+		browser.Await("/topics/orders/partitions", "This topic is a mirror").Body,
 		browser.Await("/mirrors", "holdfast mirror promote --link old -b "+p.Addresses[0]).Body,
 		browser.Await("/", "This cluster is a standby").Body,
 		browser.Get("/brokers/1").Body,
 	}
-	if page := browser.Get("/topics/taken").Text(); strings.Contains(page, "This topic is a mirror") {
+	if page := browser.Get("/topics/taken/partitions").Text(); strings.Contains(page, "This topic is a mirror") {
 		t.Errorf("an ordinary topic: %s", page)
 	}
 	q := kmsg.NewPtrDescribeConfigsRequest()

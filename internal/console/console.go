@@ -79,7 +79,7 @@ var frameHTML string
 // last.
 var (
 	navOrder = []string{"/", "/topics", "/groups", "/transactions", "/brokers", "/users", "/moves", "/mirrors", "/backups"}
-	tabOrder = []string{"", "/records", "/settings"}
+	tabOrder = []string{"/records", "/partitions", "/traffic", "/settings"}
 )
 
 // New returns a Console that serves the given pages. It panics if a template is malformed.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"html/template"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -132,6 +133,18 @@ func (r *Request) tabs(p Page) (tabs []navItem) {
 		tabs[best].Current = true
 	}
 	return tabs
+}
+
+// HasTopicTab reports whether some page set provides the topic tab with the given relative URL.
+func (r *Request) HasTopicTab(url string) bool {
+	return slices.ContainsFunc(r.console.tabs, func(l Link) bool { return l.URL == url })
+}
+
+// Forward redirects the browser to another page of the console. Unlike Redirect, it keeps a waiting notice.
+func (r *Request) Forward(url string) error {
+	r.w.Header().Set("Location", safeRedirectPath(url))
+	r.w.WriteHeader(http.StatusSeeOther)
+	return nil
 }
 
 // showStart responds with the 503 page that is shown while the broker is starting or stopping.

@@ -33,6 +33,7 @@
 //	metricsport.go  the listener for metrics and health
 //	console.go      what the web console gets of the broker
 //	traffic.go      the counters that it plots, and their recent past
+//	charts.go       the recent traffic of each topic and lag of each group
 //	connections.go  the check of the connection limits, and the list of connections
 //	catch_up.go     how many bytes the replicas that are not in sync still have to copy
 //	full_start.go   a start on a full disk

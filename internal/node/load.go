@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/chart"
 )
 
 // ratesRoute returns a loadmeter.Report. It is used only between brokers.
@@ -25,7 +26,8 @@ type loadMeter struct {
 	diskPercent atomic.Pointer[int]
 }
 
-// sampleLoad adds the traffic since the last sample to the meter. It visits only the partitions that had traffic.
+// sampleLoad adds the traffic since the last sample to the meter and to the charts. It visits only the partitions that
+// had traffic.
 func (n *Node) sampleLoad() {
 	n.load.mu.Lock()
 	defer n.load.mu.Unlock()
@@ -34,9 +36,12 @@ func (n *Node) sampleLoad() {
 		n.load.meter = loadmeter.New(now)
 	}
 	var counts []loadmeter.Count
-	n.broker.Totals.TakeTraffic(func(id kafka.TopicIDPartition, in, out int64) {
+	var charted []chart.Count
+	n.broker.Totals.TakeTraffic(func(id kafka.TopicIDPartition, in, out, records int64) {
+		charted = append(charted, chart.Count{Topic: id.TopicID, BytesIn: in, BytesOut: out, RecordsIn: records})
 		counts = append(counts, loadmeter.Count{Of: id, In: in, Out: out})
 	})
+	n.charts.AddTraffic(charted)
 	n.load.meter.Sample(counts, now, n.smoothingPeriod())
 	if image.Broker(self) != nil && image.LoadOf(self).Replicas == 0 {
 		n.load.meter.NoteEmpty()

@@ -38,6 +38,7 @@ import (
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/chartsvc"
 	"holdfast/internal/serving/dropsvc"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
@@ -119,6 +120,7 @@ type Node struct {
 	admin      *admin.Server
 	trafficLog admin.TrafficLog
 	load       loadMeter
+	charts     *chartsvc.Service
 	doors      []server.Listener
 	// certificates are those of the listeners with TLS.
 	certificates []*certs.Source

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/chartsvc"
 )
 
 // reporter implements api.Reporter, which lets a client of any broker request the status of every cluster member.
@@ -31,6 +32,8 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 		return r.console.link()
 	case route == ratesRoute:
 		return asJSON(r.node.ownLoad())
+	case strings.HasPrefix(route, chartsvc.RoutePrefix):
+		return r.node.charts.Serve(route)
 	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
 		return r.node.serveReassignRoute(ctx, route)
 	}

@@ -407,12 +407,13 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	if err != nil {
 		return err
 	}
+	n.charts = newCharts(n)
 	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, n, consoleHost{n}}
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
-		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal,
+		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts,
 		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
@@ -438,6 +439,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.signs.Run(background) })
 	n.group.Go(func() { n.broadcastQuotaUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
+	n.group.Go(func() { n.charts.Run(background) })
 	n.trafficLog.Add(n.traffic())
 	n.group.Go(func() { n.sampleTraffic(background) })
 	n.awaitAdmission(ctx)

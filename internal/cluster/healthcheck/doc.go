@@ -21,6 +21,7 @@
 //	absent.go           brokers that are in an ISR but currently store nothing
 //	health.go           whether a cluster is healthy
 //	summary.go          one message for all topics that have the same problem
+//	by_cause.go         one line for each cause, with its effects on partitions
 //	connections.go      connection limits, and brokers that answer only other brokers
 //	catch_up.go         how long a broker still needs to copy its replicas
 //	arriving.go         replicas being added that do not count as under-replicated

@@ -30,6 +30,7 @@ type Health struct {
 	// shared holds the topics that have each problem, and problemOf maps the message about one topic to its problem.
 	shared    map[string]sharedProblem
 	problemOf map[string]string
+	causes    attribution
 }
 
 // IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
@@ -110,6 +111,7 @@ func (h *Health) broker(b Broker) {
 	if gone {
 		h.unreachableIDs = append(h.unreachableIDs, b.ID)
 	}
+	before := len(h.Reasons)
 	switch {
 	case b.Has(DiskHangs): // The broker's own check explains why it is fenced.
 	// This founding member has never registered, and the controller reports that it waits for it.
@@ -136,6 +138,7 @@ func (h *Health) broker(b Broker) {
 	case b.Silent != "":
 		h.add(Unknown, "%s has not reported its state: %s", b.name(), b.Silent)
 	}
+	h.noteOutage(b, h.Reasons[before:])
 	if b.LacksListener {
 		h.add(Problem, "broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
 			"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
@@ -155,7 +158,7 @@ func (h *Health) broker(b Broker) {
 		case c.isClusterWide():
 			h.addOnce(severity, c)
 		default:
-			h.add(severity, "%s, %s: %s", b.name(), c.Name, c.Reason)
+			h.addOfCheck(severity, b, c)
 		}
 		if c.Subject != "" {
 			h.reported = append(h.reported, c)
@@ -262,6 +265,7 @@ func (h *Health) topic(partitions []Partition) {
 	add := func(list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
 			h.addOfTopic(partitions[0].Topic, list, text)
+			h.blame(text, partitions, list)
 		}
 	}
 	stops := ""

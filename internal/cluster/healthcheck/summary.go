@@ -27,16 +27,26 @@ func (h *Health) addOfTopic(topic string, partitions []kafka.PartitionIndex, pro
 // Summary returns the messages that make the cluster unhealthy, with a single message for all topics that have the
 // same problem. A dead broker therefore takes the same few lines however many topics there are.
 func (h *Health) Summary() (list []string) {
+	for _, line := range h.summaryLines() {
+		list = append(list, line.text)
+	}
+	return list
+}
+
+// summaryLine is a message of Summary. The field `problem` is empty unless the message is about partitions.
+type summaryLine struct{ text, problem string }
+
+func (h *Health) summaryLines() (list []summaryLine) {
 	var summarised []string
 	for _, message := range h.Of(Problem, Unknown) {
 		problem := h.problemOf[message]
 		switch s := h.shared[problem]; {
 		case len(s.topics) < 2:
-			list = append(list, message)
+			list = append(list, summaryLine{message, problem})
 		case !slices.Contains(summarised, problem):
 			summarised = append(summarised, problem)
-			list = append(list, fmt.Sprintf("%d partitions of %d topics (%s): %s", s.partitions, len(s.topics), ListNames(s.topics),
-				problem))
+			text := fmt.Sprintf("%d partitions of %d topics (%s): %s", s.partitions, len(s.topics), ListNames(s.topics), problem)
+			list = append(list, summaryLine{text, problem})
 		}
 	}
 	return list

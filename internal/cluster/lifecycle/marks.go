@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,16 +43,22 @@ func (l *Lifecycle) HighWatermark(id kafka.TopicIDPartition) kafka.Offset {
 	return kafka.NoOffset
 }
 
+// HighWatermarks asks the leaders of the partitions for their high watermarks, and waits for the responses. The result
+// lacks a partition that has no leader, or whose leader did not answer.
+func (l *Lifecycle) HighWatermarks(ctx context.Context, ids []kafka.TopicIDPartition) map[kafka.TopicIDPartition]kafka.Offset {
+	known := make(map[kafka.TopicIDPartition]kafka.Offset, len(ids))
+	for some := range slices.Chunk(ids, marksMax) {
+		for _, r := range l.askAll(ctx, l.leadersOf(some)) {
+			known[kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Partition}] = r.HighWatermark
+		}
+	}
+	return known
+}
+
 // runMarks asks the leaders of the partitions that are wanted, side by side.
 func (l *Lifecycle) runMarks(ctx context.Context) {
 	for l.pause(ctx, marksEvery, nil) {
-		ask := l.leadersOf(l.wantedMarks())
-		known := make(map[kafka.TopicIDPartition]kafka.Offset)
-		if len(ask) > 0 {
-			for _, r := range l.askAll(ctx, ask) {
-				known[kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Partition}] = r.HighWatermark
-			}
-		}
+		known := l.HighWatermarks(ctx, l.wantedMarks())
 		l.marks.mu.Lock()
 		l.marks.known = known
 		l.marks.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/charts"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/resend"
@@ -44,6 +45,7 @@ type groupView struct {
 	Members     []member
 	MoreMembers int
 	Letters     *lag.DeadLetterCounts // Letters is nil unless the group has dead letters, and they have been counted.
+	Chart       charts.Hour
 }
 
 type cause struct {
@@ -86,6 +88,7 @@ func showGroup(r *console.Request) error {
 		v.LargestLag = max(v.LargestLag, p.Lag)
 	}
 	v.Positions, v.Pager = console.Paginate(r, positions)
+	v.Chart = charts.Lag(r, name, e.Lag)
 	query := "?name=" + url.QueryEscape(name)
 	template := "group"
 	actions := []console.Link{{Title: "Reset offsets", URL: "/change/move-group" + query},
@@ -95,7 +98,7 @@ func showGroup(r *console.Request) error {
 		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query})
 	}
 	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: refreshInterval,
-		Actions: actions})
+		Actions: actions, Plots: true})
 }
 
 // countInterval is how often the dead letters of a group are counted, which reads the dead letter topic.

@@ -112,7 +112,8 @@ func noMembers(d fixture) {
 	d.topic("idle")
 	d.commit(group, "idle", 7)
 	list := d.shows("/groups?topic=idle", group+" Empty 0 idle 3 3 d no members")
-	page := d.shows(path, "The group has no members: nobody reads 3 records", "Behind 3 d", "idle/0")
+	page := d.shows(path, "The group has no members: nobody reads 3 records", "oldest unread record 3 d", "idle/0",
+		"last hour Records 3")
 	if strings.Contains(list.Body+page.Body, "<script>x") || !strings.Contains(page.Body, "/topics/idle/records?partition=0&amp;offset=7") {
 		d.t.Errorf("%s\n%s", list.Body, page.Body)
 	}
@@ -155,14 +156,14 @@ func expired(d fixture) {
 	trim.AddOffset("short", 0, 5, -1)
 	done, err := d.Admin.DeleteRecords(d.t.Context(), trim)
 	d.must(cmp.Or(err, done.Error()))
-	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "nobody reads 5 records", "Behind 5 d")
+	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "nobody reads 5 records", "oldest unread record 5 d")
 	d.shows("/groups?show=expired", "late Empty 0 short 9 5 d no members expired unread")
 }
 
 func noCommit(d fixture) {
 	d.topic("fresh")
 	member := d.client(kgo.ConsumerGroup("new"), kgo.ConsumeTopics("fresh"), kgo.DisableAutoCommit())
-	d.shows("/group?name=new", "Lag unknown", "has committed nothing in 1 partition with records")
+	d.shows("/group?name=new", "Lag in records unknown", "has committed nothing in 1 partition with records")
 	d.shows("/groups?show=unknown", "new Stable 1 fresh unknown unknown nothing committed")
 	member.LeaveGroup()
 	d.shows("/groups?q=new", "new Empty 0 0 – no offsets")
@@ -171,7 +172,7 @@ func noCommit(d fixture) {
 	d.topic("begun")
 	d.commit("half", "begun", 7)
 	d.client(kgo.ConsumerGroup("half"), kgo.ConsumeTopics("begun", "fresh"), kgo.DisableAutoCommit())
-	d.shows("/group?name=half", "Lag at least 3 records")
+	d.shows("/group?name=half", "Lag in records at least 3")
 	d.shows("/groups?q=half", "begun and 1 more at least 3 3 d")
 }
 
@@ -234,8 +235,8 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.commit("none", on[3], 1)
 	d.Stop(2)
 	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6 d", "at least 3 at least 3 d", "none Empty 0 "+on[3]+" unknown unknown no answer")
-	d.shows("/group?name=none", "Lag unknown", "Expired unread unknown", "The lag of 1 partition is unknown")
-	d.shows("/group?name=partly", "Lag at least 3", "nobody reads at least 3 records")
+	d.shows("/group?name=none", "Lag in records unknown", "expired unread unknown", "The lag of 1 partition is unknown")
+	d.shows("/group?name=partly", "Lag in records at least 3", "nobody reads at least 3 records")
 }
 
 // With this many offsets, the cached snapshot keeps only totals, so the page must fetch the displayed rows again.

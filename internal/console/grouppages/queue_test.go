@@ -24,7 +24,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 		return err == nil
 	})
 	const page = "/group?name=workers"
-	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are dropped", "Resend dead letters")
+	d.shows(page, "nobody takes 10 records", "unfinished record 10 d", "none: records that fail are dropped", "Resend dead letters")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
 	// The third record is left in the client's buffer, because a poll that empties the buffer may start another
@@ -32,7 +32,8 @@ func TestPages_ShowAQueue(t *testing.T) {
 	records := cl.PollRecords(t.Context(), 2).Records()
 	records[0].Ack(kgo.AckReject)
 	d.must(cl.FlushAcks(t.Context()))
-	d.shows(page, "Waiting 7", "In flight 2", "Dropped: 1 record", "The oldest of 9 unfinished records", "Workers")
+	d.shows(page, "Waiting for a worker 7", "In flight with 1 worker 2", "Dropped: 1 record",
+		"The oldest of 9 unfinished records", "Workers")
 	d.shows("/groups?show=share", "workers", "2 in flight", "dropped", "old jobs")
 
 	d.must(setLetters(d, "workers", "dlq.missing"))
@@ -84,7 +85,8 @@ func TestPages_CallAnUpperBoundThat(t *testing.T) {
 	offsets.AddOffset("jobs", 0, 3, -1)
 	_, err := d.Admin.DeleteRecords(t.Context(), offsets)
 	d.must(err)
-	d.shows("/group?name=workers", "Waiting at most 8", "Expired at most 3", "At most 3 records deleted", "up to 8 records")
+	d.shows("/group?name=workers", "Waiting for a worker at most 8", "Expired unfinished at most 3",
+		"At most 3 records deleted", "up to 8 records")
 	d.shows("/groups", "at most 8", "may have expired")
 }
 

@@ -85,12 +85,12 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	}
 	drain(t, c, 3)
 	want(t, b.Await("/moves", "under way"), http.StatusOK, "Under way 1 Planned 0", "up draining 1 → 0", "orders/0 3",
-		" drain ", "min an estimate")
+		" drain ", "min Brokers, now")
 	want(t, b.Await("/moves?q=other", "No listed reassignment matches"), http.StatusOK, "!orders/0")
 	want(t, b.Await("/", "1 reassignment under way"), http.StatusOK, "to copy")
 	b.Await("/brokers", "draining")
 	want(t, b.Await("/topics", "orders"), http.StatusOK, "Not in sync 0")
-	b.Await("/topics/orders", "being added")
+	b.Await("/topics/orders/partitions", "being added")
 
 	create(t, c, "everywhere", 1, 2, 3)
 	want(t, b.Await("/moves", "Stuck 1"), http.StatusOK, "everywhere/0 No other broker is left to take the replica of broker 3")

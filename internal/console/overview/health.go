@@ -37,12 +37,14 @@ type healthSummary struct {
 	At         time.Time
 	Registered int // Registered counts the registered brokers, including brokers that are down.
 	Answering  int
-	More       int // More counts the reasons and warnings that are not shown.
-	Loss, Stop margin
-	Findings   []finding
-	Unlisted   int // Unlisted counts the findings that are not shown.
-	Unknown    []string
-	Local      string // Local is a note that all brokers run on loopback, or empty if they do not.
+	// MoreCauses and MoreWarnings count the lines that are not shown.
+	MoreCauses, MoreWarnings int
+	Loss, Stop               margin
+	// Urgent holds the findings that stop writes or can lose records. Risks holds the others, which are folded.
+	Urgent, Risks []finding
+	Unlisted      int // Unlisted counts the findings that are not shown.
+	Unknown       []string
+	Local         string // Local is a note that all brokers run on loopback, or empty if they do not.
 }
 
 // margin is the number of broker failures that the cluster tolerates, formatted for display.
@@ -143,11 +145,11 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 // cluster.
 func summarise(at time.Time, h health.Health, report risk.Report) healthSummary {
 	v := healthSummary{At: at, Unknown: first(report.Unknown, reasonsShown),
-		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Summary, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
-			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated,
-			Internal: h.Internal},
+		Health: health.Health{Healthy: h.Healthy, ByCause: first(h.ByCause, reasonsShown),
+			WarningsByCause: first(h.WarningsByCause, reasonsShown), Internal: h.Internal,
+			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated},
 		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
-	v.More = len(h.Summary) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
+	v.MoreCauses, v.MoreWarnings = len(h.ByCause)-len(v.ByCause), len(h.WarningsByCause)-len(v.WarningsByCause)
 	for _, b := range h.Seen.Brokers {
 		if b.OnlyController {
 			continue
@@ -167,10 +169,12 @@ func summarise(at time.Time, h health.Health, report risk.Report) healthSummary 
 		f.Others = f.Count - len(f.Topics)
 		if s.Level >= risk.Stopped {
 			f.Tone = "bad"
+			v.Urgent = append(v.Urgent, f)
+		} else {
+			v.Risks = append(v.Risks, f)
 		}
-		v.Findings = append(v.Findings, f)
 	}
-	v.Unlisted = len(all) - len(v.Findings)
+	v.Unlisted = len(all) - len(v.Urgent) - len(v.Risks)
 	return v
 }
 
@@ -187,5 +191,11 @@ func marginOf(harmful int, text, tight string) margin {
 	}
 	return margin{Count: fmt.Sprint(harmful - 1), Tone: "ok", Text: text}
 }
+
+// WarningCount returns the number of lines with warnings, including those that are not shown.
+func (v healthSummary) WarningCount() int { return len(v.WarningsByCause) + v.MoreWarnings }
+
+// RiskCount returns the number of findings that are folded or not shown.
+func (v healthSummary) RiskCount() int { return len(v.Risks) + v.Unlisted }
 
 func first[T any](all []T, most int) []T { return slices.Clone(all[:min(len(all), most)]) }

@@ -44,7 +44,7 @@ func followsTheCluster(t *testing.T, large bool) {
 		})
 	}
 	awaitAll(`Overview Cluster \S+ Live Healthy`, "checked", "Brokers up 3 of 3 Topics 1 Partitions 3", "2 without losing a record",
-		"1 without stopping writes", `Records Written [1-9]\d*/s`, `Median [\d.,]+ ms`, "topic-deleted")
+		"1 without stopping writes", `Records last 10 minutes Written [1-9]\d*/s`, `Median [\d.,]+ ms`, "topic-deleted")
 	if large {
 		b.Await("/", "this page does not list the risks")
 	}
@@ -62,7 +62,8 @@ func followsTheCluster(t *testing.T, large bool) {
 	c.Stop(2)
 	b.Await("/", "Brokers up 2 of 3")
 	b.Await("/", "Not healthy")
-	b.Await("/", "a replica is not in sync; writes go on")
+	isFolded := regexp.MustCompile(`(?s)ov-cause">\s*<summary>[^\n]*Broker 3[^\n]*</summary>\s*<ul>[^\n]*a replica is not in sync`)
+	c.Await("the replica is an effect of the outage", func() bool { return isFolded.MatchString(b.Get("/").Body) })
 	b.Await("/", "0 without stopping writes")
 	b.Await("/", "Not counted: broker 3")
 }

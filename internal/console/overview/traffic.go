@@ -3,7 +3,6 @@ package overview
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -11,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/console/web"
+	"holdfast/internal/console/charts"
 	"holdfast/internal/ops"
 	"holdfast/internal/serving/admin"
 )
@@ -61,18 +60,10 @@ type history struct {
 
 // traffic is the template data of the overview's traffic section.
 type traffic struct {
-	Plots   []plot
+	Plots   []charts.Plot
 	Silent  []int32 // Silent lists the brokers whose traffic is missing from the charts.
 	Problem *console.Problem
 }
-
-type plot struct {
-	ID, Title, Unit string
-	Lines           []line
-	Data            string // Data is a JSON array of columns: the Unix times in seconds, then the values of each line.
-}
-
-type line struct{ Name, Now string }
 
 // traffic returns the traffic section of the overview. It includes the charts even without data, so that they are
 // already on the page when the first sample arrives.
@@ -224,49 +215,32 @@ func quantile(byMicros map[int64]int64, share float64) float64 {
 var (
 	lineNames = [valueCount]string{"Written", "Read", "Written", "Median", "99th percentile", "Disk flush"}
 	plotKinds = []struct {
-		id, title, unit string
-		values          []int
+		id, title string
+		unit      charts.Unit
+		values    []int
 	}{
-		{"bytes", "Throughput", "bytes", []int{bytesIn, bytesOut}},
-		{"records", "Records", "count", []int{recordsIn}},
-		{"latency", "Time to acknowledge", "ms", []int{ackMedian, ackP99, flushMean}},
+		{"bytes", "Throughput", charts.BytesPerSecond, []int{bytesIn, bytesOut}},
+		{"records", "Records", charts.CountPerSecond, []int{recordsIn}},
+		{"latency", "Time to acknowledge", charts.Milliseconds, []int{ackMedian, ackP99, flushMean}},
 	}
 )
 
-func plots(points []point) (all []plot) {
+func plots(points []point) (all []charts.Plot) {
+	var times []float64
+	for _, x := range points {
+		times = append(times, float64(x.at.UnixMilli()/100)/10)
+	}
 	for _, kind := range plotKinds {
-		p := plot{ID: kind.id, Title: kind.title, Unit: kind.unit}
-		columns := make([][]any, 1+len(kind.values))
-		for _, x := range points {
-			columns[0] = append(columns[0], float64(x.at.UnixMilli()/100)/10)
-			for i, which := range kind.values {
-				var value any // A JSON null is drawn as a gap.
-				if v := x.values[which]; !math.IsNaN(v) {
-					value = math.Round(v*100) / 100
-				}
-				columns[1+i] = append(columns[1+i], value)
+		p := charts.Plot{ID: kind.id, Title: kind.title, Span: "last 10 minutes", Unit: kind.unit}
+		columns := make([][]float64, len(kind.values))
+		for i, which := range kind.values {
+			for _, x := range points {
+				columns[i] = append(columns[i], x.values[which])
 			}
+			p.Lines = append(p.Lines, charts.Line{Name: lineNames[which], Now: kind.unit.Format(points[len(points)-1].values[which])})
 		}
-		for _, which := range kind.values {
-			p.Lines = append(p.Lines, line{lineNames[which], inUnit(points[len(points)-1].values[which], kind.unit)})
-		}
-		data, _ := json.Marshal(columns) // Marshal cannot fail on finite numbers and nulls.
-		p.Data = string(data)
+		p.Data = charts.Columns(times, columns...)
 		all = append(all, p)
 	}
 	return all
-}
-
-func inUnit(value float64, unit string) string {
-	switch {
-	case math.IsNaN(value):
-		return "–"
-	case unit == "bytes":
-		return web.Bytes(int64(value)) + "/s"
-	case unit == "count":
-		return web.Count(int64(math.Ceil(value))) + "/s"
-	case value < 10:
-		return fmt.Sprintf("%.1f ms", value)
-	}
-	return web.Count(int64(value)) + " ms"
 }

@@ -23,6 +23,7 @@
 //	liveness.go       which ISR members are down or unresponsive
 //	list.go           the topic list
 //	topic.go          the pages of a topic and of a partition
+//	traffic.go        the charts of a topic's traffic
 //	replicas.go       combining the brokers' reports about a partition
 //	write_status.go   what a write waits for, or why writes are refused
 //	replica_chart.go  the chart of a partition's replicas

@@ -96,7 +96,7 @@ func TestOneBroker(t *testing.T) {
 	if strings.Contains(got.Body, "<img src=x") {
 		t.Error("a client id has become markup")
 	}
-	shows(t, c, b, "/topics/table/partitions/0", "High watermark 3", "a box is 1 record", "In sync 1 of 1")
+	shows(t, c, b, "/topics/table/partitions/0", "High watermark 3", "a box is 1 record", "In sync (min. 1) 1 of 1")
 	shows(t, c, b, "/topics/table/settings", "90000 1 min 30 s this topic", "retention.ms", "!segment.jitter.ms")
 	shows(t, c, b, "/topics/table/settings?q=jitter", "segment.jitter.ms", "!retention.ms")
 	shows(t, c, b, "/topics/table/compaction", "below offset 0", "none yet")
@@ -130,7 +130,8 @@ func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
 	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
 
 	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size", "!B/s")
-	shows(t, c, ann, "/topics/orders", "Records 7", "Describe permission on the cluster", "!durable ends", "!acks.policy")
+	shows(t, c, ann, "/topics/orders", "Records by offsets 7", "Describe permission on the cluster",
+		"!durable ends", "!acks.policy")
 	shows(t, c, ann, "/topics/orders/partitions/0", "High watermark 7", "!Durable end")
 	shows(t, c, ann, "/topics/orders/compaction", "Describe permission on the cluster")
 	shows(t, c, ann, "/brokers", "Broker 1", "!free of", "!B/s")
@@ -169,7 +170,7 @@ func aBrokerThatIsGoneFailsNoPage(t *testing.T, large bool) {
 		}
 	}
 	everyPage()
-	shows(t, c, b, "/topics/orders/partitions/0", "on disk at brokers 1 and 2", "In sync 2 of 3", "Broker 3 down")
+	shows(t, c, b, "/topics/orders/partitions/0", "on disk at brokers 1 and 2", "In sync (min. 2) 2 of 3", "Broker 3 down")
 	shows(t, c, b, "/topics?show=trouble", "in 3 of 3 partitions", "orders", "≥")
 	shows(t, c, b, "/brokers/3", "State down")
 	shows(t, c, b, "/topics/orders/compaction", "Broker 3 is left out")

@@ -37,6 +37,22 @@ type topicPage struct {
 	Tier     []tierRow
 }
 
+// openTopic serves the address of a topic. It leads to the records, or to the partitions if the user may not read
+// the topic, or if the address has the filter or the page number of the list of partitions.
+func openTopic(r *console.Request) error {
+	t, err := topicOf(r)
+	if err != nil {
+		return err
+	}
+	if query := r.URL.Query(); query.Has("show") || query.Has("page") {
+		return r.Forward(console.TopicURL(t.name) + "/partitions?" + query.Encode())
+	}
+	if t.may(kmsg.ACLOperationRead) && r.HasTopicTab("/records") {
+		return r.Forward(console.TopicURL(t.name) + "/records")
+	}
+	return r.Forward(console.TopicURL(t.name) + "/partitions")
+}
+
 func showTopic(r *console.Request) error {
 	t, err := topicOf(r)
 	if err != nil {

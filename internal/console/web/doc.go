@@ -9,7 +9,7 @@
 //	data-filter      on a form: refresh the live elements as the user types
 //	data-stream      the URL of server-sent events that fill elements; data-stop ends the stream, data-keep limits an element's size
 //	data-resume      within a stream: the URL that resumes from this point, which lets the stream pause while its tab is hidden
-//	data-plot        the id of a live element whose data-points to draw as a chart
+//	data-plot        the id of a live element whose data-points to draw as a chart; data-shade shades its gaps
 //	data-copy        on a button: copy this text; data-copy-link copies the full URL of this path
 //	data-must-equal  on an input: the form can be submitted only if the input has this text
 package web

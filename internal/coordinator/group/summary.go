@@ -48,6 +48,32 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 	return all, hidden
 }
 
+// EachGroup calls `visit` with the committed offsets of each consumer group, in no order. It leaves out the offsets in
+// topics that do not exist, and sets every TopicID. The slice is valid only during the call.
+func (m *Machine) EachGroup(visit func(name string, offsets []Position)) {
+	catalog := m.catalog()
+	if catalog == nil {
+		return
+	}
+	var list []Position
+	for name, g := range m.groups {
+		list = list[:0]
+		for key, offsets := range g.offsets {
+			for index, c := range offsets.partitions {
+				p := Position{TopicPartition: kafka.TopicPartition{Partition: index}, TopicID: c.topicID, Offset: c.offset}
+				if p.TopicID.IsZero() {
+					p.TopicID = catalog.ID(key)
+				}
+				if t := catalog.Topic(p.TopicID); t.Name != "" && !t.Deleted && c.offset >= 0 {
+					p.Topic = t.Name
+					list = append(list, p)
+				}
+			}
+		}
+		visit(name, list)
+	}
+}
+
 // IsQuiet reports whether no group of this partition is between two generations, or moving partitions.
 func (m *Machine) IsQuiet() bool {
 	for _, g := range m.groups {

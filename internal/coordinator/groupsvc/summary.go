@@ -20,6 +20,14 @@ func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
 	return all, hidden
 }
 
+// EachGroup calls `visit` with the committed offsets of each consumer group that is coordinated here and loaded. The
+// calls are made under the lock of a shard, so `visit` must not block.
+func (c *Coordinator) EachGroup(visit func(name string, offsets []group.Position)) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) { m.EachGroup(visit) })
+	}
+}
+
 // Pending lists the offsets of open transactions in the groups that are coordinated here and loaded, in no order.
 func (c *Coordinator) Pending() (all []group.PendingOffset) {
 	for _, s := range c.host.Shards() {

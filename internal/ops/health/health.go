@@ -31,6 +31,9 @@ type Health struct {
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
 	// Summary says the same as Reasons, with a single line for all topics that have the same problem.
 	Summary []string `json:"-"`
+	// ByCause and WarningsByCause say the same as Summary and Warnings, with one line for each cause.
+	ByCause         []healthcheck.Line `json:"-"`
+	WarningsByCause []healthcheck.Line `json:"-"`
 	// Internal is the number of internal topics.
 	Internal int `json:"-"`
 	// Seen and Metadata are the data on which the check was based. For a large cluster they contain no topics and
@@ -92,7 +95,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		}
 	}
 	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(healthcheck.Problem, healthcheck.Unknown), Warnings: v.Of(healthcheck.Warning),
-		ScrubAgeSeconds: scrubAge(s.Brokers), Summary: v.Summary(),
+		ScrubAgeSeconds: scrubAge(s.Brokers), Summary: v.Summary(), ByCause: v.ByCause(), WarningsByCause: v.WarningsByCause(),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,

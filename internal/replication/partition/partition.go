@@ -283,6 +283,7 @@ type flow struct {
 	appends, refused, reads, unread atomic.Int64
 	replicated, cut                 atomic.Int64
 	recentIn, recentOut             atomic.Int64 // bytes since the last Totals.TakeTraffic
+	recentRecords                   atomic.Int64 // records appended since then
 }
 
 // weakAcks counts the requests that asked for less than acks=all.

@@ -18,15 +18,15 @@ type Totals struct {
 	active []*Partition
 }
 
-// TakeTraffic calls `add` with the bytes that were appended to and read from each partition since the last call. It
-// does not visit idle partitions, and may report the bytes of a partition in two parts.
-func (t *Totals) TakeTraffic(add func(id kafka.TopicIDPartition, in, out int64)) {
+// TakeTraffic calls `add` with the bytes that were appended to and read from each partition since the last call, and
+// with the number of appended records. It does not visit idle partitions, and may report a partition in two parts.
+func (t *Totals) TakeTraffic(add func(id kafka.TopicIDPartition, in, out, records int64)) {
 	t.mu.Lock()
 	active := t.active
 	t.active = nil
 	t.mu.Unlock()
 	for _, p := range active {
-		add(p.ID(), p.flow.recentIn.Swap(0), p.flow.recentOut.Swap(0))
+		add(p.ID(), p.flow.recentIn.Swap(0), p.flow.recentOut.Swap(0), p.flow.recentRecords.Swap(0))
 	}
 }
 
@@ -34,6 +34,7 @@ func (t *Totals) appended(p *Partition, records, bytes int64) {
 	if t != nil {
 		t.RecordsIn.Add(records)
 		t.BytesIn.Add(bytes)
+		p.flow.recentRecords.Add(records)
 		t.addRecent(p, &p.flow.recentIn, bytes)
 	}
 }

@@ -280,6 +280,8 @@ type Options struct {
 	Audit audit.Log
 	// Reporter tells how members are. Nil: nobody does.
 	Reporter Reporter
+	// Charts serves the console's charts of topics and groups. It may be nil.
+	Charts Charts
 	// Links answers calls about links; nil: there are none.
 	Links Links
 	// Archiver answers calls about the archive; nil: there is none.

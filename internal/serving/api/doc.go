@@ -61,6 +61,7 @@
 //	share_call.go     requests that package sharepartitionsvc answers
 //	unsent.go    memory of finished replies that stand in line
 //	report.go    DescribeCluster that asks how a member is
+//	charts.go    DescribeCluster that asks for the recent traffic of a topic or lag of a group
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate
 //	go_on.go          leading on without records that no replica has
 //	undelete.go       undeleting and purging deleted topics

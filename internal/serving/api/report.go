@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/chart"
 )
 
 // Reporter provides the status reports of the cluster's members.
@@ -35,6 +36,9 @@ const (
 )
 
 func (a *API) report(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
+	if query, isChart := strings.CutPrefix(q.Route, chart.Route+"?"); isChart && a.o.Charts != nil {
+		return a.reportChart(r, query)
+	}
 	route, member := q.Route, kafka.BrokerID(q.Member)
 	asker, ofBroker := r.Conn.Peer()
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }

@@ -214,9 +214,9 @@ function drawCounter() {
   const doubt = doubtOf(view.count);
   setText(byId("acknowledged"), acknowledged.toLocaleString("en"));
   setText(byId("present"), present.toLocaleString("en"));
-  setText(byId("present-note"), (doubt ? "at the reader's last look" : "found by the reader") + (doubled ? `; ${doubled} twice` : ""));
+  setText(byId("present-note"), (doubt ? "at the reader's last look" : "for the reader") + (doubled ? `; ${doubled} twice` : ""));
   setText(byId("lost"), lost.length.toLocaleString("en"));
-  setText(byId("lost-note"), doubt || (lost.length ? "promised, and gone" : "no promise is broken"));
+  setText(byId("lost-note"), doubt ? `(${doubt})` : "after the acknowledgement");
   byId("lost-box").className = `stat ${lost.length ? "bad" : doubt ? "" : "ok"}`;
 }
 

@@ -31,12 +31,12 @@ func TestConsole_BrokersDieWhileThePageIsOpen(t *testing.T) {
 	}
 	p := browser.Open(t, c.URL(0))
 	p.Await("#health", "Healthy")
-	p.Await("#to-stop", "Writes go on if any")
+	p.Await("#to-stop", "1 without stopping writes")
 	p.AwaitTrue(`document.querySelectorAll("[data-plot] canvas").length === 3`)
 
 	c.Stop(2)
 	p.Await("#health", "Not healthy")
-	p.Await(".ov-reasons", "roker 3")
+	p.Await(".ov-verdict", "roker 3")
 
 	c.Stop(0)
 	p.Await("#stale", "This broker does not answer")

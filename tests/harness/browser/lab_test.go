@@ -55,6 +55,11 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 	p.Await("#simulated", "What is simulated")
 	p.AwaitTrue(`document.querySelectorAll('#reader .lab-cell').length > 0`)
 
+	p.Size(1360, 800)
+	if hidden := browser.Eval[int](p, `(tabs => tabs.scrollWidth - tabs.clientWidth)(document.querySelector(".lab-tabs"))`); hidden > 0 {
+		t.Errorf("the scenarios overflow by %d pixels", hidden)
+	}
+
 	p.ClickText("#main", "Kill the leader")
 	p.Await(".lab-broker .badge", "killed")
 	p.Await("#lesson", "Nothing was lost. Here is why.")
@@ -76,7 +81,7 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 	p.ClickText(labNext, "Write three records")
 	for _, step := range []string{"Cut the leader off", "Write a fourth", "Kill the leader", "Write one more", "Bring the old"} {
 		p.Await(labNext, step)
-		if note := p.Text("#lost-note"); step == "Write one more" && strings.Contains(note, "no promise is broken") {
+		if note := p.Text("#lost-note"); step == "Write one more" && strings.Contains(note, "after the acknowledgement") {
 			t.Errorf("the new leader lacks record 4, and the counter says %q", note)
 		}
 		p.Press(browser.Enter) // The button keeps the keyboard focus.

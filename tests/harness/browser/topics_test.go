@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/grouppages"
 	"holdfast/internal/console/topicpages"
 	"holdfast/tests/harness/browser"
 )
@@ -65,4 +67,29 @@ func TestTopics_ReplicasMove_AndOneStaysBehind(t *testing.T) {
 
 	p.Size(390, 800)
 	p.AwaitTrue("document.documentElement.scrollWidth <= innerWidth")
+
+	p.ClickText(".tabs a", "Traffic")
+	p.Await("#plotted", fmt.Sprintf("Broker %d is not counted", follower))
+	p.AwaitTrue(`document.querySelectorAll("[data-plot] canvas").length === 2`)
+}
+
+// The chart of a group is inside a live element, whose refresh must leave the drawing alone.
+func TestGroup_TheChartSurvivesARefresh(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}, grouppages.Pages())
+	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 0, -1)
+	c.Await("the offset is committed", func() bool { return c.Admin.CommitAllOffsets(t.Context(), "billing", offsets) == nil })
+	p := browser.Open(t, c.URL(0)+"/group?name=billing")
+	p.Await("#lines-lag strong", "0")
+	if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	p.Await("#lines-lag strong", "1")
+	if n := p.Count("#plot-lag canvas"); n != 1 {
+		t.Errorf("the page has %d charts after a refresh", n)
+	}
 }

@@ -97,7 +97,8 @@ func viewPage(t *testing.T, viewer int, url string) {
 		body, err := io.ReadAll(answer.Body)
 		answer.Body.Close()
 		page := string(body)
-		if err == nil && answer.StatusCode == http.StatusOK && strings.Contains(page, "clicks") && !strings.Contains(page, "Lag unknown") {
+		if err == nil && answer.StatusCode == http.StatusOK && strings.Contains(page, "clicks") &&
+			!strings.Contains(page, "Lag in records unknown") {
 			return
 		}
 		t.Logf("viewer %d asks again after %s", viewer, answer.Status)

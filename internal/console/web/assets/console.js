@@ -71,7 +71,10 @@
       if (!fresh || !old.isConnected) continue;
       Idiomorph.morph(old, document.importNode(fresh, true), {
         ignoreActiveValue: document.activeElement.matches("input, textarea"),
-        callbacks: { beforeAttributeUpdated: (name, node) => !(name === "open" && node.tagName === "DETAILS") },
+        callbacks: {
+          beforeAttributeUpdated: (name, node) => !(name === "open" && node.tagName === "DETAILS"),
+          beforeNodeMorphed: (node) => !node.dataset?.plot, // plots.js owns the content of a chart
+        },
       });
     }
     const late = Number(page.body.dataset.late) || 0;

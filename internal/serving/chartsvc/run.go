@@ -1,0 +1,201 @@
+package chartsvc
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/chart"
+)
+
+// A lag changes when a leader appends records or a coordinator stores an offset, which is an append too. A broker that
+// appends therefore tells the coordinators, and a coordinator that has heard of no append repeats its last sample.
+const (
+	// announceEvery is the interval between the announcements of a broker that appends.
+	announceEvery = chart.Step / 2
+	// announceFor is how long announcements continue after the last append, in case one of them is lost.
+	announceFor = chart.Step
+	// sampleFor is how long sampling continues after the last activity. A high watermark advances some time after the
+	// append, and a new coordinator first loads its groups.
+	sampleFor = 2 * chart.Step
+)
+
+// pace decides when to announce appends and when to sample.
+type pace struct {
+	appended, announced time.Time // These are the times of this broker's last append and last announcement.
+	// active is the last time at which a lag may have changed, and `step` the start of the last step that was handled.
+	active, step time.Time
+	// isStale is true if the last sample must not be repeated, because it has unknown values or was skipped.
+	isStale bool
+	epochs  int64 // epochs is the last result of epochsOf.
+}
+
+func (p *pace) isAnnouncementDue(now time.Time) bool {
+	return now.Sub(p.appended) < announceFor && now.Sub(p.announced) >= announceEvery
+}
+
+func (p *pace) isStepDue(now time.Time) bool { return now.Truncate(chart.Step).After(p.step) }
+
+// beginStep notes that the current step is being handled, and reports whether the step needs a new sample.
+func (p *pace) beginStep(now time.Time, epochs int64) (needsSample bool) {
+	// After a skipped step, this broker was paused, and may have missed announcements.
+	if epochs != p.epochs || now.Sub(p.step) >= 2*chart.Step {
+		p.active = now
+	}
+	p.step, p.epochs = now.Truncate(chart.Step), epochs
+	return p.isStale || now.Sub(p.active) < sampleFor
+}
+
+// epochsOf returns a number that changes when a coordinator moves, or when a broker starts or is fenced. That broker
+// may have appended records without announcing them.
+func epochsOf(image *meta.Image) (sum int64) {
+	for _, b := range image.Hosts() {
+		if !b.Fenced {
+			sum += (int64(b.Epoch) + 1) << 20
+		}
+	}
+	for _, p := range coordinatorPartitions(image) {
+		sum += int64(p.LeaderEpoch) + 1
+	}
+	return sum
+}
+
+func coordinatorPartitions(image *meta.Image) []meta.Partition {
+	if t := image.TopicByName(kafka.OffsetsTopic); t != nil {
+		return t.Partitions
+	}
+	return nil
+}
+
+func (s *Service) noteActivity() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pace.active = s.now()
+}
+
+// Run announces this broker's appends and samples the lag of its groups, until ctx is done.
+func (s *Service) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+			s.announce(ctx)
+			s.step(ctx)
+		}
+	}
+}
+
+func (s *Service) announce(ctx context.Context) {
+	s.mu.Lock()
+	isDue := s.pace.isAnnouncementDue(s.now())
+	if isDue {
+		s.pace.announced = s.now()
+	}
+	s.mu.Unlock()
+	if !isDue {
+		return
+	}
+	var coordinators []kafka.BrokerID
+	for _, p := range coordinatorPartitions(s.o.Image()) {
+		if p.Leader != kafka.NoBroker && !slices.Contains(coordinators, p.Leader) {
+			coordinators = append(coordinators, p.Leader)
+		}
+	}
+	s.askOthers(ctx, coordinators, appendedRoute, func(kafka.BrokerID, []byte) {})
+}
+
+// step records the lags for the current step, unless that has been done. An isolated broker records nothing, because
+// another broker may coordinate its groups.
+func (s *Service) step(ctx context.Context) {
+	now, epochs, isIsolated := s.now(), epochsOf(s.o.Image()), s.o.IsIsolated()
+	s.mu.Lock()
+	isDue := s.pace.isStepDue(now)
+	needsSample := isDue && s.pace.beginStep(now, epochs)
+	s.mu.Unlock()
+	if !isDue {
+		return
+	}
+	isStale := isIsolated
+	if needsSample && !isIsolated {
+		isStale = s.sample(ctx, now)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pace.isStale = isStale
+	switch {
+	case isIsolated:
+	case needsSample:
+		s.lag.EndSample(now)
+	default:
+		s.lag.Repeat(now)
+	}
+}
+
+// ShareLag is the number of unfinished records of a share group in one partition, or chart.Unknown.
+type ShareLag struct {
+	Group string
+	Topic kafka.TopicID
+	Lag   int64
+}
+
+// topicLags holds the lag of one group in each of its topics.
+type topicLags map[kafka.TopicID]int64
+
+// add adds the lag of one partition. The sum is unknown if any partition's lag is.
+func (l topicLags) add(topic kafka.TopicID, lag int64) {
+	if l[topic] == chart.Unknown || lag == chart.Unknown {
+		l[topic] = chart.Unknown
+		return
+	}
+	l[topic] += lag
+}
+
+// sample records the lag of every group that this broker coordinates, and reports whether some lag is unknown. It reads
+// the committed offsets twice instead of copying them, so that its memory does not grow with the number of groups.
+func (s *Service) sample(ctx context.Context, now time.Time) (hasUnknown bool) {
+	set := func(name string, lags topicLags) {
+		for _, lag := range lags {
+			hasUnknown = hasUnknown || lag == chart.Unknown
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.lag.Set(now, name, lags)
+	}
+	idOf := func(p group.Position) kafka.TopicIDPartition {
+		return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}
+	}
+	wanted := map[kafka.TopicIDPartition]struct{}{}
+	s.o.EachGroup(func(_ string, offsets []group.Position) {
+		for _, p := range offsets {
+			wanted[idOf(p)] = struct{}{}
+		}
+	})
+	ends := s.o.HighWatermarks(ctx, slices.Collect(maps.Keys(wanted)))
+	s.o.EachGroup(func(name string, offsets []group.Position) {
+		lags := topicLags{}
+		for _, p := range offsets {
+			if end, known := ends[idOf(p)]; known {
+				lags.add(p.TopicID, int64(max(end-p.Offset, 0)))
+			} else {
+				lags.add(p.TopicID, chart.Unknown)
+			}
+		}
+		set(name, lags)
+	})
+	shares := map[string]topicLags{}
+	for _, x := range s.o.ShareLags(ctx) {
+		if shares[x.Group] == nil {
+			shares[x.Group] = topicLags{}
+		}
+		shares[x.Group].add(x.Topic, x.Lag)
+	}
+	for name, lags := range shares {
+		set(name, lags)
+	}
+	return hasUnknown
+}
