@@ -281,6 +281,10 @@ func TestSave_WithoutACommonRecord(t *testing.T) {
 			s.write("orders", 5, 10)
 			s.mirror("orders")
 			s.wantPromoted(planned)
+			// If the trim came before the first comparison, all ten offsets would rightly be uncertain.
+			archiveRig{txnFlock: s.here}.eventually("the first comparison has ended", func() bool {
+				return s.here.boxes[0].node.PeekMetadata().TopicByName("orders").LossRangesOf(0).Sentinel.End == 10
+			})
 			s.here.mustTrim("orders", int64(c.trimmed))
 			s.rewind(older)
 			<-time.After(c.looks)

@@ -95,7 +95,8 @@ func (k *linkController) updateFailbackSentinel(ctx context.Context, o sourcePar
 	if err == nil && w.End >= e.There {
 		verdict, err = o.verifySentinel(ctx, w, p.now.offset)
 	}
-	if err == nil && verdict != failback.Kept && p.isInterrupted {
+	// The source may also have restarted during this poll.
+	if err == nil && verdict != failback.Kept && (p.isInterrupted || o.from.Dials() != k.promoted.dials) {
 		err = k.s.storeRanges(ctx, []controller.PartitionRange{{ID: p.id, Cause: meta.RangeUncertain, From: first, To: e.There}})
 	}
 	switch {

@@ -20,11 +20,16 @@ type lateSearch struct {
 	// compared is the source's end offset and leader epoch for which the search was started.
 	compared sourceEnd
 	search   mirror.DivergenceSearch
+	// dials is the source's connection count (Source.Dials) from before the search found a common record, or
+	// dialsUnknown after an interruption.
+	dials int64
 	// isSentinelDue is true until the stored sentinel, a source record that proves the source's log unchanged, has
 	// been checked after a search. sentinel is the stored sentinel after that check.
 	isSentinelDue bool
 	sentinel      meta.SentinelRecord
 }
+
+const dialsUnknown = -1
 
 func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isSentinelDue }
 
@@ -169,20 +174,28 @@ func (p *promotedPartition) rewound(hasOtherHistory bool) (list []controller.Par
 
 // beginSearch starts a new search for late records, if the previous search is done and the source's end or the
 // stored sentinel record has changed since.
-func (p *promotedPartition) beginSearch() {
+func (p *promotedPartition) beginSearch(dials int64) {
 	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.sentinel == p.ranges().Sentinel {
 		return
 	}
+	p.restartSearch(dials)
+}
+
+func (p *promotedPartition) restartSearch(dials int64) {
 	// Records that a failback wrote to the source have other offsets locally, so the search starts no higher than
 	// the promotion's end.
 	top := minKnownOffset(p.knownFrom(), p.topic.Mirror.End(p.id.Partition))
 	if p.isNew() {
 		top = 0
 	}
-	p.late = lateSearch{compared: p.now, search: mirror.NewDivergenceSearch(minKnownOffset(top, p.now.offset)), isSentinelDue: true}
+	p.late = lateSearch{compared: p.now, search: mirror.NewDivergenceSearch(minKnownOffset(top, p.now.offset)), dials: dials,
+		isSentinelDue: true}
 }
 
-func (k *linkController) advanceSearch(ctx context.Context, p *promotedPartition) error {
+func (k *linkController) advanceSearch(ctx context.Context, from Source, p *promotedPartition) error {
+	if p.late.search.Matched() == 0 {
+		p.late.dials = from.Dials()
+	}
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: k.name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
 	call.From, call.To = p.late.search.Next()
 	a := k.s.HandleCall(ctx, call, k.s.submit)
@@ -217,6 +230,13 @@ func (k *linkController) checkSentinel(ctx context.Context, from Source, p *prom
 	}
 	if err != nil {
 		return err
+	}
+	// The source may have restarted with another log since the search. The new sentinel would then vouch for records
+	// that nothing has compared, and the search's common record would hide them from the uncertain range.
+	if dials := from.Dials(); dials != p.late.dials {
+		p.isInterrupted = true
+		p.restartSearch(dials)
+		return nil
 	}
 	if verdict == failback.Lost || p.divergesEarlier() {
 		if err := k.storeRewound(ctx, append(p.rewound(true), p.acceptedUncertain()...)); err != nil {

@@ -143,7 +143,7 @@ func (p *promotedPartition) update(t *meta.Topic, there mirrorsource.Topic, abse
 		p.late = lateSearch{compared: noEnd, search: mirror.NewDivergenceSearch(0)}
 	}
 	if hasDialled || was == noEnd || was.epoch != p.now.epoch || wasIn != p.recreated {
-		p.isInterrupted, p.late.compared, p.failbackCheck = true, noEnd, failbackCheck{}
+		p.isInterrupted, p.late.compared, p.late.dials, p.failbackCheck = true, noEnd, dialsUnknown, failbackCheck{}
 	}
 }
 
@@ -152,7 +152,7 @@ func (p *promotedPartition) update(t *meta.Topic, there mirrorsource.Topic, abse
 func (k *linkController) compareAll(ctx context.Context, from Source, all []*promotedPartition) []*promotedPartition {
 	for _, p := range all {
 		if !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
-			p.beginSearch()
+			p.beginSearch(from.Dials())
 		}
 	}
 	due := slices.Clone(all)
@@ -178,7 +178,7 @@ func (k *linkController) compareStep(ctx context.Context, from Source, p *promot
 	case !p.isFailbackChecked() || p.late.isDone():
 		err = k.checkFailback(ctx, from, p)
 	case !p.late.search.IsDone():
-		err = k.advanceSearch(ctx, p)
+		err = k.advanceSearch(ctx, from, p)
 	default:
 		err = k.checkSentinel(ctx, from, p)
 	}

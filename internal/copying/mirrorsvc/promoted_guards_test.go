@@ -46,7 +46,7 @@ func TestBeginSearch_OnlyWhereTheSourceMayHaveLateRecords(t *testing.T) {
 		_, p := promotedOrders(t, c.failback)
 		// The last search is done, and was for the log end 7.
 		p.now, p.late = c.end, lateSearch{compared: sourceEnd{offset: 7}, search: mirror.NewDivergenceSearch(0)}
-		p.beginSearch()
+		p.beginSearch(0)
 		if began := !p.late.isDone(); began != c.want {
 			t.Errorf("%s: a search has begun: %t, want %t", c.name, began, c.want)
 		}
