@@ -45,7 +45,7 @@
 //	reassignments.go  the planner: what it is told of this disk, and who asks for its plan
 //	mirrors.go      links to other clusters
 //	archive.go      backups and restores
-//	tier_read.go    the reader of evicted records
+//	tier_read.go    the reader of evicted records, and their largest timestamps
 //	tier_status.go  the reports on tiered partitions and topics
 //	tier_watch.go   how long eviction has waited, and when the disk will be full
 //	audit_log.go    the audit log

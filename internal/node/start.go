@@ -432,6 +432,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.archiver.Run(background) })
 	n.group.Go(func() { n.tierReader.Run(background) })
 	n.group.Go(func() { n.watchEvictions(background) })
+	n.group.Go(func() { n.learnEvictedTimes(background) })
 	n.group.Go(func() { n.restorer.Run(background) })
 	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.readers.Run(background) })

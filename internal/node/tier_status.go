@@ -3,13 +3,13 @@ package node
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivesvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
@@ -35,7 +35,7 @@ func (n *Node) tieredPartition(p *partition.Partition) *archivecall.TieredPartit
 	switch {
 	case !o.Leading:
 	case !p.Config().Tiering.Evicts():
-		t.WaitsFor = controller.EvictionBlocker(image, n.broker.Settings(), p.ID())
+		t.WaitsFor = controller.EvictionBlocker(image, n.broker.Settings(), p.ID()).Text
 	case n.neverEvicts(p):
 		t.WaitsFor = noLocalRetention
 	default:
@@ -47,14 +47,14 @@ func (n *Node) tieredPartition(p *partition.Partition) *archivecall.TieredPartit
 
 // waitText corrects the reason why eviction waits with two facts that the metadata lacks: an empty partition has nothing
 // to upload, and the store may be failing.
-func waitText(why string, isEmpty, isStoreFailing bool) string {
+func waitText(why controller.Blocker, isEmpty, isStoreFailing bool) string {
 	switch {
-	case why == "", isEmpty && strings.HasSuffix(why, "are uploaded yet"):
+	case isEmpty && why.Cause == controller.NothingUploaded:
 		return ""
-	case isStoreFailing:
-		return "the leader cannot use the store (see `holdfast archive status`); " + why
+	case isStoreFailing && (why.Cause == controller.NothingUploaded || why.Cause == controller.AwaitsStore):
+		return "the leader cannot use the store (see `holdfast archive status`); " + why.Text
 	}
-	return why
+	return why.Text
 }
 
 // neverEvicts reports whether tiering is on, but has no local retention. A pause of deletion hides the retention.
@@ -87,7 +87,7 @@ func (n *Node) tierWork() *archivecall.TierWork {
 		e := n.broker.Eviction(p)
 		w.WaitingBytes += e.Bytes
 		if waited := n.evictions.waited(p.ID(), now); e.Bytes > 0 && waited > limit {
-			w.Stuck = append(w.Stuck, partitionError(p.Topic(), p.ID(), e.WaitsFor))
+			w.Stuck = append(w.Stuck, archivesvc.PartitionError(image, p.ID(), objects.Errorf(archivecall.Retriable, "%s", e.WaitsFor.Text)))
 			if last := len(w.Stuck) - 1; waited > w.StuckFor {
 				w.StuckFor, w.Stuck[0], w.Stuck[last] = waited, w.Stuck[last], w.Stuck[0]
 			}
@@ -100,8 +100,9 @@ func (n *Node) tierWork() *archivecall.TierWork {
 		}
 	}
 	for _, f := range n.tierReader.Failures() {
-		if t := image.TopicByID(f.ID.TopicID); t != nil {
-			w.FailedReads = append(w.FailedReads, partitionError(t.Name, f.ID, f.Text()))
+		if image.TopicByID(f.ID.TopicID) != nil {
+			why := objects.Errorf(archivecall.Retriable, "%s", f.Text())
+			w.FailedReads = append(w.FailedReads, archivesvc.PartitionError(image, f.ID, why))
 		}
 	}
 	slices.SortFunc(w.FailedReads, archivecall.PartitionError.Compare)
@@ -111,10 +112,6 @@ func (n *Node) tierWork() *archivecall.TierWork {
 }
 
 func firstItems[T any](list []T) []T { return list[:min(len(list), archivecall.ItemsMax)] }
-
-func partitionError(topic string, id kafka.TopicIDPartition, text string) archivecall.PartitionError {
-	return archivecall.PartitionError{Topic: topic, Partition: id.Partition, Error: objects.Error{Cause: archivecall.Retriable, Text: text}}
-}
 
 // tierStatus sums up the tiered topics of the cluster. It returns nil if there are none.
 func tierStatus(image *meta.Image, limits config.Archive) *archivecall.TierStatus {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -29,17 +30,18 @@ func TestEvictionWatch_AWaitEndsWithProgress_AndTheDiskFillsAtItsRecentRate(t *t
 }
 
 func TestWaitText_KnowsOfEmptyPartitionsAndOutages(t *testing.T) {
-	const notUploaded, paused = "no records of the partition are uploaded yet", "deletion is paused"
+	notUploaded := controller.Blocker{Cause: controller.NothingUploaded, Text: "not uploaded"}
+	paused := controller.Blocker{Cause: controller.NeedsOperator, Text: "deletion is paused"}
 	for _, c := range []struct {
-		why                string
+		why                controller.Blocker
 		isEmpty, isFailing bool
 		want               string
 	}{
 		{notUploaded, true, true, ""},
-		{notUploaded, false, false, notUploaded},
-		{paused, true, false, paused},
-		{"", false, true, ""},
-		{notUploaded, false, true, "the leader cannot use the store (see `holdfast archive status`); " + notUploaded},
+		{notUploaded, false, false, notUploaded.Text},
+		{paused, true, true, paused.Text},
+		{controller.Blocker{}, false, true, ""},
+		{notUploaded, false, true, "the leader cannot use the store (see `holdfast archive status`); " + notUploaded.Text},
 	} {
 		if got := waitText(c.why, c.isEmpty, c.isFailing); got != c.want {
 			t.Errorf("%+v: got %q", c, got)

@@ -2,15 +2,18 @@ package brokers_test
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/vfs"
 )
 
 // startWithEvictedChunks starts one broker whose topic "orders" has nine records in three chunks, and none on the disk.
@@ -101,5 +104,36 @@ func TestTiering_ALostManifestIsRebuilt(t *testing.T) {
 			t.Errorf("a consumer gets %q, and the ledger has %s", got, v.ledger())
 		}
 		v.makeEvictable("orders", 0, 10)
+	})
+}
+
+func TestTiering_HealthSaysWhyRetentionWaits(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startReadingRig(t, 1)
+		v.tieredTopic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.evictAll("orders")
+		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.manifest", Err: fs.ErrPermission})
+		v.setTopic("orders", "retention.ms", "1000")
+		v.awaitTrouble(archivestatus.RetentionStuck, trouble.Warning)
+		if said := fmt.Sprint(archivestatus.Findings(v.state())); !strings.Contains(said, "is stuck in orders-0: ") ||
+			!strings.Contains(said, ".manifest") || v.startOf("orders") != 0 {
+			t.Errorf("health says %s", said)
+		}
+		heal()
+		v.eventually("the records have expired", func() bool { return v.startOf("orders") == 3 })
+		v.awaitNoTrouble()
+	})
+}
+
+func TestTiering_RetentionHasALostManifestRebuilt(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startReadingRig(t, 1)
+		v.tieredTopic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.evictAll("orders")
+		v.takeAway(".manifest")
+		v.setTopic("orders", "retention.ms", "1000")
+		v.within(time.Minute, "the records have expired", func() bool { return v.startOf("orders") == 3 })
 	})
 }

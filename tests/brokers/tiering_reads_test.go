@@ -154,6 +154,36 @@ func TestTiering_ReadersStopAtAFailingStoreAndAtDamage(t *testing.T) {
 	})
 }
 
+func TestTiering_LookUpsForRecentTimesNeedNoStore(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startReadingRig(t, 1)
+		v.tieredTopic("orders", 1)
+		base := time.Now().UnixMilli()
+		put := func(age int64) { v.putRecord(&kgo.Record{Topic: "orders", Timestamp: time.UnixMilli(base - age)}) }
+		put(20)
+		v.evictAll("orders")
+		put(50)
+		v.evictAll("orders")
+		put(30)
+		put(10)
+		for _, leader := range []string{"that has evicted", "that has restarted"} {
+			topic, heal := v.scanTopic("orders"), v.store.Inject(vfs.Fault{})
+			for ts, want := range map[int64]int64{base - 19: 3, base: -1, -3: 3} {
+				if got := topic.List(t.Context(), []int32{0}, ts)[0]; got.Err != nil || got.Offset != want {
+					t.Errorf("at a leader %s, timestamp %d is at %+v, want offset %d", leader, ts, got, want)
+				}
+			}
+			if got := topic.List(t.Context(), []int32{0}, base-20)[0]; !errors.Is(got.Err, kerr.KafkaStorageError) {
+				t.Errorf("at a leader %s, the time of an evicted record is at %+v", leader, got)
+			}
+			heal()
+			v.stopAll()
+			v.startAll()
+			<-time.After(30 * time.Second)
+		}
+	})
+}
+
 func TestTiering_AFollowerSendsReadersOfEvictedRecordsToTheLeader(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := newArchiveRig(t, 3, config.ArchiveSettleKey, "1000", "log.retention.check.interval.ms", "1000")

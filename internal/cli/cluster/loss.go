@@ -88,15 +88,10 @@ func warnOfStaleOffsets(a *app, entries []admin.Incident) {
 	}
 }
 
-// evictedLossReason is part of the reason that controller.NoteEvictedDamage gives a lost object of a tiered partition.
-const evictedLossReason = "objects of the archive with evicted records"
-
 // mayReuseOffsets reports whether new records may get the offsets of a loss among the entries. The offsets of lost
 // evicted records are never used again, even after an operator has given the records up.
 func mayReuseOffsets(entries []admin.Incident) bool {
-	isEvicted := func(x admin.Incident) bool {
-		return x.Cause == meta.RecordsLost.String() && strings.HasPrefix(x.Reason, evictedLossReason)
-	}
+	isEvicted := func(x admin.Incident) bool { return x.Cause == meta.EvictedRecordsLost.String() }
 	var evicted []admin.IncidentRange
 	for _, x := range entries {
 		if isEvicted(x) {

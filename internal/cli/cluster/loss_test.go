@@ -12,7 +12,7 @@ func TestMayReuseOffsets_NotAfterALostObject(t *testing.T) {
 		x.Reason = reason
 		return x
 	}
-	object := entry("records-lost", "orders", "objects of the archive with evicted records are missing or corrupt")
+	object := entry("evicted-records-lost", "orders", "any text")
 	for _, c := range []struct {
 		other admin.Incident
 		want  bool

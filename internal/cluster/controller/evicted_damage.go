@@ -63,7 +63,7 @@ func (c NoteEvictedDamage) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "the metadata cannot hold that list of lost objects")
 	}
 	topic := d.image.TopicByID(c.ID.TopicID).PlainName()
-	loss := meta.Incident{Number: d.image.LastIncident() + 1, Cause: meta.RecordsLost, Partitions: 1,
+	loss := meta.Incident{Number: d.image.LastIncident() + 1, Cause: meta.EvictedRecordsLost, Partitions: 1,
 		Attribution: meta.Attribution{At: d.in.Now, Reason: "objects of the archive with evicted records are missing or corrupt"}}
 	for _, x := range c.Lost {
 		f := newDamagedObject(a, m, x)
@@ -134,7 +134,7 @@ func (d *decision) noteRepair(old, m *meta.Manifest) {
 func (d *decision) closeLosses(settled []*meta.DamagedObject, reason string) {
 	for _, x := range d.image.Losses() {
 		i := slices.IndexFunc(settled, func(f *meta.DamagedObject) bool { return f.Loss == x.Number })
-		if i < 0 || x.Cause != meta.RecordsLost || !x.IsOpen() {
+		if i < 0 || x.Cause != meta.EvictedRecordsLost || !x.IsOpen() {
 			continue
 		}
 		remains := func(f *meta.DamagedObject) bool { return f.Loss == x.Number && !slices.Contains(settled, f) }

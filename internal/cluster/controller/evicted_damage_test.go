@@ -69,7 +69,7 @@ func TestEvictedDamage_AnAcceptedLossStillStopsEviction(t *testing.T) {
 	w := newEvictedWorld(t)
 	w.lose("a", 1)
 	w.mustDo(controller.AcceptLosses{Numbers: []int64{w.image.LastIncident()}, Reason: "seen"})
-	if w.wantLost(1, 0); controller.RaiseBlocker(w.image, w.config.InForce(nil, nil), w.id) == "" {
+	if w.wantLost(1, 0); !controller.RaiseBlocker(w.image, w.config.InForce(nil, nil), w.id).Blocks() {
 		t.Error("the partition evicts")
 	}
 	w.mustDo(controller.RaiseStarts{Partitions: w.startAt(5)})

@@ -145,7 +145,7 @@ func TestHazard_RefusesTieringAndStopsEviction(t *testing.T) {
 	w.mustDo(create(topic("later", 1, 3)))
 	w.mustDo(controller.NoteHazard{Claim: firstClaim, Hazard: rule})
 	w.mustDo(controller.TakeArchive{Claim: secondClaim, Replaces: firstClaim})
-	if why := controller.EvictionBlocker(w.image, w.config, id); why != rule {
+	if why := controller.EvictionBlocker(w.image, w.config, id).Text; why != rule {
 		t.Errorf("eviction waits for %q", why)
 	}
 	if said := enable("later"); !strings.Contains(said, rule) {

@@ -40,7 +40,7 @@ func (c RaiseEvictable) decide(d *decision) (Reply, error) {
 	}
 	seen := map[kafka.TopicIDPartition]bool{}
 	for _, x := range c.Partitions {
-		if seen[x.ID] || RaiseBlocker(d.image, d.settings(), x.ID) != "" || !c.isContinued(d.image, x) {
+		if seen[x.ID] || RaiseBlocker(d.image, d.settings(), x.ID).Blocks() || !c.isContinued(d.image, x) {
 			continue
 		}
 		old := d.image.Tier(x.ID)
@@ -66,60 +66,81 @@ func (c RaiseEvictable) isContinued(image *meta.Image, x VerifiedOffsets) bool {
 		(!tier.MayHaveEvicted() || x.From <= tier.Evictable) && !slices.ContainsFunc(image.DamagedObjectsOf(x.ID), isInPoint)
 }
 
-// RaiseBlocker returns the reason why reading back a restore point would not raise the partition's Evictable offset,
-// or "" if there is none. `settings` are the effective broker settings.
-func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) string {
+// BlockerCause classifies what the eviction of a partition waits for.
+type BlockerCause uint8
+
+// The causes of a Blocker.
+const (
+	// NeedsOperator means that eviction waits until an operator changes a setting or resolves a problem.
+	NeedsOperator BlockerCause = iota + 1
+	// NothingUploaded means that the archive has no records of the partition, which may be empty.
+	NothingUploaded
+	// AwaitsStore means that eviction continues by itself after an upload or a read-back.
+	AwaitsStore
+	// AwaitsCheck means that the next retention check evicts or rolls a segment.
+	AwaitsCheck
+)
+
+// Blocker says why a partition does not evict. Code examines Cause, and users read Text. The zero value blocks nothing.
+type Blocker struct {
+	Cause BlockerCause
+	Text  string
+}
+
+// Blocks reports whether there is a reason not to evict.
+func (b Blocker) Blocks() bool { return b.Cause != 0 }
+
+// RaiseBlocker returns the reason why reading back a restore point would not raise the partition's Evictable offset.
+// `settings` are the effective broker settings.
+func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) Blocker {
 	tier, m := image.Tier(id), image.Manifest(id)
 	if tier == nil {
-		return "the partition is not tiered"
+		return Blocker{NeedsOperator, "the partition is not tiered"}
 	}
 	t := image.TopicByID(id.TopicID)
 	p, _ := image.Partition(id) // A partition with a record exists.
-	paused := deletionBlocker(image, settings, slices.ContainsFunc(image.Losses(), stopsEviction))
+	// A tail that was set aside does not stop eviction, because a crash of all brokers is enough to cause that entry, and
+	// the disks would fill. Eviction cannot harm such records: they are in holdfast.kept, and no restore point expires
+	// while the entry is open.
+	paused := deletionBlocker(image, settings, image.HasOpenProvenLoss())
 	switch tiering := config.TieringSwitches(t.Configs); {
 	case t.Deleted != nil:
-		return "the topic is deleted"
+		return Blocker{NeedsOperator, "the topic is deleted"}
 	case !tiering.Enabled:
-		return "tiering is switched off (" + config.RemoteStorageKey + "=false)"
+		return Blocker{NeedsOperator, "tiering is switched off (" + config.RemoteStorageKey + "=false)"}
 	case tiering.CopyDisabled:
-		return "eviction is switched off (" + config.RemoteCopyDisableKey + "=true)"
+		return Blocker{NeedsOperator, "eviction is switched off (" + config.RemoteCopyDisableKey + "=true)"}
 	case image.Archive() == nil:
-		return "the cluster has no archive; run `holdfast archive init`"
+		return Blocker{NeedsOperator, "the cluster has no archive; run `holdfast archive init`"}
 	case paused != "":
-		return paused
+		return Blocker{NeedsOperator, paused}
 	case image.Archive().Hazard != "":
-		return image.Archive().Hazard
+		return Blocker{NeedsOperator, image.Archive().Hazard}
 	case tier.IsAttached():
-		return "the partition's history is read from another cluster's restore point; see `holdfast archive claim`"
+		return Blocker{NeedsOperator, "the partition's history is read from another cluster's restore point; see `holdfast archive claim`"}
 	case m == nil || m.State == meta.Excluded || m.Size == 0:
-		return "no records of the partition are uploaded yet"
+		return Blocker{NothingUploaded, "no records of the partition are uploaded yet"}
 	case m.State != meta.Following || image.DamagedObject(meta.DamageOverflow) != nil || len(image.LostObjectsOf(id)) > 0:
-		return "the backup has damaged objects; see `holdfast archive status`"
+		return Blocker{NeedsOperator, "the backup has damaged objects; see `holdfast archive status`"}
 	case p.Forced.LostAt() > m.Epoch:
-		return "the partition has not been uploaded since its forced recovery"
+		return Blocker{AwaitsStore, "the partition has not been uploaded since its forced recovery"}
 	case m.OldestAge == 0:
-		return "the partition has to be uploaded again, because its backup lacks the ages of the records"
+		return Blocker{AwaitsStore, "the partition has to be uploaded again, because its backup lacks the ages of the records"}
 	case TierFill(m) >= 1:
-		return "the store has 8 TiB or 500,000 chunks of the partition, which is the limit; lower the topic's retention, or add partitions"
+		return Blocker{NeedsOperator,
+			"the store has 8 TiB or 500,000 chunks of the partition, which is the limit; lower the topic's retention, or add partitions"}
 	}
-	return ""
+	return Blocker{}
 }
 
-// stopsEviction reports whether an entry of the loss ledger keeps all partitions from evicting. A tail that was set
-// aside does not, because a crash of all brokers is enough to cause that entry, and the disks would fill. Eviction
-// cannot harm such records: they are in holdfast.kept, and no restore point expires while the entry is open.
-func stopsEviction(x *meta.Incident) bool { return x.IsOpen() && x.Cause != meta.TailSetAside }
-
-// EvictionBlocker returns the reason why the partition's replicas may not evict records now, or "" if they may evict
-// below meta.Tier.Evictable. `settings` are the effective broker settings.
-func EvictionBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) string {
-	if why := RaiseBlocker(image, settings, id); why != "" {
-		return why
+// EvictionBlocker returns the reason why the partition's replicas may not evict records now. Without a reason, they may
+// evict below meta.Tier.Evictable. `settings` are the effective broker settings.
+func EvictionBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPartition) Blocker {
+	why := RaiseBlocker(image, settings, id)
+	if !why.Blocks() && image.Tier(id).Unread {
+		return Blocker{AwaitsStore, "the partition's newly uploaded objects wait for the next restore point to be read back"}
 	}
-	if image.Tier(id).Unread {
-		return "the partition's newly uploaded objects wait for the next restore point to be read back"
-	}
-	return ""
+	return why
 }
 
 // TierFill returns which share of the limit of a tiered partition the manifest has used. Eviction stops at 1.

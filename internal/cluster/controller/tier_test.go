@@ -52,7 +52,7 @@ func (w tieredWorld) readPoint() controller.RaiseEvictable {
 }
 
 func (w tieredWorld) blocker() string {
-	return controller.EvictionBlocker(w.image, w.config.InForce(w.image.Config(meta.ClusterResource()), nil), w.id)
+	return controller.EvictionBlocker(w.image, w.config.InForce(w.image.Config(meta.ClusterResource()), nil), w.id).Text
 }
 
 // repairChunk has a chunk fail, be replaced, and become readable again.

@@ -172,6 +172,9 @@ func levelOf(r Record) FeatureLevel {
 	if x, is := r.(*Incident); is && x.Cause == SchemaErased {
 		return LevelSchemas
 	}
+	if x, is := r.(*Incident); is && x.Cause == EvictedRecordsLost {
+		return LevelTiering
+	}
 	if x, is := r.(*Incident); is && x.Cause >= MirrorSkipped {
 		return LevelCutover
 	}

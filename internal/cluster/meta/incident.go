@@ -45,6 +45,9 @@ const (
 	MirrorUnchecked  Cause = 13
 	MirrorTombstones Cause = 14
 	MirrorLate       Cause = 15
+	// EvictedRecordsLost means that the store has lost the only copy of records of a tiered partition. Their offsets
+	// are never used again. It requires LevelTiering.
+	EvictedRecordsLost Cause = 17
 )
 
 // These causes are destructive changes, which go into the loss ledger's second ring.
@@ -62,6 +65,7 @@ var causeNames = map[Cause]string{
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
 	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside", SchemaErased: "schema-erased",
 	MirrorSkipped: "mirror-skipped", MirrorUnchecked: "mirror-unchecked", MirrorTombstones: "mirror-tombstones", MirrorLate: "mirror-late",
+	EvictedRecordsLost: "evicted-records-lost",
 }
 
 // String returns the name of the cause as shown to users.
@@ -74,7 +78,7 @@ func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside && c
 // needed if the operator made the decision or chose page-cache mode. A mirror's losses are accepted in its loss
 // ranges instead.
 func (c Cause) needsAcceptance() bool {
-	return c == RecordsLost || c == EarlierLosses || c == TailSetAside
+	return c == RecordsLost || c == EvictedRecordsLost || c == EarlierLosses || c == TailSetAside
 }
 
 // NextIncident is a placeholder for Incident.Number. Applying the record replaces it with the next free number.
@@ -210,7 +214,16 @@ func (c Acceptance) Clipped() *Acceptance {
 type incidents struct {
 	losses, changes []*Incident
 	last            int64 // last is the number of the newest entry, which is always still in its ring.
+	hasProvenLoss   bool  // hasProvenLoss caches the result of Image.HasOpenProvenLoss.
 }
+
+func (r *incidents) setLosses(ring []*Incident) {
+	r.losses = ring
+	r.hasProvenLoss = slices.ContainsFunc(ring, func(x *Incident) bool { return x.IsOpen() && x.Cause != TailSetAside })
+}
+
+// HasOpenProvenLoss reports, in constant time, whether a loss other than TailSetAside waits for an operator.
+func (i *Image) HasOpenProvenLoss() bool { return i.incidents.hasProvenLoss }
 
 // Incidents returns all entries of the loss ledger, sorted by number.
 func (i *Image) Incidents() []*Incident {
@@ -247,7 +260,7 @@ func (a *applier) applyIncident(r *Incident) error {
 	rings.last = x.Number
 	a.incidents = true
 	if x.Cause.IsLoss() {
-		rings.losses = append(roomForLoss(rings.losses), &x)
+		rings.setLosses(append(roomForLoss(rings.losses), &x))
 		return nil
 	}
 	kept := rings.changes[max(0, len(rings.changes)-RingSize+1):]
@@ -284,7 +297,7 @@ func (a *applier) applyAcceptance(r *Acceptance) error {
 	accepted := *ring[at]
 	accepted.Accepted = &r.Attribution
 	ring[at] = &accepted
-	a.next.incidents.losses = ring
+	a.next.incidents.setLosses(ring)
 	a.incidents = true
 	return nil
 }

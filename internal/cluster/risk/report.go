@@ -81,6 +81,7 @@ const (
 	TierUnversioned     Cause = "tier-unversioned"
 	TierRulesUnchecked  Cause = "tier-rules-unchecked"
 	TierEvictionStuck   Cause = "tier-eviction-stuck"
+	TierRetentionStuck  Cause = "tier-retention-stuck"
 	TierUnreadable      Cause = "tier-unreadable"
 	TierNearLimit       Cause = "tier-near-limit"
 	TierNeverEvicts     Cause = "tier-never-evicts"

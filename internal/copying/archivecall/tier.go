@@ -67,6 +67,9 @@ type TierWork struct {
 	// FailedReads lists the FailedReadCount partitions in which a read of evicted records has just failed.
 	FailedReads     []PartitionError `json:"failed_reads,omitzero"`
 	FailedReadCount int              `json:"failed_read_count,omitzero"`
+	// RetentionWaits lists the RetentionWaitCount partitions in which retention of evicted records keeps failing.
+	RetentionWaits     []PartitionError `json:"retention_waits,omitzero"`
+	RetentionWaitCount int              `json:"retention_wait_count,omitzero"`
 	// Fill is the largest share of the limit on a tiered partition's size that a partition has used. Fullest names
 	// that partition.
 	Fill    float64 `json:"fill,omitzero"`

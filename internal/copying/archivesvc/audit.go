@@ -35,7 +35,7 @@ func (p *auditPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) err
 		}
 		// At higher feature levels the metadata records the damage, and the status reports it from there.
 		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
-			p.failing = append(p.failing, partitionError(image, id, &damaged[0].Why))
+			p.failing = append(p.failing, PartitionError(image, id, &damaged[0].Why))
 		}
 	}
 	return nil

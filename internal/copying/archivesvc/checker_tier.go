@@ -142,7 +142,8 @@ func (c *checkerState) planRaises(point *archive.Point, w meta.Walk) plannedRais
 	for topicID, t := range point.ByID() {
 		for i, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: topicID, Partition: kafka.PartitionIndex(i)}
-			if !p.MatchesLog || p.From == p.To || comparePartitions(id, w.Next) < 0 || controller.RaiseBlocker(image, settings, id) != "" {
+			if !p.MatchesLog || p.From == p.To || comparePartitions(id, w.Next) < 0 ||
+				controller.RaiseBlocker(image, settings, id).Blocks() {
 				continue
 			}
 			if tier := image.Tier(id); p.Version >= tier.Rewritten && (p.To > tier.Evictable || tier.Unread) {

@@ -63,7 +63,7 @@ func checkCarried(ctx context.Context, a archivestore.Archive, image *meta.Image
 	damaged, err := a.CheckManifests(ctx, all)
 	u := unreadableManifests{err: err}
 	for id, why := range damaged {
-		u.partitions = append(u.partitions, partitionError(image, id, objects.ErrorOf(why)))
+		u.partitions = append(u.partitions, PartitionError(image, id, objects.ErrorOf(why)))
 	}
 	if u.partitions = sortErrors(u.partitions)[:min(len(damaged), archivecall.ItemsMax)]; len(damaged) > 0 {
 		first := u.partitions[0]

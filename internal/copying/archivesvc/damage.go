@@ -43,7 +43,7 @@ func pointDamage(id meta.PointID, err error) controller.FoundDamage {
 
 // currentDamage builds the report for a damaged object of a partition's current manifest.
 func (s *Service) currentDamage(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundDamage {
-	return objectDamage(partitionError(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
+	return objectDamage(PartitionError(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
 }
 
 // reportDamage has the controller record damaged objects, which triggers their repair. At a feature level that

@@ -235,7 +235,7 @@ func (m *pointBuilder) settle(image *meta.Image, isLate bool) {
 			m.settled[id] = p
 			delete(m.open, id)
 		} else if len(waitsFor) < archivecall.ItemsMax {
-			waitsFor = append(waitsFor, partitionError(image, id, objects.Errorf(archivecall.Incomplete, "%s", p.Lacks)))
+			waitsFor = append(waitsFor, PartitionError(image, id, objects.Errorf(archivecall.Incomplete, "%s", p.Lacks)))
 		}
 	}
 	m.k.withLock(func() { m.k.status.Waiting, m.k.status.WaitsFor = len(m.open), sortErrors(waitsFor) })

@@ -50,7 +50,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.endTiers, nil)
 	every(s.expirer.poll, nil)
 	every(s.purger.poll, nil)
-	every((&historyRetention{s: s}).poll, nil)
+	every(s.retention.poll, nil)
 	every(s.tiers.poll, nil)
 	every(s.noteHazard, nil)
 	every(s.scheduler.poll, s.scheduler.kick)

@@ -73,6 +73,7 @@ type Service struct {
 	expirer   *expirer
 	purger    *topicPurger
 	tiers     *tierWatcher
+	retention *historyRetention
 	deleted   atomic.Int64
 }
 
@@ -82,7 +83,7 @@ func New(o Options) *Service {
 	s.reads = &backgroundReads{s: s, parked: map[uint64]*backgroundRead{}}
 	s.monitor, s.uploader, s.sweeper, s.scheduler = &storeMonitor{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
 	s.orphans, s.expirer, s.purger = newOrphanCleaner(s), newExpirer(s), newTopicPurger(s)
-	s.tiers = &tierWatcher{s: s}
+	s.tiers, s.retention = &tierWatcher{s: s}, &historyRetention{s: s}
 	s.checkers, s.reader = newCheckers(s), &throttledReader{s: s}
 	return s
 }
@@ -161,9 +162,9 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
-// partitionError attaches the topic name and partition to the error `why`, for display to users. The name is empty
+// PartitionError attaches the topic name and partition to the error `why`, for display to users. The name is empty
 // if the topic does not exist.
-func partitionError(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.PartitionError {
+func PartitionError(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.PartitionError {
 	note := archivecall.PartitionError{Partition: id.Partition, Error: *why}
 	if t := image.TopicByID(id.TopicID); t != nil {
 		note.Topic = t.PlainName()

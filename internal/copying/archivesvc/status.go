@@ -80,6 +80,9 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	if s.o.TierWork != nil {
 		w.Tier = s.o.TierWork()
 	}
+	if w.Tier != nil {
+		s.retention.fillStatus(image, w.Tier)
+	}
 	sortErrors(w.Failing)
 	return w
 }

@@ -137,7 +137,7 @@ func (w *sweeper) audit(ctx context.Context) {
 		}
 		err := w.pass.audit(ctx, []kafka.TopicIDPartition{id})
 		if err != nil && ctx.Err() == nil && len(failed) < archivecall.ItemsMax {
-			failed = append(failed, partitionError(w.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("look for its objects: %w", err))))
+			failed = append(failed, PartitionError(w.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("look for its objects: %w", err))))
 		}
 		return err
 	})
@@ -172,7 +172,7 @@ func (w *sweeper) sweep(ctx context.Context) {
 			err = c.sweep.Partition(ctx, id, oldest, append(lingering, served...)...)
 		}
 		if err != nil {
-			return fmt.Errorf("%s-%d: %w", partitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
+			return fmt.Errorf("%s-%d: %w", PartitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
 		}
 		return nil
 	})

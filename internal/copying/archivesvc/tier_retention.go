@@ -1,16 +1,20 @@
 package archivesvc
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
 )
 
@@ -19,6 +23,8 @@ const (
 	retentionBatch = 256
 	// retentionReaders is how many manifests retention reads at the same time.
 	retentionReaders = 4
+	// retentionRetry is the longest pause between two passes while the retention of a partition waits.
+	retentionRetry = 30 * time.Second
 )
 
 // historyRetention applies retention.ms and retention.bytes to the evicted records of the partitions that this broker
@@ -27,6 +33,16 @@ const (
 type historyRetention struct {
 	s    *Service
 	last time.Time // last is when the previous pass ended.
+
+	mu sync.Mutex
+	// waits has the partitions whose retention has failed in the previous pass. The map is replaced, never modified.
+	waits map[kafka.TopicIDPartition]retentionWait
+}
+
+// retentionWait says why the retention of a partition has failed last, and since when it has failed in every pass.
+type retentionWait struct {
+	since time.Time
+	why   *objects.Error
 }
 
 // expiringHistory is a partition whose oldest evicted records may have expired.
@@ -37,29 +53,87 @@ type expiringHistory struct {
 	// confirmed, so that later records cannot push others over a retention.bytes that was raised meanwhile.
 	bytes  int64
 	expiry partition.Expiry
+	err    error // err is the reason why expired records may remain after this pass.
 }
 
-// poll runs a pass if log.retention.check.interval.ms has passed since the previous pass.
+// poll runs a pass if log.retention.check.interval.ms has passed since the previous pass, or sooner after a failure.
 func (h *historyRetention) poll(ctx context.Context) {
 	s, image := h.s, h.s.o.Quorum.Image()
-	if image.TierCount() == 0 || image.Archive() == nil || s.now().Sub(h.last) < s.o.Broker.Settings().RetentionCheckInterval {
+	pause := s.o.Broker.Settings().RetentionCheckInterval
+	if len(h.currentWaits()) > 0 {
+		pause = min(pause, retentionRetry)
+	}
+	if image.TierCount() == 0 || image.Archive() == nil {
+		h.noteWaits(nil)
+		return
+	}
+	if s.now().Sub(h.last) < pause {
 		return
 	}
 	store, works := s.monitor.archive(image.Archive().ID)
-	now, err := s.o.Broker.Confirmer().Now()
-	if !works || err != nil {
-		return
+	now, unusable := s.o.Broker.Confirmer().Now()
+	switch {
+	case unusable != nil:
+		now = s.clusterTime() // This time only selects the partitions that are reported as waiting.
+	case !works:
+		unusable = objects.Errorf(archivecall.Retriable, "the broker cannot use the store")
 	}
-	var failure error
-	for some := range slices.Chunk(h.candidates(image, now), retentionBatch) {
-		if err := h.expire(ctx, store, now, some); err != nil {
-			failure = err
+	list := h.candidates(image, now)
+	for some := range slices.Chunk(list, retentionBatch) {
+		err := unusable
+		if err == nil {
+			err = h.expire(ctx, store, now, some)
+		}
+		for _, x := range some {
+			x.err = cmp.Or(x.err, err)
 		}
 	}
-	if failure != nil && ctx.Err() == nil {
-		s.o.Log.Warn("retention keeps some evicted records until the next check", "error", failure)
+	if ctx.Err() == nil {
+		h.noteWaits(list)
 	}
 	h.last = s.now()
+}
+
+func (h *historyRetention) currentWaits() map[kafka.TopicIDPartition]retentionWait {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.waits
+}
+
+// noteWaits replaces the waits by the failures of a pass, and logs one of the failures that are new.
+func (h *historyRetention) noteWaits(list []*expiringHistory) {
+	before, waits := h.currentWaits(), map[kafka.TopicIDPartition]retentionWait{}
+	var fresh *expiringHistory
+	for _, x := range list {
+		if x.err == nil {
+			continue
+		}
+		wait, known := before[x.p.ID()]
+		if !known {
+			wait.since, fresh = h.s.now(), x
+		}
+		wait.why = objects.ErrorOf(x.err)
+		waits[x.p.ID()] = wait
+	}
+	if fresh != nil {
+		h.s.o.Log.Warn("retention keeps evicted records that may have expired, and tries again", "partitions", len(waits),
+			"topic", fresh.p.Topic(), "partition", fresh.p.ID().Partition, "error", fresh.err)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.waits = waits
+}
+
+// fillStatus lists the partitions whose retention has failed for longer than archivecall.FailureGrace.
+func (h *historyRetention) fillStatus(image *meta.Image, w *archivecall.TierWork) {
+	var list []archivecall.PartitionError
+	for id, wait := range h.currentWaits() {
+		if image.Tier(id) != nil && h.s.now().Sub(wait.since) > archivecall.FailureGrace {
+			list = append(list, PartitionError(image, id, wait.why))
+		}
+	}
+	slices.SortFunc(list, archivecall.PartitionError.Compare)
+	w.RetentionWaits, w.RetentionWaitCount = list[:min(len(list), archivecall.ItemsMax)], len(list)
 }
 
 // candidates returns the partitions whose metadata shows that something may have expired. An attached partition is not
@@ -95,7 +169,8 @@ func (x *expiringHistory) retention(now kafka.Timestamp) archive.Retention {
 	return r
 }
 
-// expire asks for the log starts of the partitions to be raised over what had expired at the time `at`.
+// expire asks for the log starts of the partitions to be raised over what had expired at the time `at`. It returns
+// an error that concerns all partitions, and stores other errors with their partition.
 func (h *historyRetention) expire(ctx context.Context, store archivestore.Archive, at kafka.Timestamp, list []*expiringHistory) error {
 	b := h.s.o.Broker
 	confirmed, err := b.Confirmer().Confirm(ctx, at)
@@ -103,18 +178,17 @@ func (h *historyRetention) expire(ctx context.Context, store archivestore.Archiv
 		return err
 	}
 	var (
-		shares   = map[int][]*expiringHistory{}
-		failures = make([]error, retentionReaders+1)
-		grouped  []*partition.Partition
+		shares  = map[int][]*expiringHistory{}
+		grouped []*partition.Partition
 	)
 	for i, x := range list {
 		shares[i%retentionReaders] = append(shares[i%retentionReaders], x)
 	}
-	inParallel(shares, func(reader int, share []*expiringHistory) {
+	inParallel(shares, func(_ int, share []*expiringHistory) {
 		for _, x := range share {
-			if err := h.measure(ctx, store, at, x); err != nil {
-				failures[reader] = err
-			}
+			// A damaged manifest or page that is recorded gets rebuilt, which ends the wait.
+			x.err = h.measure(ctx, store, at, x)
+			h.s.ReportReadDamage(ctx, x.p.ID(), archive.ObjectOf(x.manifest), x.err)
 		}
 	})
 	for _, x := range list {
@@ -123,19 +197,21 @@ func (h *historyRetention) expire(ctx context.Context, store archivestore.Archiv
 		}
 	}
 	released := map[*partition.Partition]permit.Released{}
+	var unasked error
 	if len(grouped) > 0 { // The groups are asked last, because their offsets must be fresh.
 		releases, err := b.Releases(ctx, grouped)
-		failures[retentionReaders] = err
+		unasked = err
 		for p, r := range releases {
 			released[p] = r.Released
 		}
 	}
 	for _, x := range list {
-		if err := x.p.Tiered().ExpireBelow(confirmed, x.expiry, released[x.p]); err != nil {
-			return err
+		if unasked != nil && slices.Contains(grouped, x.p) {
+			x.err = cmp.Or(x.err, fmt.Errorf("ask for the offsets of the groups in retention.groups: %w", unasked))
 		}
+		x.err = cmp.Or(x.err, x.p.Tiered().ExpireBelow(confirmed, x.expiry, released[x.p]))
 	}
-	return errors.Join(failures...)
+	return nil
 }
 
 // measure fills in x.expiry from the partition's manifest. The offsets are also valid after an error.

@@ -301,7 +301,7 @@ func (u *uploader) fillStatus(image *meta.Image, w *archivecall.BrokerStatus) {
 	defer u.mu.Unlock()
 	for id, c := range u.states {
 		if c.isReported(now, isOfStore) && len(w.Failing) < archivecall.ItemsMax {
-			w.Failing = append(w.Failing, partitionError(image, id, c.failure))
+			w.Failing = append(w.Failing, PartitionError(image, id, c.failure))
 		}
 	}
 }

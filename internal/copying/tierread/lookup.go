@@ -35,6 +35,35 @@ func (r *Reader) FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kaf
 	return s.best, s.isFound && err == nil, err
 }
 
+// LargestTime returns an upper bound for the timestamps of the evicted offsets [from, to). It reads the manifest, and
+// the page that `to` divides. No client waits for those downloads, so the Reader's figures do not count them.
+func (r *Reader) LargestTime(ctx context.Context, id kafka.TopicIDPartition, from, to kafka.Offset) (kafka.Timestamp, error) {
+	source := r.o.Source(id)
+	if source.Manifest.Name == "" || to > source.Evictable {
+		return 0, errUnlisted(to - 1)
+	}
+	a, err := r.o.Open(source.Store, source.Archive)
+	if err != nil {
+		return 0, err
+	}
+	ctx = objects.WithIdleTimeout(ctx, storeTimeout)
+	largest, last := kafka.NoTimestamp, archivestore.ManifestExtent(source.Manifest, from, to)
+	for last.Level == archivestore.LevelManifest || last.Level == archivestore.LevelPage && last.Entry.To > to {
+		parts, err := a.Expand(ctx, id, last)
+		if err != nil {
+			return 0, err
+		}
+		if len(parts) == 0 || parts[0].From > last.From || parts[len(parts)-1].To < to {
+			return 0, errUnlisted(last.From)
+		}
+		for _, x := range parts[:len(parts)-1] {
+			largest = max(largest, x.MaxTimestamp)
+		}
+		last = parts[len(parts)-1]
+	}
+	return max(largest, last.MaxTimestamp), nil
+}
+
 // search is one look-up by timestamp among the offsets [from, to).
 type search struct {
 	r        *Reader

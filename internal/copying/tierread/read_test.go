@@ -233,3 +233,20 @@ func TestFindTime_AgreesWithAScan(t *testing.T) {
 		}
 	})
 }
+
+func TestLargestTime_IsThatOfTheChunksBelowTheEnd(t *testing.T) {
+	inBubble(t, 0, func(t *testing.T, r *rig) {
+		r.timeOf = func(o kafka.Offset) kafka.Timestamp { return kafka.Timestamp(o + o*7919%40) }
+		r.addChunks(2*archive.PageChunks+3, 1, "r")
+		want := kafka.NoTimestamp
+		for to := kafka.Offset(1); to <= r.end; to++ {
+			want = max(want, r.timeOf(to-1))
+			if got, err := r.LargestTime(t.Context(), kafka.TopicIDPartition{}, 0, to); got != want || err != nil {
+				t.Fatalf("below offset %d: got %d and %v, want %d", to, got, err, want)
+			}
+		}
+		if _, err := r.LargestTime(t.Context(), kafka.TopicIDPartition{}, 0, r.end+1); err == nil {
+			t.Error("an offset that the manifest lacks has a bound")
+		}
+	})
+}

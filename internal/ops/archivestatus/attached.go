@@ -43,7 +43,8 @@ func attachFindings(s archivecall.Status) []Finding {
 			Text: "attached records may be unreadable: " + why.Text}}
 	}
 	return []Finding{{Severity: trouble.Warning, Cause: Attached,
-		Text: fmt.Sprintf("%d tiered partitions read old records from an archive that this cluster does not own, and evict nothing",
+		Text: fmt.Sprintf("%d tiered partitions read old records from an archive that this cluster does not own, "+
+			"and neither evict nor expire records",
 			s.Attached),
 		Fix: "If the archive's owner is gone for good, run `holdfast archive claim`. In a drill, leave the archive alone."}}
 }

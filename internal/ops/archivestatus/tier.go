@@ -15,6 +15,7 @@ import (
 const (
 	EvictionStuck  objects.Cause = "eviction-stuck"
 	TierUnreadable objects.Cause = "tier-unreadable"
+	RetentionStuck objects.Cause = "retention-stuck"
 	TierNearLimit  objects.Cause = "tier-near-limit"
 	NeverEvicts    objects.Cause = "never-evicts"
 	ScrubTooSlow   objects.Cause = "scrub-too-slow"
@@ -45,6 +46,13 @@ func tierFindings(s archivecall.Status) (all []Finding) {
 					partitionsText(w.FailedReads, w.FailedReadCount)),
 				Fix: "The readers retry, and skip nothing. `holdfast archive check` tries the store, and `holdfast archive status` names " +
 					"damaged objects."})
+		}
+		if len(w.RetentionWaits) > 0 {
+			all = append(all, Finding{Severity: trouble.Warning, Cause: RetentionStuck,
+				Text: fmt.Sprintf("broker %d: retention of evicted records is stuck in %s", b.Broker,
+					partitionsText(w.RetentionWaits, w.RetentionWaitCount)),
+				Fix: "Expired records stay readable until the cause is repaired. `holdfast archive check` tries the store, and " +
+					"`holdfast topic trim` deletes records without reading it."})
 		}
 		if w.Fill >= fillWarning {
 			all = append(all, Finding{Severity: trouble.Warning, Cause: TierNearLimit,

@@ -40,6 +40,8 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.TierRulesUnchecked, "a lifecycle rule could remove old records of tiered topics unnoticed"
 		case x.Cause == archivestatus.EvictionStuck:
 			f.Cause, f.What = risk.TierEvictionStuck, "tiered topics fill the disks"
+		case x.Cause == archivestatus.RetentionStuck:
+			f.Cause, f.What = risk.TierRetentionStuck, "tiered topics keep records beyond their retention"
 		case x.Cause == archivestatus.TierUnreadable:
 			f.Cause, f.What = risk.TierUnreadable, "consumers cannot read old records of tiered topics"
 		case x.Cause == archivestatus.EvictedLost:

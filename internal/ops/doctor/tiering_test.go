@@ -25,6 +25,7 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 			"stuck for 1h0m in orders-2 and 2 more: why; at the present rate, the broker's disk is full in 3 days"},
 		{archivecall.TierWork{Stuck: in, StuckCount: 1, FullIn: time.Hour}, 0, "problem", "tier-eviction-stuck", "full in 1h0m"},
 		{archivecall.TierWork{FailedReads: in, FailedReadCount: 1}, 0, "problem", "tier-unreadable", "get errors in orders-2: why"},
+		{archivecall.TierWork{RetentionWaits: in, RetentionWaitCount: 1}, 0, "warning", "tier-retention-stuck", "stuck in orders-2: why"},
 		{archivecall.TierWork{Fill: 0.8, Fullest: "orders-2"}, 0, "warning", "tier-near-limit", "orders-2 has used 80%"},
 		{archivecall.TierWork{NeverEvict: []string{"b", "a", "b"}}, 0, "passing", "tier-never-evicts", "disks: a, b."},
 		{archivecall.TierWork{}, 8 * day, "passing", "tier-scrub-too-slow", "archive.scrub.interval.ms=867600000"},

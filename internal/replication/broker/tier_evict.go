@@ -18,7 +18,7 @@ type Eviction struct {
 	Bytes int64
 	// WaitsFor says why those segments may not be evicted. It is also set if Bytes is 0, provided that the
 	// partition may evict nothing at all, or that a retention check has yet to roll or evict a segment.
-	WaitsFor string
+	WaitsFor controller.Blocker
 }
 
 // Eviction returns what the eviction of a partition waits for. The result is zero unless this broker leads the
@@ -29,10 +29,10 @@ func (b *Broker) Eviction(p *partition.Partition) Eviction {
 	}
 	now, image := b.Confirmer().Stamp(), b.newest.Load()
 	_, due := p.Tiered().Due(now, permit.Everything)
-	if why := controller.EvictionBlocker(image, b.Settings(), p.ID()); why != "" {
+	if why := controller.EvictionBlocker(image, b.Settings(), p.ID()); why.Blocks() {
 		return Eviction{Bytes: due, WaitsFor: why}
 	}
-	limit, why := b.evictionLimit(image, p.ID())
+	limit, why := evictionLimit(image, p.ID())
 	if _, allowed := p.Tiered().Due(now, limit); allowed < due {
 		return Eviction{Bytes: due - allowed, WaitsFor: why}
 	}
@@ -43,23 +43,26 @@ func (b *Broker) Eviction(p *partition.Partition) Eviction {
 	case due == 0 && limit < p.Offsets().LogEnd: // Rolling the active segment would not be enough.
 		return Eviction{WaitsFor: why}
 	}
-	return Eviction{WaitsFor: fmt.Sprintf("for the next retention check, which runs every %v (log.retention.check.interval.ms)",
-		b.Settings().RetentionCheckInterval)}
+	return Eviction{WaitsFor: blocker(controller.AwaitsCheck,
+		"for the next retention check, which runs every %v (log.retention.check.interval.ms)", b.Settings().RetentionCheckInterval)}
 }
 
-// evictionLimit returns the offset below which a partition may evict now, and why it may not evict more.
-func (b *Broker) evictionLimit(image *meta.Image, id kafka.TopicIDPartition) (limit kafka.Offset, why string) {
-	if why := controller.EvictionBlocker(image, b.Settings(), id); why != "" {
-		return 0, why
+func blocker(cause controller.BlockerCause, format string, args ...any) controller.Blocker {
+	return controller.Blocker{Cause: cause, Text: fmt.Sprintf(format, args...)}
+}
+
+// evictionLimit returns the offset below which a partition may evict now, and why it may not evict more. The caller
+// has checked that the partition has no controller.EvictionBlocker in `image`.
+func evictionLimit(image *meta.Image, id kafka.TopicIDPartition) (limit kafka.Offset, why controller.Blocker) {
+	topic, end := image.TopicByID(id.TopicID), image.Tier(id).Evictable
+	if r, open := topic.LossRangesOf(id.Partition).FirstOpen(meta.RangeUnchecked); open && r.From <= end {
+		return r.From, blocker(controller.NeedsOperator,
+			"the mirror's records from offset %d on could not be compared with the source", r.From)
 	}
-	topic, tier := image.TopicByID(id.TopicID), image.Tier(id)
-	if r, open := topic.LossRangesOf(id.Partition).FirstOpen(meta.RangeUnchecked); open && r.From <= tier.Evictable {
-		return r.From, fmt.Sprintf("the mirror's records from offset %d on could not be compared with the source", r.From)
+	if image.Manifest(id).End <= end {
+		return end, blocker(controller.AwaitsStore, "the records from offset %d on are not in a restore point yet", end)
 	}
-	if m := image.Manifest(id); m.End <= tier.Evictable {
-		return tier.Evictable, fmt.Sprintf("the records from offset %d on are not in a restore point yet", tier.Evictable)
-	}
-	return tier.Evictable, fmt.Sprintf("the records from offset %d on are not read back from the store yet", tier.Evictable)
+	return end, blocker(controller.AwaitsStore, "the records from offset %d on are not read back from the store yet", end)
 }
 
 // evict deletes the local segments of tiered partitions that exceeded the local retention at the time `at`, as far as
@@ -85,7 +88,10 @@ func (b *Broker) evict(ctx context.Context, at kafka.Timestamp, tiered []*partit
 		if ctx.Err() != nil || b.o.Dir.Err() != nil {
 			return
 		}
-		limit, _ := b.evictionLimit(b.newest.Load(), x.p.ID())
+		var limit kafka.Offset
+		if image := b.newest.Load(); !controller.EvictionBlocker(image, b.Settings(), x.p.ID()).Blocks() {
+			limit, _ = evictionLimit(image, x.p.ID())
+		}
 		if b.o.Faults.Plants(b.o.Faults.EvictsUnread) {
 			limit = x.below
 		}

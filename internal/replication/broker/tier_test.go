@@ -93,7 +93,7 @@ func TestTier_EvictionSaysWhatItWaitsFor(t *testing.T) {
 			&meta.Config{Resource: topic, Key: config.LocalRetentionBytesKey, Value: new("0")})
 		r.settle(10 * time.Minute)
 		r.wantOffsets(id, 0, 0, 12)
-		if got := r.Eviction(r.partition(id)); got.Bytes>>10 != 9*300 || !strings.Contains(got.WaitsFor, "no archive") {
+		if got := r.Eviction(r.partition(id)); got.Bytes>>10 != 9*300 || !strings.Contains(got.WaitsFor.Text, "no archive") {
 			t.Errorf("%+v, want three segments that wait for an archive", got)
 		}
 	})
@@ -105,7 +105,7 @@ func TestTier_EvictionSaysWhatItWaitsForBetweenTwoChecks(t *testing.T) {
 		want := func(why string) {
 			t.Helper()
 			got := r.Eviction(r.partition(id))
-			if got.Bytes != 0 || (got.WaitsFor == "") != (why == "") || !strings.Contains(got.WaitsFor, why) {
+			if got.Bytes != 0 || got.WaitsFor.Blocks() == (why == "") || !strings.Contains(got.WaitsFor.Text, why) {
 				t.Errorf("%+v, want no bytes and the reason %q", got, why)
 			}
 		}

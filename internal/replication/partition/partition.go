@@ -179,7 +179,9 @@ type Partition struct {
 		reaping   *tombstoneState // nil where compaction has never mattered
 		policy    *sourcePolicy   // nil where it was never a compacted mirror
 		raise     *startRaise     // nil where no leader here has asked to raise a tiered log start
-		heeded    *groupHold      // nil where no group was ever named
+		// evictedTimes is nil where no leader here has had evicted records.
+		evictedTimes *EvictedTimes
+		heeded       *groupHold // nil where no group was ever named
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset

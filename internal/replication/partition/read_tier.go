@@ -180,7 +180,7 @@ func (p *Partition) ReadStore(ctx context.Context, from kafka.Offset, maxBytes i
 }
 
 // LookUpInStore is LookUp for a timestamp or kafka.TimestampMax over both the log and the evicted records. It waits
-// for the store.
+// for the store, unless the evicted records are known to be too old.
 func (p *Partition) LookUpInStore(ctx context.Context, ts kafka.Timestamp, believed kafka.LeaderEpoch, committed bool) (OffsetAt, bool,
 	error) {
 	// Search the log first, so that a segment that is evicted meanwhile belongs to the search in the store.
@@ -189,7 +189,7 @@ func (p *Partition) LookUpInStore(ctx context.Context, ts kafka.Timestamp, belie
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
 		return OffsetAt{}, false, code
 	}
-	if o.LogStart >= o.LocalStart || ts == kafka.TimestampMax && localErr != nil {
+	if o.LogStart >= o.LocalStart || ts == kafka.TimestampMax && localErr != nil || p.Tiered().isAnsweredLocally(o, ts, local, isLocal) {
 		return local, isLocal, localErr
 	}
 	if p.outward.evicted == nil {

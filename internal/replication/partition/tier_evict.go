@@ -47,6 +47,7 @@ func (t Tiered) Evict(confirmed permit.Confirmed, below kafka.Offset) (Upkeep, e
 	if p.isListenedTo() { // When these records expire, share groups must not count their markers as missed records.
 		p.log.SkippedOffsets().BeforeRemoval(end)
 	}
+	t.extendEvictedTimes(end)
 	deleted, evictErr := p.log.Evict(t.localRetention(), at, end)
 	done, sweepErr := p.sweep(at, deleted)
 	return done, errors.Join(evictErr, sweepErr, p.ResumeStable())
