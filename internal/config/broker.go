@@ -64,6 +64,7 @@ type Doors struct {
 	AdminConsole        string       // who gets the console: auto, loopback, all or off
 	AdminConsoleHosts   []string     // more names that browsers may call it by
 	AdminConsolePath    string       // under which browsers see it, such as /holdfast; empty: at the root
+	ConsoleOIDC         *ConsoleOIDC // single sign-on in the console; nil: off
 	AdminProfiles       string       // who gets profiles: loopback, all or off
 }
 
@@ -291,6 +292,9 @@ func assemble(l layers) (*Broker, []*ValueError) {
 	b.fill(values)
 	rules := slices.Concat(l.checkListenerSettings(), b.fillIdentity(values), b.fillAccess(values), b.fillDoors(values, l.host),
 		b.fillLogins(), b.fillLinks(), b.fillArchive(values), b.needBootstrap(values), b.checkCluster())
+	if len(rules) == 0 { // After an error in a listener's settings, single sign-on would wrongly report that no listener accepts tokens.
+		rules = b.fillConsoleOIDC(values)
+	}
 	for _, err := range rules {
 		if !slices.ContainsFunc(errs, func(e *ValueError) bool { return e.Key == err.Key }) {
 			errs = append(errs, err)

@@ -81,6 +81,7 @@
 //	as_written.go    comments and quotes that became part of a value
 //	properties.go    java.util.Properties
 //	admin.go         the admin listener
+//	console_oidc.go  single sign-on in the console
 //	schemas.go          the listener of its own registry
 //	http_listener.go    what both listeners for HTTP have
 //	schema_registry.go  the registry through which its console decodes

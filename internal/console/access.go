@@ -78,14 +78,14 @@ func (c *Console) checkAccess(next http.Handler) http.Handler {
 type visitor struct {
 	user    kafka.Principal   // user is empty if the visitor must log in first.
 	groups  access.UserGroups // groups holds the groups from the token of the visitor's session.
-	session bool              // session is true if the visitor logged in with a password or a login link.
+	session bool              // session is true if the visitor logged in with a password, single sign-on or a login link.
 }
 
 // identify determines the visitor from the session cookie, or else from the TLS client certificate. It falls back
 // to the anonymous principal only if some listener also admits anonymous clients and no login link is required.
 func (c *Console) identify(r *http.Request, e admin.Entry) visitor {
-	if user := c.sessions.user(tokenOf(r)); user != "" {
-		return visitor{user: user, session: true}
+	if v, _ := c.sessions.visitor(r.Context(), tokenOf(r)); v.session {
+		return v
 	}
 	if user := c.certificateUser(r.TLS); user != "" {
 		return visitor{user: user}

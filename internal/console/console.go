@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
+	"holdfast/internal/console/sso"
 	"holdfast/internal/console/web"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/serving/admin"
@@ -65,7 +66,8 @@ type Console struct {
 	nav         []Link
 	tabs        []Link
 	sessions    sessions
-	loginLinks  sessions // loginLinks holds the one-time login links that have not been used yet.
+	loginLinks  sessions    // loginLinks holds the one-time login links that have not been used yet.
+	oidc        *sso.Client // oidc is nil unless single sign-on is configured.
 	users       userPool
 	refreshes   refreshLimiter
 	ctx         context.Context
@@ -107,6 +109,7 @@ func New(o Options) *Console {
 	mux.HandleFunc("GET /login", c.loginForm)
 	mux.HandleFunc("POST /login", c.logIn)
 	mux.HandleFunc("POST /logout", c.logOut)
+	c.routeOIDC(mux)
 	mux.Handle("/", c.page(c.frame, func(*Request) error { return NotFound("there is no page at this address") }))
 	c.handler = web.Guard(hostsOf(o.Config), c.prefix.serve(c.checkAccess(mux)))
 	return c

@@ -26,6 +26,7 @@
 //	access.go        which requests are admitted, and as which user
 //	path_prefix.go   serving below a path prefix, behind a reverse proxy
 //	login.go         the login form
+//	login_oidc.go    single sign-on through an OIDC provider
 //	login_link.go    one-time links that admit a visitor without a password
 //	sessions.go      login sessions
 //	user_state.go    the cache and the limits of each user and IP address

@@ -18,7 +18,8 @@ type loginPage struct {
 	Next, User, Error string
 	Passwords         bool // Passwords is true if the broker accepts password logins.
 	Links             bool // Links is true if a one-time login link also grants access.
-	InClear           bool // InClear is true if the broker refuses passwords on this connection because it is not encrypted.
+	SSO               bool // SSO is true if the broker offers single sign-on.
+	InClear           bool // InClear is true if the broker refuses logins on this connection because it is not encrypted.
 }
 
 // cookieName returns the name of the session cookie. The name includes the port, because browsers share cookies
@@ -70,25 +71,40 @@ func askToLogIn(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Console) loginForm(w http.ResponseWriter, r *http.Request) {
+	next := r.URL.Query().Get("next")
+	v, ended := c.sessions.visitor(r.Context(), tokenOf(r))
 	// A browser does not send the session cookie to a URL outside the path prefix, so a logged-in user can be
 	// redirected to this form. Send such a user on to the requested page.
-	if next := r.URL.Query().Get("next"); c.prefix != "" && next != "" && c.sessions.user(tokenOf(r)) != "" {
+	if c.prefix != "" && next != "" && v.session {
 		w.Header().Set("Location", safeRedirectPath(next))
 		w.WriteHeader(http.StatusSeeOther)
 		return
 	}
-	c.showLogin(w, r, http.StatusOK, "")
+	why := ""
+	if ended != nil {
+		why = web.Sentence(ended.Error())
+	}
+	c.showLogin(w, r, http.StatusOK, next, why)
 }
 
-func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, why string) {
+// offersLogin reports whether a visitor can log in with a password or with single sign-on.
+func (c *Console) offersLogin(e admin.Entry) bool { return e.Passwords || c.oidc != nil }
+
+// isInClear reports whether the broker refuses logins on the request's connection, because others on the network
+// could read the password or the session cookie.
+func (c *Console) isInClear(r *http.Request) bool {
+	return r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain
+}
+
+// showLogin responds with the login page. `next` is the page to open after the login, and `why` is an error to show.
+func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, next, why string) {
 	e := c.o.Host.Entry()
 	if e.Starting != "" {
 		c.showStart(w, e)
 		return
 	}
-	c.write(w, status, "login", loginPage{Next: safeRedirectPath(r.FormValue("next")), User: r.PostFormValue("user"), Error: why,
-		Cluster: e.Cluster, Links: c.needsLink(e), Passwords: e.Passwords,
-		InClear: r.TLS == nil && !addressOf(r).Addr().IsLoopback() && !c.o.Config.AdminPlain})
+	c.write(w, status, "login", loginPage{Next: safeRedirectPath(next), User: r.PostFormValue("user"), Error: why,
+		Cluster: e.Cluster, Links: c.needsLink(e), Passwords: e.Passwords, SSO: c.oidc != nil, InClear: c.isInClear(r)})
 }
 
 func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
@@ -99,19 +115,24 @@ func (c *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	user, holds, err := c.o.Host.LogIn(ctx, admin.HTTPCaller{From: r.RemoteAddr, Encrypted: r.TLS != nil,
 		User: r.PostFormValue("user"), Password: r.PostFormValue("password")})
 	if err != nil {
-		c.showLogin(w, r, http.StatusForbidden, web.Sentence(err.Error()))
+		c.showLogin(w, r, http.StatusForbidden, r.FormValue("next"), web.Sentence(err.Error()))
 		return
 	}
+	c.startSession(w, r, session{user: user, isValid: holds}, r.FormValue("next"))
+}
+
+// startSession replaces the browser's session after a successful login, and redirects to the page `next`.
+func (c *Console) startSession(w http.ResponseWriter, r *http.Request, fresh session, next string) {
 	c.sessions.end(tokenOf(r))
-	token, err := c.sessions.begin(user, holds)
+	token, err := c.sessions.add(fresh)
 	if err != nil {
-		c.showLogin(w, r, http.StatusTooManyRequests, web.Sentence(err.Error()))
+		c.showLogin(w, r, http.StatusTooManyRequests, next, web.Sentence(err.Error()))
 		return
 	}
-	c.o.Log.Info("a user has logged in to the console", "principal", user, "client", r.RemoteAddr)
+	c.o.Log.Info("a user has logged in to the console", "principal", fresh.user, "client", r.RemoteAddr)
 	c.setToken(w, r, token)
 	// The header is set directly because http.Redirect would rewrite the path.
-	w.Header().Set("Location", safeRedirectPath(r.FormValue("next")))
+	w.Header().Set("Location", safeRedirectPath(next))
 	w.WriteHeader(http.StatusSeeOther)
 }
 

@@ -63,7 +63,8 @@ func (r *Request) Render(p Page) error {
 		return err
 	}
 	l := layout{Page: p, Body: body, Late: time.Duration(r.staleAge.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
-		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session, LogIn: !r.visitor.session && r.entry.Passwords}
+		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session}
+	l.LogIn = !r.visitor.session && r.console.offersLogin(r.entry)
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {
 		l.User = strings.TrimPrefix(string(r.User), "User:")

@@ -64,12 +64,29 @@ func (w prefixWriter) WriteHeader(status int) {
 // Unwrap returns the underlying writer, for http.ResponseController.
 func (w prefixWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
+// redirectToOtherSite responds with a redirect to an absolute URL, which a prefixWriter would replace with a path
+// of the console. The URL must not come from the request.
+func redirectToOtherSite(w http.ResponseWriter, url string) {
+	if prefixed, ok := w.(prefixWriter); ok {
+		w = prefixed.ResponseWriter
+	}
+	w.Header().Set("Location", url)
+	w.WriteHeader(http.StatusSeeOther)
+}
+
 // cookie returns an HttpOnly cookie that is scoped to the path prefix, so that the browser does not send it to
 // other applications on the same host.
 func (p pathPrefix) cookie(r *http.Request, name, value string) *http.Cookie {
-	// Trusting these request headers is safe, because they can only add the Secure attribute to the cookie.
-	encrypted := r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") || r.Header.Get("X-Forwarded-Proto") == "https"
 	// SameSite=Lax lets a link from another site, such as a chat, open a console page. web.Guard blocks other
 	// cross-site requests.
-	return &http.Cookie{Name: name, Value: value, Path: string(p) + "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: encrypted}
+	return &http.Cookie{Name: name, Value: value, Path: string(p) + "/", HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Secure: seemsEncrypted(r)}
+}
+
+// seemsEncrypted reports whether the browser uses HTTPS, to the broker or to a proxy. The result depends on request
+// headers, so it may make a cookie or a URL stricter, but must not grant access.
+func seemsEncrypted(r *http.Request) bool {
+	// In a chain of proxies, the first value describes the browser's connection.
+	forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
+	return r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://") || forwarded == "https"
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/console/sso"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -39,6 +41,9 @@ type session struct {
 	user        kafka.Principal
 	isValid     func() bool // isValid reports whether the login still holds, for example that the password has not changed.
 	began, used time.Time
+	// tokens is nil unless the user logged in with single sign-on. If the tokens can no longer be renewed, the session
+	// admits nobody, but stays in the table until it expires, so that the login page can show the reason.
+	tokens *sso.Session
 }
 
 func (s *session) isExpired(now time.Time) bool {
@@ -47,20 +52,26 @@ func (s *session) isExpired(now time.Time) bool {
 
 // begin creates a session and returns its token. The session ends as soon as `holds` returns false.
 func (s *sessions) begin(user kafka.Principal, holds func() bool) (string, error) {
+	return s.add(session{user: user, isValid: holds})
+}
+
+// add stores a new session and returns its token.
+func (s *sessions) add(fresh session) (string, error) {
 	var random [32]byte
 	s.rand.Read(random[:])
 	token, now := hex.EncodeToString(random[:]), s.clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.DeleteFunc(s.all, func(_ digest, x *session) bool { return x.isExpired(now) })
-	s.makeRoomLocked(user)
+	s.makeRoomLocked(fresh.user)
 	if len(s.all) >= sessionsMax {
 		return "", errors.New("too many users are logged in to this broker's console: try that of another broker")
 	}
 	if s.all == nil {
 		s.all = map[digest]*session{}
 	}
-	s.all[sha256.Sum256([]byte(token))] = &session{user: user, isValid: holds, began: now, used: now}
+	fresh.began, fresh.used = now, now
+	s.all[sha256.Sum256([]byte(token))] = &fresh
 	return token, nil
 }
 
@@ -81,19 +92,37 @@ func (s *sessions) makeRoomLocked(user kafka.Principal) {
 	}
 }
 
-// user returns the principal of the token's session and marks the session as used. It returns "" if the token is
-// unknown or the session has expired.
-func (s *sessions) user(token string) kafka.Principal {
+// visitor returns the user and the groups of the token's session, or the zero visitor if there is no such session.
+// It may wait for the renewal of an access token. The error says why a session from single sign-on has ended.
+func (s *sessions) visitor(ctx context.Context, token string) (visitor, error) {
+	x := s.use(token)
+	if x.tokens == nil {
+		return visitor{user: x.user, session: x.user != ""}, nil
+	}
+	who, err := x.tokens.Identity(ctx)
+	if err != nil {
+		return visitor{}, err
+	}
+	return visitor{user: who.Principal, groups: who.Groups, session: true}, nil
+}
+
+// user returns the principal of the token's session, or "" if there is no such session. It does not check an access
+// token, so use visitor to admit a request.
+func (s *sessions) user(token string) kafka.Principal { return s.use(token).user }
+
+// use marks the token's session as used, and returns a copy. It returns the zero session if the token is unknown or
+// the session has expired.
+func (s *sessions) use(token string) session {
 	key, now := digest(sha256.Sum256([]byte(token))), s.clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.all[key]
 	if x == nil || x.isExpired(now) {
 		delete(s.all, key)
-		return ""
+		return session{}
 	}
 	x.used = now
-	return x.user
+	return *x
 }
 
 func (s *sessions) end(token string) {

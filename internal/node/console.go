@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/login"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
 )
@@ -101,20 +102,11 @@ var passwordMechanisms = []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA
 func listenerForMechanisms(c *config.Broker, own *config.TLS, mechanisms ...string) string {
 	isWanted := func(m string) bool { return slices.Contains(mechanisms, m) }
 	for _, l := range c.Listeners {
-		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isWanted) && !requiresStricterCert(l.TLS, own) {
+		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isWanted) && !config.RequiresStricterCert(l.TLS, own) {
 			return l.Name
 		}
 	}
 	return ""
-}
-
-// requiresStricterCert reports whether a Kafka listener requires a client certificate that an HTTP endpoint with
-// the TLS settings `own` does not require.
-func requiresStricterCert(listener, own *config.TLS) bool {
-	if listener == nil || listener.ClientAuth != config.ClientAuthRequired {
-		return false
-	}
-	return own == nil || own.ClientAuth != config.ClientAuthRequired || !reflect.DeepEqual(listener.Truststore, own.Truststore)
 }
 
 // LogIn implements admin.Host.
@@ -125,6 +117,14 @@ func (h consoleHost) LogIn(ctx context.Context, v admin.HTTPCaller) (kafka.Princ
 	}
 	return h.n.api.CheckConsoleLogin(ctx, listener, api.HTTPCaller{From: v.From, Encrypted: v.Encrypted, User: v.User,
 		Password: v.Password})
+}
+
+// LogInWithToken implements admin.Host.
+func (h consoleHost) LogInWithToken(ctx context.Context, from, token string) (login.Identity, error) {
+	if !h.n.built.Load() {
+		return login.Identity{}, errors.New("the broker is starting or stopping")
+	}
+	return h.n.api.CheckConsoleToken(ctx, h.n.o.Config.ConsoleOIDC.Listener, from, token)
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts allows reading metrics, but

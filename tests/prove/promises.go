@@ -569,6 +569,14 @@ var promises = []promise{
 		text: "The web console works behind nginx under a URL prefix, and shows records from Confluent's Python serializers in " +
 			"Chromium",
 		suites: "console",
+		tests:  "TestConsoleBehindNginx TestConsoleShowsWhatConfluentWrote TestGuideToSchemas",
+		plain:  true,
+	},
+	{
+		text: "Single sign-on to the web console works in Chromium with a third-party OIDC provider, behind a proxy and across a " +
+			"key rotation, and gives a user exactly the permissions of the user's groups",
+		suites: "console",
+		tests:  "TestConsoleSingleSignOn",
 		plain:  true,
 	},
 	{

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
+	"holdfast/internal/security/login"
 )
 
 // Console is the web console. It receives every request whose path this package does not serve, and does its own
@@ -63,6 +64,9 @@ type Host interface {
 	// LogIn checks the password of an HTTP client. The returned function `holds` reports at any later time whether
 	// that password is still valid for the user.
 	LogIn(ctx context.Context, v HTTPCaller) (who kafka.Principal, holds func() bool, err error)
+	// LogInWithToken checks an access token from single sign-on as a Kafka listener would. `from` is the browser's
+	// address. It must be called only if single sign-on is configured.
+	LogInWithToken(ctx context.Context, from, token string) (login.Identity, error)
 	// Certified returns the principal of a client certificate, or "" if no Kafka listener would authenticate a
 	// client with that certificate.
 	Certified(shown *x509.Certificate) kafka.Principal

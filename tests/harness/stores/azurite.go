@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -14,7 +13,6 @@ import (
 
 	"holdfast/internal/security/certs/certstest"
 	"holdfast/tests/harness/objectstest"
-	"holdfast/tests/harness/rig"
 )
 
 const azuriteVersion = "3.35.0" // the last version that runs on Node.js 20
@@ -40,13 +38,8 @@ type Azurite struct {
 // StartAzurite installs Azurite from npm if necessary, starts it, and waits until it accepts connections.
 func StartAzurite(tb testing.TB) Azurite {
 	tb.Helper()
-	modules, err := install(tb.Context(), "azurite-"+azuriteVersion, func(_, prefix string) []string {
-		return []string{"npm", "install", "--prefix", prefix, "--ignore-scripts", "--no-audit", "--no-fund", "azurite@" + azuriteVersion}
-	})
-	if err != nil {
-		rig.Missing(tb, "azurite", fmt.Sprintf("install it with npm: %v", err))
-	}
-	s, ca := newServer(tb, filepath.Join(modules, "node_modules", ".bin", "azurite-blob"), ""), certstest.New(tb)
+	modules := NodePackage(tb, "azurite", azuriteVersion)
+	s, ca := newServer(tb, filepath.Join(modules, ".bin", "azurite-blob"), ""), certstest.New(tb)
 	own := ca.IssueWith(tb, pkix.Name{}, 24*time.Hour, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
 	token := "the-token-of-the-service-account"
 	for name, text := range map[string]string{"ca.pem": ca.PEM(), "cert.pem": own.PEM(), "key.pem": own.KeyPEM(tb), "token": token} {

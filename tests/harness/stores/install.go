@@ -65,3 +65,16 @@ func install(ctx context.Context, name string, command func(cache, prefix string
 	}
 	return prefix, os.WriteFile(complete, nil, 0o644)
 }
+
+// NodePackage installs a package from npm if necessary, and returns the node_modules directory that holds it. If the
+// installation fails, it calls rig.Missing with the package's name.
+func NodePackage(tb testing.TB, pkg, version string) string {
+	tb.Helper()
+	prefix, err := install(tb.Context(), pkg+"-"+version, func(_, prefix string) []string {
+		return []string{"npm", "install", "--prefix", prefix, "--ignore-scripts", "--no-audit", "--no-fund", pkg + "@" + version}
+	})
+	if err != nil {
+		rig.Missing(tb, pkg, fmt.Sprintf("install it with npm: %v", err))
+	}
+	return filepath.Join(prefix, "node_modules")
+}
