@@ -4,10 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/chart"
 )
@@ -107,6 +109,25 @@ func (s *Service) announce(ctx context.Context) {
 		}
 	}
 	s.askOthers(ctx, coordinators, appendedRoute, func(kafka.BrokerID, []byte) {})
+}
+
+// askOthers requests a route from the brokers other than this one, and calls `take` concurrently with each response.
+// A broker of an older version answers with an error, and is left out like a broker that does not answer.
+func (s *Service) askOthers(ctx context.Context, ids []kafka.BrokerID, route string, take func(kafka.BrokerID, []byte)) {
+	ctx, cancel := clock.Within(ctx, s.o.Clock, peerTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, id := range ids {
+		if id == s.o.Self {
+			continue
+		}
+		all.Go(func() {
+			if body, err := s.o.Ask(ctx, id, route); err == nil {
+				take(id, body)
+			}
+		})
+	}
+	all.Wait()
 }
 
 // step records the lags for the current step, unless that has been done. An isolated broker records nothing, because

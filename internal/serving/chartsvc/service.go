@@ -186,22 +186,3 @@ func (s *Service) gather(ctx context.Context, image *meta.Image, q chart.Query) 
 	})
 	return parts
 }
-
-// askOthers requests a route from the brokers other than this one, and calls `take` concurrently with each response.
-// A broker of an older version answers with an error, and is left out like a broker that does not answer.
-func (s *Service) askOthers(ctx context.Context, ids []kafka.BrokerID, route string, take func(kafka.BrokerID, []byte)) {
-	ctx, cancel := clock.Within(ctx, s.o.Clock, peerTimeout)
-	defer cancel()
-	var all sync.WaitGroup
-	for _, id := range ids {
-		if id == s.o.Self {
-			continue
-		}
-		all.Go(func() {
-			if body, err := s.o.Ask(ctx, id, route); err == nil {
-				take(id, body)
-			}
-		})
-	}
-	all.Wait()
-}
