@@ -11,7 +11,7 @@ import (
 // ParseRate parses the throttle of a mirror link or a restore, in bytes per second, such as "50MiB". It returns 0
 // for "none".
 func ParseRate(text string) (int64, error) {
-	rate, ok := ParseAmount(strings.TrimSuffix(text, "/s"))
+	rate, ok := display.ParseAmount(strings.TrimSuffix(text, "/s"))
 	if text == "none" {
 		return 0, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -49,13 +50,13 @@ type dumpedBatch struct {
 }
 
 type dumpedRecord struct {
-	Offset      int64                   `json:"offset"`
-	Timestamp   int64                   `json:"timestamp"`
-	Key         *string                 `json:"key"`
-	KeyBase64   string                  `json:"key_base64,omitempty"`
-	Value       *string                 `json:"value"`
-	ValueBase64 string                  `json:"value_base64,omitempty"`
-	Headers     []command.PrintedHeader `json:"headers,omitempty"`
+	Offset      int64               `json:"offset"`
+	Timestamp   int64               `json:"timestamp"`
+	Key         *string             `json:"key"`
+	KeyBase64   string              `json:"key_base64,omitempty"`
+	Value       *string             `json:"value"`
+	ValueBase64 string              `json:"value_base64,omitempty"`
+	Headers     []recordjson.Header `json:"headers,omitempty"`
 }
 
 // batchMax bounds what is read at once of a file that may be damaged.
@@ -275,15 +276,15 @@ func describeBatch(name string, position int64, b []byte, h record.Header) dumpe
 func (d *dumpedBatch) addRecords(b []byte) {
 	err := record.Iterate(b, batchMax, func(r record.Record) error {
 		p := dumpedRecord{Offset: int64(r.Offset), Timestamp: int64(r.Timestamp)}
-		p.Key, p.KeyBase64 = command.Printable(r.Key)
+		p.Key, p.KeyBase64 = recordjson.Printable(r.Key)
 		if quorum.HoldsSecret(r.Value) {
 			hidden := "(hidden: passwords could be guessed with it)"
 			p.Value = &hidden
 		} else {
-			p.Value, p.ValueBase64 = command.Printable(r.Value)
+			p.Value, p.ValueBase64 = recordjson.Printable(r.Value)
 		}
 		for _, h := range r.Headers {
-			p.Headers = append(p.Headers, command.PrintableHeader(h.Key, h.Value))
+			p.Headers = append(p.Headers, recordjson.HeaderOf(h.Key, h.Value))
 		}
 		d.Records = append(d.Records, p)
 		return nil

@@ -3,7 +3,6 @@ package records
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -14,6 +13,7 @@ import (
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/ops/schemainfo"
 )
 
@@ -150,36 +150,7 @@ func (d *recordDecoder) warnUndecoded(r *kgo.Record, part string, got decode.Res
 // textOf returns what %k or %v prints: the decoded JSON if decoding succeeded, and otherwise the raw bytes.
 func textOf(got decode.Result, raw []byte) []byte {
 	if got.Outcome == decode.Decoded {
-		return escapeC1(got.JSON)
+		return recordjson.EscapeC1(got.JSON)
 	}
 	return raw
-}
-
-// printedDecoding holds the fields that --decode adds to a record's JSON output.
-type printedDecoding struct {
-	KeySchema        *printedSchema  `json:"key_schema,omitempty"`
-	KeyDecoded       json.RawMessage `json:"key_decoded,omitempty"`
-	KeyDecodeError   string          `json:"key_decode_error,omitempty"`
-	ValueSchema      *printedSchema  `json:"value_schema,omitempty"`
-	ValueDecoded     json.RawMessage `json:"value_decoded,omitempty"`
-	ValueDecodeError string          `json:"value_decode_error,omitempty"`
-}
-
-type printedSchema struct {
-	Format decode.Format `json:"format"`
-	ID     uint32        `json:"id,omitempty"`
-	GUID   string        `json:"guid,omitempty"`
-	Name   string        `json:"name,omitempty"`
-}
-
-func printedOf(got decode.Results) printedDecoding {
-	return printedDecoding{KeySchema: schemaOf(got.Key), KeyDecoded: got.Key.JSON, KeyDecodeError: got.Key.Reason(),
-		ValueSchema: schemaOf(got.Value), ValueDecoded: got.Value.JSON, ValueDecodeError: got.Value.Reason()}
-}
-
-func schemaOf(got decode.Result) *printedSchema {
-	if got.Outcome != decode.Decoded || got.Format == decode.Number {
-		return nil
-	}
-	return &printedSchema{Format: got.Format, ID: got.ID.Number, GUID: got.ID.GUID, Name: got.Message}
 }

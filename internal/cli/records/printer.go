@@ -2,10 +2,7 @@ package records
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +10,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/recordjson"
 )
 
 // PrintFlags holds the flags that choose how records are printed.
@@ -79,25 +77,6 @@ func (p *Printer) print(r *kgo.Record, decoded decode.Results) error {
 	return err
 }
 
-// printedRecord is the JSON form of a record.
-type printedRecord struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	Offset      int64  `json:"offset"`
-	LeaderEpoch int32  `json:"leader_epoch"`
-	Timestamp   int64  `json:"timestamp"` // milliseconds since 1970
-	// Delivery is the delivery count, set only in a share group.
-	Delivery    int32                   `json:"delivery_count,omitempty"`
-	Headers     []command.PrintedHeader `json:"headers,omitempty"`
-	Key         *string                 `json:"key,omitempty"`
-	KeyBase64   string                  `json:"key_base64,omitempty"`
-	KeySize     *int                    `json:"key_size,omitempty"`
-	Value       *string                 `json:"value"`
-	ValueBase64 string                  `json:"value_base64,omitempty"`
-	ValueSize   *int                    `json:"value_size,omitempty"`
-	printedDecoding
-}
-
 // printedMeta is the JSON form of a record with --meta-only: sizes instead of the key and value.
 type printedMeta struct {
 	Topic       string `json:"topic"`
@@ -110,8 +89,7 @@ type printedMeta struct {
 }
 
 func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
-	enc := json.NewEncoder(c1Escaper{p.out})
-	enc.SetEscapeHTML(false)
+	enc := recordjson.NewEncoder(p.out)
 	if p.name == command.FormatJSON {
 		enc.SetIndent("", "  ")
 	}
@@ -119,41 +97,7 @@ func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
 		return enc.Encode(printedMeta{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
 			Timestamp: r.Timestamp.UnixMilli(), KeySize: len(r.Key), ValueSize: len(r.Value)})
 	}
-	x := printedRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
-		Timestamp: r.Timestamp.UnixMilli(), Delivery: r.DeliveryCount()}
-	x.Key, x.KeyBase64 = command.Printable(r.Key)
-	x.Value, x.ValueBase64 = command.Printable(r.Value)
-	x.printedDecoding = printedOf(decoded)
-	for _, h := range r.Headers {
-		x.Headers = append(x.Headers, command.PrintableHeader(h.Key, h.Value))
-	}
+	x := recordjson.Of(r, decoded)
+	x.Delivery = r.DeliveryCount()
 	return enc.Encode(x)
-}
-
-// c1Escaper is a writer that escapes C1 control characters in JSON. Each Write must be one whole JSON value.
-type c1Escaper struct{ to *bufio.Writer }
-
-func (e c1Escaper) Write(text []byte) (int, error) {
-	if _, err := e.to.Write(escapeC1(text)); err != nil {
-		return 0, err
-	}
-	return len(text), nil
-}
-
-// escapeC1 escapes the control characters U+0080 to U+009F in JSON text. JSON allows them in strings, but a
-// terminal would interpret them.
-func escapeC1(text []byte) []byte {
-	const lead, last = 0xc2, 0x9f // In UTF-8 these characters are 0xc2 followed by 0x80 to 0x9f.
-	if bytes.IndexByte(text, lead) < 0 {
-		return text
-	}
-	out := make([]byte, 0, len(text))
-	for i, c := range text {
-		if i > 0 && text[i-1] == lead && c <= last {
-			out = fmt.Appendf(out[:len(out)-1], `\u%04x`, c)
-		} else {
-			out = append(out, c)
-		}
-	}
-	return out
 }

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/encode"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
@@ -156,7 +157,7 @@ func (e *recordEncoder) encode(ctx context.Context, in input) error {
 type inputPart struct {
 	data    *[]byte
 	decoded json.RawMessage
-	schema  *printedSchema
+	schema  *recordjson.Schema
 }
 
 // encodePart replaces the key or the value of r by its encoding.
@@ -196,7 +197,7 @@ func (e *recordEncoder) encodePart(ctx context.Context, p *partEncoder, r *kgo.R
 
 // olderEncoder returns an encoder for the schema with which a part was decoded, if that schema is an older version of
 // the part's subject. Otherwise it returns nil. An old record may have a field that the latest version has dropped.
-func (e *recordEncoder) olderEncoder(ctx context.Context, p *partEncoder, from *printedSchema) (*encode.Encoder, error) {
+func (e *recordEncoder) olderEncoder(ctx context.Context, p *partEncoder, from *recordjson.Schema) (*encode.Encoder, error) {
 	if from == nil || from.ID == 0 || from.ID == p.encoder.ID.Number || p.encoder.Subject == "" {
 		return nil, nil
 	}

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/produce"
+	"holdfast/internal/ops/recordjson"
 )
 
 // inputOptions say how bytes become records. They are kept with an unacked file,
@@ -120,7 +121,7 @@ type input struct {
 	where      string // for people: "line 7"
 	from       int32  // the partition that a line of -f jsonl names; -1: none
 	// decoded holds the fields that consume --decode has added to a line of -f jsonl. It is read only for --encode.
-	decoded printedDecoding
+	decoded recordjson.Decoding
 }
 
 // source turns bytes into records and knows where each one begins and ends.

@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/recordjson"
 )
 
 // recordParser makes records of an input.
@@ -57,19 +58,19 @@ type jsonlParser struct {
 	lines          lineReader
 	needsPartition bool
 	readsDecoded   bool
-	decoded        printedDecoding // decoded belongs to the last line that was read, if readsDecoded is true.
+	decoded        recordjson.Decoding // decoded belongs to the last line that was read, if readsDecoded is true.
 }
 
-// writtenRecord is printedRecord, as far as it says what to write. What a line may lack is
+// writtenRecord is recordjson.Record, as far as it says what to write. What a line may lack is
 // a pointer.
 type writtenRecord struct {
-	Partition   json.RawMessage         `json:"partition"` // any value will do where partitions are not kept
-	Timestamp   *int64                  `json:"timestamp"`
-	Headers     []command.PrintedHeader `json:"headers"`
-	Key         *string                 `json:"key"`
-	KeyBase64   string                  `json:"key_base64"`
-	Value       json.RawMessage         `json:"value"` // nil: the line has none; null is a tombstone
-	ValueBase64 string                  `json:"value_base64"`
+	Partition   json.RawMessage     `json:"partition"` // any value will do where partitions are not kept
+	Timestamp   *int64              `json:"timestamp"`
+	Headers     []recordjson.Header `json:"headers"`
+	Key         *string             `json:"key"`
+	KeyBase64   string              `json:"key_base64"`
+	Value       json.RawMessage     `json:"value"` // nil: the line has none; null is a tombstone
+	ValueBase64 string              `json:"value_base64"`
 }
 
 // ReadRecord implements recordParser.
@@ -81,7 +82,7 @@ func (p *jsonlParser) ReadRecord() (*kgo.Record, error) {
 		}
 		if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(command.ByteOrderMark))); len(line) > 0 {
 			r, err := parseWritten(line)
-			if p.decoded = (printedDecoding{}); err == nil && p.readsDecoded {
+			if p.decoded = (recordjson.Decoding{}); err == nil && p.readsDecoded {
 				err = json.Unmarshal(line, &p.decoded)
 			}
 			if err == nil && p.needsPartition && r.Partition < 0 {

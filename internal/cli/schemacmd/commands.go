@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -93,15 +92,4 @@ func subjectOf(args []string) (string, error) {
 		return "", failure.Usagef("%v", err)
 	}
 	return args[0], nil
-}
-
-func parseVersion(text string) (int32, error) {
-	if text == "latest" {
-		return schema.Latest, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n <= 0 {
-		return 0, failure.Usagef("version %q: expected a number from 1, or latest", text)
-	}
-	return int32(n), nil
 }

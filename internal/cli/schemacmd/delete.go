@@ -45,7 +45,7 @@ func (a *app) deleteCommand() *cobra.Command {
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
 	return a.withFlags(cmd, func(args []string) (err error) {
 		if d.Subject, err = subjectOf(args); err == nil && cmd.Flags().Changed("version") {
-			d.number, err = parseVersion(*version)
+			d.number, err = schemainfo.ParseVersion(*version)
 		}
 		if err != nil {
 			return err

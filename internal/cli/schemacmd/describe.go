@@ -34,7 +34,7 @@ func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainf
 	id := cmd.Flags().String("id", "", "the id or the GUID of a schema, in the place of a subject")
 	return a.withFlags(cmd, func(args []string) error {
 		subject, badSubject := subjectOf(args)
-		number, badNumber := parseVersion(*version)
+		number, badNumber := schemainfo.ParseVersion(*version)
 		if err := cmp.Or(badSubject, badNumber); err != nil {
 			return err
 		}

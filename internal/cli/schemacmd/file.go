@@ -17,7 +17,7 @@ func (a *app) readSchema(file, format string, references []string) (v schemainfo
 		return v, err
 	}
 	for _, text := range references {
-		to, err := parseReference(text)
+		to, err := schemainfo.ParseReference(text)
 		if err != nil {
 			return v, err
 		}
@@ -55,17 +55,4 @@ func typeOf(file, format string) (schema.Type, error) {
 		return "", failure.Usagef("--type %q: expected avro, protobuf or json", format)
 	}
 	return "", failure.Usagef("%q does not end with .avsc, .proto or .json: add --type avro, protobuf or json", file)
-}
-
-// parseReference parses NAME=SUBJECT:VERSION. It splits from the right, because the name of a JSON Schema reference
-// may be a URL.
-func parseReference(text string) (to schema.Reference, err error) {
-	colon := strings.LastIndex(text, ":")
-	equals := strings.LastIndex(text[:max(colon, 0)], "=")
-	if equals <= 0 || equals+1 == colon {
-		return to, failure.Usagef("--reference %q: expected NAME=SUBJECT:VERSION, such as money.proto=money:1", text)
-	}
-	to.Name, to.Subject = text[:equals], text[equals+1:colon]
-	to.Version, err = parseVersion(text[colon+1:])
-	return to, err
 }

@@ -3,7 +3,6 @@ package schemacmd
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -38,7 +38,7 @@ func (a *app) compatibilityCommand() *cobra.Command {
 		Example: "  holdfast schema compatibility\n  holdfast schema compatibility orders-value --set FULL_TRANSITIVE"}
 	level := cmd.Flags().String("set", "", "the new level")
 	policy := cmd.Flags().String("policy", "", "STRICT, or LENIENT, which lets an open object of JSON Schema get optional properties")
-	return a.withSetting(cmd, "/config/", func() (schema.Settings, string) {
+	return a.withSetting(cmd, schemainfo.ConfigRoute, func() (schema.Settings, string) {
 		return schema.Settings{Config: schema.Config{Level: enumValue[schema.Level](*level), Policy: enumValue[schema.Policy](*policy)}}, ""
 	})
 }
@@ -48,7 +48,7 @@ func (a *app) modeCommand() *cobra.Command {
 		Example: "  holdfast schema mode\n  holdfast schema mode orders-value --set READONLY"}
 	mode := cmd.Flags().String("set", "", "the new mode")
 	force := cmd.Flags().Bool("force", false, "set IMPORT although there are versions")
-	return a.withSetting(cmd, "/mode/", func() (schema.Settings, string) {
+	return a.withSetting(cmd, schemainfo.ModeRoute, func() (schema.Settings, string) {
 		return schema.Settings{Mode: enumValue[schema.Mode](*mode)}, "?force=" + strconv.FormatBool(*force)
 	})
 }
@@ -78,12 +78,11 @@ func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ sch
 		path := route + url.PathEscape(subject)
 		return a.withCluster(cmd, func(ctx context.Context) (err error) {
 			if isSet {
-				err = a.registry().Do(ctx, http.MethodPut, path+query, next, new(any))
+				err = a.registry().Set(ctx, path+query, next)
 			} else if *reset {
-				err = a.registry().Do(ctx, http.MethodDelete, path, nil, new(any))
+				err = a.registry().Reset(ctx, path)
 			}
-			// An unknown subject is no error for --reset, because there was nothing to remove.
-			if err != nil && (isSet || schema.CodeOf(err) != schema.NoSubject) {
+			if err != nil {
 				return err
 			}
 			return a.showSetting(ctx, subject, path)
@@ -97,12 +96,8 @@ func (a *app) showSetting(ctx context.Context, subject, path string) error {
 		schema.Settings
 		IsInherited bool `json:"inherited"`
 	}{Subject: subject}
-	err := a.registry().Get(ctx, path, &shown.Settings)
-	if code := schema.CodeOf(err); code == schema.NoConfig || code == schema.NoMode {
-		shown.IsInherited = true
-		err = a.registry().Get(ctx, path+"?defaultToGlobal=true", &shown.Settings)
-	}
-	if err != nil {
+	var err error
+	if shown.Settings, shown.IsInherited, err = a.registry().Setting(ctx, path); err != nil {
 		return err
 	}
 	return a.Show(shown, func(p *connect.Page, _ bool) {

@@ -31,12 +31,10 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
-		there, err := accessadmin.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
-		if err != nil {
-			return err
-		}
-		missing := slices.DeleteFunc(slices.Clone(rules), func(r access.Rule) bool { return slices.Contains(there, r) })
+		missing, err := accessadmin.MissingACLs(ctx, a.Client, rules)
 		switch {
+		case err != nil:
+			return err
 		case len(missing) == 0:
 			return a.printACLs(accessadmin.ACLRows(rules, "exists"))
 		case o.dryRun:
@@ -60,7 +58,7 @@ func (a *App) aclRevokeCommand() *cobra.Command {
 			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
-		there, err := accessadmin.FindACLs(ctx, a.Client, filtersFor([]kafka.Principal{rules[0].Principal})...)
+		there, err := accessadmin.FindACLs(ctx, a.Client, accessadmin.FiltersFor([]kafka.Principal{rules[0].Principal})...)
 		if err != nil {
 			return err
 		}
@@ -80,7 +78,7 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 		return list, cobra.ShellCompDirectiveNoFileComp
 	}
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
-		rules, err := o.names.Role(args[0], args[1])
+		rules, err := o.Names.Role(args[0], args[1])
 		if err != nil {
 			return err
 		}
@@ -88,7 +86,7 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 	})
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the ACLs, but change nothing")
-	a.aclNameFlags(cmd, &o.names)
+	a.aclNameFlags(cmd, &o.Names)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

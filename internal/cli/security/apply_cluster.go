@@ -129,18 +129,19 @@ func firstRefusal(batch []*change) error {
 func (x applier) send(ctx context.Context, batch []*change) error {
 	switch first := batch[0]; first.stage {
 	case addDeny, addAllow:
-		return x.alterRules(ctx, batch, createRules)
+		return x.alterRules(ctx, batch, accessadmin.CreateACLs)
 	case removeAllow, removeDeny:
-		return x.alterRules(ctx, batch, deleteRules)
+		return x.alterRules(ctx, batch, accessadmin.DeleteACLs)
 	case setQuota, removeQuota:
 		return alterQuotas(ctx, batch, x.adm.AlterClientQuotas)
 	case removePassword:
-		return NewPassword{User: first.of.name(), has: first.mechanisms}.Set(ctx, x.adm)
+		return accessadmin.NewPassword{User: first.of.name(), Has: first.mechanisms}.Set(ctx, x.adm)
 	default:
 		if err := first.password.save(); err != nil {
 			return err
 		}
-		return NewPassword{first.of.name(), first.password.text, DefaultIterations, first.mechanisms, nil}.Set(ctx, x.adm)
+		return accessadmin.NewPassword{User: first.of.name(), Password: first.password.text, Iterations: accessadmin.DefaultIterations,
+			Want: first.mechanisms}.Set(ctx, x.adm)
 	}
 }
 

@@ -143,7 +143,7 @@ func (s *subject) String() string {
 	if s.group != "" {
 		return string(s.group)
 	}
-	return entityText(entityOf(s.entity))
+	return accessadmin.EntityText(entityOf(s.entity))
 }
 
 func entityOf(e quota.Entity) (parts kadm.ClientQuotaEntity) {
@@ -181,7 +181,7 @@ func (s *subject) setLogin(login desiredLogin) error {
 }
 
 func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
-	value, ok := command.ParseAmount(field.Text)
+	value, ok := display.ParseAmount(field.Text)
 	switch {
 	case !ok:
 		return field.Errorf("%s: expected a number, such as 50 or 10MiB", field.Key)
@@ -272,7 +272,7 @@ func operationsAt(n *command.Node, key string) (list []access.Operation, err err
 		for word := range strings.SplitSeq(value, ",") {
 			op, ok := access.ParseOperation(strings.TrimSpace(word))
 			if !ok || op < access.All {
-				return nil, n.Get(key).Errorf("%s: unknown operation %q; expected %s", key, word, operationsHelp)
+				return nil, n.Get(key).Errorf("%s: unknown operation %q; expected %s", key, word, accessadmin.OperationsHelp)
 			}
 			list = append(list, op)
 		}

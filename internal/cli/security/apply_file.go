@@ -83,7 +83,7 @@ func (s *subject) readLogin(n *command.Node) error {
 	case len(origins) != 1:
 		return n.Errorf("%s: expected one of password_file, password_env and password", s)
 	}
-	mechanisms, err := (&userPassword{mechanisms: names, iterations: DefaultIterations}).parsed()
+	mechanisms, err := (&userPassword{mechanisms: names, iterations: accessadmin.DefaultIterations}).parsed()
 	if err != nil {
 		return n.Get("mechanisms").Errorf("%s", withoutFlags.Replace(err.Error()))
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -60,7 +61,7 @@ func (p fieldPassword) read(from passwordStore, _ bool) (found foundPassword, er
 
 func checked(found foundPassword, err error, at *command.Node) (foundPassword, error) {
 	if err == nil {
-		err = checkPassword(found.text)
+		err = accessadmin.CheckPassword(found.text)
 	}
 	if err != nil {
 		return foundPassword{}, at.Errorf("%v", err)
@@ -80,7 +81,7 @@ func checkFilled(password string) error {
 // file reads a password file without its final line break. It also accepts the encodings and line ends of Windows
 // editors.
 func (s passwordStore) file(name string) (string, error) {
-	text, err := s.app.Streams.ReadText(name, 4*passwordMax)
+	text, err := s.app.Streams.ReadText(name, 4*accessadmin.PasswordMax)
 	if err != nil {
 		return "", fmt.Errorf("read the password: %w", err)
 	}

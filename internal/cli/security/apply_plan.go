@@ -197,5 +197,5 @@ func (p *planner) planLogin(s *subject) error {
 }
 
 func passwordText(mechanisms []kadm.ScramMechanism) string {
-	return "password for " + strings.Join(mechanismNames(mechanisms), " and ")
+	return "password for " + strings.Join(accessadmin.MechanismNames(mechanisms), " and ")
 }

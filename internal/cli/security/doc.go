@@ -17,6 +17,5 @@
 //	apply_cluster.go   user apply: the requests to the cluster
 //	quota.go           quota list, set and delete
 //	user.go            user create, list, alter and delete
-//	credentials.go     changing SCRAM credentials in requests that Kafka accepts too
 //	user_password.go   reading, prompting for and generating passwords
 package security

@@ -2,14 +2,12 @@ package security
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/accessadmin"
@@ -105,7 +103,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			var ops []kadm.AlterClientQuotaOp
 			for _, word := range args {
 				key, text, _ := strings.Cut(word, "=")
-				value, ok := command.ParseAmount(text)
+				value, ok := display.ParseAmount(text)
 				if !ok {
 					return failure.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", display.Clean(word))
 				}
@@ -119,36 +117,17 @@ func (a *App) quotaSetCommand() *cobra.Command {
 }
 
 func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {
-	answers, err := adm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: e, Ops: ops}})
-	if err != nil {
+	if err := accessadmin.AlterQuota(ctx, adm.AlterClientQuotas, e, ops...); err != nil {
 		return err
-	}
-	for _, r := range answers {
-		if r.Err != nil {
-			return errors.New(display.Detailed(r.Err, r.ErrMessage))
-		}
 	}
 	for _, op := range ops {
 		if op.Remove {
-			a.Talk("%s of %s: removed on %s", op.Key, entityText(e), a.Target)
+			a.Talk("%s of %s: removed on %s", op.Key, accessadmin.EntityText(e), a.Target)
 		} else {
-			a.Talk("%s of %s: %s on %s", op.Key, entityText(e), accessadmin.AmountText(op.Key, op.Value), a.Target)
+			a.Talk("%s of %s: %s on %s", op.Key, accessadmin.EntityText(e), accessadmin.AmountText(op.Key, op.Value), a.Target)
 		}
 	}
 	return nil
-}
-
-// entityText describes a quota entity, such as "user ann with each client-id".
-func entityText(e kadm.ClientQuotaEntity) string {
-	var parts []string
-	for _, c := range e {
-		if c.Name == nil {
-			parts = append(parts, "each "+c.Type)
-		} else {
-			parts = append(parts, c.Type+" "+display.Clean(*c.Name))
-		}
-	}
-	return strings.Join(parts, " with ")
 }
 
 func (a *App) quotaDeleteCommand() *cobra.Command {
@@ -170,15 +149,13 @@ func (a *App) quotaDeleteCommand() *cobra.Command {
 }
 
 func (a *App) deleteQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, keys []string) error {
-	all, err := adm.DescribeClientQuotas(ctx, true, matchOf(e))
+	values, err := accessadmin.QuotasOf(ctx, adm, e)
 	if err != nil {
 		return err
 	}
 	var there []string
-	for _, q := range all {
-		for _, v := range q.Values {
-			there = append(there, v.Key)
-		}
+	for _, v := range values {
+		there = append(there, v.Key)
 	}
 	if len(keys) == 0 {
 		keys = there
@@ -186,26 +163,16 @@ func (a *App) deleteQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQu
 	var ops []kadm.AlterClientQuotaOp
 	for _, key := range keys {
 		if !slices.Contains(there, key) {
-			return failure.WithFix(fmt.Errorf("there is no %s of %s", display.Clean(key), entityText(e)), "`holdfast quota list` shows what exists.")
+			return failure.WithFix(fmt.Errorf("there is no %s of %s", display.Clean(key), accessadmin.EntityText(e)),
+				"`holdfast quota list` shows what exists.")
 		}
 		ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
 	}
 	if len(ops) == 0 {
-		return failure.WithFix(fmt.Errorf("there is no quota for %s", entityText(e)), "`holdfast quota list` shows what exists.")
+		return failure.WithFix(fmt.Errorf("there is no quota for %s", accessadmin.EntityText(e)),
+			"`holdfast quota list` shows what exists.")
 	}
 	return a.alterQuota(ctx, adm, e, ops)
-}
-
-// matchOf converts a quota entity to the DescribeClientQuotas filter that matches it.
-func matchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent) {
-	for _, c := range e {
-		match := kmsg.QuotasMatchTypeExact
-		if c.Name == nil {
-			match = kmsg.QuotasMatchTypeDefault
-		}
-		list = append(list, kadm.DescribeClientQuotaComponent{Type: c.Type, MatchName: c.Name, MatchType: match})
-	}
-	return list
 }
 
 // listedQuota is one entry of `quota list` in JSON: an entity, in which null stands for a default, and its quota
@@ -238,7 +205,7 @@ func (a *App) quotaListCommand() *cobra.Command {
 }
 
 func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity) error {
-	all, err := adm.DescribeClientQuotas(ctx, false, matchOf(e))
+	all, err := adm.DescribeClientQuotas(ctx, false, accessadmin.MatchOf(e))
 	if err != nil {
 		return err
 	}

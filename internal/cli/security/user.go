@@ -2,17 +2,14 @@ package security
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -40,10 +37,6 @@ type userResult struct {
 	Cluster  string `json:"cluster,omitempty"`
 }
 
-// DefaultIterations is the default number of SCRAM iterations, twice the minimum that Kafka accepts. More
-// iterations make a password harder to guess.
-const DefaultIterations = 8192
-
 // userPassword holds the flags that give a user's password source, SCRAM mechanisms and iterations.
 type userPassword struct {
 	source     PasswordSource
@@ -54,7 +47,7 @@ type userPassword struct {
 func (o *userPassword) flags(a *App, cmd *cobra.Command, mechanisms string) {
 	o.source.flags(cmd)
 	cmd.Flags().StringSliceVar(&o.mechanisms, "mechanism", nil, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated (default "+mechanisms+")")
-	cmd.Flags().Int32Var(&o.iterations, "iterations", DefaultIterations,
+	cmd.Flags().Int32Var(&o.iterations, "iterations", accessadmin.DefaultIterations,
 		"rounds of hashing, 4096 to 16384; more make the password harder to guess")
 	names := []string{kadm.ScramSha256.String(), kadm.ScramSha512.String()}
 	a.CompleteFlag(cmd, "mechanism", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
@@ -79,64 +72,6 @@ func (o *userPassword) parsed() (list []kadm.ScramMechanism, err error) {
 	return slices.Compact(list), nil
 }
 
-// NewPassword is a change to a user's SCRAM credentials.
-type NewPassword struct {
-	User, Password string
-	Iterations     int32
-	// Want lists the mechanisms to set the password for, and `has` those for which the user has a password now.
-	Want, has []kadm.ScramMechanism
-}
-
-// Set stores the password for the mechanisms in Want and deletes the user's other credentials, so that the old
-// password stops working. The error includes the broker's message.
-func (p NewPassword) Set(ctx context.Context, adm *kadm.Client) error {
-	var upsert []kadm.UpsertSCRAM
-	for _, m := range p.Want {
-		upsert = append(upsert, kadm.UpsertSCRAM{User: p.User, Mechanism: m, Iterations: p.Iterations, Password: p.Password})
-	}
-	var del []kadm.DeleteSCRAM
-	for _, m := range p.has {
-		if !slices.Contains(p.Want, m) {
-			del = append(del, kadm.DeleteSCRAM{User: p.User, Mechanism: m})
-		}
-	}
-	answers, err := alterCredentials(ctx, adm, del, upsert)
-	if err != nil {
-		return err
-	}
-	for _, r := range answers {
-		if r.Err != nil {
-			return fmt.Errorf("user %s: %w", display.Clean(p.User), &ops.BrokerError{Err: r.Err, Message: r.ErrMessage})
-		}
-	}
-	return nil
-}
-
-// mechanismsOf returns the SCRAM mechanisms for which a user has a password. An empty list means that the user does
-// not exist.
-func mechanismsOf(ctx context.Context, adm *kadm.Client, user string) (list []kadm.ScramMechanism, err error) {
-	all, err := adm.DescribeUserSCRAMs(ctx, user)
-	if err != nil {
-		return nil, err
-	}
-	u := all[user]
-	if u.Err != nil && !errors.Is(u.Err, kerr.ResourceNotFound) {
-		return nil, &ops.BrokerError{Err: u.Err, Message: u.ErrMessage}
-	}
-	for _, c := range u.CredInfos {
-		list = append(list, c.Mechanism)
-	}
-	slices.Sort(list)
-	return list, nil
-}
-
-func mechanismNames(list []kadm.ScramMechanism) (names []string) {
-	for _, m := range list {
-		names = append(names, m.String())
-	}
-	return names
-}
-
 func (a *App) userCreateCommand() *cobra.Command {
 	var o userPassword
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.ArgRange(1, 1),
@@ -151,14 +86,14 @@ func (a *App) userCreateCommand() *cobra.Command {
 				return err
 			}
 			if len(want) == 0 {
-				want = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+				want = accessadmin.DefaultMechanisms()
 			}
 			password, drawn, err := a.Password(o.source)
 			if err != nil {
 				return err
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				has, err := mechanismsOf(ctx, adm, args[0])
+				has, err := accessadmin.MechanismsOf(ctx, adm, args[0])
 				if err != nil {
 					return err
 				}
@@ -166,10 +101,12 @@ func (a *App) userCreateCommand() *cobra.Command {
 					return failure.WithFix(fmt.Errorf("user %s exists", display.Clean(args[0])),
 						"`%s` changes the password.", shell.Holdfast("user alter", args[0]))
 				}
-				if err := (NewPassword{args[0], password, o.iterations, want, nil}).Set(ctx, adm); err != nil {
+				change := accessadmin.NewPassword{User: args[0], Password: password, Iterations: o.iterations, Want: want}
+				if err := change.Set(ctx, adm); err != nil {
 					return err
 				}
-				return a.userDone(userResult{User: args[0], Result: "created", Mechanisms: mechanismNames(want), Password: drawn})
+				return a.userDone(userResult{User: args[0], Result: "created", Mechanisms: accessadmin.MechanismNames(want),
+					Password: drawn})
 			})
 		})}
 	o.flags(a, cmd, "both")
@@ -217,7 +154,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 				return err
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				has, err := mechanismsOf(ctx, adm, args[0])
+				has, err := accessadmin.MechanismsOf(ctx, adm, args[0])
 				if err != nil {
 					return err
 				}
@@ -227,10 +164,12 @@ func (a *App) userAlterCommand() *cobra.Command {
 				if len(want) == 0 {
 					want = has
 				}
-				if err := (NewPassword{args[0], password, o.iterations, want, has}).Set(ctx, adm); err != nil {
+				change := accessadmin.NewPassword{User: args[0], Password: password, Iterations: o.iterations, Want: want, Has: has}
+				if err := change.Set(ctx, adm); err != nil {
 					return err
 				}
-				return a.userDone(userResult{User: args[0], Result: "altered", Mechanisms: mechanismNames(want), Password: drawn})
+				return a.userDone(userResult{User: args[0], Result: "altered", Mechanisms: accessadmin.MechanismNames(want),
+					Password: drawn})
 			})
 		})}
 	o.flags(a, cmd, "those that the user has")
@@ -261,7 +200,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	var list []userResult
 	var del []kadm.DeleteSCRAM
 	for _, name := range names {
-		has, err := mechanismsOf(ctx, adm, name)
+		has, err := accessadmin.MechanismsOf(ctx, adm, name)
 		if err != nil {
 			return err
 		}
@@ -271,7 +210,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		for _, m := range has {
 			del = append(del, kadm.DeleteSCRAM{User: name, Mechanism: m})
 		}
-		list = append(list, userResult{User: name, Result: "would-delete", Mechanisms: mechanismNames(has)})
+		list = append(list, userResult{User: name, Result: "would-delete", Mechanisms: accessadmin.MechanismNames(has)})
 	}
 	if dryRun {
 		return a.userResults(list)
@@ -281,7 +220,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	if err := a.Confirm(yes, question); err != nil {
 		return err
 	}
-	answers, err := alterCredentials(ctx, adm, del, nil)
+	answers, err := accessadmin.AlterCredentials(ctx, adm, del, nil)
 	if err != nil {
 		return err
 	}
@@ -299,11 +238,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 // warnOfRules warns if ACLs remain for the deleted users, because a future user with the same name would get the
 // same permissions.
 func (a *App) warnOfRules(ctx context.Context, names []string) {
-	var who []kafka.Principal
-	for _, name := range names {
-		who = append(who, accessadmin.UserPrincipal(name))
-	}
-	rules, err := accessadmin.FindACLs(ctx, a.Client, filtersFor(who)...)
+	rules, err := accessadmin.ACLsOfUsers(ctx, a.Client, names...)
 	if err != nil || len(rules) == 0 {
 		return // Stay silent on an error, because the caller may not be allowed to list ACLs.
 	}

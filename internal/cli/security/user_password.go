@@ -7,19 +7,15 @@ import (
 	"io"
 	"os"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 )
-
-// passwordMax is the maximum length of a password in bytes.
-const passwordMax = 1024
 
 // PasswordSource says where to read a password: a file, stdin or a prompt. The zero value means that one is
 // generated. A password is never an argument, because every user of the machine can read a process's arguments.
@@ -55,33 +51,17 @@ func (a *App) Password(s PasswordSource) (password, generated string, err error)
 		return generated, generated, nil
 	}
 	if err == nil {
-		err = checkPassword(password)
+		err = accessadmin.CheckPassword(password)
 	}
 	return password, "", err
 }
 
 func (a *App) readPassword(name string) (string, error) {
-	b, err := a.Streams.ReadInput(name, passwordMax+3)
+	b, err := a.Streams.ReadInput(name, accessadmin.PasswordMax+3)
 	if err != nil {
 		return "", fmt.Errorf("read the password: %w", err)
 	}
 	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
-}
-
-// checkPassword rejects passwords that clients could not send exactly as entered here. The error never shows the
-// password.
-func checkPassword(password string) error {
-	switch {
-	case password == "":
-		return errors.New("the password is empty")
-	case len(password) > passwordMax:
-		return fmt.Errorf("the password has more than %d bytes", passwordMax)
-	case !utf8.ValidString(password):
-		return errors.New("the password is not valid UTF-8 text")
-	case strings.ContainsFunc(password, unicode.IsControl):
-		return errors.New("the password contains a line break or another control character: clients cannot send it")
-	}
-	return nil
 }
 
 // typedPassword prompts twice for a password on the terminal, without echo. Ctrl-C and Ctrl-D cancel it.

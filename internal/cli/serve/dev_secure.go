@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli/security"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -159,8 +160,8 @@ func (d *devCluster) enforce(ctx context.Context) error {
 	}
 	defer adm.Close()
 	for user, password := range s.passwords {
-		p := security.NewPassword{User: user, Password: password, Iterations: security.DefaultIterations,
-			Want: []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}}
+		p := accessadmin.NewPassword{User: user, Password: password, Iterations: accessadmin.DefaultIterations,
+			Want: accessadmin.DefaultMechanisms()}
 		if err := p.Set(ctx, adm); err != nil {
 			return err
 		}

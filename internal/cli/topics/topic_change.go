@@ -3,7 +3,6 @@ package topics
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -12,14 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/protocol/kafka"
 )
 
 type TopicAlter struct {
@@ -288,18 +285,6 @@ type topicTrim struct {
 	force      bool
 }
 
-// list asks for offsets. Partitions that -p leaves out need no leader: a trim has to make room while brokers are down.
-func (o topicTrim) list(ctx context.Context, ask func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (
-	kadm.ListedOffsets, error) {
-	listed, err := ask(ctx, topic)
-	isMissing := func(p int32) bool { x, ok := listed.Lookup(topic, p); return !ok || x.Err != nil }
-	_, partly := errors.AsType[*kadm.ShardErrors](err)
-	if partly && len(o.partitions) > 0 && !slices.ContainsFunc(o.partitions, isMissing) {
-		return listed, nil
-	}
-	return listed, err
-}
-
 func (a *App) topicTrimCommand() *cobra.Command {
 	var o topicTrim
 	cmd := &cobra.Command{Use: "trim NAME", Aliases: []string{"trim-prefix"}, Short: "Delete the oldest records of a topic permanently",
@@ -322,56 +307,58 @@ func (a *App) topicTrimCommand() *cobra.Command {
 	return cmd
 }
 
+// trimRequest converts the flags to a request for the topic.
+func (a *App) trimRequest(topic string, o topicTrim) (plan.TrimRequest, error) {
+	q := plan.TrimRequest{Topic: topic, Partitions: o.partitions}
+	switch {
+	case o.to == "end":
+	case strings.HasPrefix(o.to, "@"):
+		at, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
+		if err != nil {
+			return q, failure.Usagef("-o %s: %v", o.to, err)
+		}
+		a.Talk("the first record to keep is the first at or after %s", at.Date())
+		q.Time = new(at.Time())
+	default:
+		n, err := strconv.ParseUint(o.to, 10, 63)
+		if err != nil {
+			return q, failure.Usagef("-o %s: expected an offset, end or @TIME", o.to)
+		}
+		q.Offset = new(int64(n))
+	}
+	return q, nil
+}
+
 func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) error {
-	starts, err := o.list(ctx, adm.ListStartOffsets, topic)
+	q, err := a.trimRequest(topic, o)
 	if err != nil {
 		return err
 	}
-	targets, err := a.trimTargets(ctx, adm, topic, o)
+	t, err := plan.TrimTopic(ctx, adm, q)
 	if err != nil {
 		return err
 	}
-	settings, _ := plan.SettingsOf(ctx, adm, topic) // only for words: the broker decides
-	var plan []topicResult
-	if settings[topic].Values["cleanup.policy"] == "compact" {
-		why := trimNeedsDelete
-		if kafka.IsInternalTopic(topic) {
-			why = "the brokers keep their own state there, and compaction removes what is outdated"
+	var list []topicResult
+	for _, s := range t.Steps {
+		if s.StopsAtTransaction {
+			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)", s.Partition, s.Target)
 		}
-		return fmt.Errorf("%s cannot be trimmed: %s", display.Clean(topic), why)
+		r := topicResult{Topic: topic, Partition: &s.Partition, Result: "would-trim",
+			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", s.Start, s.Target, about(t.AtMost), s.Records())}
+		if s.Records() == 0 {
+			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("already starts at %d", s.Start)
+		}
+		list = append(list, r)
 	}
-	offsets, about := kadm.Offsets{}, about(settings[topic].IsCompacted())
-	var lost int64
-	from, to := map[int32]int64{}, map[int32]int64{}
-	for _, t := range targets {
-		start, ok := starts.Lookup(topic, t.Partition)
-		if err := display.CmpOr(t.Err, start.Err); err != nil {
-			return position.InPartition(topic, t.Partition, err)
-		}
-		if !ok || t.Offset <= start.Offset {
-			plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "nothing-to-do", Detail: fmt.Sprintf("already starts at %d", start.Offset)})
-			if ok && t.Offset > 0 { // an earlier trim may have reached only the leader
-				offsets.AddOffset(topic, t.Partition, t.Offset, -1)
-			}
-			continue
-		}
-		lost += t.Offset - start.Offset
-		from[t.Partition], to[t.Partition] = start.Offset, t.Offset
-		offsets.AddOffset(topic, t.Partition, t.Offset, -1)
-		plan = append(plan, topicResult{Topic: topic, Partition: &t.Partition, Result: "would-trim",
-			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", start.Offset, t.Offset, about, t.Offset-start.Offset)})
+	if err := a.allowUnreadTrim(t, o); err != nil {
+		return err
 	}
-	waiting := settings[topic].Waiting()
-	if lost > 0 {
-		if err := a.allowUnreadTrim(topic, waiting, waiting.ImpactOfTrim(ctx, adm, topic, from, to), o); err != nil {
-			return err
-		}
-	}
+	offsets := t.Offsets()
 	if o.dryRun || len(offsets) == 0 {
-		return a.resultsHere(plan, nil)
+		return a.resultsHere(list, nil)
 	}
-	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about, lost, topic, a.Target)
-	if err := a.Confirm(o.yes || lost == 0, question); err != nil {
+	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about(t.AtMost), t.Records, topic, a.Target)
+	if err := a.Confirm(o.yes || t.Records == 0, question); err != nil {
 		return err
 	}
 	resp, err := a.deleteRecords(ctx, adm, topic, offsets, o.force)
@@ -379,16 +366,16 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		return err
 	}
 	var firstErr error
-	for i, r := range plan {
+	for i, r := range list {
 		switch done := resp[topic][*r.Partition]; {
 		case done.Err != nil:
-			plan[i], firstErr = failed(topic, done.Err, whyNotTrimmed(done.Err, waiting.Groups)), display.CmpOr(firstErr, done.Err)
-			plan[i].Partition = r.Partition
+			list[i], firstErr = failed(topic, done.Err, plan.WhyNotTrimmed(done.Err, t.Waiting.Groups)), display.CmpOr(firstErr, done.Err)
+			list[i].Partition = r.Partition
 		case r.Result == "would-trim":
-			plan[i].Result, plan[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
+			list[i].Result, list[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
 		}
 	}
-	return a.resultsHere(plan, firstErr)
+	return a.resultsHere(list, firstErr)
 }
 
 const topicTrimLong = `Delete every record before an offset, permanently (DeleteRecords).
@@ -402,90 +389,3 @@ there. A transaction that has ended may be cut in two, and readers then get its 
 
 A trim never deletes records that a group in the topic's retention.groups has not committed. --force
 does, and works while the group's coordinator or the controller is down.`
-
-const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
-
-// whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
-func whyNotTrimmed(err error, named []string) string {
-	switch {
-	case errors.Is(err, kerr.PolicyViolation) && len(named) > 0:
-		return "the records wait for " + groupsText(named) + " (retention.groups). " + trimPastGroups
-	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
-		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
-	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		return "the leader cannot ask how far the groups of retention.groups have read, or whether there are any, because their " +
-			"coordinator or the controller does not answer. Trim again later, or add --force to delete the records read or not"
-	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
-		return "the leader has deleted the records, but a replica that may lead next still has them; " +
-			"trim again when the replicas are in sync"
-	case errors.Is(err, kerr.RequestTimedOut):
-		return "some replicas may have deleted the records, and others not; trim again"
-	}
-	return ""
-}
-
-// trimTargets finds the first offset that stays, by partition.
-func (a *App) trimTargets(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) ([]kadm.ListedOffset, error) {
-	ends, err := o.list(ctx, adm.ListEndOffsets, topic)
-	if err != nil {
-		return nil, err
-	}
-	if len(ends[topic]) == 0 {
-		return nil, fmt.Errorf("no partition of topic %s answers", topic)
-	}
-	listed := ends
-	fixed := int64(-1)
-	switch {
-	case o.to == "end":
-	case strings.HasPrefix(o.to, "@"):
-		at, err := position.ParseTarget(o.to, a.Streams.Clock.Now())
-		if err != nil {
-			return nil, failure.Usagef("-o %s: %v", o.to, err)
-		}
-		a.Talk("the first record to keep is the first at or after %s", at.Date())
-		after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-			return adm.ListOffsetsAfterMilli(ctx, at.Time().UnixMilli(), topics...)
-		}
-		if listed, err = o.list(ctx, after, topic); err != nil {
-			return nil, err
-		}
-	default:
-		n, err := strconv.ParseUint(o.to, 10, 63)
-		if err != nil {
-			return nil, failure.Usagef("-o %s: expected an offset, end or @TIME", o.to)
-		}
-		fixed = int64(n)
-	}
-	stable, err := o.list(ctx, adm.ListCommittedOffsets, topic)
-	if err != nil {
-		return nil, err
-	}
-	var targets []kadm.ListedOffset
-	for _, t := range listed.Offsets().Sorted() {
-		if len(o.partitions) > 0 && !slices.Contains(o.partitions, t.Partition) {
-			continue
-		}
-		target := kadm.ListedOffset{Topic: topic, Partition: t.Partition, Offset: t.At}
-		if fixed >= 0 {
-			target.Offset = fixed
-		}
-		end, _ := ends.Lookup(topic, t.Partition)
-		if target.Err = end.Err; target.Err == nil && target.Offset > end.Offset {
-			return nil, failure.Usagef("-o %s: partition %d ends at offset %d", o.to, t.Partition, end.Offset)
-		}
-		if open, ok := stable.Lookup(topic, t.Partition); ok && open.Err == nil && open.Offset < target.Offset && target.Err == nil {
-			if fixed >= 0 {
-				return nil, failure.WithFix(fmt.Errorf("-o %s: an open transaction begins at offset %d of partition %d",
-					o.to, open.Offset, t.Partition), "Nothing was deleted. Trim up to there, or wait; `holdfast txn list` names it.")
-			}
-			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)",
-				t.Partition, open.Offset)
-			target.Offset = open.Offset
-		}
-		targets = append(targets, target)
-	}
-	if len(targets) == 0 {
-		return nil, failure.Usagef("-p: topic %s has %d partitions", topic, len(ends[topic]))
-	}
-	return targets, nil
-}

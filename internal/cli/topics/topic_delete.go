@@ -161,10 +161,10 @@ func deletionPlan(deletions []plan.TopicDeletion) (list []topicResult, total int
 			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
 		}
 		if len(d.Named) > 0 {
-			detail += "; also those that wait for " + groupsText(d.Named)
+			detail += "; also those that wait for " + plan.GroupsText(d.Named)
 		}
 		if len(d.LettersOf) > 0 {
-			detail += "; it is the dead letter topic of " + groupsText(d.LettersOf) + ", whose failed jobs will stay unfinished"
+			detail += "; it is the dead letter topic of " + plan.GroupsText(d.LettersOf) + ", whose failed jobs will stay unfinished"
 		}
 		if d.DeadLetterErr != nil {
 			detail += fmt.Sprintf("; not all groups that write dead letters to it are known (%v)", d.DeadLetterErr)

@@ -55,13 +55,14 @@ func unreadCount(u plan.Unread) string {
 func limitText(l plan.Limit, w plan.RetentionWait) string {
 	deleted := "are permanently deleted, whether groups have read them or not"
 	if len(w.Groups) > 0 {
-		deleted = "are permanently deleted, except those that wait for " + groupsText(w.Groups)
+		deleted = "are permanently deleted, except those that wait for " + plan.GroupsText(w.Groups)
 	}
 	switch l.Key {
 	case config.GroupsKey:
-		return fmt.Sprintf("%s: records and tombstones no longer wait for %s", l.Key, groupsText(l.Groups))
+		return fmt.Sprintf("%s: records and tombstones no longer wait for %s", l.Key, plan.GroupsText(l.Groups))
 	case config.GroupsMaxKey:
-		return fmt.Sprintf("%s=%d: records older than %s no longer wait for %s", l.Key, l.Age.Milliseconds(), l.Age, groupsText(l.Groups))
+		return fmt.Sprintf("%s=%d: records older than %s no longer wait for %s", l.Key, l.Age.Milliseconds(), l.Age,
+			plan.GroupsText(l.Groups))
 	case plan.AgeKey:
 		return fmt.Sprintf("retention.ms=%d: records older than %s %s", l.Age.Milliseconds(), l.Age, deleted)
 	case plan.SizeKey:

@@ -3,7 +3,6 @@ package topics
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -11,14 +10,6 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
 )
-
-// groupsText formats group ids as "group a" or "groups a, b".
-func groupsText(names []string) string {
-	if len(names) == 1 {
-		return "group " + display.Clean(names[0])
-	}
-	return "groups " + display.Clean(strings.Join(names, ", "))
-}
 
 // warnMissingGroups warns about groups that are being added to a topic's retention.groups but do not exist. A
 // typing error there would hold back retention for months.
@@ -44,7 +35,7 @@ func (t DescribedTopic) waitingLine() string {
 	if w.Ends {
 		limit = "until records are " + durationText(w.Max.Milliseconds()) + " old"
 	}
-	return fmt.Sprintf("Retention waits for: %s  (%s)\n", groupsText(w.Groups), limit)
+	return fmt.Sprintf("Retention waits for: %s  (%s)\n", plan.GroupsText(w.Groups), limit)
 }
 
 // seeksText introduces the `group seek` commands that `topic recover` suggests, and explains why they are needed.

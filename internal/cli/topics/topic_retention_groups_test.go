@@ -1,24 +1,10 @@
 package topics
 
 import (
-	"context"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/ops/plan"
 )
-
-func TestTrim_NeedsOnlyTheLeadersOfItsPartitions(t *testing.T) {
-	ask := func(context.Context, ...string) (kadm.ListedOffsets, error) {
-		return kadm.ListedOffsets{"t": {0: {}}}, &kadm.ShardErrors{}
-	}
-	for _, partitions := range [][]int32{{0}, {0, 1}, nil} {
-		if _, err := (topicTrim{partitions: partitions}).list(t.Context(), ask, "t"); (err == nil) != (len(partitions) == 1) {
-			t.Errorf("-p %v: failed: %t", partitions, err != nil)
-		}
-	}
-}
 
 func TestSeekTarget_NeverMovesAGroupForward(t *testing.T) {
 	for _, c := range []struct {

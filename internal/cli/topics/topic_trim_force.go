@@ -17,8 +17,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const trimPastGroups = "Let the consumers catch up, trim less, or add --force to delete the records unread."
-
 // unreadText describes the records that a trim would delete before the groups in retention.groups have committed
 // them. It returns "" if there are none.
 func unreadText(x plan.TrimImpact) string {
@@ -27,7 +25,7 @@ func unreadText(x plan.TrimImpact) string {
 		parts = append(parts, fmt.Sprintf("group %s has not committed about %d of these records", display.Clean(u.Group), u.Records))
 	}
 	if len(x.Unasked) > 0 {
-		parts = append(parts, fmt.Sprintf("%s may not have read them (%v)", groupsText(x.Unasked), x.Unknown))
+		parts = append(parts, fmt.Sprintf("%s may not have read them (%v)", plan.GroupsText(x.Unasked), x.Unknown))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -35,19 +33,19 @@ func unreadText(x plan.TrimImpact) string {
 // allowUnreadTrim fails, before any partition is trimmed, if the brokers would refuse part of the trim because
 // groups in retention.groups have not read the records. It only warns with --force or --dry-run, or if it is
 // uncertain whether the brokers would refuse.
-func (a *App) allowUnreadTrim(topic string, w plan.RetentionWait, x plan.TrimImpact, o topicTrim) error {
-	text := unreadText(x)
+func (a *App) allowUnreadTrim(t plan.Trim, o topicTrim) error {
+	text := unreadText(t.Impact)
 	if text == "" {
 		return nil
 	}
-	text = fmt.Sprintf("%s keeps records until they are read (retention.groups): %s", display.Clean(topic), text)
+	text = fmt.Sprintf("%s keeps records until they are read (retention.groups): %s", display.Clean(t.Topic), text)
 	switch {
 	case o.force:
 		a.Talk("warning: %s. With --force they are deleted all the same", text)
-	case o.dryRun || w.Ends || len(x.Unread) == 0:
+	case o.dryRun || !t.IsRefused():
 		a.Talk("warning: %s. Without --force, the brokers refuse to delete what waits for a group", text)
 	default:
-		return failure.WithFix(fmt.Errorf("cannot trim: %s", text), "Nothing was deleted. %s", trimPastGroups)
+		return failure.WithFix(fmt.Errorf("cannot trim: %s", text), "Nothing was deleted. %s", plan.TrimPastGroups)
 	}
 	return nil
 }

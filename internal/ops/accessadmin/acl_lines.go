@@ -2,10 +2,11 @@ package accessadmin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // ACLFilter selects ACLs by user and resource names, written as for `acl list`. The zero value selects all ACLs.
@@ -21,6 +22,8 @@ type ACLLine struct {
 	Host       string
 	// Idle, if not empty, explains why these ACLs can never match a request.
 	Idle string
+	// First is the first ACL of the line. The others differ from it only in their operation.
+	First access.Rule
 }
 
 // ACLLines returns the ACLs that match a filter, merged into lines and sorted by user.
@@ -37,15 +40,20 @@ func ACLLines(ctx context.Context, cl *kgo.Client, c ACLFilter) (lines []ACLLine
 	if err != nil {
 		return nil, err
 	}
-	rows, idle := ACLRows(rules, ""), map[ACLRow]string{}
-	for i, r := range rows {
+	return LinesOf(rules), nil
+}
+
+// LinesOf merges the ACLs that differ only in their operation into lines.
+func LinesOf(rules []access.Rule) (lines []ACLLine) {
+	rows, first := ACLRows(rules, ""), map[ACLRow]access.Rule{}
+	for i, r := range slices.Backward(rows) {
 		r.Operation = ""
-		idle[r] = rules[i].WhyUnmatchable()
+		first[r] = rules[i]
 	}
 	joined, operations := JoinRows(rows)
 	for _, r := range joined {
-		lines = append(lines, ACLLine{User: ShownName(kafka.Principal(r.Principal)), Denies: r.Permission == "deny",
-			Operations: operations[r], Resource: r.Resource, Name: r.Shown, Host: r.Host, Idle: idle[r]})
+		lines = append(lines, ACLLine{User: ShownName(first[r].Principal), Denies: r.Permission == "deny",
+			Operations: operations[r], Resource: r.Resource, Name: r.Shown, Host: r.Host, Idle: first[r].WhyUnmatchable(), First: first[r]})
 	}
-	return lines, nil
+	return lines
 }

@@ -1,4 +1,3 @@
-// Package accessadmin reads a cluster's ACLs and quotas, and reports which requests would be denied if ACLs were
-// enforced. The CLI's ACL and quota commands and the console's user pages call it. It changes nothing in the
-// cluster.
+// Package accessadmin reads and changes a cluster's users, ACLs and quotas, and reports which requests would be denied
+// if ACLs were enforced. The CLI's user, ACL and quota commands and the console's user pages call it.
 package accessadmin

@@ -1,10 +1,14 @@
 package accessadmin
 
 import (
+	"context"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/security/quota"
 )
@@ -19,7 +23,10 @@ func AmountText(key string, v float64) string {
 
 // QuotaLine is one quota value formatted for display. User, ClientID and Address are each a name, "(default)", or
 // empty.
-type QuotaLine struct{ User, ClientID, Address, Quota, Value string }
+type QuotaLine struct {
+	User, ClientID, Address, Quota, Value string
+	Entity                                kadm.ClientQuotaEntity
+}
 
 // QuotaLines returns one line for each value of each quota entity.
 func QuotaLines(all kadm.DescribedClientQuotas) (lines []QuotaLine) {
@@ -32,9 +39,60 @@ func QuotaLines(all kadm.DescribedClientQuotas) (lines []QuotaLine) {
 			}
 		}
 		for _, v := range q.Values {
-			lines = append(lines,
-				QuotaLine{names[quota.TypeUser], names[quota.TypeClientID], names[quota.TypeIP], v.Key, AmountText(v.Key, v.Value)})
+			lines = append(lines, QuotaLine{User: names[quota.TypeUser], ClientID: names[quota.TypeClientID], Address: names[quota.TypeIP],
+				Quota: v.Key, Value: AmountText(v.Key, v.Value), Entity: q.Entity})
 		}
 	}
 	return lines
+}
+
+// EntityText describes a quota entity, such as "user ann with each client-id".
+func EntityText(e kadm.ClientQuotaEntity) string {
+	var parts []string
+	for _, c := range e {
+		if c.Name == nil {
+			parts = append(parts, "each "+c.Type)
+		} else {
+			parts = append(parts, c.Type+" "+display.Clean(*c.Name))
+		}
+	}
+	return strings.Join(parts, " with ")
+}
+
+// MatchOf converts a quota entity to the DescribeClientQuotas filter that matches it.
+func MatchOf(e kadm.ClientQuotaEntity) (list []kadm.DescribeClientQuotaComponent) {
+	for _, c := range e {
+		match := kmsg.QuotasMatchTypeExact
+		if c.Name == nil {
+			match = kmsg.QuotasMatchTypeDefault
+		}
+		list = append(list, kadm.DescribeClientQuotaComponent{Type: c.Type, MatchName: c.Name, MatchType: match})
+	}
+	return list
+}
+
+// QuotasOf returns the quotas that are set for exactly this entity.
+func QuotasOf(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity) (values kadm.ClientQuotaValues, err error) {
+	all, err := adm.DescribeClientQuotas(ctx, true, MatchOf(e))
+	for _, q := range all {
+		values = append(values, q.Values...)
+	}
+	return values, err
+}
+
+// QuotaSender is kadm's AlterClientQuotas, or its ValidateAlterClientQuotas, which changes nothing.
+type QuotaSender func(context.Context, []kadm.AlterClientQuotaEntry) (kadm.AlteredClientQuotas, error)
+
+// AlterQuota sends changes of one entity's quotas. The error includes the broker's message.
+func AlterQuota(ctx context.Context, send QuotaSender, e kadm.ClientQuotaEntity, changes ...kadm.AlterClientQuotaOp) error {
+	answers, err := send(ctx, []kadm.AlterClientQuotaEntry{{Entity: e, Ops: changes}})
+	if err != nil {
+		return err
+	}
+	for _, r := range answers {
+		if r.Err != nil {
+			return &ops.BrokerError{Err: r.Err, Message: r.ErrMessage}
+		}
+	}
+	return nil
 }

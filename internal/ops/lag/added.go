@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops/display"
 )
 
 // A group whose members subscribe to a topic begins at the log start of a partition that was added after the group's
@@ -162,4 +165,43 @@ func (s Source) protectsAdded(ctx context.Context) (bool, error) {
 	return slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 		return f.Name == meta.FeatureName && f.MaxVersionLevel >= int16(meta.LevelGuards)
 	}), kerr.ErrorForCode(answer.ErrorCode)
+}
+
+// skipReasons explains each SkipCause, in the order of the causes.
+var skipReasons = [...]string{
+	NotCommitted: "the group has not committed in this topic yet",
+	NoMembership: "no member is known to have joined the group in this cluster. Consumers that subscribe to the topic are " +
+		"protected, but consumers that assign partitions themselves are not",
+	NotGuaranteed: "only a Holdfast cluster that `holdfast cluster upgrade` has brought to feature level 25 prevents that",
+}
+
+// SkipWarnings returns one warning for each cause for which groups of `all` may skip the first records of partitions
+// that are added to the topic. `retained` holds the groups in retention.groups, which always begin at the log start.
+func SkipWarnings(all []Unprotected, topic string, retained []string) (warnings []string) {
+	var byCause [len(skipReasons)][]string
+	for _, u := range all {
+		if u.Topic == topic && !slices.Contains(retained, u.Group) {
+			byCause[u.Cause] = append(byCause[u.Cause], u.Group)
+		}
+	}
+	for cause, groups := range byCause {
+		if len(groups) > 0 {
+			warnings = append(warnings, fmt.Sprintf("with auto.offset.reset=latest, %s may skip the first records of the new "+
+				"partitions: %s. Set auto.offset.reset=earliest in the consumers.", skippersText(groups), skipReasons[cause]))
+		}
+	}
+	return warnings
+}
+
+// skippersText formats the names of up to five groups.
+func skippersText(groups []string) string {
+	const shown = 5
+	if len(groups) == 1 {
+		return "group " + display.Clean(groups[0])
+	}
+	text := "each of the groups " + display.Clean(strings.Join(groups[:min(len(groups), shown)], ", "))
+	if len(groups) > shown {
+		text += fmt.Sprintf(" and %d more", len(groups)-shown)
+	}
+	return text
 }

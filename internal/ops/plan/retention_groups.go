@@ -8,12 +8,14 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/position"
 )
 
@@ -185,4 +187,12 @@ func RetentionGroupsIn(settings map[string]*string) []string {
 		return config.ParseGroups(*value).Names()
 	}
 	return nil
+}
+
+// GroupsText formats group ids as "group a" or "groups a, b".
+func GroupsText(names []string) string {
+	if len(names) == 1 {
+		return "group " + display.Clean(names[0])
+	}
+	return "groups " + display.Clean(strings.Join(names, ", "))
 }

@@ -77,3 +77,17 @@ func ParseCursor(text string) (c Cursor, err error) {
 	}
 	return c, nil
 }
+
+// Skip removes an entry's offsets from the cursor, together with the offsets that a scan in that direction has passed
+// before it reached the entry.
+func (c Cursor) Skip(e Entry, backward bool) {
+	for i := range c {
+		switch s := &c[i]; {
+		case s.Partition != e.Partition:
+		case backward:
+			s.To = e.Offset
+		default:
+			s.From = e.End
+		}
+	}
+}

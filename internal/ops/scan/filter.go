@@ -17,8 +17,9 @@ import (
 // Value are matched against both the raw bytes and the decoded JSON.
 type Filter struct {
 	Key     Text
-	KeyPart bool // KeyPart matches keys that contain Key. Otherwise the key must equal Key.
-	Value   Text // Value must be contained in the record's value.
+	KeyPart bool         // KeyPart matches keys that contain Key. Otherwise the key must equal Key.
+	Value   Text         // Value must be contained in the record's value.
+	Field   *FieldFilter // Field, if not nil, must match the value's JSON.
 	// Header must be contained in the name or value of some header. The form NAME:TEXT also matches a header named
 	// NAME whose value contains TEXT.
 	Header Text
@@ -117,7 +118,7 @@ func (t Text) isInHeader(name, value []byte) bool {
 
 // IsSet reports whether the filter has any condition, so that it can exclude records.
 func (f *Filter) IsSet() bool {
-	return f.Key != nil || f.Value != nil || f.Header != nil || f.Committed
+	return f.Key != nil || f.Value != nil || f.Field != nil || f.Header != nil || f.Committed
 }
 
 func (f *Filter) matchesBatch(b *batch) bool {
@@ -133,21 +134,32 @@ const (
 	yes
 )
 
-// evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not already match.
+// evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not decide the match.
 func (f *Filter) evaluate(d *decodePass, s *rawRecord) match {
 	if !f.matchesHeaders(s) {
 		return no
 	}
-	key, value := yes, yes
+	key := yes
 	if f.Key != nil && !f.matchesKey(s.Key) {
 		if key = matchOf(d.key(s.toDecode()), f.matchesDecodedKey); key == no {
 			return no
 		}
 	}
-	if f.Value != nil && !f.Value.isIn(s.Value) {
-		value = matchOf(d.value(s.toDecode()), f.Value.isIn)
+	return min(key, f.evaluateValue(d, s))
+}
+
+func (f *Filter) evaluateValue(d *decodePass, s *rawRecord) match {
+	hasText := f.Value == nil || f.Value.isIn(s.Value)
+	if hasText && f.Field == nil {
+		return yes
 	}
-	return min(key, value)
+	decoded := d.value(s.toDecode())
+	if decoded.Outcome == decode.NoID && hasText { // A value without a schema id may be JSON as it is.
+		decoded = decode.Result{Outcome: decode.Decoded, JSON: s.Value}
+	}
+	return matchOf(decoded, func(text []byte) bool {
+		return (hasText || f.Value.isIn(text)) && (f.Field == nil || f.Field.matches(text))
+	})
 }
 
 func matchOf(r decode.Result, takes func(text []byte) bool) match {

@@ -1,5 +1,6 @@
 // Package schemainfo queries the cluster's schema registry for the CLI and the console. It lists subjects and
-// versions, and finds the schema ids in a topic that the registry cannot resolve.
+// versions, registers schemas, changes settings, and finds the schema ids in a topic that the registry cannot
+// resolve.
 //
 // # Invariants
 //

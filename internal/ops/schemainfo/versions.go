@@ -133,7 +133,7 @@ func (r Registry) ByID(ctx context.Context, id string) (Version, error) {
 
 // Settings returns the effective configuration and mode of a subject, or the global ones for schema.Global.
 func (r Registry) Settings(ctx context.Context, subject string) (s schema.Settings, err error) {
-	for _, route := range []string{"/config/", "/mode/"} {
+	for _, route := range []string{ConfigRoute, ModeRoute} {
 		if err := r.Get(ctx, route+url.PathEscape(subject)+"?defaultToGlobal=true", &s); err != nil {
 			return s, err
 		}

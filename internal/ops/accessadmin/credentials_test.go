@@ -1,4 +1,4 @@
-package security
+package accessadmin
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func TestAlterCredentials_SendsKafkaOneChangeAtATime(t *testing.T) {
 		"a refused password leaves the old one": {kafkaCredentials{mechanisms{short: true}, true}, []kadm.DeleteSCRAM{drop(short)},
 			[]kadm.UpsertSCRAM{set(long)}, mechanisms{short: true}},
 	} {
-		answers, err := alterCredentials(t.Context(), &c.cluster, c.del, c.upsert)
+		answers, err := AlterCredentials(t.Context(), &c.cluster, c.del, c.upsert)
 		if err != nil || (answers["ann"].Err != nil) != c.cluster.refusesNews || !maps.Equal(c.cluster.has, c.want) {
 			t.Errorf("%s: the user has %v, and the result is %v, %v", name, c.cluster.has, answers, err)
 		}

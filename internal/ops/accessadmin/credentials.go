@@ -1,4 +1,4 @@
-package security
+package accessadmin
 
 import (
 	"context"
@@ -14,10 +14,10 @@ type credentialAdmin interface {
 	AlterUserSCRAMs(context.Context, []kadm.DeleteSCRAM, []kadm.UpsertSCRAM) (kadm.AlteredUserSCRAMs, error)
 }
 
-// alterCredentials changes SCRAM credentials, and returns one result for each user. Holdfast applies all changes of
+// AlterCredentials changes SCRAM credentials, and returns one result for each user. Holdfast applies all changes of
 // a user together. Kafka refuses a user who is named twice in a request, and then gets one request for each change.
 // The new credentials go first, so that a failure in between locks nobody out.
-func alterCredentials(ctx context.Context, adm credentialAdmin, del []kadm.DeleteSCRAM,
+func AlterCredentials(ctx context.Context, adm credentialAdmin, del []kadm.DeleteSCRAM,
 	upsert []kadm.UpsertSCRAM) (kadm.AlteredUserSCRAMs, error) {
 	// The client writes the salted passwords into its argument, and refuses an entry that already has one.
 	answers, err := adm.AlterUserSCRAMs(ctx, del, slices.Clone(upsert))

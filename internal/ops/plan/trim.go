@@ -1,0 +1,216 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TrimRequest says which of a topic's oldest records to delete. Without Offset and Time, these are all records.
+type TrimRequest struct {
+	Topic      string
+	Partitions []int32    // Partitions is empty for all partitions.
+	Offset     *int64     // Offset is the first offset to keep.
+	Time       *time.Time // Time keeps the first record at or after that time, and all later records.
+}
+
+// TrimStep is the part of a trim in one partition. It deletes the offsets from Start up to Target, or nothing if Target
+// is not after Start.
+type TrimStep struct {
+	Partition     int32
+	Start, Target int64
+	// StopsAtTransaction is true if Target was lowered to the first offset of an open transaction.
+	StopsAtTransaction bool
+}
+
+// Records returns the number of offsets that the step deletes.
+func (s TrimStep) Records() int64 { return max(0, s.Target-s.Start) }
+
+// Trim describes the records that a DeleteRecords request would delete.
+type Trim struct {
+	Topic   string
+	Steps   []TrimStep
+	Records int64
+	AtMost  bool // AtMost is true if Records is an upper bound, because the topic is compacted.
+	Waiting RetentionWait
+	Impact  TrimImpact
+	Unread  []Unread // Unread lists all groups that have not read the records. FindUnread sets Unread and Unknown.
+	Unknown error
+}
+
+// ErrNoTrim means that a topic's cleanup policy does not allow a trim.
+var ErrNoTrim = errors.New("cannot be trimmed")
+
+// TrimTopic works out which records a trim would delete. It deletes nothing. A trim never goes beyond the first offset of
+// an open transaction.
+func TrimTopic(ctx context.Context, adm *kadm.Client, q TrimRequest) (Trim, error) {
+	steps, err := q.steps(ctx, adm)
+	if err != nil {
+		return Trim{}, err
+	}
+	all, _ := SettingsOf(ctx, adm, q.Topic) // An error is ignored, because the brokers enforce these settings themselves.
+	settings := all[q.Topic]
+	if settings.Values[PolicyKey] == "compact" {
+		why := trimNeedsDelete
+		if kafka.IsInternalTopic(q.Topic) {
+			why = "the brokers keep their own state there, and compaction removes what is outdated"
+		}
+		return Trim{}, fmt.Errorf("%s %w: %s", display.Clean(q.Topic), ErrNoTrim, why)
+	}
+	t := Trim{Topic: q.Topic, Steps: steps, AtMost: settings.IsCompacted(), Waiting: settings.Waiting()}
+	from, to := map[int32]int64{}, map[int32]int64{}
+	for _, s := range steps {
+		if s.Records() > 0 {
+			t.Records += s.Records()
+			from[s.Partition], to[s.Partition] = s.Start, s.Target
+		}
+	}
+	if t.Records > 0 {
+		t.Impact = t.Waiting.ImpactOfTrim(ctx, adm, q.Topic, from, to)
+	}
+	return t, nil
+}
+
+type offsetLister func(context.Context, ...string) (kadm.ListedOffsets, error)
+
+// list fetches offsets. Partitions that the request leaves out need no leader, because a trim must be able to free disk
+// space while brokers are down.
+func (q TrimRequest) list(ctx context.Context, ask offsetLister) (kadm.ListedOffsets, error) {
+	listed, err := ask(ctx, q.Topic)
+	isMissing := func(p int32) bool { x, ok := listed.Lookup(q.Topic, p); return !ok || x.Err != nil }
+	_, partly := errors.AsType[*kadm.ShardErrors](err)
+	if partly && len(q.Partitions) > 0 && !slices.ContainsFunc(q.Partitions, isMissing) {
+		return listed, nil
+	}
+	return listed, err
+}
+
+// steps returns the step of each requested partition, in the order of the partitions.
+func (q TrimRequest) steps(ctx context.Context, adm *kadm.Client) (steps []TrimStep, err error) {
+	listers := []offsetLister{adm.ListStartOffsets, adm.ListEndOffsets}
+	if q.Time != nil {
+		listers = append(listers, func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
+			return adm.ListOffsetsAfterMilli(ctx, q.Time.UnixMilli(), topics...)
+		})
+	}
+	// The last stable offsets come last, so that records written meanwhile are not mistaken for an open transaction.
+	listers = append(listers, adm.ListCommittedOffsets)
+	listed := make([]kadm.ListedOffsets, len(listers))
+	for i, ask := range listers {
+		if listed[i], err = q.list(ctx, ask); err != nil {
+			return nil, err
+		}
+	}
+	ends := listed[1][q.Topic]
+	if len(ends) == 0 {
+		return nil, fmt.Errorf("no partition of topic %s answers", q.Topic)
+	}
+	for _, p := range slices.Sorted(maps.Keys(ends)) {
+		if len(q.Partitions) > 0 && !slices.Contains(q.Partitions, p) {
+			continue
+		}
+		at := make([]int64, len(listed))
+		for i := range listed {
+			if at[i], err = offsetOf(listed[i], q.Topic, p); err != nil {
+				return nil, err
+			}
+		}
+		start, end, stable := at[0], at[1], at[len(at)-1]
+		step := TrimStep{Partition: p, Start: start, Target: end}
+		if q.Time != nil {
+			step.Target = at[2]
+		}
+		if step, err = q.limit(step, end, stable); err != nil {
+			return nil, err
+		}
+		steps = append(steps, step)
+	}
+	if len(steps) == 0 {
+		return nil, failure.Usagef("-p: topic %s has %d partitions", q.Topic, len(ends))
+	}
+	return steps, nil
+}
+
+// limit keeps a step's target at or below the partition's last stable offset. It refuses an explicit offset beyond that.
+func (q TrimRequest) limit(s TrimStep, end, stable int64) (TrimStep, error) {
+	switch {
+	case q.Offset == nil:
+		s.Target, s.StopsAtTransaction = min(s.Target, stable), stable < s.Target
+	case *q.Offset > end:
+		return s, failure.Usagef("-o %d: partition %d ends at offset %d", *q.Offset, s.Partition, end)
+	case *q.Offset > stable:
+		return s, failure.WithFix(fmt.Errorf("-o %d: an open transaction begins at offset %d of partition %d", *q.Offset, stable,
+			s.Partition), "Nothing was deleted. Trim up to there, or wait; `holdfast txn list` names it.")
+	default:
+		s.Target = *q.Offset
+	}
+	return s, nil
+}
+
+// Offsets returns the offsets for the DeleteRecords request. They include partitions that already start at their target,
+// because an earlier trim may have reached only the leader.
+func (t Trim) Offsets() kadm.Offsets {
+	offsets := kadm.Offsets{}
+	for _, s := range t.Steps {
+		if s.Target > 0 {
+			offsets.AddOffset(t.Topic, s.Partition, s.Target, -1)
+		}
+	}
+	return offsets
+}
+
+// IsRefused reports whether the brokers are known to refuse part of the trim unless it is forced, because groups in
+// retention.groups have not read the records.
+func (t Trim) IsRefused() bool { return len(t.Impact.Unread) > 0 && !t.Waiting.Ends }
+
+// FindUnread sets Unread to the groups that have not read all deleted records. It fetches the offsets of every group.
+func (t *Trim) FindUnread(ctx context.Context, adm *kadm.Client) {
+	lost := map[int32]loss{}
+	for _, s := range t.Steps {
+		lost[s.Partition] = certainLoss(span{s.Start, s.Target})
+	}
+	t.Unread, t.Unknown = unreadIn(ctx, adm, t.Topic, lost, t.Waiting.Groups)
+}
+
+// Kinds returns the kinds of loss that the trim causes.
+func (t Trim) Kinds() []Kind {
+	kinds := unreadKinds(t.Unread)
+	if t.Records > 0 {
+		kinds = append(kinds, Kind{What: ExistingRecords})
+	}
+	return kinds
+}
+
+// TrimPastGroups is the advice for a trim that the brokers refuse because of retention.groups.
+const TrimPastGroups = "Let the consumers catch up, trim less, or add --force to delete the records unread."
+
+const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
+
+// WhyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
+func WhyNotTrimmed(err error, named []string) string {
+	switch {
+	case errors.Is(err, kerr.PolicyViolation) && len(named) > 0:
+		return "the records wait for " + GroupsText(named) + " (retention.groups). " + TrimPastGroups
+	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
+		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
+	case errors.Is(err, kerr.CoordinatorNotAvailable):
+		return "the leader cannot ask how far the groups of retention.groups have read, or whether there are any, because their " +
+			"coordinator or the controller does not answer. Trim again later, or add --force to delete the records read or not"
+	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
+		return "the leader has deleted the records, but a replica that may lead next still has them; " +
+			"trim again when the replicas are in sync"
+	case errors.Is(err, kerr.RequestTimedOut):
+		return "some replicas may have deleted the records, and others not; trim again"
+	}
+	return ""
+}

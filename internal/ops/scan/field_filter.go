@@ -1,0 +1,156 @@
+package scan
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Comparison says how a FieldFilter compares a field with its text.
+type Comparison string
+
+// These are the comparisons. A record without the field satisfies none of them.
+const (
+	Is       Comparison = "is"
+	IsNot    Comparison = "is-not" // IsNot requires that the field exists, and that none of its values is the text.
+	Contains Comparison = "contains"
+	Above    Comparison = "above"
+	Below    Comparison = "below"
+	Exists   Comparison = "exists"
+)
+
+// FieldFilter selects records by one field of their value, which is JSON or is decoded to JSON with a schema.
+type FieldFilter struct {
+	path       string
+	comparison Comparison
+	text       string
+	number     *big.Float // number is the text as a number, or nil.
+	isString   bool       // isString is true if the text was typed in quotes, and so stands for a string only.
+}
+
+// NewFieldFilter returns a filter for the field at `path`, whose names are separated by dots, as in "customer.city". An
+// array stands for each of its elements, unless the path has an index there, as in "items.0.price". The spellings
+// "$.items[0].price" and ".items[].price", from JSONPath and jq, work too.
+func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error) {
+	if !slices.Contains([]Comparison{Is, IsNot, Contains, Above, Below, Exists}, c) {
+		return nil, fmt.Errorf("%.40q is not a way to compare a field", c)
+	}
+	f := &FieldFilter{path: brackets.Replace(path), comparison: c, text: text}
+	f.path = strings.TrimPrefix(strings.TrimPrefix(f.path, "$."), ".")
+	if f.path == "" {
+		return nil, errors.New("name the field to compare, such as customer.city")
+	}
+	if f.isString = strings.HasPrefix(text, `"`) && json.Unmarshal([]byte(text), &f.text) == nil; !f.isString {
+		f.text, f.number = text, numberOf(text)
+	}
+	return f, nil
+}
+
+var brackets = strings.NewReplacer("[*]", "", "[]", "", "[", ".", "]", "")
+
+// numberOf parses a decimal number without rounding longs or decimals. It returns nil for any other text.
+func numberOf(text string) *big.Float {
+	const digitsMax, bits = 100, 512
+	if len(text) > digitsMax {
+		return nil
+	}
+	n, _, err := big.ParseFloat(text, 10, bits, big.ToNearestEven)
+	if err != nil || n.IsInf() {
+		return nil
+	}
+	return n
+}
+
+// matches reports whether a JSON document satisfies the filter. Data that is not JSON has no fields.
+func (f *FieldFilter) matches(document []byte) bool {
+	if !json.Valid(document) { // This check also limits the depth of the recursion.
+		return false
+	}
+	w := fieldWalk{filter: f, in: json.NewDecoder(bytes.NewReader(document))}
+	w.in.UseNumber()
+	w.value(f.path)
+	switch f.comparison {
+	case Exists:
+		return w.exists
+	case IsNot:
+		return w.exists && !w.satisfied
+	}
+	return w.satisfied
+}
+
+// takes compares one string, number, boolean or null with the filter's text. For IsNot, it tests equality.
+func (f *FieldFilter) takes(token json.Token) bool {
+	text, isString := token.(string)
+	if token == nil {
+		text = "null"
+	} else if !isString {
+		text = fmt.Sprint(token)
+	}
+	if f.isString && !isString {
+		return false
+	}
+	switch f.comparison {
+	case Contains:
+		return strings.Contains(text, f.text)
+	case Above, Below:
+		order := 0
+		if f.number == nil && isString {
+			order = strings.Compare(text, f.text) // This order suits dates and times in ISO 8601.
+		} else if n := numberOf(text); n != nil && f.number != nil { // Decimals and Protobuf's longs are decoded to strings.
+			order = n.Cmp(f.number)
+		}
+		return f.comparison == Above && order > 0 || f.comparison == Below && order < 0
+	}
+	if text == f.text || isString || f.number == nil {
+		return text == f.text
+	}
+	n := numberOf(text)
+	return n != nil && n.Cmp(f.number) == 0
+}
+
+// fieldWalk reads a valid JSON document once, without building its tree, and applies a filter to the values at its path.
+type fieldWalk struct {
+	filter            *FieldFilter
+	in                *json.Decoder
+	skipped           json.RawMessage
+	exists, satisfied bool
+}
+
+// value reads the next value. `rest` is the part of the path that remains, and is empty at the field itself.
+func (w *fieldWalk) value(rest string) {
+	token, _ := w.in.Token() // Reading valid JSON from memory cannot fail.
+	w.exists = w.exists || rest == ""
+	delim, isNested := token.(json.Delim)
+	if !isNested {
+		w.satisfied = w.satisfied || rest == "" && w.filter.takes(token)
+		return
+	}
+	first, _, _ := strings.Cut(rest, ".")
+	_, notIndex := strconv.ParseUint(first, 10, 31)
+	for i := 0; w.in.More(); i++ {
+		switch {
+		case delim == '{':
+			name, _ := w.in.Token()
+			w.member(fmt.Sprint(name), rest)
+		case notIndex == nil:
+			w.member(strconv.Itoa(i), rest)
+		default:
+			w.value(rest)
+		}
+	}
+	_, _ = w.in.Token() // This is the closing bracket.
+}
+
+// member reads the value that has the given name or index. A name may itself contain dots.
+func (w *fieldWalk) member(name, rest string) {
+	if after, isOnPath := strings.CutPrefix(rest, name); isOnPath && rest != "" && (after == "" || after[0] == '.') {
+		w.value(strings.TrimPrefix(after, "."))
+	} else {
+		_ = w.in.Decode(&w.skipped) // Reading valid JSON from memory cannot fail.
+	}
+}

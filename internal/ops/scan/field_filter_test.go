@@ -1,0 +1,45 @@
+package scan
+
+import (
+	"strings"
+	"testing"
+)
+
+const order = `{"id":9007199254740993,"price":"10.50","total":1.50,"paid":true,"note":null,"day":"2026-01-31","a.b":{"c":1},"code":"007",
+	"customer":{"city":"K\u00f6ln","id":7},"items":[{"sku":"x","n":1},{"sku":"y","n":3}],"tags":["new","gift"],"none":[]}`
+
+func TestFieldFilter_ComparesOneField(t *testing.T) {
+	for condition, want := range map[string]bool{
+		"customer.city is Köln": true, "city is Köln": false, "customer.city is Köl": false, "customer.city contains öl": true,
+		"id is 9007199254740993": true, "id is 9007199254740992": false, "id above 9007199254740992": true, "id is 7": false,
+		"total is 1.5": true, `total is "1.50"`: false, "code is 7": false, `code is "007"`: true,
+		"price above 9": true, "price below 9": false, "day above 2026-01-04": true, "day above 5": false, "paid above a": false,
+		"paid is true": true, "note is null": true, "note exists ": true, "gone exists ": false, "none exists ": true,
+		"items.sku is y": true, "items.0.sku is y": false, "$.items[1].n is 3": true, ".items[].n above 3": false,
+		"tags is gift": true, "tags is-not gift": false, "tags is-not old": true, "gone is-not x": false,
+		"a.b.c is 1": true, "customer is 7": false, "customer exists ": true, "id.x exists ": false,
+	} {
+		words := strings.SplitN(condition, " ", 3)
+		f, err := NewFieldFilter(words[0], Comparison(words[1]), words[2])
+		if err != nil || f.matches([]byte(order)) != want {
+			t.Errorf("%s: want %t, and the error is %v", condition, want, err)
+		}
+	}
+}
+
+// For a field that exists, "is" and "is not" are opposites. Otherwise neither matches.
+func FuzzFieldFilter(f *testing.F) {
+	f.Add(order, "items.n", "3")
+	f.Add(`[[{"":{"a":1e999999999}}]]`, "0..a", "1e-999999999")
+	f.Add(`{"a":1`, "a", `"`)
+	f.Add(strings.Repeat("[", 20_000), "a", "")
+	f.Fuzz(func(t *testing.T, document, path, text string) {
+		matches := func(c Comparison) bool {
+			filter, err := NewFieldFilter(path, c, text)
+			return err == nil && filter.matches([]byte(document))
+		}
+		if is, isNot := matches(Is), matches(IsNot); is && isNot || (is || isNot) != matches(Exists) {
+			t.Errorf("is: %t, is not: %t", is, isNot)
+		}
+	})
+}
