@@ -24,10 +24,12 @@ import (
 type PageSet struct {
 	// Templates holds *.html files that define named templates. Only this PageSet can use those templates.
 	Templates fs.FS
-	Funcs     template.FuncMap
-	Style     string // Style is CSS that is appended to the console's stylesheet.
-	Nav       []Link // Nav lists the entries to add to the sidebar.
-	TopicTabs []Link // TopicTabs lists the tabs to add to every topic's page. Their URLs are relative to the topic's URL.
+	// SharedTemplates, if not nil, holds further *.html files that several PageSets use.
+	SharedTemplates fs.FS
+	Funcs           template.FuncMap
+	Style           string // Style is CSS that is appended to the console's stylesheet.
+	Nav             []Link // Nav lists the entries to add to the sidebar.
+	TopicTabs       []Link // TopicTabs lists the tabs to add to every topic's page. Their URLs are relative to the topic's URL.
 	// Routes maps http.ServeMux patterns to handlers. An error that a handler returns is rendered as an error page.
 	Routes map[string]func(*Request) error
 }
@@ -119,6 +121,9 @@ func New(o Options) *Console {
 func parse(f PageSet) *template.Template {
 	urls := template.FuncMap{"topicURL": TopicURL, "groupURL": GroupURL, "brokerURL": BrokerURL}
 	t := template.Must(template.New("").Funcs(web.Funcs()).Funcs(urls).Funcs(f.Funcs).Parse(frameHTML))
+	if f.SharedTemplates != nil {
+		t = template.Must(t.ParseFS(f.SharedTemplates, "*.html"))
+	}
 	if f.Templates == nil {
 		return t
 	}

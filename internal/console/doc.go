@@ -35,6 +35,7 @@
 //	budget.go        memory and concurrency limits shared by all users
 //	value_size.go    estimating the memory size of a cached value
 //	request.go       the Request that a page handler receives
+//	permissions.go   what the user may do, for pages that ask before they act
 //	page.go          rendering a page into the layout of frame.html
 //	notices.go       one-time messages shown after a form was submitted
 //	refresh.go       how often live pages are refreshed

@@ -13,6 +13,9 @@ type pathPrefix string
 // urlAttributes lists the HTML attributes whose values are console URLs.
 var urlAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link"}
 
+// PublicPath returns the path under which browsers reach a console URL. Only URLs outside of HTML and redirects need it.
+func (r *Request) PublicPath(url string) string { return string(r.console.prefix) + url }
+
 // htmlRewriter returns a replacer that adds the prefix to the URLs in rendered HTML. Templates escape all quotes in
 // data, so only attributes written in the templates can match.
 func (p pathPrefix) htmlRewriter() *strings.Replacer {

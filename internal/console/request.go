@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -192,27 +191,11 @@ func (r *Request) SeesCluster() bool {
 // MaySeeCluster is like SeesCluster but also returns the error, for pages that must distinguish a failed check from
 // a denial.
 func (r *Request) MaySeeCluster() (bool, error) {
-	return cachedSmall(r, "sees the cluster", clusterInfoTTL, func(ctx context.Context) (bool, error) {
-		q := kmsg.NewPtrDescribeClusterRequest()
-		q.IncludeClusterAuthorizedOperations = true
-		resp, err := r.Conn.Client.SeedBrokers()[0].RetriableRequest(ctx, q)
-		if err != nil {
-			return false, err
-		}
-		allowed := kadm.DecodeACLOperations(resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations)
-		return slices.Contains(allowed, kadm.OpDescribe), nil
-	})
+	return r.MayOnCluster(kadm.OpDescribe)
 }
 
 // MustSeeCluster returns an error unless the user is known to have DESCRIBE permission on the cluster.
-func (r *Request) MustSeeCluster() error {
-	sees, err := r.MaySeeCluster()
-	if err == nil && !sees {
-		return &ops.BrokerError{Err: kerr.ClusterAuthorizationFailed,
-			Message: string(r.User) + " needs the Describe permission on the cluster"}
-	}
-	return err
-}
+func (r *Request) MustSeeCluster() error { return r.NeedOnCluster(kadm.OpDescribe) }
 
 // AdminEndpoints returns the admin endpoints of all cluster members, from which their reports can be read. It
 // returns none if the user may not describe the cluster. The result is cached.

@@ -4,6 +4,7 @@ package pages
 import (
 	"holdfast/internal/console"
 	"holdfast/internal/console/accountpages"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/console/grouppages"
 	"holdfast/internal/console/movepages"
 	"holdfast/internal/console/overview"
@@ -26,6 +27,7 @@ func With(schemas *schemalookup.Client) []console.PageSet {
 	return []console.PageSet{
 		topicpages.Pages(),
 		grouppages.Pages(),
+		dialog.Style(),
 		planpages.Pages(),
 		recordpages.With(schemas),
 		producerpages.Pages(),

@@ -60,6 +60,13 @@ func populatedCluster(t *testing.T) *consoletest.Cluster {
 		must(t, c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("k"), Value: []byte(lookalike)}).FirstErr())
 	}
 	registerSchema(t, c, "orders-value", "")
+	_, err = c.Admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:ann").AllowHosts().Topics("orders").Operations(kadm.OpRead).
+		ResourcePatternType(kadm.ACLPatternLiteral))
+	must(t, err)
+	_, err = c.Admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ann")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}}}})
+	must(t, err)
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, 1, -1)
 	c.Await("the group exists", func() bool { return c.Admin.CommitAllOffsets(t.Context(), "readers", offsets) == nil })

@@ -69,3 +69,32 @@ func TestSchemas_AreTextAndHaveTheRightsOfTheUser(t *testing.T) {
 		}
 	}
 }
+
+func TestSchemas_AConfirmationRegistersOnlyWhatWasChecked(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, pages.All()...)
+	b := c.Browser()
+	want := func(got consoletest.Response, status int, text string) consoletest.Response {
+		t.Helper()
+		if got.Status != status || !strings.Contains(got.Text(), text) || strings.Contains(got.Body, "<img src=x") {
+			t.Fatalf("want %d with %q and without markup, got %d: %s", status, text, got.Status, got.Text())
+		}
+		return got
+	}
+	check := func(text string) consoletest.Response {
+		return b.Post("/change/register-schema", url.Values{"subject": {"pay-value"}, "type": {"AVRO"}, "schema": {text}})
+	}
+	const text = `{"type":"record","name":"R","doc":"</textarea><img src=x>","fields":[{"name":"salary","type":"long"}]}`
+	want(check(text[1:]), http.StatusUnprocessableEntity, "</textarea>")
+	shown := want(check(text), http.StatusOK, "starts the new subject")
+	want(b.Confirm(shown, "schema", `"int"`), http.StatusConflict, "not the plan that you were shown")
+	registerSchema(t, c, "pay-value", "")
+	shown = want(b.Confirm(shown), http.StatusConflict, "Changes from version 1")
+	want(b.Confirm(shown), http.StatusOK, "is version 2")
+	want(b.Confirm(want(check(`"int"`), http.StatusOK, "incompatible at level BACKWARD")), http.StatusConflict, "Nothing was changed")
+
+	const level = "/change/schema-level?plan=1&subject="
+	want(b.Get(level+"&level=NONE"), http.StatusNotFound, "") // The empty subject must not select the global level.
+	want(b.Confirm(want(b.Get(level+"pay-value&level=NONE"), http.StatusOK, "will accept versions")), http.StatusOK, "level is NONE")
+	want(b.Confirm(b.Get(level+"pay-value&level=global")), http.StatusOK, "Compatibility BACKWARD")
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
@@ -49,13 +50,13 @@ type busyForm struct {
 
 // groupDialog builds a dialog for the group that the URL query names. It calls `fill` to add the form and the
 // proposal, unless the group has active members.
-func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.GroupOffsetState)) (dialog, error) {
+func groupDialog(r *console.Request, verb, name string, fill func(*dialog.Dialog, plan.GroupOffsetState)) (dialog.Dialog, error) {
 	s, err := groupStateOf(r)
 	if err != nil {
-		return dialog{}, err
+		return dialog.Dialog{}, err
 	}
-	d := dialog{title: verb + " group " + display.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group), name: name,
-		group: s.Group}
+	d := dialog.Dialog{Title: verb + " group " + display.Clean(s.Group), Section: groupsURL, Back: console.GroupURL(s.Group), Name: name,
+		Group: s.Group}
 	if s.Busy != nil {
 		return refuseBusy(d, s.Busy), nil
 	}
@@ -64,10 +65,10 @@ func groupDialog(r *console.Request, verb, name string, fill func(*dialog, plan.
 }
 
 // refuseBusy turns a dialog into one that only lists the group's active members and cannot be confirmed.
-func refuseBusy(d dialog, g *kadm.DescribedGroup) dialog {
+func refuseBusy(d dialog.Dialog, g *kadm.DescribedGroup) dialog.Dialog {
 	shown := min(display.SomeShown, len(g.Members))
-	d.name, d.form = "busy", busyForm{Members: g.Members[:shown], More: len(g.Members) - shown}
-	d.propose = func() (proposal, error) { return proposal{}, kerr.NonEmptyGroup }
+	d.Name, d.Form = "busy", busyForm{Members: g.Members[:shown], More: len(g.Members) - shown}
+	d.Propose = func() (dialog.Proposal, error) { return dialog.Proposal{}, kerr.NonEmptyGroup }
 	return d
 }
 
@@ -92,24 +93,24 @@ func exportCommand(group string) string {
 	return shell.Holdfast("group seek", group).With("--shift", 0, "--export").String() + " > offsets.csv"
 }
 
-func resetOffsets(r *console.Request) (dialog, error) {
-	return groupDialog(r, "Reset offsets of", "move", func(d *dialog, s plan.GroupOffsetState) {
+func resetOffsets(r *console.Request) (dialog.Dialog, error) {
+	return groupDialog(r, "Reset offsets of", "move", func(d *dialog.Dialog, s plan.GroupOffsetState) {
 		q := r.URL.Query()
 		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
 		f := resetForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
 			Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
-		d.form, d.propose = f, func() (proposal, error) { return proposeReset(r, s, f) }
+		d.Form, d.Propose = f, func() (dialog.Proposal, error) { return proposeReset(r, s, f) }
 	})
 }
 
-func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (proposal, error) {
+func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (dialog.Proposal, error) {
 	only, err := parsePartitions(f.Partitions)
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	wanted, line, err := f.target(r, s)
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	if f.Topic != "" {
 		maps.DeleteFunc(wanted, func(topic string, _ map[int32]int64) bool { return topic != f.Topic })
@@ -120,10 +121,11 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (pro
 	}
 	m, err := s.PlanReset(r.Context(), r.Admin, wanted, only)
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	if len(m.Steps) == 0 {
-		return proposal{}, failure.Usagef("there is nothing to reset: no partition with such an offset matches the topic and partitions")
+		return dialog.Proposal{}, failure.Usagef(
+			"there is nothing to reset: no partition with such an offset matches the topic and partitions")
 	}
 	shown := resetPlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
 	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
@@ -136,9 +138,9 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (pro
 			shown.Open++
 		}
 	}
-	return proposal{plan: shown, lossKinds: m.Kinds(), unknown: m.Unknown, command: line, button: "Reset the offsets",
-		destructive: shown.Skipped > 0, next: console.GroupURL(s.Group), notice: "The offsets were reset.",
-		apply: func() error { return applyReset(r, m) }}, nil
+	return dialog.Proposal{Plan: shown, LossKinds: m.Kinds(), Unknown: m.Unknown, Command: line, Button: "Reset the offsets",
+		Destructive: shown.Skipped > 0, Next: console.GroupURL(s.Group), Notice: "The offsets were reset.",
+		Apply: func() error { return applyReset(r, m) }}, nil
 }
 
 // target returns the offsets that the form asks for, and the equivalent CLI command.
@@ -202,22 +204,23 @@ type groupDeletionPlan struct {
 	Export string // Export is the CLI command that saves the current offsets to a file.
 }
 
-func deleteGroup(r *console.Request) (dialog, error) {
-	return groupDialog(r, "Delete", "delete-group", func(d *dialog, s plan.GroupOffsetState) {
-		d.propose = func() (proposal, error) { return proposeGroupDeletion(r, s) }
+func deleteGroup(r *console.Request) (dialog.Dialog, error) {
+	return groupDialog(r, "Delete", "delete-group", func(d *dialog.Dialog, s plan.GroupOffsetState) {
+		d.Propose = func() (dialog.Proposal, error) { return proposeGroupDeletion(r, s) }
 	})
 }
 
-func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (proposal, error) {
+func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (dialog.Proposal, error) {
 	list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
 	shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
-	return proposal{plan: shown, lossKinds: shown.Kinds(), command: shell.Holdfast("group delete", s.Group), button: "Delete the group",
-		destructive: true, next: groupsURL, notice: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
-		apply: func() error {
+	return dialog.Proposal{Plan: shown, LossKinds: shown.Kinds(), Command: shell.Holdfast("group delete", s.Group),
+		Button: "Delete the group", Destructive: true, Next: groupsURL,
+		Notice: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
+		Apply: func() error {
 			resp, err := r.Admin.DeleteGroup(r.Context(), s.Group)
 			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
 		}}, nil

@@ -105,11 +105,7 @@ var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input 
 // confirm submits the confirmation form of a displayed plan.
 func (d fixture) confirm(shown consoletest.Response, typed string) consoletest.Response {
 	d.t.Helper()
-	form := confirmation.FindStringSubmatch(shown.Body)
-	if form == nil {
-		d.t.Fatalf("there is nothing to confirm: %s", shown.Text())
-	}
-	return d.b.Post(html.UnescapeString(form[1]), url.Values{"shown": {form[2]}, "typed": {typed}})
+	return d.b.Confirm(shown, "typed", typed)
 }
 
 // done confirms a plan and checks the redirect to `next`. The page there belongs to another page set, so its

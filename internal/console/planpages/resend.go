@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/resend"
@@ -32,7 +33,7 @@ type resendPlan struct {
 	Forced string
 }
 
-func resendDeadLetters(r *console.Request) (dialog, error) {
+func resendDeadLetters(r *console.Request) (dialog.Dialog, error) {
 	s, err := groupStateOf(r)
 	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
@@ -40,23 +41,24 @@ func resendDeadLetters(r *console.Request) (dialog, error) {
 	if f.Topic != "" {
 		f.Topics = []string{f.Topic}
 	}
-	return dialog{title: "Resend the dead letters of " + display.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group),
-		name: "resend", group: s.Group, form: f, propose: func() (proposal, error) { return proposeResend(r, s.Group, f.Args) }}, err
+	return dialog.Dialog{Title: "Resend the dead letters of " + display.Clean(s.Group), Section: groupsURL, Back: console.GroupURL(s.Group),
+		Name: "resend", Group: s.Group, Form: f, Propose: func() (dialog.Proposal, error) { return proposeResend(r, s.Group, f.Args) }}, err
 }
 
-func proposeResend(r *console.Request, group string, words resend.Args) (proposal, error) {
+func proposeResend(r *console.Request, group string, words resend.Args) (dialog.Proposal, error) {
 	order, err := words.Parse(group, r.Conn.Clock.Now())
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	order.Limits = resendLimits
 	line := words.Command(group)
 	p, err := resend.Prepare(r.Context(), r.Conn, order)
 	if errors.Is(err, resend.ErrTooMany) || r.Context().Err() != nil {
-		return proposal{}, failure.WithFix(errors.New("the dead letters are too many for a page, or too slow to read"), "Use `%s`.", line)
+		return dialog.Proposal{}, failure.WithFix(errors.New("the dead letters are too many for a page, or too slow to read"),
+			"Use `%s`.", line)
 	}
 	if err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	shown := resendPlan{Report: p.Report}
 	shown.Named, shown.Pager = console.Paginate(r, p.LeftLetters)
@@ -65,8 +67,8 @@ func proposeResend(r *console.Request, group string, words resend.Args) (proposa
 		shown.Forced = line.With("--force").String()
 	}
 	notice := new(string)
-	return proposal{plan: shown, lossKinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group),
-		resultNotice: notice, apply: func() error {
+	return dialog.Proposal{Plan: shown, LossKinds: p.Kinds(), Command: line, Button: "Send the jobs", Next: console.GroupURL(group),
+		ResultNotice: notice, Apply: func() error {
 			done, err := p.Send(r.Context())
 			*notice = fmt.Sprintf("%d job(s) were sent, and %d dead letter(s) cannot be resent.", done.Jobs, done.Left)
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {

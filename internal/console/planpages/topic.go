@@ -18,6 +18,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/lag"
@@ -64,24 +65,24 @@ func (s setting) IsEndless() bool {
 	return s.Value == "-1" && (s.Key == plan.AgeKey || s.Key == plan.SizeKey)
 }
 
-func createTopic(r *console.Request) (dialog, error) {
+func createTopic(r *console.Request) (dialog.Dialog, error) {
 	q := r.URL.Query()
 	f := creationForm{strings.TrimSpace(q.Get("topic")), q.Get("partitions"), q.Get("replicas"), q.Get("settings")}
-	return dialog{title: "Create a topic", section: topicsURL, back: topicsURL, name: "create", form: f,
-		propose: func() (proposal, error) { return proposeCreation(r, f) }}, nil
+	return dialog.Dialog{Title: "Create a topic", Section: topicsURL, Back: topicsURL, Name: "create", Form: f,
+		Propose: func() (dialog.Proposal, error) { return proposeCreation(r, f) }}, nil
 }
 
-func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
+func proposeCreation(r *console.Request, f creationForm) (dialog.Proposal, error) {
 	partitions, badPartitions := parseCount("partitions", f.Partitions, 32)
 	replicas, badReplicas := parseCount("replication factor", f.Replicas, 16)
 	settings, badSettings := parseSettings(f.Settings)
 	if err := cmp.Or(badPartitions, badReplicas, badSettings); err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	t := plan.NewTopic{Name: f.Name, Partitions: int32(partitions), Replicas: int16(replicas), Settings: settings}
 	c, err := plan.Create(r.Context(), r.Admin, t)
 	if err := cmp.Or(err, brokerErrorOf(c.Answer.Err, c.Answer.ErrMessage)); err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	values := map[string]string{}
 	for _, key := range []string{plan.PolicyKey, plan.AgeKey, plan.SizeKey, config.MinISRKey} {
@@ -96,9 +97,9 @@ func proposeCreation(r *console.Request, f creationForm) (proposal, error) {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		shown.Settings = append(shown.Settings, setting{key, values[key]})
 	}
-	return proposal{plan: shown, lossKinds: c.Kinds(), command: creationCommand(t), button: "Create the topic",
-		next: console.TopicURL(t.Name), notice: "Topic " + t.Name + " was created.",
-		apply: func() error {
+	return dialog.Proposal{Plan: shown, LossKinds: c.Kinds(), Command: creationCommand(t), Button: "Create the topic",
+		Next: console.TopicURL(t.Name), Notice: "Topic " + t.Name + " was created.",
+		Apply: func() error {
 			resp, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
 			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
 		}}, nil
@@ -118,7 +119,7 @@ func creationCommand(t plan.NewTopic) shell.Command {
 	return line
 }
 
-// topicOf returns fresh metadata for the topic that the URL query names.
+// topicOf returns fresh metadata for the topic that the URL query names, with the operations that the user may perform.
 func topicOf(r *console.Request) (kadm.TopicDetail, error) {
 	name := r.URL.Query().Get("topic")
 	if name == "" {
@@ -127,7 +128,7 @@ func topicOf(r *console.Request) (kadm.TopicDetail, error) {
 	if err := plan.Refresh(r.Context(), r.Conn.Client, name); err != nil {
 		return kadm.TopicDetail{}, err
 	}
-	details, err := r.Admin.ListTopicsWithInternal(r.Context(), name)
+	details, err := r.Admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(r.Context()), name)
 	err = cmp.Or(err, details[name].Err)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException) {
 		return kadm.TopicDetail{}, console.NotFound("There is no topic %s.", display.Clean(name))
@@ -181,19 +182,19 @@ func missingGroups(r *console.Request) error {
 	return err
 }
 
-func changeSetting(r *console.Request) (dialog, error) {
+func changeSetting(r *console.Request) (dialog.Dialog, error) {
 	t, err := topicOf(r)
 	if err != nil {
-		return dialog{}, err
+		return dialog.Dialog{}, err
 	}
 	all, err := plan.SettingsOf(r.Context(), r.Admin, t.Topic)
 	if err := cmp.Or(err, all[t.Topic].Err); err != nil {
-		return dialog{}, err
+		return dialog.Dialog{}, err
 	}
 	q, before := r.URL.Query(), all[t.Topic]
 	key, known := config.TopicKey(q.Get("key"))
 	if !known && (q.Get("key") != "" || q.Has("plan")) {
-		return dialog{}, console.NotFound("Topics have no setting %q.", q.Get("key"))
+		return dialog.Dialog{}, console.NotFound("Topics have no setting %q.", q.Get("key"))
 	}
 	f := settingForm{Topic: t.Topic, Key: key, Now: setting{key.Name, before.Values[key.Name]}, Value: before.Values[key.Name],
 		Keys: slices.DeleteFunc(config.TopicKeys(), func(k config.Key) bool { return k.Deprecated || k.Ignored != "" })}
@@ -204,21 +205,21 @@ func changeSetting(r *console.Request) (dialog, error) {
 	if q.Get("plan") == "default" {
 		change = kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key.Name}
 	}
-	return dialog{title: "Change a setting of " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic) + "/settings",
-		name: "setting", form: f, propose: func() (proposal, error) { return proposeSetting(r, t, before, change) }}, nil
+	return dialog.Dialog{Title: "Change a setting of " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic) + "/settings",
+		Name: "setting", Form: f, Propose: func() (dialog.Proposal, error) { return proposeSetting(r, t, before, change) }}, nil
 }
 
-func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings, change kadm.AlterConfig) (proposal, error) {
+func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings, change kadm.AlterConfig) (dialog.Proposal, error) {
 	if change.Value != nil {
 		value, err := config.PlainValue(change.Name, *change.Value)
 		if err != nil {
-			return proposal{}, failure.Usagef("%w", err)
+			return dialog.Proposal{}, failure.Usagef("%w", err)
 		}
 		change.Value = &value
 	}
 	c := plan.Change{Topic: t.Topic, Before: before, Configs: []kadm.AlterConfig{change}}
 	if err := alter(r.Context(), r.Admin.ValidateAlterTopicConfigs, c); err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	a := plan.Alter(r.Context(), r.Conn.Client, c, r.Conn.Clock.Now())
 	if a.Expiry.Records > 0 {
@@ -232,10 +233,10 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 	if shown.ToDefault {
 		line = shell.Holdfast("topic alter", t.Topic).With("--delete", key.Name)
 	}
-	return proposal{plan: shown, lossKinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), unknown: a.Unknown,
-		command: line, button: "Change the setting", destructive: len(a.Kinds()) > 0,
-		next: console.TopicURL(t.Topic) + "/settings", notice: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
-		apply: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
+	return dialog.Proposal{Plan: shown, LossKinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), Unknown: a.Unknown,
+		Command: line, Button: "Change the setting", Destructive: len(a.Kinds()) > 0,
+		Next: console.TopicURL(t.Topic) + "/settings", Notice: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
+		Apply: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
 }
 
 // alter sends a topic settings change through `send`, which either validates or applies the change.
@@ -255,15 +256,15 @@ type topicDeletionPlan struct {
 	Keeping undeleteWindow
 }
 
-func deleteTopic(r *console.Request) (dialog, error) {
+func deleteTopic(r *console.Request) (dialog.Dialog, error) {
 	t, err := topicOf(r)
 	if t.IsInternal {
-		return dialog{}, failure.Usagef("%s cannot be deleted: the brokers keep their own state there", t.Topic)
+		return dialog.Dialog{}, failure.Usagef("%s cannot be deleted: the brokers keep their own state there", t.Topic)
 	}
-	propose := func() (proposal, error) {
+	propose := func() (dialog.Proposal, error) {
 		list, err := plan.DeleteTopics(r.Context(), r.Admin, t.Topic)
 		if err != nil {
-			return proposal{}, err
+			return dialog.Proposal{}, err
 		}
 		d := list[0]
 		d.FindDeadLetterGroups(r.Context(), r.Conn.Client)
@@ -276,12 +277,12 @@ func deleteTopic(r *console.Request) (dialog, error) {
 		if kept.IsKept() {
 			done += " The page of deleted topics can bring it back."
 		}
-		return proposal{plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, lossKinds: append(d.Kinds(), kept.kinds()...),
-			unknown: d.Unknown, command: shell.Holdfast("topic delete", d.Topic), button: "Delete the topic", destructive: true,
-			retype: d.Topic, next: topicsURL, notice: done, apply: func() error { return deleteByID(r, d.ID) }}, nil
+		return dialog.Proposal{Plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, LossKinds: append(d.Kinds(), kept.kinds()...),
+			Unknown: d.Unknown, Command: shell.Holdfast("topic delete", d.Topic), Button: "Delete the topic", Destructive: true,
+			Retype: d.Topic, Next: topicsURL, Notice: done, Apply: func() error { return deleteByID(r, d.ID) }}, nil
 	}
-	return dialog{title: "Delete topic " + t.Topic, section: topicsURL, back: console.TopicURL(t.Topic), name: "delete-topic",
-		propose: propose}, err
+	return dialog.Dialog{Title: "Delete topic " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic), Name: "delete-topic",
+		Propose: propose}, err
 }
 
 // deleteByID deletes a topic by id, so that a new topic that was just created under the same name is not deleted.

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -61,33 +62,33 @@ func deletedTopicOf(r *console.Request) (reassignment.DeletedTopic, error) {
 	return kept.Topics[at], nil
 }
 
-func undeleteTopic(r *console.Request) (dialog, error) {
+func undeleteTopic(r *console.Request) (dialog.Dialog, error) {
 	t, err := deletedTopicOf(r)
 	q := r.URL.Query()
 	u := undeletion{DeletedTopic: t, As: t.Topic, Force: q.Get("force") != ""}
 	if q.Has("as") {
 		u.As = strings.TrimSpace(q.Get("as"))
 	}
-	return dialog{title: "Undelete topic " + t.Topic, section: topicsURL, back: deletedURL, name: "undelete", form: u,
-		propose: func() (proposal, error) { return u.propose(r) }}, err
+	return dialog.Dialog{Title: "Undelete topic " + t.Topic, Section: topicsURL, Back: deletedURL, Name: "undelete", Form: u,
+		Propose: func() (dialog.Proposal, error) { return u.propose(r) }}, err
 }
 
-func (u undeletion) propose(r *console.Request) (proposal, error) {
+func (u undeletion) propose(r *console.Request) (dialog.Proposal, error) {
 	if u.As == "" {
-		return proposal{}, failure.Usagef("the topic needs a name")
+		return dialog.Proposal{}, failure.Usagef("the topic needs a name")
 	}
 	order := ops.Undeletion{ID: u.ID, Name: u.As, Force: u.IsForced()}
 	check := order
 	check.DryRun = true
 	if err := u.send(r, check); err != nil {
-		return proposal{}, err
+		return dialog.Proposal{}, err
 	}
 	// The deletion time distinguishes this deletion from a later deletion of the same topic.
-	p := proposal{plan: u, lossKinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, command: u.command(),
-		button: "Undelete the topic", next: console.TopicURL(u.As), notice: "Topic " + u.As + " is back.",
-		apply: func() error { return u.send(r, order) }}
+	p := dialog.Proposal{Plan: u, LossKinds: []plan.Kind{{What: plan.Basis, Of: fmt.Sprint(u.DeletedAt)}}, Command: u.command(),
+		Button: "Undelete the topic", Next: console.TopicURL(u.As), Notice: "Topic " + u.As + " is back.",
+		Apply: func() error { return u.send(r, order) }}
 	if u.IsForced() {
-		p.destructive, p.retype = true, u.As
+		p.Destructive, p.Retype = true, u.As
 	}
 	return p, nil
 }

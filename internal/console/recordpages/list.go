@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
@@ -26,10 +30,12 @@ type Timing struct {
 	Stream       time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
 	PollInterval time.Duration // PollInterval is the pause between two polls of a live tail.
 	TailMax      time.Duration // TailMax limits the total duration of a live tail.
+	Export       time.Duration // Export limits the search for one download of results.
+	ExportBytes  int           // ExportBytes is the size at which that search ends early.
 }
 
 var defaultTiming = Timing{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
-	PollInterval: time.Second, TailMax: time.Hour}
+	PollInterval: time.Second, TailMax: time.Hour, Export: 8 * time.Second, ExportBytes: 16 << 20}
 
 // roundTimeout is the hard limit for one streamed search round or tail poll, in case partition leaders do not
 // respond.
@@ -140,6 +146,10 @@ func (p *pages) list(r *console.Request) error {
 	page := console.Page{Topic: topic.Topic, Template: "records", Data: data}
 	if !topic.IsInternal && console.LinkOf(r, topic.Topic) == "" {
 		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write"}}
+	}
+	if !topic.IsInternal && slices.Contains(topic.AuthorizedOperations, kadm.OpDelete) {
+		page.Actions = append(page.Actions,
+			console.Link{Title: "Empty topic", URL: "/change/empty-topic?topic=" + url.QueryEscape(topic.Topic), Class: "danger"})
 	}
 	if data.Search, err = searchOf(r, topic); err != nil {
 		data.Problem, page.Status = new(console.Explain(err)), http.StatusUnprocessableEntity

@@ -5,6 +5,7 @@ import (
 	"html/template"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
@@ -23,7 +24,7 @@ type pages struct {
 	decoder *decode.Decoder
 	schemas *schemalookup.Client // schemas is the external schema registry, or nil to use the cluster's own.
 	timing  Timing
-	// downloads is a semaphore with one element for each download in progress.
+	// downloads is a semaphore with one element for each request that holds whole records in memory, such as a download.
 	downloads chan struct{}
 	// encodings is a semaphore with one element for each key or value that is being encoded with a schema.
 	encodings chan struct{}
@@ -42,7 +43,7 @@ func WithTiming(at Timing) console.PageSet { return newPageSet(at, nil) }
 func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 	p := &pages{scanner: scan.NewScanner(clock.Real{}), schemas: schemas, timing: at, downloads: make(chan struct{}, 2),
 		encodings: make(chan struct{}, 2), decoder: decode.New(decode.Options{Clock: clock.Real{}, Registry: schemas})}
-	return console.PageSet{
+	return dialog.AddTo(console.PageSet{
 		Templates: templates,
 		Style:     style,
 		Funcs: template.FuncMap{"line": line, "content": content, "readable": readable, "origin": origin,
@@ -52,13 +53,14 @@ func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics/{topic}/records":                             p.list,
 			"GET /topics/{topic}/records/scan":                        p.stream,
+			"GET /topics/{topic}/records/download":                    p.export,
 			"GET /topics/{topic}/records/tail":                        p.tail,
 			"GET /topics/{topic}/records/{partition}/{offset}":        p.showRecord,
 			"GET /topics/{topic}/records/{partition}/{offset}/{part}": p.download,
 			"GET /topics/{topic}/records/write":                       p.writeForm,
 			"POST /topics/{topic}/records/write":                      p.write,
 		},
-	}
+	}, map[string]dialog.Opener{"/topics/{topic}/records/{partition}/{offset}/again": p.writeAgain})
 }
 
 func recordsURL(topic string) string { return console.TopicURL(topic) + "/records" }

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/failure"
@@ -81,13 +84,10 @@ func (p *pages) download(r *console.Request) error {
 	if !ok {
 		return console.NotFound("a record has a key and a value, but no %q", part)
 	}
-	select {
-	// Concurrent downloads are limited, because each keeps its bytes in memory until the browser has received them.
-	case p.downloads <- struct{}{}:
-		defer func() { <-p.downloads }()
-	case <-r.Context().Done():
-		return failure.WithFix(errors.New("other downloads keep this broker busy"), "Try again, or use `holdfast consume`.")
+	if err := p.beginDownload(r); err != nil {
+		return err
 	}
+	defer p.endDownload()
 	e, err := p.entryOf(r, clip, scan.Decoders{})
 	if err != nil {
 		return err
@@ -103,4 +103,36 @@ func (p *pages) download(r *console.Request) error {
 		return console.NotFound("the %s of that record is null", part)
 	}
 	return r.Download(fmt.Sprintf("%s-%d-%d.%s", e.Topic, e.Partition, e.Offset, part), field.Bytes)
+}
+
+// beginDownload waits until the request may hold whole records in memory. Such requests are limited, because each keeps
+// its bytes until the browser has received them. After a success, the caller must call endDownload.
+func (p *pages) beginDownload(r *console.Request) error {
+	select {
+	case p.downloads <- struct{}{}:
+		return nil
+	case <-r.Context().Done():
+		return failure.WithFix(errors.New("other downloads keep this broker busy"), "Try again, or use `holdfast consume`.")
+	}
+}
+
+func (p *pages) endDownload() { <-p.downloads }
+
+// wholeClip keeps all bytes of a record. It limits only the number of headers, because each takes memory of its own.
+var wholeClip = scan.Clip{Key: math.MaxInt, Value: math.MaxInt, Header: math.MaxInt, Headers: 10_000}
+
+// isWhole reports whether an entry has all bytes of its record, and all of its decoded key and value.
+func isWhole(e scan.Entry) bool {
+	isClipped := func(f scan.Field) bool { return f.IsClipped() || isDecoded(f) && f.Decoded.Text.IsClipped() }
+	return !isClipped(e.Key) && !isClipped(e.Value) && len(e.Headers) == e.HeaderCount &&
+		!slices.ContainsFunc(e.Headers, func(h scan.Header) bool { return h.Name.IsClipped() || h.Value.IsClipped() })
+}
+
+// kafkaRecord returns an entry's key, value and headers as a record without a position.
+func kafkaRecord(e scan.Entry) *kgo.Record {
+	r := &kgo.Record{Key: e.Key.Bytes, Value: e.Value.Bytes}
+	for _, h := range e.Headers {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(h.Name.Bytes), Value: h.Value.Bytes})
+	}
+	return r
 }

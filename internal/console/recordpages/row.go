@@ -43,6 +43,9 @@ func (r row) DownloadURL(part string) string {
 	return recordURL(r.Topic, r.Partition, r.Offset) + "/" + part
 }
 
+// AgainURL returns the URL of the dialog that writes a copy of the record.
+func (r row) AgainURL() string { return recordURL(r.Topic, r.Partition, r.Offset) + "/again?plan=1" }
+
 // SameKey returns the URL of a search for the record's key. It returns "" if the key is null, empty or too long to
 // search for.
 func (r row) SameKey() string {

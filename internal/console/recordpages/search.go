@@ -23,7 +23,8 @@ const (
 
 // fields lists the query parameters that define a search. Other parameters, such as "cursor", only track its
 // progress.
-var fields = []string{"key", "match", "keys", "value", "header", "partition", "order", "offset", "time", "committed"}
+var fields = []string{"key", "match", "keys", "value", "header", "field", "compare", "with", "partition", "order", "offset", "time",
+	"committed"}
 
 // search is a record search, parsed from the URL query.
 type search struct {
@@ -52,6 +53,12 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 	s.backward = s.Get("order") != "oldest" && !s.input.Has("offset") && !s.input.Has("time")
 	if s.keys, err = parseKeyType(s.Get("keys")); err != nil {
 		return s, err
+	}
+	if path := strings.TrimSpace(s.Get("field")); path != "" || s.input.Has("with") {
+		comparison := cmp.Or(scan.Comparison(s.Get("compare")), scan.Is)
+		if s.filter.Field, err = scan.NewFieldFilter(path, comparison, s.Get("with")); err != nil {
+			return s, failure.Usagef("%v", err)
+		}
 	}
 	if s.start.Partitions, err = parsePartitions(s.Get("partition"), count); err != nil {
 		return s, err

@@ -79,13 +79,9 @@ func mayRead(r *console.Request) bool {
 
 // recordOf builds the record to produce from the submitted form.
 func recordOf(form url.Values) (r *kgo.Record, err error) {
-	r = &kgo.Record{Partition: -1}
-	if text := strings.TrimSpace(form.Get("partition")); text != "" {
-		n, err := strconv.ParseUint(text, 10, 31)
-		if err != nil {
-			return nil, failure.Usagef("%q is not the number of a partition", text)
-		}
-		r.Partition = int32(n)
+	r = &kgo.Record{}
+	if r.Partition, err = parsePartition(form.Get("partition")); err != nil {
+		return nil, err
 	}
 	if form.Get("key") != "" {
 		if r.Key, err = parseBytes("key", form.Get("key"), form.Get("key-as")); err != nil {
@@ -106,6 +102,18 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 		r.Headers = append(r.Headers, h)
 	}
 	return r, nil
+}
+
+// parsePartition parses the partition to write to. It returns -1 for an empty field, which lets the key choose.
+func parsePartition(text string) (int32, error) {
+	if text = strings.TrimSpace(text); text == "" {
+		return -1, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0, failure.Usagef("%q is not the number of a partition", text)
+	}
+	return int32(n), nil
 }
 
 // parseBytes converts the text of a form field to bytes. `as` is the format: text, JSON, hex or tombstone.

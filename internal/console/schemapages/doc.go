@@ -1,4 +1,4 @@
-// Package schemapages provides the web console's pages for the cluster's schema registry: subjects, versions, and
-// diffs between versions. The pages query the registry with the user's permissions and change nothing. Package
-// pages adds them to the console.
+// Package schemapages provides the web console's pages for the cluster's schema registry: subjects, versions, diffs
+// between versions, and the dialogs that register a schema and set a compatibility level. The pages use the registry
+// with the user's permissions. Package pages adds them to the console.
 package schemapages

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/protocol/schema"
 )
@@ -23,9 +24,11 @@ var style string
 // These pages are below /brokers because a new top-level path could collide with an operator's admin.console.path.
 const listURL, subjectPath = "/brokers/schemas", "/brokers/schema"
 
-// Pages returns the page set with the list of subjects and the page of a single subject.
+const registerPath, levelPath = "/change/register-schema", "/change/schema-level"
+
+// Pages returns the page set with the list of subjects, the page of a single subject, and their dialogs.
 func Pages() console.PageSet {
-	return console.PageSet{
+	return dialog.AddTo(console.PageSet{
 		Templates: templates,
 		Style:     style,
 		Funcs:     template.FuncMap{"schemaURL": urlOf},
@@ -34,7 +37,7 @@ func Pages() console.PageSet {
 			"GET " + listURL:     func(r *console.Request) error { return toConsoleError(showList(r)) },
 			"GET " + subjectPath: func(r *console.Request) error { return toConsoleError(showSubject(r)) },
 		},
-	}
+	}, map[string]dialog.Opener{registerPath: registerSchema, levelPath: setLevel})
 }
 
 // urlOf returns the URL of one version of a subject. The version number 0 means the latest version.
@@ -87,5 +90,6 @@ func showList(r *console.Request) error {
 		}
 	}
 	return r.Render(console.Page{Title: "Schemas", Section: listURL, Template: "schemas", Data: data,
-		Lead: "The subjects in the cluster's own registry that you may describe."})
+		Lead:    "The subjects in the cluster's own registry that you may describe.",
+		Actions: []console.Link{{Title: "Register a schema", URL: registerPath, Class: "primary"}}})
 }

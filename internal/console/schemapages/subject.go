@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,7 +70,10 @@ func showSubject(r *console.Request) error {
 		return err
 	}
 	slices.Reverse(data.Versions)
-	return r.Render(console.Page{Title: shell.Visible(subject), Section: listURL, Template: "schema", Data: data})
+	query := "?subject=" + url.QueryEscape(subject)
+	return r.Render(console.Page{Title: shell.Visible(subject), Section: listURL, Template: "schema", Data: data, Actions: []console.Link{
+		{Title: "Set the compatibility level", URL: levelPath + query},
+		{Title: "Register a new version", URL: registerPath + query, Class: "primary"}}})
 }
 
 // numberIn parses the named query parameter as a version number. It returns 0 if the parameter is missing.

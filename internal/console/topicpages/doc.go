@@ -24,6 +24,7 @@
 //	list.go           the topic list
 //	topic.go          the pages of a topic and of a partition
 //	traffic.go        the charts of a topic's traffic
+//	actions.go        the buttons that lead to changes of a topic
 //	replicas.go       combining the brokers' reports about a partition
 //	write_status.go   what a write waits for, or why writes are refused
 //	replica_chart.go  the chart of a partition's replicas

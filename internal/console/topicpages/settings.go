@@ -133,9 +133,6 @@ func showTopicSettings(r *console.Request) error {
 	if t.may(kmsg.ACLOperationAlterConfigs) {
 		page.Change = "/change/topic-settings" + t.query()
 	}
-	var actions []console.Link
-	if t.may(kmsg.ACLOperationDelete) {
-		actions = []console.Link{{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"}}
-	}
+	actions := append(t.growAction(), t.deleteActions()...)
 	return r.Render(console.Page{Topic: t.name, Template: "settings", Data: page, Actions: actions})
 }

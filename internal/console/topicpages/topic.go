@@ -89,7 +89,7 @@ func showTopic(r *console.Request) error {
 	page.Tier = tierRows(page.Rows...)
 	every := time.Duration(1+len(chosen)/rowsPerSecond) * time.Second
 	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every,
-		Actions: []console.Link{{Title: "Groups that read it", URL: "/groups" + t.query()}}})
+		Actions: append(t.growAction(), console.Link{Title: "Groups that read it", URL: "/groups" + t.query()})})
 }
 
 // query returns the URL query string that passes the topic's name to other pages.

@@ -3,9 +3,11 @@ package userpages
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/console"
@@ -15,10 +17,11 @@ import (
 type rulesPage struct {
 	Mode aclMode
 	// Choice describes the active ACL filter in words. It is empty if all ACLs are listed.
-	Choice string
-	List   []accessadmin.ACLLine
-	Pager  console.Pager
-	Total  int
+	Choice    string
+	List      []accessadmin.ACLLine
+	Pager     console.Pager
+	Total     int
+	MayChange bool
 }
 
 // aclFilterOf builds an ACL filter from the query parameters, as `holdfast acl list` does from its arguments. It
@@ -48,7 +51,16 @@ func rules(r *console.Request) error {
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.ACLLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
 	}))
-	return render(r, "ACLs", "rules", data)
+	var actions []console.Link
+	if data.MayChange = may(r, kadm.OpAlter); data.MayChange {
+		query := ""
+		if user := r.FormValue("user"); user != "" {
+			query = "?user=" + url.QueryEscape(user)
+		}
+		actions = []console.Link{{Title: "Create an ACL", URL: "/change/create-acl" + query},
+			{Title: "Grant a role", URL: "/change/grant-role" + query, Class: "primary"}}
+	}
+	return render(r, "ACLs", "rules", data, actions...)
 }
 
 // neededPermission is one row of the access report: a permission that a user lacks. The last row of each user also

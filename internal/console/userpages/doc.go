@@ -1,4 +1,3 @@
-// Package userpages provides the web console's pages for users, ACLs and quotas. The pages only read, with the
-// permissions of the logged-in user, and show the commands that make changes. Package pages adds them to the
-// console.
+// Package userpages provides the web console's pages for users, ACLs and quotas, and the dialogs that change them. The
+// pages act with the permissions of the logged-in user. Package pages adds them to the console.
 package userpages

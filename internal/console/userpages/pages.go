@@ -4,10 +4,14 @@ import (
 	"context"
 	"embed"
 	"html/template"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/accessadmin"
 )
 
@@ -22,18 +26,35 @@ var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "ACLs", URL: 
 
 // Pages returns the page set for users, ACLs and quotas.
 func Pages() console.PageSet {
-	return console.PageSet{
+	return dialog.AddTo(console.PageSet{
 		Templates: templates,
-		Funcs:     template.FuncMap{"join": func(list []string) string { return strings.Join(list, ", ") }},
-		Nav:       []console.Link{{Title: "Users and ACLs", URL: "/users"}},
+		Funcs: template.FuncMap{"join": func(list []string) string { return strings.Join(list, ", ") }, "has": slices.Contains[[]string],
+			"deleteACLURL": deleteACLURL, "quotaQuery": quotaQuery},
+		Nav: []console.Link{{Title: "Users and ACLs", URL: "/users"}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /users": users, "GET /rules": rules, "GET /rules/refused": showDenied, "GET /quotas": quotas,
 		},
-	}
+	}, map[string]dialog.Opener{
+		"/change/create-user":   createUser,
+		"/change/user-password": changePassword,
+		"/change/delete-user":   deleteUser,
+		"/change/grant-role":    grantRole,
+		"/change/create-acl":    createACL,
+		"/change/delete-acl":    deleteACL,
+		"/change/set-quota":     setQuota,
+		"/change/delete-quota":  deleteQuota,
+	})
 }
 
-func render(r *console.Request, title, template string, data any) error {
-	return r.Render(console.Page{Title: title, Section: "/users", Tabs: tabs, Template: template, Data: data})
+func render(r *console.Request, title, template string, data any, actions ...console.Link) error {
+	return r.Render(console.Page{Title: title, Section: "/users", Tabs: tabs, Template: template, Data: data, Actions: actions})
+}
+
+// may reports whether the user is known to have a permission on the cluster. Pages offer only the changes that the user
+// may make.
+func may(r *console.Request, op kadm.ACLOperation) bool {
+	is, err := r.MayOnCluster(op)
+	return err == nil && is
 }
 
 // report returns the access report, which says whether ACLs are enforced and which principals they would deny.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
@@ -17,15 +19,17 @@ import (
 // token have no SCRAM credentials.
 type user struct {
 	Name       string
+	Login      string // Login is the name under which the SCRAM credentials are stored, or empty if there are none.
 	Mechanisms []string
 	Rules      int // Rules is the user's number of rows on the ACL page.
 }
 
 type usersPage struct {
-	Mode  aclMode
-	List  []*user
-	Pager console.Pager
-	Total int
+	Mode      aclMode
+	List      []*user
+	Pager     console.Pager
+	Total     int
+	MayChange bool
 }
 
 func users(r *console.Request) error {
@@ -33,9 +37,14 @@ func users(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	data := usersPage{Mode: modeOf(r), Total: len(all)}
+	data := usersPage{Mode: modeOf(r), Total: len(all), MayChange: may(r, kadm.OpAlter)}
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(u *user) bool { return !r.Matches(u.Name) }))
-	return render(r, "Users", "users", data)
+	var actions []console.Link
+	if data.MayChange {
+		actions = []console.Link{{Title: "Grant a role", URL: "/change/grant-role"},
+			{Title: "Create a user", URL: "/change/create-user", Class: "primary"}}
+	}
+	return render(r, "Users", "users", data, actions...)
 }
 
 func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
@@ -58,6 +67,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 			found[name].Mechanisms = append(found[name].Mechanisms, c.Mechanism.String())
 		}
 		slices.Sort(found[name].Mechanisms)
+		found[name].Login = d.User
 	}
 	for _, l := range lines {
 		if found[l.User] == nil {
@@ -76,6 +86,7 @@ type quotasPage struct {
 	Throttled []accessadmin.ThrottledLine
 	More      int
 	Unknown   []string // The reasons why throttled clients may be missing.
+	MayChange bool
 }
 
 const throttledShown = 50
@@ -102,5 +113,9 @@ func quotas(r *console.Request) error {
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(data.List), func(l accessadmin.QuotaLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.ClientID, l.Address, l.Quota}, r.Matches)
 	}))
-	return render(r, "Quotas", "quotas", data)
+	var actions []console.Link
+	if data.MayChange = may(r, kadm.OpAlterConfigs); data.MayChange {
+		actions = []console.Link{{Title: "Set a quota", URL: "/change/set-quota", Class: "primary"}}
+	}
+	return render(r, "Quotas", "quotas", data, actions...)
 }

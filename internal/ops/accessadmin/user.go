@@ -111,7 +111,7 @@ func CheckPassword(password string) error {
 func ACLsOfUsers(ctx context.Context, cl *kgo.Client, names ...string) ([]access.Rule, error) {
 	var who []kafka.Principal
 	for _, name := range names {
-		who = append(who, UserPrincipal(name))
+		who = append(who, kafka.Principal("User:"+name))
 	}
 	return FindACLs(ctx, cl, FiltersFor(who)...)
 }

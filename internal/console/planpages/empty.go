@@ -1,0 +1,87 @@
+package planpages
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/shell"
+)
+
+type emptyingPlan struct {
+	plan.Trim
+	Readers unreadGroups
+	Open    int    // Open counts the partitions in which an open transaction keeps records.
+	Forced  string // Forced is the command that also deletes the records that wait for retention.groups.
+}
+
+func emptyTopic(r *console.Request) (dialog.Dialog, error) {
+	t, err := topicOf(r)
+	if err := cmp.Or(err, r.NeedOnTopic(t, kadm.OpDelete)); err != nil {
+		return dialog.Dialog{}, err
+	}
+	if t.IsInternal {
+		return dialog.Dialog{}, failure.Usagef("%s cannot be emptied: the brokers keep their own state there", t.Topic)
+	}
+	return dialog.Dialog{Title: "Empty topic " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic), Name: "empty",
+		Propose: func() (dialog.Proposal, error) { return proposeEmptying(r, t) }}, nil
+}
+
+func proposeEmptying(r *console.Request, t kadm.TopicDetail) (dialog.Proposal, error) {
+	trim, err := plan.TrimTopic(r.Context(), r.Admin, plan.TrimRequest{Topic: t.Topic})
+	if errors.Is(err, plan.ErrNoTrim) {
+		err = failure.Usagef("%w", err)
+	}
+	if err != nil {
+		return dialog.Proposal{}, err
+	}
+	if trim.Records > 0 {
+		trim.FindUnread(r.Context(), r.Admin)
+		trim.Unknown = cmp.Or(trim.Unknown, missingGroups(r))
+	}
+	line := shell.Holdfast("topic trim", t.Topic).With("-o", "end")
+	shown := emptyingPlan{Trim: trim, Readers: firstUnread(trim.Unread), Forced: line.With("--force").String()}
+	for _, s := range trim.Steps {
+		if s.StopsAtTransaction {
+			shown.Open++
+		}
+	}
+	notice := "Topic " + t.Topic + " was emptied."
+	if shown.Open > 0 {
+		notice = "The records of topic " + t.Topic + " were deleted up to its open transactions."
+	}
+	return dialog.Proposal{Plan: shown, LossKinds: append(trim.Kinds(), dialog.Basis(t.ID)), Unknown: trim.Unknown,
+		IsBlocked: trim.IsRefused() || len(trim.Offsets()) == 0, Command: line, Button: "Empty the topic", Destructive: true,
+		Retype: t.Topic, Next: console.TopicURL(t.Topic), Notice: notice, Apply: func() error { return applyTrim(r, trim) }}, nil
+}
+
+// applyTrim deletes the records. Its error says in how many partitions the deletion was not confirmed, and why.
+func applyTrim(r *console.Request, trim plan.Trim) error {
+	offsets := trim.Offsets()
+	responses, err := r.Admin.DeleteRecords(r.Context(), offsets)
+	if err != nil {
+		return err
+	}
+	var first error
+	failed := 0
+	for _, o := range offsets.Sorted() {
+		done, isAnswered := responses.Lookup(o.Topic, o.Partition)
+		if !isAnswered {
+			done.Err = kerr.RequestTimedOut
+		}
+		if done.Err != nil {
+			failed++
+			why := brokerErrorOf(done.Err, plan.WhyNotTrimmed(done.Err, trim.Waiting.Groups))
+			first = cmp.Or(first, position.InPartition(o.Topic, o.Partition, why))
+		}
+	}
+	return failure.WithFix(first, "%d of %d partition(s) may still have their records. The other partitions were emptied.",
+		failed, len(trim.Steps))
+}

@@ -1,0 +1,35 @@
+package planpages
+
+import (
+	"embed"
+
+	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
+	"holdfast/internal/ops"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+// Pages returns the page set with the dialogs that change topics and groups.
+func Pages() console.PageSet {
+	return dialog.AddTo(console.PageSet{Templates: templates}, map[string]dialog.Opener{
+		"/change/create-topic":   createTopic,
+		"/change/topic-settings": changeSetting,
+		"/change/add-partitions": addPartitions,
+		"/change/empty-topic":    emptyTopic,
+		"/change/delete-topic":   deleteTopic,
+		"/change/undelete-topic": undeleteTopic,
+		"/change/move-group":     resetOffsets,
+		"/change/delete-group":   deleteGroup,
+		"/change/resend-letters": resendDeadLetters,
+	})
+}
+
+// brokerErrorOf combines an error code and the broker's message into one error. It returns nil if `code` is nil.
+func brokerErrorOf(code error, message string) error {
+	if code == nil {
+		return nil
+	}
+	return &ops.BrokerError{Err: code, Message: message}
+}
