@@ -136,7 +136,8 @@ func (r *report) diskTable(b *strings.Builder) {
 	if len(r.f.disks) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "### Writes to the disk\n\nTotals of all brokers on %s (%s). Pages that are still dirty when a load ends are not counted.\n",
+	fmt.Fprintf(b, "### Writes to the disk\n\nTotals of all brokers on %s (%s). "+
+		"Pages that are still dirty when a load ends are not counted.\n",
 		strings.Join(r.f.disks, ", "), cmp.Or(r.o.fs, "the default file system"))
 	r.figureTable(b, func(row) []figure { return diskFigures })
 }

@@ -120,7 +120,8 @@ type window struct {
 
 func (r reading) until(end reading) window {
 	w := window{seconds: end.at.Sub(r.at).Seconds(), client: end.client - r.client, brokers: end.brokers - r.brokers, memory: end.memory}
-	w.disk = diskWrites{end.disk.known, end.disk.requests - r.disk.requests, end.disk.flushes - r.disk.flushes, end.disk.bytes - r.disk.bytes}
+	w.disk = diskWrites{end.disk.known, end.disk.requests - r.disk.requests, end.disk.flushes - r.disk.flushes,
+		end.disk.bytes - r.disk.bytes}
 	w.others = end.total - r.total - w.client - w.brokers
 	return w
 }
@@ -129,7 +130,8 @@ func (r reading) until(end reading) window {
 func (w window) String() string {
 	text := fmt.Sprintf("clientCPU=%.2f brokerCPU=%.2f foreign=%.2f", w.client/w.seconds, w.brokers/w.seconds, w.others/w.seconds)
 	if d := w.disk; d.known {
-		text += fmt.Sprintf(" diskWrites/s=%.0f diskFlushes/s=%.0f diskMB/s=%.1f", d.requests/w.seconds, d.flushes/w.seconds, d.bytes/1e6/w.seconds)
+		text += fmt.Sprintf(" diskWrites/s=%.0f diskFlushes/s=%.0f diskMB/s=%.1f",
+			d.requests/w.seconds, d.flushes/w.seconds, d.bytes/1e6/w.seconds)
 	}
 	return text
 }
