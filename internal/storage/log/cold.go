@@ -28,10 +28,25 @@ func (l *Log) verifyDoubted(s *Segment, from, to int64) error {
 	l.mu.Lock()
 	summed, size := s.sealed && !s.sidecarLost, s.size
 	l.mu.Unlock()
-	from, to, _ = s.trust.unverified(from, min(to, size), l.uptime())
-	if from < to && !summed {
-		return l.proveStretch(s, from, to)
+	check := l.proveStretch
+	if summed {
+		check = l.checkBlocks
 	}
+	for to = min(to, size); from < to; {
+		first, after, _ := s.trust.unverified(from, to, l.uptime())
+		if first >= after {
+			break
+		}
+		if err := check(s, first, after); err != nil {
+			return err
+		}
+		from = after
+	}
+	return nil
+}
+
+// checkBlocks verifies the bytes [from, to) of a sealed segment, block by block.
+func (l *Log) checkBlocks(s *Segment, from, to int64) error {
 	for from < to {
 		block := from - from%logfile.BlockSize
 		next := min(block+logfile.BlockSize, to)
@@ -49,9 +64,10 @@ func (l *Log) verifyDoubted(s *Segment, from, to int64) error {
 
 // checkBlock verifies [from, to), which lies in one block of a sealed segment: by the block's checksum, if it has one.
 func (l *Log) checkBlock(s *Segment, from, to int64) error {
-	revocations := s.trust.revocations()
 	i := int(from / logfile.BlockSize)
 	at := int64(i) * logfile.BlockSize
+	v, sound := s.trust.begin(at), int64(0)
+	defer func() { s.trust.finish(v, sound, l.uptime()) }()
 	sum, of, err := l.blockSum(s, i)
 	if err != nil {
 		return err
@@ -73,7 +89,7 @@ func (l *Log) checkBlock(s *Segment, from, to int64) error {
 		}
 	}
 	if err == nil {
-		s.trust.noteVerified(at, at+int64(len(block)), l.uptime(), revocations)
+		sound = at + int64(len(block))
 		return nil
 	}
 	s.trust.revoke(at, at+logfile.BlockSize)

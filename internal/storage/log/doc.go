@@ -108,6 +108,7 @@
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since
 //	prove.go       verifying batches where no sidecar vouches for them
+//	batch_reader.go  reading those batches with few copies and system calls
 //	extents.go     the closed segments
 //	places.go      where the newest batches begin and the latest reads ended
 //	lookup.go      by timestamp

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 
 	"holdfast/internal/protocol/kafka"
@@ -27,7 +26,8 @@ type proof struct {
 // proveStretch verifies the batches that reach into [from, to), and trusts them. Rot in them is a *CorruptionError, each time;
 // what lies behind them is left to whoever reads that.
 func (l *Log) proveStretch(s *Segment, from, to int64) error {
-	revocations := s.trust.revocations()
+	v, trusted := s.trust.begin(from), int64(0)
+	defer func() { s.trust.finish(v, trusted, l.uptime()) }()
 	index := l.indexOf(s)
 	indexed, err := index.floorPosition(s, max(from-record.HeaderSize, 0)) // one before, for the chain
 	if err != nil {
@@ -51,7 +51,8 @@ func (l *Log) proveStretch(s *Segment, from, to int64) error {
 	if _, rot := errors.AsType[*CorruptionError](err); err != nil && (!rot || sound < p.to) {
 		return err
 	}
-	s.trust.noteVerified(max(from, p.begin), sound, l.uptime(), revocations)
+	s.trust.skip(v, p.begin)
+	trusted = sound
 	return nil
 }
 
@@ -69,12 +70,12 @@ func (l *Log) prove(s *Segment, p proof) (sound int64, err error) {
 	l.mu.Lock()
 	epochs := l.mu.epochs
 	l.mu.Unlock()
-	file := &scanReader{s: s}
+	kept := proofBuffers.Get().(*[]byte)
+	defer proofBuffers.Put(kept)
+	file := &batchReader{file: scanReader{s: s}, from: p.from, to: p.to, buffer: kept}
 	w := logfile.NewWalk(file, s.name, p.begin, p.size)
 	defer w.Close()
 	next, sound := p.next, p.begin
-	kept := proofBuffers.Get().(*[]byte)
-	defer proofBuffers.Put(kept)
 	for w.Position < p.to {
 		at := w.Position
 		h, err := w.Next()
@@ -91,9 +92,7 @@ func (l *Log) prove(s *Segment, p proof) (sound int64, err error) {
 		if w.Position > p.from {
 			batch := w.Held(at, h.Size())
 			if batch == nil {
-				*kept = slices.Grow((*kept)[:0], h.Size())
-				batch = (*kept)[:h.Size()]
-				if err := readFull(file, s.name, batch, at); err != nil {
+				if batch, err = file.batch(at, h.Size()); err != nil {
 					return sound, err
 				}
 			}
@@ -168,5 +167,5 @@ func (l *Log) proveOffsets(rng Range) error {
 	return nil
 }
 
-// proofBuffers each hold one batch. A backup verifies every byte that it reads, and would leave as much garbage.
+// proofBuffers each hold one batch, and batchAheadBytes more. A backup verifies every byte that it reads, and would leave as much garbage.
 var proofBuffers = sync.Pool{New: func() any { return new([]byte) }}

@@ -20,6 +20,9 @@ const (
 	// residentCheckMin is the minimum number of bytes whose presence in the page cache is checked at once. Checking
 	// ahead saves the system call for the next small reads.
 	residentCheckMin = 64 << 10
+	// revokeMin is the size of a range at which the search for its missing pages ends. Verifying the range costs about
+	// as much as searching on.
+	revokeMin = 64 << 10
 )
 
 var pageSize = vfs.PageSize()
@@ -64,14 +67,31 @@ func (s *Segment) beforeWrite(f vfs.File, position int64) {
 	}
 }
 
-// revokeEvicted revokes the trust in each verified range within [from, to) that has a page missing from the page
-// cache.
+// revokeEvicted revokes the trust in the pages of [from, to) that are missing from the page cache.
 func (s *Segment) revokeEvicted(f vfs.File, from, to int64, now time.Duration) {
 	for _, x := range s.trust.within(from-from%pageSize, to, now) {
-		if !f.Resident(x.from, x.to-x.from) {
-			s.revokePages(x.from, x.to)
-		}
+		s.revokeMissing(f, x.from, x.to)
 	}
+}
+
+// revokeMissing reports whether a page of [from, to) is missing from the page cache, and revokes the trust in a range
+// around each such page. It bisects, because a kernel that reclaims idle memory evicts a few scattered pages, and all
+// other pages need no second verification.
+func (s *Segment) revokeMissing(f vfs.File, from, to int64) (missing bool) {
+	if f.Resident(from, to-from) {
+		return false
+	}
+	// A range that lacks both its ends is probably evicted as a whole, and bisecting it would save nothing.
+	if to-from > max(revokeMin, 2*pageSize) && (f.Resident(from, 1) || f.Resident(to-1, 1)) {
+		middle := (from + to) / 2 / pageSize * pageSize
+		inFirst, inSecond := s.revokeMissing(f, from, middle), s.revokeMissing(f, middle, to)
+		if inFirst || inSecond {
+			return true
+		}
+		// The missing page has just been loaded again, and could be any page of the range.
+	}
+	s.revokePages(from, to)
+	return true
 }
 
 // revokePages revokes the trust in every page that overlaps the bytes [from, to), so that those pages are verified

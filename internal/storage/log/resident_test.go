@@ -180,13 +180,68 @@ func TestConfirm_WhatLeftMemoryAfterTheReadIsVerified(t *testing.T) {
 func TestRead_WhatStayedInMemoryIsNotRead(t *testing.T) {
 	eachWritten(t, func(w *written) {
 		<-time.After(time.Minute)
-		defer w.m.Inject(vfs.Fault{Op: vfs.OpRead, Path: ".log"})()
-		r, err := w.l.Read(0, 100, 1<<20, true)
-		must(w.t, err)
-		defer r.Source.Release()
-		must(w.t, r.Source.Confirm(r.Position, r.Length))
-		if r.End != 100 {
-			w.t.Errorf("the read ends at %d", r.End)
+		defer w.m.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.log"})()
+		w.wantWholeRead()
+	})
+}
+
+// evictTwoSpots leaves the segment in the page cache, except for pages in the batches 25 to 29 and 75 to 79.
+func (w *written) evictTwoSpots() {
+	w.evict()
+	f, err := w.m.OpenFile(segmentFile(0, ".log"), 0)
+	must(w.t, err)
+	defer f.Close()
+	for _, batches := range [][2]int{{0, 12}, {30, 62}, {80, 99}} { // The file system reads 13 batches ahead.
+		from, to := w.spans[batches[0]].Position, w.spans[batches[1]].Position
+		must(w.t, vfs.ReadFull(f, make([]byte, to-from), from))
+	}
+}
+
+// wantWholeRead reads all batches with one call.
+func (w *written) wantWholeRead() {
+	w.t.Helper()
+	r, err := w.l.Read(0, 100, 1<<20, true)
+	must(w.t, err)
+	defer r.Source.Release()
+	must(w.t, r.Source.Confirm(r.Position, r.Length))
+	if r.End != 100 {
+		w.t.Errorf("the read ends at %d", r.End)
+	}
+}
+
+func TestRead_WhatLiesAroundEvictedPagesIsNotVerifiedAgain(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		w.evictTwoSpots()
+		for _, batch := range []int{5, 50, 95} {
+			at := w.spans[batch].Position
+			defer w.m.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.log", From: at, To: at + 1})()
 		}
+		w.wantWholeRead()
+	})
+}
+
+func TestRead_WhatWasEvictedInSpotsIsVerified(t *testing.T) {
+	for _, altered := range []int{26, 28, 76, 78} {
+		eachWritten(t, func(w *written) {
+			w.evictTwoSpots()
+			w.alter(altered)
+			r, err := w.l.Read(0, 100, 1<<20, true)
+			must(w.t, err)
+			r.Source.Release()
+			if r.End > kafka.Offset(altered) {
+				w.t.Errorf("the read ends at %d, after the altered batch %d", r.End, altered)
+			}
+			w.wantAllBut(altered)
+		})
+	}
+}
+
+func TestRead_SmallBatchesAreVerifiedWithFewReads(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		w.evict()
+		w.wantWholeRead() // This read finds out whether the segment has a sidecar.
+		w.evict()
+		defer w.m.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.log", After: 25})()
+		w.wantWholeRead()
 	})
 }

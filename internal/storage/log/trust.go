@@ -1,6 +1,7 @@
 package log
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,8 +15,8 @@ const (
 	// joinWithin is the time during which a trusted range may be extended. The whole range expires together with
 	// its oldest byte.
 	joinWithin = trustFor / 5
-	// trustedMax is the maximum number of trusted ranges per segment. Beyond that, the oldest range is dropped and
-	// must be verified again.
+	// trustedMax is the maximum number of trusted ranges per segment. Beyond that, ranges are joined, or dropped
+	// and verified again.
 	trustedMax = 16
 	// freshFor is the time for which bytes that were just appended, or just seen in the page cache, are assumed to
 	// be cached without a system call.
@@ -33,10 +34,10 @@ type trustedRange struct {
 // zero value trusts nothing. The type is safe for concurrent use, and takes no other lock while holding its mutex.
 type trust struct {
 	mu      sync.Mutex
-	list    []trustedRange // sorted and not overlapping
-	fresh   trustedRange   // the most recently appended bytes
-	seen    trustedRange   // the bytes that the kernel most recently reported as cached
-	revoked int            // the number of calls of revoke so far
+	list    []trustedRange  // sorted and not overlapping
+	fresh   trustedRange    // the most recently appended bytes
+	seen    trustedRange    // the bytes that the kernel most recently reported as cached
+	running []*verification // at most one for each goroutine that reads the segment
 }
 
 // noteWritten marks the newly appended bytes [from, to) as trusted.
@@ -74,21 +75,40 @@ func (x *trustedRange) growsBy(from int64, now time.Duration) bool {
 	return x.to == from && now-x.since < joinWithin
 }
 
-// revocations returns the number of revoke calls so far. Read the number before verifying bytes, and pass it to
-// noteVerified.
-func (t *trust) revocations() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.revoked
+// verification is a verification in progress of the bytes from the position `from` on.
+type verification struct {
+	from int64
+	// limit is the lowest position whose trust was revoked since the verification began. The bytes from there on may
+	// have changed after they were read.
+	limit int64
 }
 
-// noteVerified marks the verified bytes [from, to) as trusted, unless any trust was revoked since the caller
-// obtained the count `revocations`.
-func (t *trust) noteVerified(from, to int64, now time.Duration, revocations int) {
+// begin must be called before bytes are read for verification. The caller must pass the result to finish.
+func (t *trust) begin(from int64) *verification {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.revoked == revocations && from < to {
-		t.addLocked(from, to, now)
+	v := &verification{from: from, limit: math.MaxInt64}
+	t.running = append(t.running, v)
+	return v
+}
+
+// skip excludes the bytes before `position` from the verification v.
+func (t *trust) skip(v *verification, position int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	v.from = max(v.from, position)
+}
+
+// finish ends the verification v, which has found the bytes [v.from, to) correct. Those bytes become trusted, up to
+// the first byte whose trust was revoked meanwhile. After a failure, `to` is 0.
+func (t *trust) finish(v *verification, to int64, now time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.running = slices.DeleteFunc(t.running, func(other *verification) bool { return other == v }); len(t.running) == 0 {
+		t.running = nil
+	}
+	if to = min(to, v.limit); v.from < to {
+		t.addLocked(v.from, to, now)
 	}
 }
 
@@ -104,27 +124,42 @@ func (t *trust) addLocked(from, to int64, now time.Duration) {
 		return
 	}
 	t.list = slices.Insert(t.list, at, trustedRange{from, to, now})
-	t.boundLocked()
+	t.boundLocked(at)
 }
 
-func (t *trust) boundLocked() {
+// boundLocked shortens a list of more than trustedMax ranges by one. It joins the two adjoining ranges that are
+// closest in age, and the result expires with the older range. If no ranges adjoin, it drops the shortest range
+// except the range at the index `keep`.
+func (t *trust) boundLocked(keep int) {
 	if len(t.list) <= trustedMax {
 		return
 	}
-	oldest := 0
+	join, closest := 0, time.Duration(math.MaxInt64)
+	drop, shortest := 0, int64(math.MaxInt64)
 	for i, x := range t.list {
-		if x.since < t.list[oldest].since {
-			oldest = i
+		if i > 0 && t.list[i-1].to == x.from && (x.since-t.list[i-1].since).Abs() < closest {
+			join, closest = i, (x.since - t.list[i-1].since).Abs()
+		}
+		if i != keep && x.to-x.from < shortest {
+			drop, shortest = i, x.to-x.from
 		}
 	}
-	t.list = slices.Delete(t.list, oldest, oldest+1)
+	if join > 0 {
+		before, x := &t.list[join-1], t.list[join]
+		before.to, before.since, drop = x.to, min(before.since, x.since), join
+	}
+	t.list = slices.Delete(t.list, drop, drop+1)
 }
 
 // revoke marks the bytes [from, to) as untrusted, because they were changed or may be reloaded from disk.
 func (t *trust) revoke(from, to int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.revoked++
+	for _, v := range t.running {
+		if v.from < to {
+			v.limit = min(v.limit, from)
+		}
+	}
 	t.removeLocked(from, to)
 }
 
@@ -140,27 +175,26 @@ func (t *trust) removeLocked(from, to int64) {
 			behind := trustedRange{to, x.to, x.since}
 			x.to = from
 			t.list = slices.Insert(t.list, i+1, behind)
-			t.boundLocked()
+			t.boundLocked(-1)
 			return
 		}
 	}
 	t.list = slices.DeleteFunc(t.list, func(x trustedRange) bool { return x.from == x.to })
 }
 
-// unverified returns the shortest range [first, after) that contains all untrusted bytes of [from, to). If all
-// bytes are trusted, first >= after. The result `fresh` is true if [from, to) was in the page cache a moment ago.
+// unverified returns the first run [first, after) of untrusted bytes in [from, to). If all bytes are trusted,
+// first >= after. The result `fresh` is true if [from, to) was in the page cache a moment ago.
 func (t *trust) unverified(from, to int64, now time.Duration) (first, after int64, fresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	first, after = from, to
 	for _, x := range t.list {
-		if x.from <= first && first < x.to && now-x.since < trustFor {
+		switch {
+		case x.to <= first || now-x.since >= trustFor:
+		case x.from <= first:
 			first = x.to
-		}
-	}
-	for i := len(t.list) - 1; i >= 0 && first < after; i-- {
-		if x := t.list[i]; x.from < after && after <= x.to && now-x.since < trustFor {
-			after = x.from
+		default:
+			after = min(after, x.from)
 		}
 	}
 	return first, after, t.fresh.isFresh(from, to, now) || t.seen.isFresh(from, to, now)

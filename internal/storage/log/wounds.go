@@ -153,7 +153,7 @@ func (l *Log) ForgetWounds() {
 	defer l.mu.Unlock()
 	for _, s := range l.mu.segments {
 		for _, w := range s.known() {
-			s.trust.noteVerified(w.Position, w.end(), l.uptime(), s.trust.revocations())
+			s.trust.finish(s.trust.begin(w.Position), w.end(), l.uptime())
 		}
 		s.setWoundsLocked(nil)
 	}
