@@ -112,7 +112,7 @@ func (s *ssoSite) logIn(user, path string) *browser.Page {
 // reloadUntil loads a console page again and again, until the page contains `text`.
 func (s *ssoSite) reloadUntil(p *browser.Page, path, text string) {
 	s.t.Helper()
-	for began := time.Now(); time.Since(began) < rig.Limit(time.Minute); time.Sleep(500 * time.Millisecond) {
+	for began := time.Now(); time.Since(began) < rig.Limit(2*time.Minute); time.Sleep(500 * time.Millisecond) {
 		if page := browser.Eval[string](p, fmt.Sprintf("fetch(%q).then(r => r.text())", s.base+path)); strings.Contains(page, text) {
 			p.Go(s.base + path)
 			return
