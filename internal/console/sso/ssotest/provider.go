@@ -5,7 +5,7 @@ package ssotest
 import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
+	"encoding/hex"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"golang.org/x/oauth2"
+
+	"holdfast/internal/platform/env"
 )
 
 // These are the console's registration at the provider, and the audience of the access tokens.
@@ -109,7 +111,7 @@ func (p *Provider) check(err error) {
 }
 
 func (p *Provider) newKey() jose.JSONWebKey {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), nil) // GenerateKey ignores the reader, and uses the system's randomness.
 	p.check(err)
 	return jose.JSONWebKey{Key: key, KeyID: "first", Algorithm: string(jose.ES256), Use: "sig"}
 }
@@ -125,7 +127,7 @@ func (p *Provider) serveMetadata(w http.ResponseWriter, _ *http.Request) {
 func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	code, q := rand.Text(), r.URL.Query()
+	code, q := randomText(), r.URL.Query()
 	p.codes[code] = q
 	http.Redirect(w, r, q.Get("redirect_uri")+"?"+url.Values{"code": {code}, "state": {q.Get("state")}}.Encode(), http.StatusSeeOther)
 }
@@ -169,7 +171,7 @@ func (p *Provider) issue(b Behavior, nonce string) Claims {
 	}
 	id := changed(Claims{"iss": p.URL, "sub": "the id of alice", "aud": ClientID, "exp": expires, "nonce": nonce}, b.IDToken)
 	access := changed(Claims{"iss": p.URL, "sub": "alice", "aud": Audience, "exp": expires}, b.AccessToken)
-	return Claims{"token_type": "Bearer", "refresh_token": rand.Text(), "id_token": p.sign(idKey, id),
+	return Claims{"token_type": "Bearer", "refresh_token": randomText(), "id_token": p.sign(idKey, id),
 		"access_token": p.sign(p.key, access)}
 }
 
@@ -179,6 +181,12 @@ func (p *Provider) sign(key jose.JSONWebKey, claims Claims) string {
 	token, err := jwt.Signed(signer).Claims(claims).Serialize()
 	p.check(err)
 	return token
+}
+
+func randomText() string {
+	var random [16]byte
+	env.SystemRand{}.Read(random[:])
+	return hex.EncodeToString(random[:])
 }
 
 func changed(defaults, changes Claims) Claims {
