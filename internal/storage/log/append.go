@@ -204,10 +204,10 @@ func (l *Log) write(s *Segment, data []byte) error {
 		p.reserved = f.Preallocate(p.allocated, need+step-p.allocated) == nil
 		p.allocated = need + step
 	}
-	small := p.reserved && len(data) <= lazyBytes/2 && l.settings().Journaled
+	var taken bool
 	var err error
-	if small {
-		err = f.later(data, p.size)
+	if p.reserved && l.settings().Journaled {
+		taken, err = f.later(data, p.size)
 	} else {
 		err = f.flush() // apart from the write: what fails here has changed nothing
 	}
@@ -218,7 +218,7 @@ func (l *Log) write(s *Segment, data []byte) error {
 		}
 		return err
 	}
-	if small {
+	if taken {
 		return nil
 	}
 	_, err = f.WriteAt(data, p.size)
@@ -349,21 +349,28 @@ func (l *Log) startWriteback(all bool) {
 		return
 	}
 	s := l.activeLocked()
-	whole := s.size &^ (vfs.BlockSize - 1)
-	to := whole
-	if all {
-		to = s.size
-	}
-	from := min(s.begun, to)
-	s.begun = whole
+	size := s.size
 	s.Retain()
 	l.mu.Unlock()
 	defer s.Release()
-	if from == to {
+	f, err := s.open()
+	if err != nil {
 		return
 	}
-	if f, err := s.open(); err == nil {
-		defer s.done()
+	defer s.done()
+	if lazy, ok := f.(*lazyFile); ok {
+		size = lazy.written(size)
+	}
+	whole := size &^ (vfs.BlockSize - 1)
+	to := whole
+	if all {
+		to = size
+	}
+	l.mu.Lock()
+	from := min(s.begun, to)
+	s.begun = whole
+	l.mu.Unlock()
+	if from < to {
 		f.StartWriteback(from, to-from)
 	}
 }

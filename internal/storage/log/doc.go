@@ -100,6 +100,7 @@
 //	index_file.go  reading index files page by page
 //	cache.go       Cache: what readers have read of indexes and sidecars
 //	pieces.go      large syncs, piece by piece
+//	write_buffers.go  memory in which small batches are collected
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
 //	cold_reads.go  readers of what is not in memory, and what they leave there

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// lazyBytes is how much of a log's end may be in memory only. With a thousand
+// lazyBytes is how much of a log's end may be in memory only, unless the log has a write buffer. With a thousand
 // partitions written in turns, a system call for each record was a third of the
 // broker's work.
 const lazyBytes = 4 << 10
@@ -26,18 +26,22 @@ type lazyFile struct {
 	mu   sync.Mutex // held across writes to the page cache, as the writer's own lock was
 	at   int64      // where the tail belongs
 	tail []byte     // appended, and not in the file
+	// buffer is the write buffer that holds tail, or nil.
+	buffer *[]byte
 
 	dirty dirtyRange
 }
 
-// later takes bytes that follow what there is. After an error they were not taken.
-func (f *lazyFile) later(p []byte, off int64) error {
+// later takes bytes that follow what there is, and reports whether it did. Otherwise the caller writes them.
+// After an error they were not taken.
+func (f *lazyFile) later(p []byte, off int64) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.tail)+len(p) > lazyBytes {
-		if err := f.flushLocked(); err != nil {
-			return err
-		}
+	if len(p) > bufferedBatchMax || len(p) > lazyBytes/2 && !f.borrowLocked() {
+		return false, f.flushLocked()
+	}
+	if err := f.makeRoomLocked(len(p)); err != nil {
+		return false, err
 	}
 	if len(f.tail) == 0 {
 		f.at = off
@@ -49,7 +53,59 @@ func (f *lazyFile) later(p []byte, off int64) error {
 		f.tail = make([]byte, 0, lazyBytes)
 	}
 	f.tail = append(f.tail, p...)
-	return nil
+	return true, nil
+}
+
+// borrowLocked moves the tail into a write buffer, and reports whether the file has a buffer.
+func (f *lazyFile) borrowLocked() bool {
+	if f.buffer == nil {
+		if f.buffer = f.of.log.buffers.take(); f.buffer != nil {
+			f.tail = append(*f.buffer, f.tail...)
+		}
+	}
+	return f.buffer != nil
+}
+
+// makeRoomLocked writes so much of the tail that n more bytes fit. If that makes enough room, a write buffer is
+// written only up to the end of its last whole piece, which may lie inside a batch.
+func (f *lazyFile) makeRoomLocked(n int) error {
+	size := lazyBytes
+	if f.buffer != nil {
+		size = bufferBytes
+	}
+	if len(f.tail)+n <= size {
+		return nil
+	}
+	if rest := int((f.at + int64(len(f.tail))) % bufferPiece); f.buffer != nil && rest+n <= size {
+		return f.writeTailLocked(len(f.tail) - rest)
+	}
+	return f.flushLocked()
+}
+
+// freeLocked drops the tail, and returns its write buffer.
+func (f *lazyFile) freeLocked() {
+	if f.buffer != nil {
+		f.of.log.buffers.put(f.buffer)
+	}
+	f.tail, f.buffer = nil, nil
+}
+
+// written limits `size`, the size of the segment, to the bytes that are in the file.
+func (f *lazyFile) written(size int64) int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.tail) > 0 {
+		return min(size, f.at)
+	}
+	return size
+}
+
+// Close implements vfs.File. The tail is not written: a log that stops in order has had a checkpoint.
+func (f *lazyFile) Close() error {
+	f.mu.Lock()
+	f.freeLocked()
+	f.mu.Unlock()
+	return f.File.Close()
 }
 
 // giveBack frees the tail's memory where it is empty.
@@ -57,7 +113,7 @@ func (f *lazyFile) giveBack() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.tail) == 0 {
-		f.tail = nil
+		f.freeLocked()
 	}
 }
 
@@ -68,16 +124,19 @@ func (f *lazyFile) flush() error {
 	return f.flushLocked()
 }
 
-func (f *lazyFile) flushLocked() error {
-	if len(f.tail) == 0 {
+func (f *lazyFile) flushLocked() error { return f.writeTailLocked(len(f.tail)) }
+
+// writeTailLocked writes the first n bytes of the tail to the file.
+func (f *lazyFile) writeTailLocked(n int) error {
+	if n == 0 {
 		return nil
 	}
 	f.of.beforeWrite(f.File, f.at)
-	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
+	if _, err := f.File.WriteAt(f.tail[:n], f.at); err != nil {
 		return err
 	}
-	f.dirty.add(f.at, int64(len(f.tail)))
-	f.tail = f.tail[:0]
+	f.dirty.add(f.at, int64(n))
+	f.at, f.tail = f.at+int64(n), f.tail[:copy(f.tail, f.tail[n:])]
 	return nil
 }
 
@@ -151,7 +210,7 @@ func (f *lazyFile) SyncData() error {
 	f.mu.Lock()
 	err := f.flushLocked()
 	if err == nil {
-		f.tail = nil
+		f.freeLocked()
 	}
 	f.mu.Unlock()
 	if err != nil {

@@ -96,6 +96,8 @@ type Options struct {
 	MayReserve func(bytes int64) bool
 	// Files, when set, bounds the open files of closed segments.
 	Files *Files
+	// Buffers, when set, lets a journaled log collect small batches in memory.
+	Buffers *WriteBuffers
 	// Cache, when set, is shared with other logs. Otherwise the log has its own.
 	Cache *Cache
 	// Kept, when set, lets history stay in the page cache while memory is free.
@@ -150,6 +152,7 @@ type Log struct {
 	mayReplace  func() bool      // likewise
 	mayReserve  func(int64) bool // likewise
 	files       *Files
+	buffers     *WriteBuffers
 	cache       *Cache
 	kept        *KeptHistory
 	allAppended func() int64
@@ -225,7 +228,7 @@ type Log struct {
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
-		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
+		pieces: o.Pieces, buffers: o.Buffers, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
 	l.stamp, l.kept, l.allAppended = o.Stamp, o.Kept, o.Appended
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
