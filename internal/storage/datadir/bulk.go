@@ -12,7 +12,7 @@ import (
 // one producer's megabytes hold nobody else's small writes up.
 //
 // The order of each log is kept: while a log has something in the bulk lane, all of it
-// goes there; what it had in a flush round before is committed before, or with it.
+// goes there; what it had in the queue of flush rounds is committed before, or with it.
 
 // One group is on its way at a time: the next one is synced when the journal has the one
 // before, and grows meanwhile. Where its sync began at once, the round of a few bytes, which
@@ -65,31 +65,8 @@ func (d *Dir) takeBulk() *group {
 	if g.empty() {
 		return nil
 	}
-	d.mu.router.noteLaneWidth(len(g.slots))
 	d.mu.bulk, d.mu.syncing = &group{}, true
-	if len(g.slots) <= d.o.syncAllAbove && d.mu.router.roundTime() <= slowRound && !d.o.Stepped && g.putOff(d.mu.bulk) {
-		d.wakeBulk()
-	}
 	return g
-}
-
-// shareMin is the fewest logs that are synced while others are put off.
-const shareMin = 34
-
-// putOff keeps the third of many logs that came first, moves the others to the next group, and reports whether it did.
-// They grow meanwhile, and a sync costs a cloud volume about the same for 16 KB as for 48. With 100 logs, each had
-// 37 KB when all were synced at once, and has 55 KB this way. Who waits for a group waits for all of it.
-func (g *group) putOff(next *group) bool {
-	share := max(shareMin, len(g.slots)/3)
-	if len(g.slots) <= share+share/4 || len(g.waiting) > 0 {
-		return false
-	}
-	for _, s := range g.slots[share:] {
-		*next.slotOf(s.state) = s
-	}
-	g.slots = g.slots[:share]
-	next.copied = g.copied
-	return true
 }
 
 // bulkSlotLocked returns the log's part of the group that the bulk lane takes next.
@@ -99,15 +76,18 @@ func (d *Dir) bulkSlotLocked(s *logState) *slot {
 	if len(d.mu.bulk.slots) > n {
 		s.bulk++
 	}
+	d.mu.bulk.after = max(d.mu.bulk.after, s.round)
 	return slot
 }
 
 // lastLocked is the group that becomes durable after everything that was submitted.
 func (d *Dir) lastLocked() *group {
+	g, number := d.mu.queue.last()
 	if d.mu.syncing || !d.mu.bulk.empty() {
+		d.mu.bulk.after = number
 		return d.mu.bulk
 	}
-	return d.mu.fill
+	return g
 }
 
 // syncExtents makes the bytes of the group's extents durable in their segments. Where

@@ -37,6 +37,26 @@ const (
 	workerPause   = 10 * time.Millisecond
 )
 
+// purpose says why a checkpoint runs.
+type purpose uint8
+
+const (
+	// forEntries covers the logs that have entries in the journal.
+	forEntries purpose = iota
+	// forAll covers every log that has changed.
+	forAll
+	// forRestart is forEntries under load, when a restart would have too much to read.
+	forRestart
+	// forSpace is forEntries under load, when only the journal's space is needed. Index files may lag until the
+	// next checkpoint for another purpose.
+	forSpace
+)
+
+// busyTogetherAbove is the number of logs above which a checkpoint under load syncs the whole file system once,
+// instead of each log. Other checkpoints do so only above syncAllAbove logs, because such a sync also waits for the
+// writes of other programs.
+const busyTogetherAbove = 32
+
 // watchRing looks at the ring after a flush round.
 func (d *Dir) watchRing() {
 	u := d.journal.Usage()
@@ -119,15 +139,21 @@ func (d *Dir) upkeep(all bool) bool {
 		return true
 	}
 	upTo := d.noted()
-	if all || much {
+	why := forSpace
+	if all {
+		why = forAll
+	} else if much {
+		why = forRestart
+	}
+	if why != forSpace {
 		d.reread.Store(0)
 	}
-	if !all && !much && !d.pressed() {
+	if why == forSpace && !d.pressed() {
 		// The older half goes: the younger half may be given back for nothing
 		// when its logs are checkpointed for the sake of older entries.
 		upTo = u.Oldest + (u.Next-u.Oldest)/2
 	}
-	ok := d.checkpoint(upTo, all)
+	ok := d.checkpoint(upTo, why)
 	if plan.after > 0 && d.Err() == nil {
 		d.growRing(plan.after)
 	}
@@ -165,7 +191,8 @@ func (d *Dir) noted() uint64 {
 
 // checkpoint checkpoints every log that has journal entries in rounds up to
 // upTo, or every log that has changed, and gives back the rounds that nobody needs.
-func (d *Dir) checkpoint(upTo uint64, all bool) bool {
+func (d *Dir) checkpoint(upTo uint64, why purpose) bool {
+	all := why == forAll
 	// A log remembers a cut until the recovery point that followed it is stored.
 	if d.storePoints() != nil {
 		return false
@@ -175,7 +202,7 @@ func (d *Dir) checkpoint(upTo uint64, all bool) bool {
 		regained = d.restorablePoints()
 	}
 	states := d.states(upTo, all)
-	ok := batch(states).checkpoint(d)
+	ok := batch(states).checkpoint(d, why)
 	if !ok {
 		for _, s := range states {
 			d.changed.add(s.log)
@@ -200,8 +227,9 @@ func (b batch) unsealed() (n int) {
 }
 
 // checkpoint reports false when it should be tried again soon. Each state's seen is up to date.
-func (b batch) checkpoint(d *Dir) bool {
-	together := b.isLarge(d)
+func (b batch) checkpoint(d *Dir, why purpose) bool {
+	isBusy := why == forSpace || why == forRestart
+	together := b.isLarge(d) || isBusy && d.whole != nil && len(b) > busyTogetherAbove
 	if together {
 		err := d.syncTogether(b)
 		if err == nil && b.unsealed() > d.o.syncAllAbove {
@@ -213,7 +241,7 @@ func (b batch) checkpoint(d *Dir) bool {
 			together = false
 		}
 	}
-	return d.eachState(b, func(s *logState) bool { return d.checkpointLog(s, together) })
+	return d.eachState(b, func(s *logState) bool { return d.checkpointLog(s, together, why) })
 }
 
 // seal seals the closed segments that syncTogether has covered.
@@ -336,7 +364,7 @@ func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 //
 // synced: syncTogether has done most of it. It covers what the log had then, and nothing
 // that came since.
-func (d *Dir) checkpointLog(s *logState, synced bool) bool {
+func (d *Dir) checkpointLog(s *logState, synced bool, why purpose) bool {
 	d.mu.Lock()
 	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
 	if synced && !d.o.Plants(mutantSeenLate) {
@@ -353,7 +381,7 @@ func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 		case last:
 			point, err = s.log.CheckpointSynced()
 		default:
-			point, light, err = s.log.CheckpointLightly()
+			point, light, err = s.log.CheckpointLightly(why == forSpace)
 		}
 		if errors.Is(err, log.ErrClosed) {
 			return true // it is being removed

@@ -87,6 +87,7 @@ const (
 	mutantSkipDirectSync         // write an extent for bytes that were not synced
 	mutantForgetPoints           // do not hand recovery points to logs
 	mutantOvertake               // small appends pass what their log has in the bulk lane
+	mutantLaneFirst              // the bulk lane passes what its logs have in the queue of flush rounds
 	mutantSeenLate               // release entries that came while many logs were synced
 	mutantSkipWholeSync          // checkpoint many logs without the sync that covers them all
 )
@@ -175,9 +176,7 @@ type Dir struct {
 
 	mu struct {
 		sync.Mutex
-		fill  *group // being filled
-		group uint64 // its number; 0 is none's
-		spare *group
+		queue roundQueue
 		// bulk is being filled, syncing says that the one before is being synced, and
 		// synced waits for the next flush round.
 		bulk    *group
@@ -251,7 +250,7 @@ func Open(o Options) (*Dir, error) {
 	}
 	d := &Dir{o: o, kick: signal(), turn: signal(), send: signal(), wanted: signal(), freed: signal(), doubt: signal(), asideTurn: signal(), pointsTurn: signal(), asks: make(chan chan bool)}
 	d.bulkKick, d.bulkTurn, d.bulkDone = signal(), make(chan struct{}, 1), make(chan struct{})
-	d.mu.fill, d.mu.spare, d.mu.bulk, d.mu.group = &group{}, &group{}, &group{}, 1
+	d.mu.queue, d.mu.bulk = newRoundQueue(), &group{}
 	d.mu.logs, d.mu.byKey = make(map[*log.Log]*logState), make(map[journal.Key]*logState)
 	d.mu.held, d.changed.of = make(map[*logState]struct{}), make(map[*log.Log]struct{})
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
@@ -262,7 +261,7 @@ func Open(o Options) (*Dir, error) {
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)
-	d.forLogs.Appended = d.Appended
+	d.forLogs.Appended, d.forLogs.Buffers = d.Appended, &log.WriteBuffers{}
 	d.filled = signal()
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
@@ -551,7 +550,7 @@ func (d *Dir) closeLogs() error {
 	if batch(states).isLarge(d) {
 		// The last sync covers what the checkpoints have noted. An error of it may be another
 		// program's: each log's own syncs find its own.
-		synced = d.checkpoint(d.noted(), true) && d.whole.SyncAll() == nil
+		synced = d.checkpoint(d.noted(), forAll) && d.whole.SyncAll() == nil
 	}
 	d.eachState(states, func(s *logState) bool {
 		end := s.log.End()

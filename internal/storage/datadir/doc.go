@@ -12,7 +12,8 @@
 // the group of the bulk lane. One goroutine syncs the segments of those and hands
 // them on. Another one takes the group and what was handed on, commits one journal
 // round with all of it, and tells each partition its new durable end. While they wait
-// for the disk the next groups fill. Nothing on this path waits for a timer.
+// for the disk the next groups fill; a heavy load fills several. Nothing on this path waits for
+// a timer.
 //
 // Invariants
 //
@@ -69,8 +70,9 @@
 //	fence.go      what a fence leaves of entries
 //	cut.go        cutting a log: checkpoint, fence, cut
 //	submit.go     filling a group
+//	round_queue.go  the flush rounds that have not begun
 //	route.go      the journal or the bulk lane
-//	leave_bulk.go  out of the bulk lane on a slow disk
+//	leave_bulk.go  from the bulk lane back to the journal
 //	grow.go       when the ring grows
 //	note.go       high watermarks that no append carries
 //	flush.go      one flush round

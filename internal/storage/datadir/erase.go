@@ -40,7 +40,7 @@ func (e *eraser) erase() {
 	upTo := d.noted()
 	// A log that is not open yet, or a full disk, may prevent the release of some journal rounds. The released
 	// rounds are erased anyway.
-	released := d.checkpoint(upTo, false) && d.journal.Usage().Oldest > upTo
+	released := d.checkpoint(upTo, forEntries) && d.journal.Usage().Oldest > upTo
 	if err := e.overwrite(e.yield); err != nil || !released {
 		e.request()
 	}

@@ -15,33 +15,35 @@ import (
 var errNotOpen = errors.New("the log is not open in this directory")
 
 // Syncing many segments: syncsAtOnce side by side; from syncAllAbove on one call
-// for the whole file system is faster.
+// for the whole file system is faster. From syncsShared on, they share one commit of the file system.
 const (
+	syncsShared  = 16
 	syncsAtOnce  = 32
 	syncAllAbove = 300
 )
 
-// take swaps the groups: the filled one is returned, with what the bulk lane has synced;
-// an empty one fills next. The logs of those may use the short way again: what they
+// take returns the group of the next flush round, with what the bulk lane has synced unless that has to follow a
+// later round. The logs of those may use the short way again: what they
 // submit from here on is in a later round. Where there is nothing to make durable, nothing is
-// swapped: notes of high watermarks stay for the round that comes.
+// taken: notes of high watermarks stay for the round that comes.
 func (d *Dir) take() *group {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	g := d.mu.fill
-	if g.empty() && d.mu.synced == nil {
+	q, b := &d.mu.queue, d.mu.synced
+	if q.next().empty() && b == nil {
 		return &nothing
 	}
-	d.mu.fill, d.mu.spare = d.mu.spare, g
-	d.mu.group++
-	g.synced, d.mu.synced = d.mu.synced, nil
-	if b := g.synced; b != nil {
+	due := b != nil && (b.after <= q.first || d.o.Plants(mutantLaneFirst))
+	g := q.take()
+	if due {
+		g.synced, d.mu.synced = b, nil
 		for i := range b.slots {
 			b.slots[i].state.bulk--
 		}
-		if d.mu.bulk.leaveLane(d.mu.fill) {
-			d.wakeFlusher()
-		}
+		d.leaveLaneLocked()
+	}
+	if !q.next().empty() || d.mu.synced != nil {
+		d.wakeFlusher()
 	}
 	return g
 }
@@ -270,7 +272,7 @@ func (d *Dir) syncParallel(segments []*log.Segment) error {
 	if len(segments) == 0 {
 		return nil
 	}
-	if last := len(segments) - 1; last >= wideLane {
+	if last := len(segments) - 1; last >= syncsShared {
 		// The disk has them all before the first sync ends, and one commit of the file system covers most of them.
 		for _, s := range segments {
 			s.BeginSync()

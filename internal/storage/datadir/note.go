@@ -27,9 +27,9 @@ func (d *Dir) Note(l *log.Log, highWatermark kafka.Offset) {
 	if s.oldest == 0 { // no entry in the journal has the next checkpoint look at it
 		d.changed.add(l)
 	}
-	if s.noted != d.mu.group {
-		s.noted = d.mu.group
-		d.mu.fill.notes = append(d.mu.fill.notes, s)
+	if q := &d.mu.queue; s.noted != q.first {
+		s.noted = q.first
+		q.next().notes = append(q.next().notes, s)
 	}
 }
 

@@ -57,7 +57,7 @@ func (r *rolledLogs) seal(d *Dir) bool {
 		return true
 	}
 	slices.SortFunc(states, func(a, b *logState) int { return cmp.Compare(a.log.Dir(), b.log.Dir()) })
-	return d.storePoints() == nil && batch(states).checkpoint(d)
+	return d.storePoints() == nil && batch(states).checkpoint(d, forEntries)
 }
 
 // Files returns the limiter for the open files of closed segments in this data directory.

@@ -5,32 +5,33 @@ import (
 	"time"
 )
 
-// These limits decide whether appends are copied into the journal or fsynced directly in their segment. As a rule,
-// a log is fsynced directly if it has more than directPerLog bytes in one flush round, or if the round has more
-// than directPerRound bytes; router.maxPerLog has the exceptions. Above these sizes, writing the bytes twice costs
-// more than the extra fsync (docs/internals/decisions/0001-journal.md).
+// These limits decide whether an append is copied into the journal or fsynced directly in its segment: a log may
+// have so many bytes queued for the journal. Above these sizes, writing the bytes twice costs more than the extra
+// fsync (docs/internals/decisions/0001-journal.md).
 const (
-	directPerLog   = 64 << 10
-	directPerRound = 1 << 20
-)
-
-// A log whose batches have at most smallBatch bytes may put up to smallPerLog bytes into one journal write. The
-// Java producer keeps five 16 KB batches in flight and waits for each, and one journal write is faster than a
-// segment fsync plus a journal write. Batches of 128 KB would lose 8 % of their throughput this way.
-const (
+	// smallPerLog applies to batches of at most smallBatch bytes. The Java producer keeps five 16 KB batches in
+	// flight and waits for each. Batches of 128 KB would lose 8 % of their throughput in the journal.
 	smallBatch  = 32 << 10
 	smallPerLog = 256 << 10
+	// directPerLog applies to larger batches.
+	directPerLog = 64 << 10
+	// tinyPerLog applies when the journal is nearly full. The alternative journal entry is not much smaller, and
+	// the fsync would compete with the checkpoint.
+	tinyPerLog = 512
 )
 
-// For a log with less than littlePerLog bytes in a flush round, an fsync costs more than writing the bytes to the
-// journal, however many such logs there are. Such logs use the journal in rounds of up to littlePerRound bytes. A
-// log with less than tinyPerLog bytes uses the journal even when the journal is nearly full: the alternative
-// journal entry is not much smaller, and the fsync would compete with the checkpoint.
+// A flush round is full when it has as many bytes as the disk writes during its latency, within these bounds. A log
+// with at most littlePerLog bytes in the queue may still join a full round, up to littleRoom above the upper bound.
 const (
-	littlePerLog   = 8 << 10
-	littlePerRound = 3 << 20
-	tinyPerLog     = 512
+	roundBytesMin = 1900 << 10 // just below a size of the round's buffer
+	roundBytesMax = 3 << 20
+	littlePerLog  = 8 << 10
+	littleRoom    = 512 << 10
 )
+
+// queueBytesMax limits the payload of all queued flush rounds. Only tiny appends may exceed the limit, by
+// roundBytesMax.
+const queueBytesMax = 16 << 20
 
 // The write load counts as light while it stays below lightRate bytes per second, apart from bursts of up to
 // lightBurst bytes. Writing such a load twice takes half the bandwidth of a basic cloud volume.
@@ -52,10 +53,6 @@ const (
 	plainRate    = 2 * lightRate
 )
 
-// wideLane is the number of directly fsynced logs at which a heavy load is limited by disk bandwidth rather than
-// latency. Appends that went through the journal would then use that bandwidth twice.
-const wideLane = 16
-
 // router decides whether an append is copied into the journal or takes the bulk lane, where the segment itself is
 // fsynced. Dir.mu guards the router.
 type router struct {
@@ -63,7 +60,6 @@ type router struct {
 	// load counts as light only after a pause of 0.1 s.
 	level  int64
 	filled time.Time
-	width  int                         // the recent number of logs in the bulk lane (direct fsync)
 	rounds [roundsJudged]time.Duration // the durations of the last flush rounds, minus their transfer time
 	// used and size are the used and total bytes of the journal after the last flush round.
 	used, size int64
@@ -75,9 +71,6 @@ func (r *router) appended(bytes int64, now time.Time) {
 	}
 	r.filled = now
 	r.level = min(r.level+bytes, 2*lightBurst)
-	if r.isLight() {
-		r.width = 0
-	}
 }
 
 func (r *router) flushed(bytes int64, took time.Duration) {
@@ -85,38 +78,32 @@ func (r *router) flushed(bytes int64, took time.Duration) {
 	r.rounds[0] = took - time.Duration(bytes)*time.Second/plainRate
 }
 
-// noteLaneWidth records how many logs are in the group that is about to be fsynced directly. The estimate decays
-// gradually, so that one small group does not reset it.
-func (r *router) noteLaneWidth(logs int) { r.width = max(logs, r.width*3/4) }
-
 // roundTime returns the current estimate of how long a small flush round takes.
 func (r *router) roundTime() time.Duration { return slices.Min(r.rounds[:]) }
 
 func (r *router) isLight() bool { return r.level <= lightBurst }
 
-// isTight reports whether a flush round of `round` bytes might have to wait for a checkpoint to free journal space.
-// Room for three rounds is required: another round may be in progress, and the space of a third may be wasted at
-// the end of the file.
-func (r *router) isTight(round int64) bool { return r.used > r.size/8*7 || round > (r.size-r.used)/3 }
-
-// takesAll reports whether appends of any size should go through the journal in a flush round of `round` bytes.
-// This is the case for a light load on a slow disk.
-func (r *router) takesAll(round int64) bool {
-	return r.isLight() && r.roundTime() > longRound && round <= littlePerRound && !r.isTight(round)
+// roundBytes returns the size at which a flush round is full.
+func (r *router) roundBytes() int64 {
+	return min(max(int64(min(r.roundTime(), time.Second))*plainRate/int64(time.Second), roundBytesMin), roundBytesMax)
 }
 
-// maxPerLog returns how many bytes of one log may be copied into a journal round that has `round` bytes, given the
-// log's batch size.
-func (r *router) maxPerLog(round int64, batch int) int64 {
+// isTight reports whether `queued` bytes might have to wait for a checkpoint to free journal space. Three times as
+// much room is required: another round may be in progress, and some space may be wasted at the end of the file.
+func (r *router) isTight(queued int64) bool {
+	return r.used > r.size/8*7 || queued > (r.size-r.used)/3
+}
+
+// maxPerLog returns how many bytes of one log may be queued for the journal, given the bytes of all logs in the
+// queue and the log's batch size.
+func (r *router) maxPerLog(queued int64, batch int) int64 {
 	switch {
-	case round > littlePerRound:
+	case queued > queueBytesMax+roundBytesMax:
 		return 0
-	case r.takesAll(round):
-		return littlePerRound
-	case r.isTight(round):
+	case r.isTight(queued), queued > queueBytesMax:
 		return tinyPerLog
-	case round > directPerRound, r.width >= wideLane:
-		return littlePerLog
+	case r.isLight() && r.roundTime() > longRound && queued <= lightBurst:
+		return lightBurst
 	case batch <= smallBatch:
 		return smallPerLog
 	}

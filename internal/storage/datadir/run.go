@@ -65,7 +65,7 @@ func (d *Dir) FlushHere() {
 func (d *Dir) isShort() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	g := d.mu.fill
+	g := d.mu.queue.next()
 	return d.mu.synced == nil && len(g.fences)+len(g.notes)+len(g.waiting) <= shortMost && !d.mu.router.isTight(0) &&
 		d.journal.Fits(&g.round, 2*shortMost)
 }

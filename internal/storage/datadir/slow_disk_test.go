@@ -46,28 +46,26 @@ func TestRouter_Limits(t *testing.T) {
 	for name, c := range map[string]struct {
 		slowRounds, theirBytes int64
 		rate, used             int64
-		width                  int
-		round, want            int64
+		queued, want           int64
 	}{
-		"slow and light":               {slowRounds: 6, rate: 30e6, want: littlePerRound},
-		"slow and heavy":               {slowRounds: 6, rate: 40e6, want: smallPerLog},
-		"rounds that are only large":   {slowRounds: 6, theirBytes: 3 << 20, want: smallPerLog},
-		"a few slow rounds":            {slowRounds: 5, want: smallPerLog},
-		"more than a round may have":   {slowRounds: 6, round: littlePerRound + 1},
-		"too much for what is left":    {slowRounds: 6, used: 11 << 20, round: 2 << 20, want: tinyPerLog},
-		"heavy, many logs in the lane": {rate: 40e6, width: 100, want: littlePerLog},
-		"light again":                  {rate: 30e6, width: 100, want: smallPerLog},
+		"slow and light":             {slowRounds: 6, rate: 30e6, want: lightBurst},
+		"slow and heavy":             {slowRounds: 6, rate: 40e6, want: smallPerLog},
+		"rounds that are only large": {slowRounds: 6, theirBytes: 3 << 20, want: smallPerLog},
+		"a few slow rounds":          {slowRounds: 5, want: smallPerLog},
+		"a long queue":               {queued: queueBytesMax, want: smallPerLog},
+		"a full queue":               {queued: queueBytesMax + 1, want: tinyPerLog},
+		"no room for tiny appends":   {slowRounds: 6, queued: queueBytesMax + roundBytesMax + 1},
+		"too much for what is left":  {slowRounds: 6, used: 100 << 20, queued: 10 << 20, want: tinyPerLog},
 	} {
-		r, now := router{used: c.used, size: 16 << 20}, time.Unix(1000, 0)
+		r, now := router{used: c.used, size: 128 << 20}, time.Unix(1000, 0)
 		for range c.slowRounds {
 			r.flushed(c.theirBytes, 30*time.Millisecond)
 		}
 		for range 100 {
 			now = now.Add(10 * time.Millisecond)
-			r.noteLaneWidth(c.width)
 			r.appended(c.rate/100, now)
 		}
-		if got := r.maxPerLog(c.round, 16_000); got != c.want {
+		if got := r.maxPerLog(c.queued, 16_000); got != c.want {
 			t.Errorf("%s: a log may take %d bytes, want %d", name, got, c.want)
 		}
 	}
@@ -186,43 +184,6 @@ func openLogs(t *testing.T, e env.Env, n int) (*Dir, []*log.Log) {
 	}
 	t.Cleanup(func() { _ = d.Close() }) // the disk may have crashed
 	return d, logs
-}
-
-func TestBulk_ManyLogsAreSyncedInTurns(t *testing.T) {
-	const many = 60
-	seen := map[int]bool{} // numbers of durable logs seen at the crashes
-	for _, wait := range []time.Duration{0, 10, 14, 17, 100} {
-		synctest.Test(t, func(t *testing.T) {
-			ground := env.NewTest(1)
-			d, logs := openLogs(t, ground.Env, many)
-			slowDown(ground.Disk, time.Millisecond)
-			told := make([]reported, many)
-			for i, l := range logs {
-				if err := appendTo(d, l, &told[i], i, 66<<10); err != nil {
-					t.Fatal(err)
-				}
-				synctest.Wait()
-			}
-			time.Sleep(wait*time.Millisecond + time.Microsecond)
-			if wait == 0 && (d.Barrier(d.ctx) != nil || told[many-1].told() == 0) {
-				t.Error("a barrier has ended before the last log was durable")
-			}
-			_, after := openLogs(t, ground.Crash(1).Env, many)
-			durable := 0
-			for i, l := range after {
-				if l.End() < told[i].told() {
-					t.Errorf("log %d ends at %d, was durable up to %d", i, l.End(), told[i].told())
-				}
-				durable += int(min(told[i].told(), 1))
-			}
-			if wait > 0 {
-				seen[durable] = true
-			}
-		})
-	}
-	if !seen[1+shareMin] || !seen[many] {
-		t.Errorf("so many logs were durable: %v; want %d, and later all", seen, 1+shareMin)
-	}
 }
 
 // piecesFS tracks the dirty bytes of the only segment, and the largest single writeback.

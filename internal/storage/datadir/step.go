@@ -16,8 +16,8 @@ func (o *Options) IgnoreFences() { o.mutant = mutantIgnoreFence }
 func (d *Dir) BeginRound() bool {
 	d.mustStep()
 	if d.taken == nil {
-		if b := d.takeBulk(); b != nil {
-			d.mu.synced, d.mu.syncing = b, false // EndRound syncs it
+		if d.mu.synced == nil {
+			d.mu.synced, d.mu.syncing = d.takeBulk(), false // EndRound syncs it
 		}
 		if g := d.take(); !g.empty() {
 			d.taken = g

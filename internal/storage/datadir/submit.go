@@ -27,14 +27,19 @@ type logState struct {
 	// group is that one.
 	group *group
 	slot  int
-	cuts  uint32 // how often the log was cut
-	apart bool   // on another file system than the directory
-	bulk  int    // groups of the bulk lane that hold something of the log
-	noted uint64 // number of the group that notes the log's high watermark
+	// round is the number of the last queued flush round that has an entry of the log, and queued is the log's
+	// payload in all queued rounds, in bytes.
+	round  uint64
+	queued int64
+	fenced uint64 // the number of the last flush round that has a fence of the log
+	cuts   uint32 // how often the log was cut
+	apart  bool   // on another file system than the directory
+	bulk   int    // groups of the bulk lane that hold something of the log
+	noted  uint64 // number of the group that notes the log's high watermark
 	// unsent are bytes that went through the journal, and that the disk was not told
-	// to begin with in their segment. queued: the log is in Dir.mu.unsent.
+	// to begin with in their segment. listed: the log is in Dir.mu.unsent.
 	unsent int64
-	queued bool
+	listed bool
 }
 
 // group is what one flush round makes durable.
@@ -47,7 +52,8 @@ type group struct {
 	notes   []*logState     // logs whose high watermark is noted with the rest
 	synced  *group          // of the bulk lane; it becomes durable with this one
 	appends int             // spans
-	copied  int64           // what the copies of its slots would take of a round
+	copied  int64           // the bytes of its slots' copies
+	after   uint64          // a group of the bulk lane goes with no flush round before this one
 	// left are the segments of extents that have left the bulk lane. They are let go with the group.
 	left []*log.Segment
 }
@@ -63,6 +69,7 @@ type slot struct {
 	later []laterEntry
 	// copies are all of later as Data entries, or none: see leave_bulk.go.
 	copies []journal.Entry
+	copied int64 // bytes of their payloads
 }
 
 // laterEntry is an extent, to be synced in its segment, or a fence.
@@ -141,7 +148,7 @@ func (d *Dir) Add(target Flushable, l *log.Log, span log.Span, data []byte, high
 	d.mu.Lock()
 	bulk := false
 	if state := d.mu.logs[l]; state == nil {
-		d.mu.fill.refused = append(d.mu.fill.refused, target)
+		d.refuseLocked(target)
 	} else {
 		bulk = !d.addLocked(state, target, &span, &e, data)
 		state.high = max(state.high, highWatermark)
@@ -158,7 +165,7 @@ func (d *Dir) Add(target Flushable, l *log.Log, span log.Span, data []byte, high
 func (d *Dir) Cover(target Flushable, l *log.Log, end kafka.Offset) {
 	d.mu.Lock()
 	if state := d.mu.logs[l]; state == nil {
-		d.mu.fill.refused = append(d.mu.fill.refused, target)
+		d.refuseLocked(target)
 	} else {
 		s := d.bulkSlotLocked(state)
 		s.target, s.end, s.gap = target, max(s.end, end), true
@@ -172,32 +179,45 @@ func (d *Dir) Cover(target Flushable, l *log.Log, end kafka.Offset) {
 // Flush has a round begun, where there is something for it.
 func (d *Dir) Flush() {
 	d.mu.Lock()
-	empty := d.mu.fill.empty()
+	empty := d.mu.queue.next().empty()
 	d.mu.Unlock()
 	if !empty {
 		d.wakeFlusher()
 	}
 }
 
-// addLocked adds a span to the flush round, or to the bulk lane: then it returns false.
+// refuseLocked lets the next flush round tell target that its log is not open.
+func (d *Dir) refuseLocked(target Flushable) {
+	g := d.mu.queue.next()
+	g.refused = append(g.refused, target)
+}
+
+// queueLocked copies a Data entry into the queue of flush rounds, and returns the round's group.
+func (d *Dir) queueLocked(state *logState, target Flushable, e *journal.Entry, data []byte) *group {
+	g, s := d.mu.queue.slotFor(state, e.Length, d.mu.router.roundBytes())
+	s.target, s.end = target, e.End
+	g.round.Add(e, data)
+	s.small += e.Length
+	g.appends++
+	return g
+}
+
+// addLocked adds a span to a flush round, or to the bulk lane: then it returns false.
 func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *journal.Entry, data []byte) bool {
 	gap := span.Base > state.covered
 	state.covered = max(state.covered, span.End)
-	g := d.mu.fill
 	d.mu.router.appended(span.Length, d.o.Env.Clock.Now())
-	most := d.mu.router.maxPerLog(g.round.Bytes()+span.Length, span.Largest)
-	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && !gap && span.Length <= most && !d.o.noPayload {
-		if s := g.slotOf(state); len(s.later) == 0 && s.small+span.Length <= most {
-			s.target, s.end = target, span.End
-			g.round.Add(e, data)
-			s.small += span.Length
-			g.appends++
-			return true
-		}
+	room := d.mu.router.maxPerLog(d.mu.queue.bytes+d.mu.bulk.copied+span.Length, span.Largest) - state.queued
+	if gap || d.o.noPayload {
+		room = 0
+	}
+	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && span.Length <= room && state.fenced < d.mu.queue.first {
+		d.queueLocked(state, target, e, data)
+		return true
 	}
 	s := d.bulkSlotLocked(state)
 	s.target, s.end, s.gap = target, span.End, s.gap || gap
-	d.mu.bulk.keepCopy(s, e, data, &d.mu.router)
+	d.mu.bulk.keepCopy(s, e, data, room)
 	e.Kind = journal.Extent
 	if !s.joinLocked(span, e, data) {
 		span.Segment.Retain()
@@ -244,6 +264,8 @@ func (d *Dir) Fence(ctx context.Context, key journal.Key, from kafka.Offset) err
 		if g == d.mu.bulk {
 			n = d.bulkSlotLocked(s)
 		} else {
+			_, s.round = d.mu.queue.last()
+			s.fenced = s.round
 			n = g.slotOf(s)
 		}
 		n.later = append(n.later, laterEntry{entry: e})

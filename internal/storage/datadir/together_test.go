@@ -157,7 +157,7 @@ func TestSubmit_ManySmallLogsStayInTheJournal(t *testing.T) {
 	f := idleFixture(t, 0)
 	defer func() { _ = f.d.Close() }()
 	f.written(2000)
-	if stats := f.d.Stats(); stats.Bytes.Load() < 2*directPerRound-100<<10 || stats.DirectSyncs.Load() > 0 {
+	if stats := f.d.Stats(); stats.Bytes.Load() < 2<<20-100<<10 || stats.DirectSyncs.Load() > 0 {
 		t.Errorf("%d segments were synced for %d bytes", stats.DirectSyncs.Load(), stats.Bytes.Load())
 	}
 }

@@ -11,10 +11,10 @@ const writebackEvery = 256 << 10
 
 // sendLocked counts bytes of a log that went through the journal.
 func (d *Dir) sendLocked(s *logState, bytes int64) {
-	if s.unsent += bytes; s.unsent < writebackEvery || s.queued || d.o.Stepped {
+	if s.unsent += bytes; s.unsent < writebackEvery || s.listed || d.o.Stepped {
 		return
 	}
-	s.queued = true
+	s.listed = true
 	d.mu.unsent = append(d.mu.unsent, s)
 	clock.Signal(d.send)
 }
@@ -32,7 +32,7 @@ func (d *Dir) runWriteback() {
 		states := d.mu.unsent
 		d.mu.unsent = nil
 		for _, s := range states {
-			s.unsent, s.queued = 0, false
+			s.unsent, s.listed = 0, false
 		}
 		d.mu.Unlock()
 		for _, s := range states {

@@ -76,11 +76,12 @@ const (
 
 // CheckpointLightly is CheckpointSynced for a caller who stores the recovery point, and comes
 // again. Where a log is being written and has little that is new, no file is touched: light is
-// true then. With ten thousand logs, those files were most of a checkpoint.
-func (l *Log) CheckpointLightly() (point kafka.Offset, light bool, err error) {
+// true then. With ten thousand logs, those files were most of a checkpoint. With anyBytes the files may lag by any
+// number of bytes: the caller bounds what a start has to read.
+func (l *Log) CheckpointLightly(anyBytes bool) (point kafka.Offset, light bool, err error) {
 	l.turn.Take()
 	p := l.disk.prepared
-	if p == nil || !l.mayLag(p) {
+	if p == nil || !l.mayLag(p, anyBytes) {
 		l.endTurn()
 		point, err = l.CheckpointSynced()
 		return point, false, err
@@ -96,12 +97,12 @@ func (l *Log) CheckpointLightly() (point kafka.Offset, light bool, err error) {
 }
 
 // mayLag reports whether recovery can find out all that p has to tell from a few batches.
-func (l *Log) mayLag(p *snapshot) bool {
+func (l *Log) mayLag(p *snapshot, anyBytes bool) bool {
 	if p.end == l.disk.point || len(p.closed) > 0 || !l.hasEpochs(p.epochs) || !slices.Equal(p.given, l.disk.givenStored) ||
 		l.disk.bounds.Cut != kafka.NoOffset || l.usable() != nil {
 		return false
 	}
 	share := lagSpread + int64(l.key.Partition)%lagSpread
 	young := l.disk.lagsSince == 0 || int64(p.known.lastAppend-l.disk.lagsSince) < lagMillis*share/lagSpread
-	return young && p.known.size-l.disk.notedSize < lagBytes*share/lagSpread
+	return young && (anyBytes || p.known.size-l.disk.notedSize < lagBytes*share/lagSpread)
 }
