@@ -84,7 +84,8 @@ func alternate(b *testing.B, round func(number int, on bool) map[string]float64,
 }
 
 // Three brokers are flooded with records for a tiered topic ("on"), and for a topic that is only backed up ("off").
-// evicted-MB is what was evicted during the flood. The target for MB/s-ratio is at least 0.9.
+// A flood outruns the uploads, so sustained-MB/s also counts the time until all records are in a verified restore
+// point, and with "on" until all are evicted. The target for both ratios is at least 0.9.
 func BenchmarkTieringWrites(b *testing.B) {
 	h := startOnSlowStore(b, 3)
 	p := newProducer(b, h)
@@ -97,18 +98,23 @@ func BenchmarkTieringWrites(b *testing.B) {
 		}
 		p.createWith(topic, partitions, configs)
 		timePoint(b, h)
-		rate := p.flood(topic, partitions, sizetest.Pick(10_000, 600_000))
-		evicted, _ := p.evicted(topic)
+		began, records := time.Now(), sizetest.Pick(10_000, 500_000)
+		rate := p.flood(topic, partitions, records)
 		timePoint(b, h)
+		if on {
+			p.awaitEviction(topic)
+		}
+		sustained := rateOf(records, began)
 		// While any topic is tiered, the cluster reads its restore points back by the stricter rules.
 		_, err := kadm.NewClient(p.cl).DeleteTopic(b.Context(), topic)
 		must(b, err)
-		return map[string]float64{"MB/s": rate, "evicted-MB": float64(evicted) * recordBytes / 1e6}
-	}, "MB/s")
+		return map[string]float64{"MB/s": rate, "sustained-MB/s": sustained}
+	}, "MB/s", "sustained-MB/s")
 }
 
 // A producer writes 15 MB/s to three brokers, and a consumer follows it. With "on", another consumer replays evicted
 // records at 30 MB/s. The full history is larger than the brokers' caches. The target for both ratios is at most 1.2.
+// first-p99-ms is the producer's p99 while the replay starts.
 func BenchmarkTieringReplay(b *testing.B) {
 	h := startOnSlowStore(b, 3)
 	p, lasts := newProducer(b, h), sizetest.Pick(time.Second, 10*time.Second)
@@ -131,10 +137,13 @@ func BenchmarkTieringReplay(b *testing.B) {
 		cl := newConsumer(b, h, topic)
 		must(b, cl.PollFetches(ctx).Err()) // The consumer is connected before the measurement begins.
 		readers.Go(func() { followed = follow(ctx, b, cl) })
+		// A replay begins at full speed, until the read-ahead windows and the client's buffers are full.
+		first := p.pace("warm-up", lasts*3/10)
 		produced := p.pace(topic, lasts)
 		stop()
 		readers.Wait()
-		return map[string]float64{"producer-p99-ms": produced, "reader-p99-ms": followed, "replay-MB/s": replayed}
+		return map[string]float64{"producer-p99-ms": produced, "reader-p99-ms": followed, "replay-MB/s": replayed,
+			"first-p99-ms": first}
 	}, "producer-p99-ms", "reader-p99-ms")
 }
 
