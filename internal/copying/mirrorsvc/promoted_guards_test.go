@@ -83,3 +83,25 @@ func TestVouchForReturned_DoesNotCallLostRecordsUncertain(t *testing.T) {
 		}
 	}
 }
+
+// dialledSource is a source that has only a connection count.
+type dialledSource struct {
+	Source
+	dials int64
+}
+
+func (s dialledSource) Dials() int64 { return s.dials }
+
+// A search that ended before a new connection may have compared a log that the source has lost since.
+func TestCheckSentinel_RepeatsASearchFromBeforeANewConnection(t *testing.T) {
+	for dials, want := range map[int64]bool{1: true, 2: false} {
+		image, p := promotedOrders(t, nil)
+		p.late = lateSearch{search: mirror.NewDivergenceSearch(0), dials: 1, isSentinelDue: true}
+		k := &linkController{s: &Service{o: Options{Quorum: &refusingQuorum{image: image}}}}
+		err := k.checkSentinel(t.Context(), dialledSource{dials: dials}, p)
+		if err != nil || p.late.isDone() != want || p.isInterrupted == want {
+			t.Errorf("after %d connections: the comparison is done: %t, interrupted: %t, error: %v", dials, p.late.isDone(),
+				p.isInterrupted, err)
+		}
+	}
+}
