@@ -100,8 +100,6 @@ func featuresFromLevel15(level int) []string {
 	case 27:
 		return []string{"the cluster can balance its load continuously", "a topic can name the racks of its leaders (leader.racks)"}
 	case 28:
-		return []string{"brokers write small batches to many partitions faster, through a larger journal"}
-	case 29:
 		return []string{"ACLs for the groups in a token, such as Group:payments, take effect"}
 	}
 	return nil

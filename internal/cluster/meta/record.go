@@ -210,11 +210,8 @@ const LevelTiering FeatureLevel = 26
 // older controller would ignore the settings.
 const LevelLoad FeatureLevel = 27
 
-// LevelLargeJournal allows version 2 of the journal's format, which an older broker cannot open.
-const LevelLargeJournal FeatureLevel = 28
-
 // LevelGroupACLs makes ACLs for the groups in a token count. An older broker would ignore a DENY for a group.
-const LevelGroupACLs FeatureLevel = 29
+const LevelGroupACLs FeatureLevel = 28
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
