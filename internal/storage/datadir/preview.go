@@ -25,9 +25,8 @@ func (r *Rehearsal) Unsynced() (func(kafka.TopicIDPartition) bool, error) {
 	return r.d.MayLack, r.d.loadCached()
 }
 
-// Batches calls `each` for every batch of a partition in offset order: first the batches in the segments, then
-// those that exist only in the journal. Batches fails if it cannot deliver everything that the next broker start
-// would recover.
+// Batches calls `each` for every batch of a partition in offset order, including the batches that exist only in
+// the journal. Batches fails if it cannot deliver everything that the next broker start would recover.
 func (r *Rehearsal) Batches(id kafka.TopicIDPartition, each func([]byte, record.Header) error) error {
 	dir, key, err := r.find(id)
 	if err != nil {
@@ -41,19 +40,18 @@ func (r *Rehearsal) Batches(id kafka.TopicIDPartition, each func([]byte, record.
 	if err != nil {
 		return err
 	}
-	p := preview{each: each, end: report.End}
+	p := preview{each: each, end: report.End, entries: r.d.mu.unread[key]}
 	for _, name := range names {
 		if err := p.readFile(r.d.o.Env.FS, name); err != nil {
 			return err
 		}
-	}
-	for _, e := range r.d.mu.unread[key] {
-		if e.Base > p.next {
-			break
-		}
-		if err := p.read(bytes.NewReader(e.Payload), journalName, int64(len(e.Payload))); err != nil {
+		// The end of any segment may have been in memory only, even if a later segment has reached its file.
+		if err := p.readJournal(); err != nil {
 			return err
 		}
+	}
+	if err := p.readJournal(); err != nil { // The log may have no segment file.
+		return err
 	}
 	if p.next < p.end {
 		return fmt.Errorf("offsets %d to %d cannot be read before the broker has started", p.next, p.end-1)
@@ -83,6 +81,20 @@ type preview struct {
 	each      func([]byte, record.Header) error
 	next, end kafka.Offset
 	torn      bool // true if a segment ended with a torn write, so that only the journal can have later batches
+	// entries are the log's journal entries that readJournal has not reached.
+	entries []journal.Entry
+}
+
+// readJournal delivers the journal's batches that continue the delivered batches without a gap.
+func (p *preview) readJournal() error {
+	defer func(torn bool) { p.torn = torn }(p.torn)
+	for ; len(p.entries) > 0 && p.entries[0].Base <= p.next; p.entries = p.entries[1:] {
+		payload := p.entries[0].Payload
+		if err := p.read(bytes.NewReader(payload), journalName, int64(len(payload))); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *preview) readFile(fsys vfs.FS, name string) error {

@@ -1,12 +1,14 @@
 package datadir
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
 )
 
@@ -84,5 +86,30 @@ func TestRehearse_SaysWhatTheNextStartDoes(t *testing.T) {
 	}
 	if refused < 5 || opened < 50 || noStart < 2 {
 		t.Errorf("%d logs refused, %d opened, %d starts refused: the test shows little", refused, opened, noStart)
+	}
+}
+
+// After a kill, the end of a rolled segment may be only in the journal, while the next segment has reached its file.
+func TestRehearsal_BatchesOfARolledSegmentComeFromTheJournal(t *testing.T) {
+	f := stepped(t)
+	defer func() { f.must(f.d.Close()) }()
+	l := f.logs[0]
+	f.append(0, 0, 800)
+	f.must(l.Sync())
+	f.append(0, 1, 800)
+	f.must(l.Roll())
+	f.append(0, 2, 100<<10)
+	f.barrier()
+
+	r, err := Rehearse(f.ground.Disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep}), "/data")
+	f.must(err)
+	var got []byte
+	_, id := topicOf(0)
+	f.must(r.Batches(id, func(batch []byte, _ record.Header) error {
+		got = append(got, batch...)
+		return nil
+	}))
+	if !bytes.Equal(got, f.told[0].bytes) {
+		t.Errorf("the batches have %d bytes, but %d were appended", len(got), len(f.told[0].bytes))
 	}
 }
