@@ -45,7 +45,7 @@ const (
 	forEntries purpose = iota
 	// forAll covers every log that has changed.
 	forAll
-	// forRestart is forEntries under load, when a restart would have too much to read.
+	// forRestart is forAll under load, when a restart would have too much to read.
 	forRestart
 	// forSpace is forEntries under load, when only the journal's space is needed. Index files may lag until the
 	// next checkpoint for another purpose.
@@ -201,7 +201,7 @@ func (d *Dir) checkpoint(upTo uint64, why purpose) bool {
 	if all {
 		regained = d.restorablePoints()
 	}
-	states := d.states(upTo, all)
+	states := d.states(upTo, all || why == forRestart)
 	ok := batch(states).checkpoint(d, why)
 	if !ok {
 		for _, s := range states {

@@ -37,11 +37,13 @@ type lazyFile struct {
 func (f *lazyFile) later(p []byte, off int64) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(p) > bufferedBatchMax || len(p) > lazyBytes/2 && !f.borrowLocked() {
+	if len(p) > bufferBytes/2 || len(p) > lazyBytes/2 && !f.borrowLocked() {
 		return false, f.flushLocked()
 	}
-	if err := f.makeRoomLocked(len(p)); err != nil {
-		return false, err
+	if len(f.tail)+len(p) > max(cap(f.tail), lazyBytes) {
+		if err := f.flushLocked(); err != nil {
+			return false, err
+		}
 	}
 	if len(f.tail) == 0 {
 		f.at = off
@@ -66,20 +68,13 @@ func (f *lazyFile) borrowLocked() bool {
 	return f.buffer != nil
 }
 
-// makeRoomLocked writes so much of the tail that n more bytes fit. If that makes enough room, a write buffer is
-// written only up to the end of its last whole piece, which may lie inside a batch.
-func (f *lazyFile) makeRoomLocked(n int) error {
-	size := lazyBytes
-	if f.buffer != nil {
-		size = bufferBytes
+// returnBuffer returns an empty write buffer, so that a busier log can use the buffer.
+func (f *lazyFile) returnBuffer() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.buffer != nil && len(f.tail) == 0 {
+		f.freeLocked()
 	}
-	if len(f.tail)+n <= size {
-		return nil
-	}
-	if rest := int((f.at + int64(len(f.tail))) % bufferPiece); f.buffer != nil && rest+n <= size {
-		return f.writeTailLocked(len(f.tail) - rest)
-	}
-	return f.flushLocked()
 }
 
 // freeLocked drops the tail, and returns its write buffer.
@@ -124,19 +119,16 @@ func (f *lazyFile) flush() error {
 	return f.flushLocked()
 }
 
-func (f *lazyFile) flushLocked() error { return f.writeTailLocked(len(f.tail)) }
-
-// writeTailLocked writes the first n bytes of the tail to the file.
-func (f *lazyFile) writeTailLocked(n int) error {
-	if n == 0 {
+func (f *lazyFile) flushLocked() error {
+	if len(f.tail) == 0 {
 		return nil
 	}
 	f.of.beforeWrite(f.File, f.at)
-	if _, err := f.File.WriteAt(f.tail[:n], f.at); err != nil {
+	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
 		return err
 	}
-	f.dirty.add(f.at, int64(n))
-	f.at, f.tail = f.at+int64(n), f.tail[:copy(f.tail, f.tail[n:])]
+	f.dirty.add(f.at, int64(len(f.tail)))
+	f.tail = f.tail[:0]
 	return nil
 }
 

@@ -23,7 +23,12 @@ func (l *Log) Prepare() {
 	}
 	p := l.capture()
 	for _, s := range append(p.closed, p.active) {
-		if f := s.writer(); f.flush() != nil || s.writePieces(&f.dirty, sharedBytes) != nil {
+		f := s.writer()
+		if f.flush() != nil {
+			return
+		}
+		f.returnBuffer()
+		if s.writePieces(&f.dirty, sharedBytes) != nil {
 			return
 		}
 	}

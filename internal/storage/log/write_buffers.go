@@ -5,14 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// Batches of up to bufferedBatchMax bytes are collected in a write buffer, and written to the segment in aligned
-// pieces of bufferPiece bytes. The kernel then allocates, fills and writes back one large page for each piece,
-// instead of several small pages for each batch. At most buffersMax logs of a data directory have a buffer.
+// Batches of up to half of bufferBytes are collected in a write buffer, and written to the segment together. The
+// kernel then allocates, fills and writes back a few large pages, instead of several small pages for each batch. At
+// most buffersMax logs of a data directory have a buffer.
 const (
-	bufferedBatchMax = 32 << 10
-	bufferPiece      = 64 << 10
-	bufferBytes      = bufferPiece + 16<<10 // leaves room for a batch of the Java producer's default size
-	buffersMax       = 256
+	bufferBytes = 64 << 10
+	buffersMax  = 256
 )
 
 // WriteBuffers limits the write buffers of a data directory's logs. The zero value is ready, and nil has no buffers.

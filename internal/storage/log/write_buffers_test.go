@@ -17,21 +17,20 @@ func bufferedOptions(m *vfs.Mem) log.Options {
 	return o
 }
 
-// A file that was written in whole pieces ends inside a batch. After a kill, the journal completes the batch.
-func TestWriteBuffers_WriteWholePieces(t *testing.T) {
+// After a kill, the journal has the batches that were only in the buffer.
+func TestWriteBuffers_CollectBatches(t *testing.T) {
 	m := newMem(3)
 	o := bufferedOptions(m)
 	l := mustCreate(t, o)
 	var all []byte
 	var entries []journal.Entry
-	inFile := 0
-	for range 20 {
+	for n := range 20 {
 		span, data := appendBatch(t, l, 1, 15_000, 1000)
 		all = append(all, data...)
 		entries = append(entries, journal.Entry{Kind: journal.Data, Key: o.Key, LeaderEpoch: span.Epoch, Base: span.Base, End: span.End,
 			SegmentBase: span.Segment.Base(), Position: span.Position, Length: span.Length, Checksum: span.Checksum, Payload: data,
 			HighWatermark: kafka.NoOffset})
-		if inFile = len(fileBytes(t, m, span.Segment)); inFile%(64<<10) != 0 || len(all)-inFile > 80<<10 {
+		if inFile := len(fileBytes(t, m, span.Segment)); inFile != n/4*4*len(data) {
 			t.Fatalf("%d of %d bytes are in the file", inFile, len(all))
 		}
 	}
@@ -73,7 +72,7 @@ func TestWriteBuffers_AFailedWriteLosesNothing(t *testing.T) {
 	m := newMem(3)
 	l := mustCreate(t, bufferedOptions(m))
 	var all []byte
-	for range 5 {
+	for range 4 {
 		_, data := appendBatch(t, l, 1, 15_000, 1000)
 		all = append(all, data...)
 	}
