@@ -103,9 +103,11 @@ func TestUserGroups_AreForwarded(t *testing.T) {
 				answer, callErr := (&ops.Conn{Client: cl}).CallSchemas(t.Context(),
 					schema.Call{Method: "POST", Target: "/subjects/t-value/versions", Body: []byte(`{"schema":"\"int\""}`)})
 				cl.Close()
-				if err != nil || topics.Has("t") != want || want && (callErr != nil || answer.Code != 0) || !want && answer.Code != schema.Forbidden ||
+				if err != nil || topics.Has("t") != want || want && (callErr != nil || answer.Code != 0) || !want && answer.Code !=
+					schema.Forbidden ||
 					groups.IsIncomplete() && !strings.Contains(string(answer.Body), "no complete list of groups") {
-					t.Errorf("groups %.30q at broker %d: topics %v, %v; registry %s, %v", groups, broker, topics.Names(), err, answer.Body, callErr)
+					t.Errorf("groups %.30q at broker %d: topics %v, %v; registry %s, %v", groups, broker, topics.Names(), err, answer.Body,
+						callErr)
 				}
 			}
 		}

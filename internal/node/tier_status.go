@@ -87,7 +87,8 @@ func (n *Node) tierWork() *archivecall.TierWork {
 		e := n.broker.Eviction(p)
 		w.WaitingBytes += e.Bytes
 		if waited := n.evictions.waited(p.ID(), now); e.Bytes > 0 && waited > limit {
-			w.Stuck = append(w.Stuck, archivesvc.PartitionError(image, p.ID(), objects.Errorf(archivecall.Retriable, "%s", e.WaitsFor.Text)))
+			w.Stuck = append(w.Stuck, archivesvc.PartitionError(image, p.ID(),
+				objects.Errorf(archivecall.Retriable, "%s", e.WaitsFor.Text)))
 			if last := len(w.Stuck) - 1; waited > w.StuckFor {
 				w.StuckFor, w.Stuck[0], w.Stuck[last] = waited, w.Stuck[last], w.Stuck[0]
 			}

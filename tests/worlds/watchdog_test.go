@@ -78,6 +78,13 @@ func cpuTimeOf(pid int) (time.Duration, error) {
 
 const watchedVariable = "HOLDFAST_WATCHED" // watchedVariable tells the child process of the watchdog's test what to do.
 
+// idleFor lets the time pass without using the processor.
+func idleFor(d time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	<-ctx.Done()
+}
+
 func TestWatchdog_EndsALoopAndAHangButNoSlowProcess(t *testing.T) {
 	switch os.Getenv(watchedVariable) {
 	case "loop":
@@ -85,9 +92,9 @@ func TestWatchdog_EndsALoopAndAHangButNoSlowProcess(t *testing.T) {
 			continue
 		}
 	case "hang":
-		<-time.After(time.Hour)
+		idleFor(time.Hour)
 	case "slow": // The process takes longer than its CPU limit, as it would on a busy machine.
-		<-time.After(1200 * time.Millisecond)
+		idleFor(1200 * time.Millisecond)
 		return
 	}
 	const never = 1 << 30

@@ -137,7 +137,8 @@ func checkACL(r access.Rule) *Error {
 	}
 	switch {
 	case !strings.Contains(string(r.Principal), ":"):
-		return refuse(code, "the principal %q has no type: a user's begins with User:, and a group's with Group:", clip(string(r.Principal)))
+		return refuse(code, "the principal %q has no type: a user's begins with User:, and a group's with Group:",
+			clip(string(r.Principal)))
 	case r.Resource == access.Cluster && r.Name != access.ClusterName:
 		return refuse(code, "the cluster's name in ACLs is %s, not %q", access.ClusterName, clip(r.Name))
 	case !r.IsValid():

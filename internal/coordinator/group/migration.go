@@ -132,7 +132,8 @@ func (d consumerCall) join(call CallID, r *JoinRequest) (answered bool) {
 func (d consumerCall) joinMember(call CallID, r *JoinRequest) {
 	m := groupconsumer.ClassicMember{
 		ID: r.MemberID, Instance: r.InstanceID,
-		Caller:         groupconsumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal, UserGroups: r.UserGroups},
+		Caller: groupconsumer.Caller{ClientID: r.Caller.ClientID, Host: r.Caller.Host, Principal: r.Principal,
+			UserGroups: r.UserGroups},
 		SessionTimeout: r.SessionTimeoutMillis, RebalanceTimeout: rebalanceTimeoutOf(r), Protocols: cloneProtocols(r.Protocols),
 	}
 	if m.ID == "" {

@@ -21,7 +21,8 @@ func TestPrincipals_TellGroupsFromUsers(t *testing.T) {
 func TestReport_NamesGroups(t *testing.T) {
 	from := func(host string) admin.AccessStatus {
 		return admin.AccessStatus{GroupUsesLost: 1,
-			GroupUses: []admin.GroupUse{{Principal: "User:ann", Group: "Group:pay", Host: host, Operation: "READ", Resource: "TOPIC", Name: "t"}},
+			GroupUses: []admin.GroupUse{{Principal: "User:ann", Group: "Group:pay", Host: host, Operation: "READ", Resource: "TOPIC",
+				Name: "t"}},
 			Refusals: []admin.AccessRefusal{{Principal: "User:bob", Operation: "READ", Resource: "TOPIC", Name: "t",
 				DeniedFor: "Group:temps", Reason: "denied"}}}
 	}

@@ -111,7 +111,8 @@ type collector struct {
 }
 
 func (r *Rules) collector(q Request) collector {
-	return collector{rules: r, principals: [2]kafka.Principal{q.Principal, Everybody}, groups: q.Groups, from: r.originOf(q), op: q.Operation}
+	return collector{rules: r, principals: [2]kafka.Principal{q.Principal, Everybody}, groups: q.Groups, from: r.originOf(q),
+		op: q.Operation}
 }
 
 // linearScanMax is how many entries of a resource pattern are scanned in order before collector.add switches to

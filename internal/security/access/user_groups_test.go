@@ -110,7 +110,8 @@ func FuzzUserGroups(f *testing.F) {
 	for _, seed := range []string{"", "?", "\n\n", "Group:a\n", "Group:b\nGroup:a\n?", "Group:a", "x\nGroup:c\n"} {
 		f.Add(seed)
 	}
-	rules := access.None().With(topicACL("Group:a", access.Allow, access.Read, "t")).With(topicACL("Group:c", access.Deny, access.Read, "t"))
+	rules := access.None().With(topicACL("Group:a", access.Allow, access.Read, "t")).With(topicACL("Group:c", access.Deny, access.Read,
+		"t"))
 	f.Fuzz(func(t *testing.T, text string) {
 		q := access.Request{Principal: "User:ann", Groups: access.UserGroups(text), Host: "10.0.0.1", Operation: access.Read,
 			Resource: access.Topic, Name: "t"}

@@ -204,6 +204,7 @@ func (r *request) audit(c audit.Change, err error) {
 	} else if !r.HasWritten() {
 		return
 	}
-	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Group: r.grantingGroup, Host: r.By.From, Listener: r.By.Listener}
+	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Group: r.grantingGroup, Host: r.By.From,
+		Listener: r.By.Listener}
 	r.s.o.Audit.Changed(c)
 }

@@ -168,7 +168,8 @@ func TestRoundQueue_TheBulkLaneFollowsTheQueue(t *testing.T) {
 		}
 		c.round()
 		if early := c.told[lastLog].told() == c.logs[lastLog].End(); early != (m == mutantLaneFirst) {
-			t.Errorf("mutant %d: after the first round, the log is durable up to %d of %d", m, c.told[lastLog].told(), c.logs[lastLog].End())
+			t.Errorf("mutant %d: after the first round, the log is durable up to %d of %d", m, c.told[lastLog].told(),
+				c.logs[lastLog].End())
 		}
 	}
 }

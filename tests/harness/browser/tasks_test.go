@@ -181,7 +181,8 @@ func (d daily) filterAndDownload() {
 	link := browser.Eval[string](p, `[...document.links].find(a => a.text.includes("Download results")).href`)
 	var file string
 	d.Await("the download has a decoded record", func() bool {
-		file = browser.Eval[string](p, fmt.Sprintf(`fetch(%q).then(async r => r.headers.get("Content-Disposition") + await r.text())`, link))
+		file = browser.Eval[string](p, fmt.Sprintf(`fetch(%q).then(async r => r.headers.get("Content-Disposition") + await r.text())`,
+			link))
 		return strings.HasPrefix(file, "attachment; filename=orders.jsonl{") && strings.Contains(file, "value_decoded")
 	})
 	if strings.Count(file, "\n") != 2 || !strings.Contains(file, `"value_decoded":{"cents":1000,"city":"Oslo"}`) ||
