@@ -128,7 +128,7 @@ func explainAccessToken(settings *config.ConsoleOIDC, token string, err error) e
 	claims := unverifiedClaims(token)
 	issuer, _ := claims["iss"].(string)
 	user, _ := claims[rules.UserClaim].(string)
-	audiences := audiencesOf(claims)
+	audiences := login.AudiencesOf(claims)
 	switch {
 	case claims == nil:
 		advice = "The token is opaque or encrypted, but brokers need a signed JWT. " + audienceAdvice
@@ -157,22 +157,4 @@ func unverifiedClaims(token string) (claims map[string]any) {
 		return nil
 	}
 	return claims
-}
-
-// audiencesOf returns the audiences of a token as a listener sees them: "aud", or else "client_id".
-func audiencesOf(claims map[string]any) (audiences []string) {
-	claim, found := claims["aud"]
-	if !found {
-		claim = claims["client_id"]
-	}
-	list, isList := claim.([]any)
-	if !isList {
-		list = []any{claim}
-	}
-	for _, item := range list {
-		if name, ok := item.(string); ok {
-			audiences = append(audiences, name)
-		}
-	}
-	return audiences
 }

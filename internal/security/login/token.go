@@ -75,14 +75,10 @@ func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identit
 	if standard.Expiry == nil {
 		return Identity{}, errors.New("the token has no end (exp)")
 	}
-	// Access tokens from Amazon Cognito have no "aud" claim, and name their audience in "client_id".
-	if _, has := all["aud"]; !has {
-		client, _ := all["client_id"].(string)
-		if client == "" || !slices.Contains(r.Audiences, client) {
-			return Identity{}, errors.New("the token does not count here: it has no audience (aud), and no client_id that is in " +
-				"sasl.oauthbearer.expected.audience")
-		}
-		standard.Audience = jwt.Audience{client}
+	standard.Audience = AudiencesOf(all)
+	if _, has := all["aud"]; !has && !slices.ContainsFunc(r.Audiences, standard.Audience.Contains) {
+		return Identity{}, errors.New("the token does not count here: it has no audience (aud), and no client_id that is in " +
+			"sasl.oauthbearer.expected.audience")
 	}
 	if err := standard.ValidateWithLeeway(jwt.Expected{Issuer: r.Issuer, AnyAudience: r.Audiences, Time: now}, r.Skew); err != nil {
 		return Identity{}, fmt.Errorf("the token does not count here: %w", err)
@@ -92,6 +88,25 @@ func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identit
 		return Identity{}, fmt.Errorf("the token names no user in its claim %q", r.UserClaim)
 	}
 	return Identity{Principal: principalOf(name), Groups: groupsOf(all, r.GroupsClaim), Expires: standard.Expiry.Time().Add(r.Skew)}, nil
+}
+
+// AudiencesOf returns the audiences in a token's claims. Access tokens from Amazon Cognito have no "aud" claim, and
+// name their audience in "client_id".
+func AudiencesOf(claims map[string]any) (audiences []string) {
+	claim, has := claims["aud"]
+	if client, _ := claims["client_id"].(string); !has && client != "" {
+		return []string{client}
+	}
+	list, isList := claim.([]any)
+	if !isList {
+		list = []any{claim}
+	}
+	for _, item := range list {
+		if name, ok := item.(string); ok {
+			audiences = append(audiences, name)
+		}
+	}
+	return audiences
 }
 
 // verify checks the token's signature against the key set, and decodes the payload into `claims`. It returns

@@ -19,8 +19,9 @@ func groupsOf(claims map[string]any, name string) access.UserGroups {
 			names, incomplete = append(names, group), incomplete || !isText
 		}
 	case string:
-		// Some providers write a list of one group as a string. Others join several groups into one string.
-		names, incomplete = []string{value}, incomplete || strings.ContainsAny(value, ",;| \t\r\n")
+		// Some providers write a list of one group as a string. Others join several groups into one string, or
+		// write the list's brackets and quotes into the string.
+		names, incomplete = []string{value}, incomplete || strings.ContainsAny(value, ",;| \t\r\n[]{}\"")
 	default:
 		incomplete = true
 	}
