@@ -123,9 +123,14 @@ func FuzzUserGroups(f *testing.F) {
 
 func TestGroupUses_AreDistinctAndBounded(t *testing.T) {
 	var l access.GroupUses
+	who, cut := kafka.Principal("User:ann"), 0
 	now := time.Unix(1000, 0)
 	add := func(op access.Operation, i int) bool {
-		return l.Add(access.GroupUse{Principal: "User:ann", Group: "Group:a", Operation: op, Name: fmt.Sprint(i)}, now)
+		isNew, isFirstLost := l.Add(access.GroupUse{Principal: who, Group: "Group:a", Operation: op, Name: fmt.Sprint(i)}, now)
+		if isFirstLost {
+			cut++
+		}
+		return isNew
 	}
 	if !add(access.Read, 0) || add(access.Read, 0) || !add(access.Describe, 0) || add(access.Describe, 1) {
 		t.Fatalf("repeats: %v", l.List())
@@ -133,8 +138,16 @@ func TestGroupUses_AreDistinctAndBounded(t *testing.T) {
 	for i := range 10_000 {
 		add(access.Write, i)
 	}
-	if len(l.List()) != 10_000 || l.Lost != 2 {
-		t.Fatalf("%d entries, %d lost", len(l.List()), l.Lost)
+	if len(l.List()) != 1000 || l.Lost != 9002 || cut != 1 {
+		t.Fatalf("one user: %d entries, %d lost, %d notices", len(l.List()), l.Lost, cut)
+	}
+	for i := range 9001 {
+		if who = kafka.Principal(fmt.Sprint("User:", i)); add(access.Read, 0) != (i < 9000) {
+			t.Fatalf("%s: %d entries", who, len(l.List()))
+		}
+	}
+	if cut != 2 {
+		t.Fatalf("a full log: %d notices", cut)
 	}
 	if now = now.Add(time.Hour); !add(access.Read, 1) || len(l.List()) != 1 || l.Restarts != 1 {
 		t.Errorf("an hour later: %d entries", len(l.List()))

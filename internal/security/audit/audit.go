@@ -29,6 +29,8 @@ type Caller struct {
 type Access struct {
 	Caller
 	Operation, Resource, Name string
+	// IsLast is true if the caller's further accesses are left out of the audit log for a while.
+	IsLast bool
 }
 
 // Refusal describes one denied request in ACL terms.

@@ -46,6 +46,9 @@ func (d *Digest) Refused(dst []byte, now time.Time, r Refusal) []byte {
 func Allowed(dst []byte, now time.Time, a Access) []byte {
 	l := lineOf(eventAccess, resultAllowed, a.Caller)
 	l.Operation, l.Resource, l.Name = clip(a.Operation), clip(a.Resource), clip(a.Name)
+	if a.IsLast {
+		l.Detail = "too many accesses through groups: further accesses of this user are left out for up to an hour"
+	}
 	return l.append(dst, now)
 }
 

@@ -58,8 +58,10 @@ func (t *Trail) closeWindow(force bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	ends, open := t.mu.digest.WindowEnd()
-	if open && (force || !now.Before(ends) && len(t.mu.waiting) < waitingMax/2) {
+	if open && (force || !now.Before(ends) && t.mu.taken[failures] < waitingMax/2) {
+		before := len(t.mu.waiting)
 		t.mu.waiting = t.mu.digest.Close(t.mu.waiting, now)
+		t.mu.taken[failures] += len(t.mu.waiting) - before
 	}
 }
 
@@ -75,7 +77,7 @@ func (t *Trail) nextBatch(next *[]byte) bool {
 	if t.mu.gap > 0 {
 		t.mu.waiting, t.mu.gap = audit.Lost(t.mu.waiting, now, t.mu.gap), 0
 	}
-	*next, t.mu.waiting, t.mu.changes = t.mu.waiting, nil, 0
+	*next, t.mu.waiting, t.mu.taken = t.mu.waiting, nil, [budgets]int{}
 	return len(*next) > 0
 }
 

@@ -11,12 +11,22 @@ import (
 )
 
 const (
-	// waitingMax limits the bytes of lines that wait to be written. Administrative changes and other events each
-	// get this budget, so unauthenticated clients cannot crowd out administrative changes.
+	// waitingMax limits the bytes of lines that wait to be written. Each budget has this limit, so that a flood
+	// of one kind of event cannot crowd out the other kinds.
 	waitingMax = 1 << 20
 	// disableDelay is how long the audit log keeps recording after security is turned off, so that the log records
 	// who turned security off.
 	disableDelay = time.Minute
+)
+
+// budget is a kind of event whose waiting lines are limited separately.
+type budget int
+
+const (
+	failures budget = iota // denied requests and failed authentications
+	accesses               // allowed requests
+	changes                // administrative changes
+	budgets
 )
 
 // Options configures a Trail. All fields are required.
@@ -41,9 +51,9 @@ type Trail struct {
 		on      bool
 		until   time.Time // After the log is disabled, events are still recorded until this time.
 		digest  audit.Digest
-		waiting []byte // complete lines that wait to be written
-		changes int    // changes is how many bytes of `waiting` describe administrative changes.
-		gap     int64  // gap counts the lost events that the log has not yet reported.
+		waiting []byte       // complete lines that wait to be written
+		taken   [budgets]int // taken is how many bytes of `waiting` each budget has used.
+		gap     int64        // gap counts the lost events that the log has not yet reported.
 		stats   Stats
 	}
 }
@@ -79,27 +89,27 @@ func (t *Trail) SetEnabled(on bool) {
 
 // Refused implements audit.Log.
 func (t *Trail) Refused(r audit.Refusal) {
-	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.Refused(dst, now, r) })
+	t.enqueue(failures, func(dst []byte, now time.Time) []byte { return t.mu.digest.Refused(dst, now, r) })
 }
 
 // Allowed implements audit.Log.
 func (t *Trail) Allowed(a audit.Access) {
-	t.enqueue(false, func(dst []byte, now time.Time) []byte { return audit.Allowed(dst, now, a) })
+	t.enqueue(accesses, func(dst []byte, now time.Time) []byte { return audit.Allowed(dst, now, a) })
 }
 
 // LoginFailed implements audit.Log.
 func (t *Trail) LoginFailed(f audit.FailedLogin) {
-	t.enqueue(false, func(dst []byte, now time.Time) []byte { return t.mu.digest.LoginFailed(dst, now, f) })
+	t.enqueue(failures, func(dst []byte, now time.Time) []byte { return t.mu.digest.LoginFailed(dst, now, f) })
 }
 
 // Changed implements audit.Log.
 func (t *Trail) Changed(c audit.Change) {
-	t.enqueue(true, func(dst []byte, now time.Time) []byte { return t.mu.digest.Changed(dst, now, c) })
+	t.enqueue(changes, func(dst []byte, now time.Time) []byte { return t.mu.digest.Changed(dst, now, c) })
 }
 
-// enqueue buffers the line, if any, that appendLine produces for an event. If the buffer is full, the event is
-// counted as lost. `change` is true for administrative changes, which have a separate budget.
-func (t *Trail) enqueue(change bool, appendLine func(dst []byte, now time.Time) []byte) {
+// enqueue buffers the line, if any, that appendLine produces for an event. If the event's budget is used up,
+// the event is counted as lost.
+func (t *Trail) enqueue(b budget, appendLine func(dst []byte, now time.Time) []byte) {
 	now := t.o.Env.Clock.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -108,18 +118,12 @@ func (t *Trail) enqueue(change bool, appendLine func(dst []byte, now time.Time) 
 	}
 	waiting := appendLine(t.mu.waiting, now)
 	size := len(waiting) - len(t.mu.waiting)
-	taken := len(t.mu.waiting) - t.mu.changes
-	if change {
-		taken = t.mu.changes
-	}
-	if size > 0 && taken+size > waitingMax {
+	if size > 0 && t.mu.taken[b]+size > waitingMax {
 		t.mu.gap++
 		t.mu.stats.Lost++
 		return
 	}
 	t.mu.waiting = waiting
-	if change {
-		t.mu.changes += size
-	}
+	t.mu.taken[b] += size
 	clock.Signal(t.wake)
 }

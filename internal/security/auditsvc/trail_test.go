@@ -362,3 +362,23 @@ func FuzzTrail_FindsItsEnd(f *testing.F) {
 		})
 	})
 }
+
+func TestTrail_AllowedAccessesHideNoDenial(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := start(t, env.NewTest(1), 64<<20)
+		r.Allowed(audit.Access{Name: "first", IsLast: true})
+		synctest.Wait() // The writer pauses after this line, so the following lines must wait.
+		for range 20_000 {
+			r.Allowed(audit.Access{Name: "allowed"})
+		}
+		denied := strings.Repeat("d", 100)
+		r.Refused(audit.Refusal{Name: denied})
+		r.stop()
+		if !slices.Contains(names(t, r.ground.Disk), denied) || r.Stats().Lost == 0 {
+			t.Errorf("the denial is missing, or the buffer was never full: %+v", r.Stats())
+		}
+		if content, err := vfs.ReadFile(r.ground.Disk, name, 1<<30); bytes.Count(content, []byte("are left out")) != 1 {
+			t.Errorf("exactly one line must say that accesses are left out (error: %v)", err)
+		}
+	})
+}

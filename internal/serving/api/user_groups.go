@@ -48,7 +48,7 @@ type groupUseLog struct {
 }
 
 // recordGroupUse records an access that a group's ACL has allowed, for `acl report`. The first such access also goes
-// to the audit log. The method ignores any other verdict.
+// to the audit log, as does a user's first access that does not fit. The method ignores any other verdict.
 func (a *API) recordGroupUse(c *Conn, x *permission, name string, v access.Verdict) {
 	if !v.Allows() || v.Group == "" {
 		return
@@ -56,14 +56,15 @@ func (a *API) recordGroupUse(c *Conn, x *permission, name string, v access.Verdi
 	q, now := question(c, x.op, x.resource, name), a.o.Clock.Now()
 	l := &a.groupUses
 	l.mu.Lock()
-	isNew := l.uses.Add(access.GroupUse{Principal: q.Principal, Group: v.Group, Host: q.Host, Operation: q.Operation,
+	isNew, isFirstLost := l.uses.Add(access.GroupUse{Principal: q.Principal, Group: v.Group, Host: q.Host, Operation: q.Operation,
 		Resource: q.Resource, Name: q.Name}, now)
 	l.restarts.Store(l.uses.Restarts)
 	l.mu.Unlock()
-	if isNew {
+	if isNew || isFirstLost {
 		by := c.caller()
 		by.Group = v.Group
-		a.o.Audit.Allowed(audit.Access{Caller: by, Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name})
+		a.o.Audit.Allowed(audit.Access{Caller: by, Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name,
+			IsLast: isFirstLost})
 	}
 }
 
