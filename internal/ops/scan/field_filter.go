@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,6 +54,9 @@ func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error
 
 var brackets = strings.NewReplacer("[*]", "", "[]", "", "[", ".", "]", "")
 
+// A year parses as a number, but is compared with ISO 8601 dates as text.
+var yearPattern, datePattern = regexp.MustCompile(`^\d{4}$`), regexp.MustCompile(`^\d{4}-\d\d`)
+
 // numberOf parses a decimal number without rounding longs or decimals. It returns nil for any other text.
 func numberOf(text string) *big.Float {
 	const digitsMax, bits = 100, 512
@@ -96,10 +100,11 @@ func (f *FieldFilter) takes(token json.Token) bool {
 	}
 	switch f.comparison {
 	case Contains:
-		return strings.Contains(text, f.text)
+		_, isNumber := token.(json.Number)
+		return (isString || isNumber) && strings.Contains(text, f.text)
 	case Above, Below:
 		order := 0
-		if f.number == nil && isString {
+		if isString && (f.number == nil || yearPattern.MatchString(f.text) && datePattern.MatchString(text)) {
 			order = strings.Compare(text, f.text) // This order suits dates and times in ISO 8601.
 		} else if n := numberOf(text); n != nil && f.number != nil { // Decimals and Protobuf's longs are decoded to strings.
 			order = n.Cmp(f.number)

@@ -17,6 +17,8 @@ func TestFieldFilter_ComparesOneField(t *testing.T) {
 		"paid is true": true, "note is null": true, "note exists ": true, "gone exists ": false, "none exists ": true,
 		"items.sku is y": true, "items.0.sku is y": false, "$.items[1].n is 3": true, ".items[].n above 3": false,
 		"tags is gift": true, "tags is-not gift": false, "tags is-not old": true, "gone is-not x": false,
+		"day below 2027": true, "day below 2026": false, "day above 2025": true, "day below 5": false, "tags above 2026": false,
+		"price below 1000": true, "note contains ul": false, "paid contains ru": false, "id contains 199": true,
 		"a.b.c is 1": true, "customer is 7": false, "customer exists ": true, "id.x exists ": false,
 	} {
 		words := strings.SplitN(condition, " ", 3)
