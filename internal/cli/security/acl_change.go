@@ -67,6 +67,9 @@ func (a *App) aclCreateCommand() *cobra.Command {
 				return err
 			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
+				if slices.ContainsFunc(rules, accessadmin.DeniesGroup) {
+					a.Talk("%s", accessadmin.GroupDenyWarning)
+				}
 				if o.dryRun {
 					return a.printACLs(accessadmin.ACLRows(rules, "would-create"))
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 )
 
 const userApplyLong = `Create and change users, ACLs and quotas to match a file:
@@ -126,6 +127,9 @@ func stopText(err error, changes []*change) string {
 }
 
 func (p *planner) notes() (list []string) {
+	if slices.ContainsFunc(p.changes, func(c *change) bool { return c.stage == addDeny && accessadmin.DeniesGroup(c.rule) }) {
+		list = append(list, accessadmin.GroupDenyWarning)
+	}
 	if p.unchecked > 0 && p.o.setPasswords {
 		list = append(list, fmt.Sprintf("%d user(s) keep their password, because no Secret has one for them", p.unchecked))
 	} else if p.unchecked > 0 {

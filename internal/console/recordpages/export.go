@@ -50,6 +50,7 @@ type exportTrailer struct {
 type exporter struct {
 	progress
 	scanner *scan.Scanner
+	began   time.Time // began precedes the wait for other downloads, because the request's timeout includes that wait.
 	out     bytes.Buffer
 	records int
 	trailer exportTrailer
@@ -59,6 +60,7 @@ type exporter struct {
 // export sends the matches of a search as a file with one JSON object on each line, as `holdfast consume -f jsonl`
 // prints them. The file is built in memory, because its name says whether it is complete.
 func (p *pages) export(r *console.Request) error {
+	x := &exporter{scanner: p.scanner, began: r.Conn.Clock.Now()}
 	topic, err := openTopic(r)
 	if err == nil {
 		err = r.NeedOnTopic(topic.TopicDetail, kadm.OpRead)
@@ -66,7 +68,6 @@ func (p *pages) export(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	x := &exporter{scanner: p.scanner}
 	if x.Search, err = searchOf(r, topic); err != nil {
 		return err
 	}
@@ -99,14 +100,13 @@ func (p *pages) export(r *console.Request) error {
 
 // run searches until the end or a limit. It returns the limit that was reached, or "".
 func (x *exporter) run(r *console.Request, topic *scan.Topic, t Timing) (stop string, _ error) {
-	began := r.Conn.Clock.Now()
 	limit := func() string {
 		switch {
 		case x.records >= exportRecordsMax:
 			return fmt.Sprintf("%d records", exportRecordsMax)
 		case x.out.Len() >= t.ExportBytes:
 			return fmt.Sprintf("%d MiB", t.ExportBytes>>20)
-		case r.Conn.Clock.Since(began) >= t.Export:
+		case r.Conn.Clock.Since(x.began) >= t.Export:
 			return "the time that one download may search"
 		}
 		return ""

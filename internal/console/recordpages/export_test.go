@@ -11,9 +11,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/console"
 	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/recordjson"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/clock"
 )
 
 // exportedLine holds the keys of a record's line and of the trailer.
@@ -106,5 +110,39 @@ func TestExportAndCopy_KeepEveryByte_OrSayWhatIsMissing(t *testing.T) {
 	if name, _, trailer := exported(t, b, "/topics/copies/records/download?field=a&with=1"); name != "copies-incomplete.jsonl" ||
 		!strings.Contains(fmt.Sprint(trailer), "not decoded") {
 		t.Errorf("%s ends with %v", name, trailer)
+	}
+}
+
+// queueClock advances by an hour when a download gets its turn, as if the download had waited that long.
+type queueClock struct {
+	clock.Real
+	downloads chan struct{}
+}
+
+func (c queueClock) Now() time.Time {
+	return c.Real.Now().Add(time.Duration(len(c.downloads)) * time.Hour)
+}
+
+func (c queueClock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
+
+func TestExport_CountsTheWaitForItsTurn(t *testing.T) {
+	t.Parallel()
+	p := &pages{scanner: scan.NewScanner(clock.Real{}), decoder: decode.New(decode.Options{Clock: clock.Real{}}),
+		timing: Timing{Round: time.Hour, Export: time.Hour, ExportBytes: 1 << 20}, downloads: make(chan struct{}, 1)}
+	set := Pages()
+	set.Routes["GET /topics/{topic}/records/download"] = func(r *console.Request) error {
+		r.Conn = &ops.Conn{Client: r.Conn.Client, Config: r.Conn.Config, FindConfig: r.Conn.FindConfig,
+			Clock: queueClock{downloads: p.downloads}}
+		return p.export(r)
+	}
+	c := consoletest.Start(t, consoletest.Options{}, set)
+	if _, err := c.Admin.CreateTopics(t.Context(), 1, 1, nil, "t"); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if name, records, trailer := exported(t, c.Browser(), "/topics/t/records/download"); len(records) != 1 || trailer.Continue == "" {
+		t.Errorf("%s has %d records, and ends with %v", name, len(records), trailer)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -147,9 +146,8 @@ func (p *pages) list(r *console.Request) error {
 	if !topic.IsInternal && console.LinkOf(r, topic.Topic) == "" {
 		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write"}}
 	}
-	if !topic.IsInternal && slices.Contains(topic.AuthorizedOperations, kadm.OpDelete) {
-		page.Actions = append(page.Actions,
-			console.Link{Title: "Empty topic", URL: "/change/empty-topic?topic=" + url.QueryEscape(topic.Topic), Class: "danger"})
+	if slices.Contains(topic.AuthorizedOperations, kadm.OpDelete) {
+		page.Actions = append(page.Actions, console.EmptyTopicAction(topic.Topic)...)
 	}
 	if data.Search, err = searchOf(r, topic); err != nil {
 		data.Problem, page.Status = new(console.Explain(err)), http.StatusUnprocessableEntity

@@ -20,6 +20,6 @@ func (t topic) deleteActions() []console.Link {
 	if !t.may(kmsg.ACLOperationDelete) {
 		return nil
 	}
-	return []console.Link{{Title: "Empty topic", URL: "/change/empty-topic" + t.query(), Class: "danger"},
-		{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"}}
+	return append(console.EmptyTopicAction(t.name),
+		console.Link{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"})
 }

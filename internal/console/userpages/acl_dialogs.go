@@ -47,6 +47,8 @@ type aclPlan struct {
 	Existing int // Existing counts the requested ACLs that the cluster has already.
 	// MayLockOut is true if the change may take a permission from the logged-in user.
 	MayLockOut bool
+	// Warning is set if the new ACLs also refuse users whom they do not name.
+	Warning string
 }
 
 func aclPlanOf(r *console.Request, rules []access.Rule, deletes bool) aclPlan {
@@ -55,6 +57,9 @@ func aclPlanOf(r *console.Request, rules []access.Rule, deletes bool) aclPlan {
 		isOtherUser := strings.HasPrefix(string(rule.Principal), "User:") && rule.Principal != r.User && rule.Principal != access.Everybody
 		p.Denies = p.Denies || rule.Permission == access.Deny
 		p.MayLockOut = p.MayLockOut || !isOtherUser && deletes == (rule.Permission == access.Allow)
+	}
+	if !deletes && slices.ContainsFunc(rules, accessadmin.DeniesGroup) {
+		p.Warning = accessadmin.GroupDenyWarning
 	}
 	return p
 }
