@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"html/template"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"holdfast/internal/console/web"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/admin"
 )
 
@@ -45,6 +47,7 @@ type layout struct {
 	Cluster     string
 	Version     string
 	User        string // User is empty for an anonymous visitor.
+	UserGroups  string // UserGroups describes the groups in the visitor's token. It is empty for a visitor in no group.
 	Here        string
 	LogIn, Quit bool // LogIn and Quit are true if the page offers logging in or logging out, respectively.
 }
@@ -56,6 +59,22 @@ type navItem struct {
 	Current bool
 }
 
+// groupsShown is the most groups of a user that a page names.
+const groupsShown = 50
+
+// describeGroups names the groups in a visitor's token, or returns "" if the visitor is certainly in no group.
+func describeGroups(groups access.UserGroups) string {
+	names := groups.Names()
+	text := strings.Join(names[:min(len(names), groupsShown)], ", ")
+	if len(names) > groupsShown {
+		text += fmt.Sprintf(" and %d more", len(names)-groupsShown)
+	}
+	if groups.IsIncomplete() {
+		return cmp.Or(text, "unknown") + " (the broker has no complete list from your token, so every DENY ACL for a group applies to you)"
+	}
+	return text
+}
+
 // Render sends a page as the response. If the page's template fails, Render sends nothing and returns the error.
 func (r *Request) Render(p Page) error {
 	body, err := r.executeTemplate(p.Template, p.Data)
@@ -63,7 +82,7 @@ func (r *Request) Render(p Page) error {
 		return err
 	}
 	l := layout{Page: p, Body: body, Late: time.Duration(r.staleAge.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
-		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session}
+		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session, UserGroups: describeGroups(r.visitor.groups)}
 	l.LogIn = !r.visitor.session && r.console.offersLogin(r.entry)
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {

@@ -3,9 +3,11 @@ package console
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"holdfast/internal/platform/clock"
@@ -44,5 +46,23 @@ func TestUserGroups_SeparateClientsAndCaches(t *testing.T) {
 	}
 	if len(caches) != len(all) || len(viewers) != len(all) {
 		t.Errorf("%d caches and %d viewers for %d lists of groups", len(caches), len(viewers), len(all))
+	}
+}
+
+func TestDescribeGroups(t *testing.T) {
+	var many []string
+	for i := range groupsShown + 2 {
+		many = append(many, fmt.Sprintf("g%03d", i))
+	}
+	for groups, want := range map[access.UserGroups]string{
+		access.NewUserGroups(nil, false):                "",
+		access.NewUserGroups([]string{"b", "a"}, false): "a, b",
+		access.NewUserGroups(nil, true):                 "unknown (the broker has no complete list",
+		access.NewUserGroups([]string{"a"}, true):       "a (the broker has no complete list",
+		access.NewUserGroups(many, false):               strings.Join(many[:groupsShown], ", ") + " and 2 more",
+	} {
+		if got := describeGroups(groups); !strings.HasPrefix(got, want) || !groups.IsIncomplete() && got != want {
+			t.Errorf("groups %q: got %q, want %q", groups, got, want)
+		}
 	}
 }

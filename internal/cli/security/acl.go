@@ -74,6 +74,9 @@ func (a *App) printACLs(list []accessadmin.ACLRow) error {
 			done = append(done, r)
 		}
 	}
+	if warning := accessadmin.MisspelledGroupWarning(done); warning != "" {
+		a.Talk("warning: %s", warning)
+	}
 	err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
 		if len(done) == 0 && len(list) > 0 {
 			return nil

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/security/access"
 )
 
 type rulesPage struct {
@@ -22,6 +23,8 @@ type rulesPage struct {
 	Pager     console.Pager
 	Total     int
 	MayChange bool
+	// OmitsGroups is true if the filter names a user, to whom the ACLs of groups may also apply.
+	OmitsGroups bool
 }
 
 // aclFilterOf builds an ACL filter from the query parameters, as `holdfast acl list` does from its arguments. It
@@ -48,6 +51,7 @@ func rules(r *console.Request) error {
 		return fmt.Errorf("list the ACLs: %w", err)
 	}
 	data := rulesPage{Mode: modeOf(r), Choice: words, Total: len(all)}
+	data.OmitsGroups = len(choice.Users) > 0 && !strings.HasPrefix(choice.Users[0], access.GroupPrefix)
 	data.List, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(l accessadmin.ACLLine) bool {
 		return !slices.ContainsFunc([]string{l.User, l.Resource, l.Name, l.Host}, r.Matches)
 	}))

@@ -61,6 +61,8 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 	want(t, b.Get("/rules"), http.StatusOK, "ann read, write topic orders-* anywhere", "everybody not read topic pay 10.0.0.7")
 	want(t, b.Get("/rules?topic=orders-eu"), http.StatusOK, "orders-*", "!10.0.0.7")
 	want(t, b.Get("/rules?user="+url.QueryEscape(hostile)), http.StatusOK, "read group", "everybody", "!orders-*")
+	want(t, b.Get("/rules?user=ann"), http.StatusOK, "without the ACLs for any groups")
+	want(t, b.Get("/rules?user=Group:pay"), http.StatusOK, "!without the ACLs")
 	want(t, b.Get("/quotas"), http.StatusOK, "<img src=x", "producer_byte_rate 1.0 MiB/s")
 	ann := c.Login("ann")
 	for _, path := range []string{"/users", "/rules", "/rules?user=ann", "/rules/refused", "/quotas"} {

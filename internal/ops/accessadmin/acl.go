@@ -106,10 +106,28 @@ func UserPrincipal(name string) kafka.Principal {
 // or like another user. Principals converts the result back to p.
 func ShownName(p kafka.Principal) string {
 	short := strings.TrimPrefix(string(p), "User:")
-	if strings.HasPrefix(short, access.GroupPrefix) || strings.HasPrefix(short, "User:") {
+	if looksLikeGroup(short) || strings.HasPrefix(short, "User:") {
 		return string(p)
 	}
 	return short
+}
+
+// looksLikeGroup reports whether a user's name begins with "Group:" in upper or lower case.
+func looksLikeGroup(name string) bool {
+	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(access.GroupPrefix))
+}
+
+// MisspelledGroupWarning returns a warning if an ACL is for a user whose name looks like a group, such as
+// group:payments. Otherwise it returns "".
+func MisspelledGroupWarning(rows []ACLRow) string {
+	for _, r := range rows {
+		name, isUser := strings.CutPrefix(r.Principal, "User:")
+		if isUser && looksLikeGroup(name) && !strings.HasPrefix(name, access.GroupPrefix) {
+			return fmt.Sprintf("%q names a user, so its ACLs apply to no group. For the group, write %q.", r.Principal,
+				access.GroupPrefix+name[len(access.GroupPrefix):])
+		}
+	}
+	return ""
 }
 
 // UserArgument returns the shortest safe command-line argument that Principals converts back to p.

@@ -34,3 +34,17 @@ func TestReport_NamesGroups(t *testing.T) {
 		t.Errorf("steps against a DENY: %q", steps)
 	}
 }
+
+func TestMisspelledGroup_IsShownAsAUser(t *testing.T) {
+	if got := ShownName("User:group:pay"); got != "User:group:pay" {
+		t.Errorf("the user is shown as %q", got)
+	}
+	rows := []ACLRow{{Principal: "User:Group:x"}, {Principal: "Group:pay"}, {Principal: "User:group:pay"}}
+	if got := MisspelledGroupWarning(rows[:2]); got != "" {
+		t.Errorf("correct names get the warning %q", got)
+	}
+	want := `"User:group:pay" names a user, so its ACLs apply to no group. For the group, write "Group:pay".`
+	if got := MisspelledGroupWarning(rows); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
