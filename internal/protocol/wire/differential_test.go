@@ -88,6 +88,8 @@ var ownMembers = map[string]ownMember{
 	"DescribeShareGroupOffsetsResponseGroupTopicPartition.Queue": {QueueTag, 0},
 	"DescribeShareGroupOffsetsResponseGroup.Subscriptions":       {100, 0},
 
+	"SASLAuthenticateRequest.ConsoleGroups": {100, 0},
+
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterRequest.Call":    {CallTag, 0},
