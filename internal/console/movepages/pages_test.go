@@ -75,7 +75,8 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024", "broker.rack=" + hostile}},
 		pages.All()...)
 	b := c.Browser()
-	want(t, b.Await("/moves", "No reassignments"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced")
+	want(t, b.Await("/moves", "No reassignments"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced",
+		"!..")
 	create(t, c, "orders", 3)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	must(t, err)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/protocol/kafka"
 )
 
 //go:embed *.html
@@ -81,6 +82,9 @@ type aclMode struct {
 	accessadmin.AccessReport
 	// Unknown, if not empty, is the reason why the ACL mode could not be determined.
 	Unknown string
+	// IsAnonymous is true if the visitor is not logged in. Unless ACLs are enforced, the brokers report every operation
+	// as authorized, but they let only administrators change users and ACLs.
+	IsAnonymous bool
 }
 
 func modeOf(r *console.Request) aclMode {
@@ -88,5 +92,5 @@ func modeOf(r *console.Request) aclMode {
 	if err != nil {
 		return aclMode{Unknown: err.Error()}
 	}
-	return aclMode{AccessReport: access}
+	return aclMode{AccessReport: access, IsAnonymous: r.User == kafka.Anonymous}
 }

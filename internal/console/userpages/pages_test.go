@@ -90,7 +90,8 @@ func TestQuotas_NameTheThrottledClients(t *testing.T) {
 func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {
 	t.Parallel()
 	open := consoletest.Start(t, consoletest.Options{}, userpages.Pages())
-	want(t, open.Browser().Get("/users"), http.StatusOK, "ACLs are not enforced", "No users yet")
+	want(t, open.Browser().Get("/users"), http.StatusOK, "ACLs are not enforced", "No users yet", "you are not logged in")
+	want(t, open.Browser().Get("/change/grant-role?plan=1&role=producer&user=ann&topics=a"), http.StatusOK, "you are not logged in")
 
 	c := consoletest.Start(t, consoletest.Options{Secure: true}, userpages.Pages())
 	c.AddUser("ann")
@@ -100,5 +101,5 @@ func TestPages_SayThatRulesDoNotCount_AndWhomTheyWouldRefuse(t *testing.T) {
 	c.Login("ann").Await("/quotas", "No quotas") // ann has no ACL for this page
 	b := c.Login("admin")
 	want(t, b.Await("/rules/refused", "ann describe-configs cluster"), http.StatusOK, "holdfast acl create ann --allow")
-	want(t, b.Get("/rules"), http.StatusOK, "observed, and not enforced", "would have been refused", "No ACLs yet")
+	want(t, b.Get("/rules"), http.StatusOK, "observed, and not enforced", "would have been refused", "No ACLs yet", "!not logged in")
 }
