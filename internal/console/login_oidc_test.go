@@ -165,7 +165,7 @@ func (f ssoFixture) testSession(t *testing.T) {
 	b.Await("/", "User:alice sees [payments]")
 	f.provider.Behave(inGroup("billing"))
 	b.Await("/", "User:alice sees [billing]")
-	if got := b.Get("/"); !strings.Contains(got.Body, "Member of: billing<") {
+	if got := b.Get("/no-such-page"); !strings.Contains(got.Body, "Member of: billing<") {
 		t.Errorf("the sidebar does not name the group of the renewed token: %s", got.Body)
 	}
 

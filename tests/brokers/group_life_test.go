@@ -104,7 +104,7 @@ func TestGroups_AFailedAppendIsNeverASuccess(t *testing.T) {
 }
 
 func failedAppend(t *testing.T, mode string) {
-	r := groupRig(t, 2, "group.initial.rebalance.delay.ms", "20000")
+	r := groupRig(t, 2, "group.initial.rebalance.delay.ms", "20000", "offset.metadata.max.bytes", "32760")
 	defer func() { _ = r.stop() }()
 	r.ground.Disk.SetCapacity(1 << 30)
 	parked, l := r.line(), r.line()
@@ -125,7 +125,7 @@ func failedAppend(t *testing.T, mode string) {
 	}
 	<-time.After(3 * time.Second)
 	// With much to say: a small append reaches its file later, and meets no refusal.
-	metadata := strings.Repeat("m", 3000)
+	metadata := strings.Repeat("m", 32760)
 	tried := func() *kmsg.OffsetCommitRequest {
 		q := commitAt(8, "g", "t", 8)
 		q.Topics[0].Partitions[0].Metadata = &metadata

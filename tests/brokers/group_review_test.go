@@ -282,7 +282,7 @@ func TestNode_ATopicIsDeletedOnAFullDisk(t *testing.T) {
 // written is there again soon, also where nothing else happens.
 func TestNode_GroupsComeBackBySchedule(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		r := groupRig(t, 2)
+		r := groupRig(t, 2, "offset.metadata.max.bytes", "32760")
 		defer func() { _ = r.stop() }()
 		l := r.line()
 		defer l.close()
@@ -292,7 +292,7 @@ func TestNode_GroupsComeBackBySchedule(t *testing.T) {
 		// Nobody knows that there is no space before the append, which is large enough to reach its file at once.
 		r.ground.Disk.Inject(vfs.Fault{Op: vfs.OpWrite, Path: dataDir + "/__consumer_offsets-0/*.log", Err: vfs.ErrNoSpace})
 		q := commitAt(8, "g", "t", 2)
-		q.Topics[0].Partitions[0].Metadata = new(strings.Repeat("m", 3000))
+		q.Topics[0].Partitions[0].Metadata = new(strings.Repeat("m", 32760))
 		if code := l.commit(q); code != kafka.ErrNotCoordinator {
 			t.Fatalf("a commit that cannot be written: %v", code)
 		}
