@@ -14,9 +14,9 @@ const listRetries = 10
 // OffsetLister is a method of kadm.Client that lists offsets, such as ListEndOffsets.
 type OffsetLister func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error)
 
-// ListOffsets calls `list`, and is meant for calls that run concurrently. `list` first fetches metadata from any broker.
-// The client takes brokers in turn, and gives up if it draws a dead broker twice because another request has taken the
-// turns in between. ListOffsets then calls `list` again. The errors of partition leaders are not retried.
+// ListOffsets calls `list`, and calls it again if its metadata request could not connect to a broker. The Kafka client
+// retries that request itself, but gives up if it picks the same dead broker twice, which can happen while other
+// requests run concurrently. The errors of partition leaders are not retried.
 func ListOffsets(ctx context.Context, list OffsetLister, topics ...string) (kadm.ListedOffsets, error) {
 	offsets, err := list(ctx, topics...)
 	for range listRetries {
