@@ -39,3 +39,13 @@ func TestFaults_AckEarlyWaitsForNothing(t *testing.T) {
 		}
 	}
 }
+
+// A coordinator learns of a commit only through its waiter, so the planted fault must not drop that waiter.
+func TestFaults_AckEarlyLeavesTheBrokersOwnBatchesWaiting(t *testing.T) {
+	w := newWorld(t, func(_ *config.Topic, o *partition.Options) { o.Faults.AckEarly = true })
+	r := w.Append(partition.AppendRequest{Records: reviewBatch(t, nil), Own: true, Epoch: w.Offsets().Epoch, Asked: -1,
+		Wait: partition.WaitISR, Waiter: purgatory.New(1, func() {})})
+	if r.Code != 0 || !r.Waiting {
+		t.Errorf("the append returned %+v, want it to wait for the high watermark", r)
+	}
+}

@@ -19,7 +19,7 @@ type Faults struct {
 	plant.None[bool]
 	// AckBeforeWrite acknowledges a batch before it is written.
 	AckBeforeWrite bool
-	// AckEarly acknowledges a batch when the leader alone has it, before the high
+	// AckEarly acknowledges a client's batch when the leader alone has it, before the high
 	// watermark has passed it.
 	AckEarly bool
 	// ForgetProducers starts with a producer table that knows nobody, whatever
