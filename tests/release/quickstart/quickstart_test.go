@@ -90,8 +90,9 @@ type session struct {
 // said is all that the server has printed.
 func (s *session) said() string { return s.server.Tail(1 << 20) }
 
-// memoryMost is what the brokers of dev may take together, in MB.
-const memoryMost = 100
+// memoryMost is the memory that `holdfast dev` and its brokers may use together, in MB. Half of their memory is mapped
+// pages of the binary. That half varies by 10 MB between copies of the same binary, so the limit leaves room.
+const memoryMost = 120
 
 // ready is how the server says that it is, within the bounds that hold for it.
 func (s *session) ready(t *testing.T) string {
