@@ -5,11 +5,13 @@ package worlds_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 )
 
 // Each bug planted in the brokers must be found, in worlds with the features and faults that trigger it, and by the
-// check that is meant for it.
+// check that is meant for it. A world also draws other features, whose checks may notice the bug first. The search
+// then continues with the next seeds.
 func TestWorlds_FindPlantedFaults(t *testing.T) {
 	for _, plant := range []struct{ name, with, finding string }{
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
@@ -41,16 +43,17 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"no-fsync", "blackout", "data directory|record"},
 	} {
 		t.Run(plant.name, func(t *testing.T) {
-			c := &campaign{first: 1, count: 150, repeats: 1, with: listOf(plant.with), planted: plant.name, findingsMax: 1}
-			c.run(t)
-			if len(c.findings) == 0 {
-				t.Fatalf("not found in %d worlds", len(c.ended))
+			c := &campaign{first: 1, count: 150, repeats: 1, with: listOf(plant.with), planted: plant.name}
+			wanted := regexp.MustCompile(plant.finding)
+			isWanted := func(f finding) bool { return wanted.MatchString(f.text) }
+			for !slices.ContainsFunc(c.findings, isWanted) {
+				if c.begun == c.count || len(c.findings) >= findingsMax || t.Failed() {
+					t.Fatalf("no finding in %d worlds matches %q; the other findings are %v", c.begun, plant.finding, c.findings)
+				}
+				c.findingsMax = len(c.findings) + 1
+				c.run(t)
 			}
 			for _, f := range c.findings {
-				if !regexp.MustCompile(plant.finding).MatchString(f.text) {
-					t.Errorf("seed %d has another finding: %s\n  its trace: %s", f.seed, f.text, f.dir)
-					continue
-				}
 				t.Logf("found with seed %d: %s", f.seed, f.text)
 				if err := os.RemoveAll(f.dir); err != nil {
 					t.Error(err)
