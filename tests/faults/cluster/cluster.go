@@ -174,6 +174,9 @@ func (c *Cluster) WaitStands(limit time.Duration) error {
 	})
 }
 
+// questionTimeout limits each attempt of Await.
+const questionTimeout = 3 * time.Second
+
 // Await repeats a question until its answer is nil, at most for limit. The error
 // holds the last answer and what the brokers printed last.
 func (c *Cluster) Await(limit time.Duration, question func(context.Context) error) error {
@@ -181,7 +184,7 @@ func (c *Cluster) Await(limit time.Duration, question func(context.Context) erro
 	defer cancel()
 	last := errors.New("nothing asked")
 	for ctx.Err() == nil {
-		one, stop := context.WithTimeout(ctx, 3*time.Second)
+		one, stop := context.WithTimeout(ctx, questionTimeout)
 		err := question(one)
 		stop()
 		if err == nil {

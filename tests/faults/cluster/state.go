@@ -318,7 +318,12 @@ func (c *Cluster) WaitISR(limit time.Duration, topics ...string) error {
 	return c.Await(limit, func(ctx context.Context) error {
 		for _, n := range c.Nodes {
 			for _, topic := range topics {
-				if err := wholeISR(ctx, topic, n); err != nil {
+				// Each request gets its own timeout, because each opens a connection. On a busy machine, all the TLS
+				// handshakes together would never fit into one timeout.
+				request, cancel := context.WithTimeout(context.WithoutCancel(ctx), questionTimeout)
+				err := wholeISR(request, topic, n)
+				cancel()
+				if err != nil {
 					return fmt.Errorf("broker %d: %w", n.ID, err)
 				}
 			}
