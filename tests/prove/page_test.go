@@ -74,6 +74,15 @@ func TestResultOfAPromise(t *testing.T) {
 	}
 }
 
+// The unit suite includes the worlds, whose count of writes says nothing about the other tests.
+func TestTheRowOfUnitTestsCountsTests(t *testing.T) {
+	unit := promises[slices.IndexFunc(promises, func(p promise) bool { return p.suites == unitSuite })]
+	run := ended(ran(unitSuite, rig.Result{Test: "TestWorlds", Rounds: 6, Acknowledged: 1000}), "TestCodec", passed)
+	if got, want := unit.result([]outcome{run}), "2 tests passed"; got != want {
+		t.Errorf("the result is %q, want %q", got, want)
+	}
+}
+
 func promiseOf(test string) promise {
 	return promises[slices.IndexFunc(promises, func(p promise) bool { return slices.Contains(strings.Fields(p.tests), test) })]
 }

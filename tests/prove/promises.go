@@ -709,6 +709,7 @@ var promises = []promise{
 		text: "The unit tests pass, including tests against models, tests of file formats, and simulated crashes at every disk " +
 			"write",
 		suites:  unitSuite,
+		plain:   true,
 		leftOut: "most seeds and crash points of the randomized tests",
 	},
 	{
