@@ -112,8 +112,15 @@ func (s *ssoSite) logIn(user, path string) *browser.Page {
 // reloadUntil loads a console page again and again, until the page contains `text`.
 func (s *ssoSite) reloadUntil(p *browser.Page, path, text string) {
 	s.t.Helper()
+	s.pollPage(p, path, text, "follow")
+}
+
+// pollPage is like reloadUntil. `redirect` is the option of JavaScript's fetch: "manual" ignores every redirect.
+func (s *ssoSite) pollPage(p *browser.Page, path, text, redirect string) {
+	s.t.Helper()
+	fetch := fmt.Sprintf("fetch(%q, {redirect: %q}).then(r => r.text())", s.base+path, redirect)
 	for began := time.Now(); time.Since(began) < rig.Limit(2*time.Minute); time.Sleep(500 * time.Millisecond) {
-		if page := browser.Eval[string](p, fmt.Sprintf("fetch(%q).then(r => r.text())", s.base+path)); strings.Contains(page, text) {
+		if page := browser.Eval[string](p, fetch); strings.Contains(page, text) {
 			p.Go(s.base + path)
 			return
 		}
@@ -173,7 +180,8 @@ func TestConsoleSingleSignOn(t *testing.T) {
 
 	issued := strings.Count(s.control("issued"), "\n") + 1
 	s.provider.Kill()
-	s.reloadUntil(p, "login/oidc", "cannot reach the identity provider")
+	// The console still redirects to the dead provider for a few seconds, until it reads the provider's metadata again.
+	s.pollPage(p, "login/oidc", "cannot reach the identity provider", "manual")
 	p.Type("input[name=user]", "admin")
 	p.Type("input[name=password]", rig.Password+browser.Enter)
 	p.Await("#user", "admin")
