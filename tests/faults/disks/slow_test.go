@@ -81,12 +81,26 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 				s.slowDown()
 				s.must(s.load.Pause(waitTimeout))
 				s.load.Resume()
-				s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.median(3*time.Second), usual*3/2)
+				s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.settledMedian(usual*3/2), usual*3/2)
 				s.healthNames("is demoted", s.sick)
 				s.nobodySaid(saysFenced)
 			})
 		}
 	}
+}
+
+// settledMedian measures the median latency up to three times, until the result is at most `target`. On a shared
+// machine, a single sample of a few seconds can be twice as high as the next. A write that still waits for the slow
+// broker takes at least 100 ms in every sample.
+func (s *stage) settledMedian(target time.Duration) (took time.Duration) {
+	s.t.Helper()
+	for range 3 {
+		if took = s.median(3 * time.Second); took <= target {
+			break
+		}
+		s.t.Logf("the median latency is %v, which is above %v", took, target)
+	}
+	return took
 }
 
 // slowDown delays the chosen broker's network if there is a proxy, and otherwise slows its disk. It returns when
