@@ -3,6 +3,7 @@
 package restart_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -30,7 +31,7 @@ func TestRestartWithManyPartitions(t *testing.T) {
 		partitions = 15_000
 	}
 	if most := config.LogsMax(vfs.OS{}.OpenFiles()); most > 0 {
-		partitions = min(partitions, most-100) // Leave room for the partitions of __consumer_offsets.
+		partitions = min(partitions, most-200) // Leave room for the internal topics and for the topic "own".
 	}
 	began := time.Now()
 	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t)})
@@ -92,8 +93,11 @@ func onlyOn(t *testing.T, c *cluster.Cluster, n *cluster.Node) (topic string) {
 	q.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "own", NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{int32(n.ID)}}}}}
 	r, err := q.RequestWith(t.Context(), rig.NewClient(t, c.Addr()))
-	if err != nil || r.Topics[0].ErrorCode != 0 {
-		t.Fatalf("create a topic on broker %d: %v %+v", n.ID, err, r)
+	if err != nil {
+		t.Fatalf("create a topic on broker %d: %v", n.ID, err)
+	}
+	if created := r.Topics[0]; created.ErrorCode != 0 {
+		t.Fatalf("create a topic on broker %d: %v: %s", n.ID, kafka.ErrorCode(created.ErrorCode), *cmp.Or(created.ErrorMessage, new("")))
 	}
 	return "own"
 }
