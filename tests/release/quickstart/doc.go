@@ -1,6 +1,6 @@
-// Package quickstart runs the README's own commands, so that they cannot rot.
+// Package quickstart runs the commands of the README, the tour and docs/guide/no-loss.md as they are printed.
 //
-// The README marks its blocks in the fence:
+// A page marks its blocks in the fence:
 //
 //	```sh quickstart server    one command that stays: started, and left running
 //	```sh quickstart           commands for a second terminal, run by bash -e

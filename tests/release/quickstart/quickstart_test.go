@@ -25,12 +25,12 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 // address is where the README's broker listens.
 const address = "127.0.0.1:9092"
 
-// TestQuickStart runs the blocks of the README in their order.
+// TestQuickStart runs the blocks of the README, and then those of the tour, which continues it.
 func TestQuickStart(t *testing.T) {
 	if _, err := exec.LookPath("kcat"); err != nil {
-		rig.Missing(t, "kcat", "README.md writes and reads with kcat")
+		rig.Missing(t, "kcat", "docs/guide/tour.md writes and reads with kcat")
 	}
-	runPage(t, "README.md", "the README's quick start as printed, in a fresh HOME")
+	runPages(t, "the README's quick start as printed, in a fresh HOME", "README.md", "docs/guide/tour.md")
 }
 
 // TestNoLoss runs the page for those who fear to lose data: each loss that no
@@ -39,21 +39,35 @@ func TestNoLoss(t *testing.T) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		rig.Missing(t, "kcat", "docs/guide/no-loss.md shows losses at a kcat producer")
 	}
-	runPage(t, "docs/guide/no-loss.md", "the commands of docs/guide/no-loss.md as printed, in a fresh HOME")
+	runPages(t, "the commands of docs/guide/no-loss.md as printed, in a fresh HOME", "docs/guide/no-loss.md")
 }
 
-func runPage(t *testing.T, page, what string) {
+// runPages follows the pages one after another, with the server that the first of them starts.
+func runPages(t *testing.T, what string, pages ...string) {
 	if conn, err := net.DialTimeout("tcp", address, time.Second); err == nil {
 		conn.Close()
-		t.Fatalf("somebody listens on %s already; the broker of %s needs it", address, page)
+		t.Fatalf("somebody listens on %s already; the broker of %s needs it", address, pages[0])
 	}
+	s := &session{home: rig.TempDir(t)}
+	began := time.Now()
+	ran := 0
+	for _, page := range pages {
+		ran += s.follow(t, page)
+	}
+	if err := s.stop(t); err != nil {
+		t.Errorf("stop the broker of %s: %v", pages[0], err)
+	}
+	rig.Record(t, rig.Result{What: what, Figures: s.ready(t), Rounds: ran, Seconds: time.Since(began).Seconds()})
+}
+
+// follow runs the marked blocks of a page, and returns how many of them were commands.
+func (s *session) follow(t *testing.T, page string) (ran int) {
+	t.Helper()
 	blocks, err := quickstart.Blocks(read(t, page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &session{page: page, home: rig.TempDir(t)}
-	began := time.Now()
-	ran := 0
+	s.page = page
 	for _, b := range blocks {
 		switch b.Mark {
 		case "sh quickstart server":
@@ -72,10 +86,7 @@ func runPage(t *testing.T, page, what string) {
 	if s.server == nil || ran < 2 {
 		t.Fatalf("%d blocks ran; %s needs one marked \"sh quickstart server\" and one marked \"sh quickstart\"", ran, page)
 	}
-	if err := s.stop(t); err != nil {
-		t.Errorf("stop the broker of %s: %v", page, err)
-	}
-	rig.Record(t, rig.Result{What: what, Figures: s.ready(t), Rounds: ran, Seconds: time.Since(began).Seconds()})
+	return ran
 }
 
 // session is one newcomer.
