@@ -64,7 +64,7 @@ func (x applyRig) logsIn(user, password string) {
 }
 
 func TestUserApply_TheFileOfTheGuide(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/guide/apply.md")
+	guide, err := os.ReadFile("../../docs/guide/topics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

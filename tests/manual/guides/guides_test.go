@@ -58,7 +58,7 @@ func TestConnect(t *testing.T) {
 		os.WriteFile(filepath.Join(s.Dir, "bin", "connect-distributed.sh"), []byte(script), 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	s.Type(t, "connect.md")
+	s.Type(t, "recipes.md#run-kafka-connect")
 }
 
 // promtool evaluates the shipped alert rules on series that should and should not fire them.

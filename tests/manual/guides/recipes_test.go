@@ -23,7 +23,7 @@ func TestRecipes(t *testing.T) {
 	}
 	s := besideThreeBrokers(t)
 	s.Varying = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T][\d:.]+`)
-	s.Type(t, "recipes.md")
+	s.Type(t, "recipes.md before #run-kafka-connect")
 }
 
 // TestRecipeForContainers runs the page's `holdfast dev` command, and asks each listener which address it advertises.
