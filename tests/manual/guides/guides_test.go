@@ -42,7 +42,9 @@ func besideThreeBrokers(t *testing.T) guides.Shell {
 
 func TestWriteAndRead(t *testing.T) { besideThreeBrokers(t).Type(t, "write-and-read.md") }
 
-func TestEncode(t *testing.T) { besideThreeBrokers(t).Type(t, "encode.md") }
+func TestEncode(t *testing.T) {
+	besideThreeBrokers(t).Type(t, "schemas.md#write-records-with-a-schema")
+}
 
 //go:embed testdata/connect.xml
 var connect []byte
