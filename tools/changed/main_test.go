@@ -25,7 +25,7 @@ func TestTouchedBy(t *testing.T) {
 		"internal/high/a.go":                        "high user lint",
 		"internal/low/a_test.go internal/user/a.go": "low user lint",
 		"internal/gone/a.go":                        "broken lint",
-		"docs/guide/production.md":                  "lint reference",
+		"docs/guide/install.md":                     "lint reference",
 		"go.mod":                                    "broken high low user lint reference",
 	} {
 		got := strings.Join(parse(list).touchedBy(strings.Fields(files)), " ")

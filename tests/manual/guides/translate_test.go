@@ -3,7 +3,6 @@
 package guides_test
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
+	"holdfast/tests/manual/pages"
 )
 
 // inScript has the extra flags that make a command run without prompts and terminate.
@@ -23,14 +23,11 @@ var inScript = map[string]string{
 	"cluster health": "--wait 1m", "consume orders": "-n 10", "bench --rate": "--duration 1s",
 }
 
-// The test runs the holdfast commands in the tables of docs/guide/translate.md, in order.
+// The test runs the holdfast commands in the tables of docs/guide/differences.md, in order.
 func TestTranslate(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", "translate.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := pages.Guide(t, "differences.md#kafkas-tools-and-rpk-translated")
 	h := sites.StartHoldfast(t, 4, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
-	_, page, _ := strings.Cut(strings.ReplaceAll(string(text), "'", ""), "\n## Topics")
+	_, page, _ := strings.Cut(strings.ReplaceAll(text, "'", ""), "\n### Topics")
 	rows := regexp.MustCompile("\\| `holdfast ([^`]+)`").FindAllStringSubmatch(page, -1)
 	if len(rows) < 40 {
 		t.Fatalf("the page has only %d commands", len(rows))
