@@ -18,7 +18,7 @@ import (
 // TestDashboards_TheNamesOfTheirQueries: the manual says which names of the community's
 // dashboards are served and which are not, and is right.
 func TestDashboards_TheNamesOfTheirQueries(t *testing.T) {
-	not := pages.Guide(t, "dashboards.md#not-served")
+	not := pages.Guide(t, "alerts.md#not-served")
 	metrics, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)

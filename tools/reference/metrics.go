@@ -31,7 +31,7 @@ const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, b
 	"Counters begin at 0 when the broker starts, except those of share groups. " +
 	"A metric with labels is there while the broker has such a thing. " +
 	"The usual `go_*` and `process_*` metrics of Prometheus's library for Go are served, too.\n\n" +
-	"[Alerts](../guide/alerts.md) says which to watch, and [dashboards](../guide/dashboards.md) how to chart them."
+	"[Alerts](../guide/alerts.md) says which to watch, and [dashboards](../guide/alerts.md#dashboards) how to chart them."
 
 // errNoProcfs means that the metrics page cannot be generated on this system, because some metrics exist only on
 // Linux.
