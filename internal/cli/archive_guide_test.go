@@ -31,7 +31,7 @@ func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	t.Parallel()
 	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
 	fillShop(t, a.cliCluster)
-	g := readArchiveGuide(a, "backup.md before #snapshots-of-a-data-directory")
+	g := readArchiveGuide(a, "backup.md before #restore")
 	g.run(3)
 	a.awaitSays("archive status", "Newest sound point: "+decoded[restore.Contents](t, a.archive("list --point latest -O json")).Point.Point)
 	g.run(1)
@@ -42,9 +42,9 @@ func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	g.p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")
 
 	a.run("topic trim orders -o end -y").want(t, 0)
-	readArchiveGuide(a, "restore.md").run(3)
+	readArchiveGuide(a, "backup.md#restore").run(3)
 	a.run(`consume orders-before -p 3 -o :end -f %v\n`).want(t, 0).prints(t, numbered(0, 2000))
-	for _, line := range []string{"cluster config set archive.history.ms=1209600000", "cluster config set archive.interval.ms=300000",
+	for _, line := range []string{"cluster config set archive.history.ms=14d", "cluster config set archive.interval.ms=5m",
 		"topic alter prices --set archive.enable=false", "topic alter orders-before --set retention.ms=604799999"} {
 		a.run(line).want(t, 0)
 	}

@@ -68,7 +68,7 @@ func TestChart_PodSecurityContextReplacesSingleFields(t *testing.T) {
 
 // The chart must accept the values that the guides show.
 func TestChart_ValuesOfTheGuides(t *testing.T) {
-	for _, page := range []string{"kubernetes.md", "move-on-kubernetes.md", "console.md#on-kubernetes"} {
+	for _, page := range []string{"kubernetes.md", "move-from-kafka.md#on-kubernetes", "console.md#on-kubernetes"} {
 		for _, values := range pages.Blocks(t, page, "yaml") {
 			install(t, values, secured)
 		}

@@ -1,4 +1,4 @@
-// Package kubernetes runs the recipes of docs/guide/kubernetes.md and docs/guide/move-on-kubernetes.md on a real
+// Package kubernetes runs the recipes of docs/guide/kubernetes.md and docs/guide/move-from-kafka.md on a real
 // Kubernetes with one node, while a producer writes. After each group of recipes, every acknowledged record must be
 // stored exactly once. The commands and Helm values come from the pages, and the image comes from `make dist`.
 //

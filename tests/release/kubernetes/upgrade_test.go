@@ -51,7 +51,7 @@ func upgrade(t *testing.T, r *release) {
 
 // migrate follows the migration guide. The source cluster is a single Holdfast broker in another namespace.
 func migrate(t *testing.T, r *release) {
-	const page = "move-on-kubernetes.md"
+	const page = "move-from-kafka.md#on-kubernetes"
 	source := r.newRelease(t, "source")
 	source.ledger = r.ledger // A mirror keeps the offsets, so one ledger can follow the records of both clusters.
 	source.install(t, "--set replicas=1")
@@ -59,10 +59,10 @@ func migrate(t *testing.T, r *release) {
 	values := pages.Blocks(t, page, "yaml")[0]
 	writeFile(t, filepath.Join(r.workDir, "move.yaml"), replace(t, values, "my-cluster-kafka-bootstrap.kafka.svc:9092", source.address))
 	r.sh(t, pages.Blocks(t, page, "sh")[0])
-	function, check, _ := strings.Cut(pages.Blocks(t, page+"#2-check-the-link-and-create-the-users", "sh")[0], "\n")
+	function, check, _ := strings.Cut(pages.Blocks(t, "move-from-kafka.md#check-the-link-and-create-the-users", "sh")[0], "\n")
 	r.functions += function + "\n"
 	r.sh(t, check)
-	for command := range strings.Lines(pages.Blocks(t, page+"#3-copy-and-compare", "sh")[0]) {
+	for command := range strings.Lines(pages.Blocks(t, "move-from-kafka.md#copy-and-switch", "sh")[0]) {
 		if strings.Contains(command, "mirror status") {
 			r.awaitOutput(t, command, "caught-up")
 		} else {
