@@ -222,24 +222,20 @@ const evidencePage = `<!-- Written by tests/compat; never edit it by hand. -->
 
 # What brokers see of each client's dropped records
 
-In this test, an application that ignores producer errors sends 3 valid records, and then 7 records that run into a fault.
-In each cell, the **bold number** is how many records are really missing from the topic.
-After the bold number, each cell shows the [producer errors](signs.md) that the cluster reports.
+An application that ignores producer errors sends 3 valid records, and then 7 that run into a fault. Each cell has the
+number of records that are really missing in **bold**, and then the [producer errors](signs.md) that the cluster reports.
+The cluster can report fewer, depending on how the client batches, because clients also drop records that they never sent.
 
-- In the tables, *unknown* means that brokers rejected records, but cannot tell whether the producer retried them.
-  The cluster does not count a rejected record as dropped if the producer may have retried it.
-- In the tables, *nothing* means that brokers rejected no record, and that the client reported no failure.
-- The cluster can report fewer records than are missing, because a client also drops records that it has never sent.
-- In the outage tests, the partition has too few in-sync replicas, and clients are set to stop retrying within about 8 seconds.
-  In the test "outage, then the producer continues", the application sends 3 more records right after the outage.
-  While too few replicas are in sync, the partition leader still accepts records that are sent with acks=0.
-- *Reported failed* is the Java client's own count of failed records, which can be too high after timeouts.
-  The Java client sends brokers its first telemetry report of failed records after 30 to 90 seconds.
-  A Java producer that is idle when it closes, as in this test, seldom sends brokers a final count of its failed records.
-- KafkaJS has no client-side limit on record size, so it sends oversized records to the broker.
+- *unknown*: brokers rejected records, but do not count them as dropped because the producer may have retried them.
+- *nothing*: brokers rejected no record, and the client reported no failure.
+- *reported failed*: the Java client's own count, which can be too high after timeouts. Its first report comes after 30 to
+  90 seconds, and a producer that is idle when it closes, as here, seldom sends a final one.
 
-The number of dropped records that brokers detect depends on how a client batches its records.
-To repeat the test of dropped records with all six clients, run:
+In an outage, the partition has too few in-sync replicas, so its leader accepts only records with acks=0. The clients are
+set to stop retrying within about 8 seconds. A producer that continues sends 3 more records right after the outage.
+KafkaJS has no size limit of its own, so it sends oversized records to the broker.
+
+To repeat the test:
 
     go run ./tests/prove -only signs
 `

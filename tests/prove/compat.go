@@ -27,7 +27,7 @@ func writeCompatibility(part table.Part, suite, cells string, began time.Time) e
 		return err
 	}
 	header := fmt.Sprintf("- tested commit: %s\n- date: %s UTC\n- test machine: %s\n\n"+
-		"This command repeats the compatibility checks of this section:\n\n    go run ./tests/prove -only %s\n",
+		"To repeat these checks:\n\n    go run ./tests/prove -only %s\n",
 		commit(), began.UTC().Format("2006-01-02 15:04"), machine(), suite)
 	clientsPage.Lock()
 	defer clientsPage.Unlock()

@@ -59,33 +59,33 @@ type Part struct {
 var (
 	Clients = Part{
 		heading: "Clients, frameworks and tools",
-		text: "The checks in the column *survive* verify that a producer loses no acknowledged record when a broker is killed. " +
-			"The column *compacted* tests reading topics from " +
-			"which compaction has removed records. The column *mirrored* tests reading topics that Holdfast has copied from another " +
-			"cluster. The column *share* tests two consumers of a share group, also while brokers are killed. The checks in the " +
-			"column *app* run a sample application of a framework, such as Kafka Streams, against Holdfast. The column " +
-			"*tool* compares the output of Kafka's own tools on Holdfast and on " +
-			"Apache Kafka. The column *suite* counts the client library's own tests, run against Holdfast.",
+		text: "| column | what it checks |\n" +
+			"|---|---|\n" +
+			"| compacted | reading topics from which compaction has removed records |\n" +
+			"| mirrored | reading topics that were copied from another cluster |\n" +
+			"| share | two consumers of a share group, also while brokers are killed |\n" +
+			"| survive | that no acknowledged record is lost when a broker is killed |\n" +
+			"| app | a sample application of the framework |\n" +
+			"| tool | the output of Kafka's tools, compared with that on Apache Kafka |\n" +
+			"| suite | the library's own tests; one that is skipped because of Holdfast counts as not passed |",
 		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive",
 			"app", "tool", "suite"},
 	}
 	Programs = Part{
 		heading: "Transactions and KIP-848 groups",
-		text: "During the tests in the columns *transactions* and *KIP-848*, one of three brokers is killed every 10 s. In the " +
-			"*transactions* test, an application copies a topic, and is killed while a transaction is open. A `read_committed` " +
-			"consumer must then get every record once and in order, and no aborted record. In the *KIP-848* test, a running group of " +
-			"`read_committed` consumers switches to the new consumer protocol and back. The *tool* test runs `kafka-transactions.sh`, " +
+		text: "During *transactions* and *KIP-848*, one of three brokers is killed every 10 s. In the *transactions* test, an " +
+			"application copies a topic, and is killed while a transaction is open. A `read_committed` consumer must then get " +
+			"every record once and in order, and no aborted record. In the *KIP-848* test, a running group of `read_committed` " +
+			"consumers switches to the new consumer protocol and back. The *tool* test runs `kafka-transactions.sh`, " +
 			"`kafka-consumer-groups.sh` and `kafka-configs.sh` against open transactions and a running consumer group.",
 		columns: []string{"transactions", "KIP-848", "tool"},
 	}
 )
 
-const pageHead = "# Compatibility\n\nThis page lists the Kafka clients and tools that are tested against Holdfast. `make prove` " +
-	"writes this page; never edit it by hand.\n\nEach table cell shows how many of a client's compatibility checks passed out " +
-	"of how many ran, as in 16/16. " +
-	"A check with the note *This client skips*, usually for a feature that the client lacks, is not counted. " +
-	"A test that a client's own test suite skips counts as not passed if its note begins with *Holdfast differs*. A " +
-	"note that begins with *Holdfast differs* explains why a check did not pass.\n"
+const pageHead = "# Compatibility\n\n" +
+	"These Kafka clients and tools are tested against Holdfast. `make prove` writes this page; never edit it by hand.\n\n" +
+	"A cell shows how many checks passed, out of those that ran. The checks that a client skips, usually because it lacks" +
+	" the feature, are not counted.\n"
 
 // Replace returns the page with this part made of the rows; header is what the run was made on.
 func (p Part) Replace(page string, rows []Row, header string) string {
@@ -146,15 +146,15 @@ func (s *summary) add(r Row) {
 		s.passed[c]++
 		s.total[c]++
 		if why != "" {
-			s.notes = append(s.notes, "Caveat from the check *"+r.Feature+"*: "+why)
+			s.notes = append(s.notes, "Caveat for *"+r.Feature+"*: "+why)
 		}
 	case "unsupported":
-		s.notes = append(s.notes, "This client skips the check *"+r.Feature+"*: "+why)
+		s.notes = append(s.notes, "Skips *"+r.Feature+"*: "+why)
 	case "not run":
-		s.notes = append(s.notes, "The test run left out the check *"+r.Feature+"*: "+why)
+		s.notes = append(s.notes, "Did not run *"+r.Feature+"*: "+why)
 	default:
 		s.total[c]++
-		s.notes = append(s.notes, "Holdfast "+r.Verdict+" in the check *"+r.Feature+"*: "+why)
+		s.notes = append(s.notes, "Holdfast "+r.Verdict+" in *"+r.Feature+"*: "+why)
 	}
 }
 
@@ -172,15 +172,15 @@ func fold(notes []string) []string {
 		out = append(out, n)
 	}
 	for at, names := range others {
-		out[at] += " (the same applies to *" + strings.Join(names, "*, *") + "*)"
+		out[at] += " (also *" + strings.Join(names, "*, *") + "*)"
 	}
 	return out
 }
 
 // feature is what a note is about.
 func feature(note string) string {
-	for _, verdict := range []string{"This client skips the check *", "The test run left out the check *",
-		"Holdfast differs in the check *", "Holdfast failed in the check *", "Caveat from the check *"} {
+	for _, verdict := range []string{"Skips *", "Did not run *",
+		"Holdfast differs in *", "Holdfast failed in *", "Caveat for *"} {
 		note = strings.TrimPrefix(note, verdict)
 	}
 	name, _, _ := strings.Cut(note, "*: ")

@@ -24,9 +24,9 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	got := table.Clients.Replace("", rows, "")
 	for _, want := range []string{
 		"| c | 1 | 1/1 |  |  |  | 0/1 |",
-		"This client skips the check *produce zstd*: no codec", "Holdfast failed in the check *group join*: a/b",
-		"The test run left out the check *everything*: no toolchain",
-		"Holdfast differs in the check *suite TestA*: it is skipped (the same applies to *suite TestB*)",
+		"Skips *produce zstd*: no codec", "Holdfast failed in *group join*: a/b",
+		"Did not run *everything*: no toolchain",
+		"Holdfast differs in *suite TestA*: it is skipped (also *suite TestB*)",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
