@@ -76,7 +76,7 @@ func (all *closeLog) logSummary(log *slog.Logger, now int64, every time.Duration
 	all.mu.Unlock()
 	for _, why := range slices.Sorted(maps.Keys(reasons)) {
 		if n := reasons[why].suppressed; n > 0 {
-			log.Warn("more connections were closed than the log names", "connections", n, "reason", why)
+			log.Warn("suppressed log lines about closed connections", "connections", n, "reason", why)
 		}
 	}
 }
