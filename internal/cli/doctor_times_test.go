@@ -32,7 +32,7 @@ func TestDoctor_ARecordWithoutATimeHasNoKnownAge(t *testing.T) {
 		return strings.Contains(out, "near-retention") && !strings.Contains(out, "no broker has told")
 	})
 	// The advice is to double the 7-day retention.ms, which is enough for a six-day-old record.
-	if !strings.Contains(out, "topic alter mixed --set retention.ms=1209600000") {
+	if !strings.Contains(out, "topic alter mixed --set retention.ms=14d") {
 		t.Errorf("the advice does not go by the record of six days:\n%s", out)
 	}
 	if !strings.Contains(out, "retention.ms is not known for none, seconds:") {

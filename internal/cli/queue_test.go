@@ -290,9 +290,9 @@ func TestQueue_ExpiredLocksAndALackOfPausesAreNamedWithTheirCure(t *testing.T) {
 	cl.PollFetches(t.Context())
 	await(t, "a lock expires", func() bool { return q.described().Queue.ExpiredLocks > 0 })
 	q.run("group", "describe", q.name).want(t, 0, "Redeliveries:", "Expired locks:", "share.record.lock.duration.ms")
-	const pause = "config set long share.retry.backoff.ms=10000"
+	const pause = "config set long share.retry.backoff.ms=10s"
 	if r := q.run("doctor", "-t", q.name); strings.Count(r.out, "ADVICE: topic long") != 2 || !strings.Contains(r.out, pause) ||
-		!strings.Contains(r.out, "config set long share.record.lock.duration.ms=4000") {
+		!strings.Contains(r.out, "config set long share.record.lock.duration.ms=4s") {
 		t.Errorf("%+v", r)
 	}
 	q.run("group", "config", "set", q.name, "share.retry.backoff.ms=0").want(t, 0)

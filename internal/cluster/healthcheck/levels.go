@@ -38,10 +38,10 @@ func LevelFeatures(level int) []string {
 	case 11:
 		return []string{
 			"`holdfast cluster balance` and `holdfast cluster drain`",
-			"the replicas of a dead broker can be replaced: `holdfast cluster config set broker.replace.after.ms=1800000` switches it on",
+			"the replicas of a dead broker can be replaced: `holdfast cluster config set broker.replace.after.ms=30m` switches it on",
 		}
 	case 12:
-		return []string{"deleted topics can be kept and undeleted: `holdfast cluster config set topic.delete.retention.ms=86400000` " +
+		return []string{"deleted topics can be kept and undeleted: `holdfast cluster config set topic.delete.retention.ms=1d` " +
 			"switches it on"}
 	case 13:
 		return []string{"a broker with a slow disk or link is demoted, so that writes do not wait for it (slow.broker.ms)"}

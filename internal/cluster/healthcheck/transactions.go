@@ -249,7 +249,7 @@ func transactionProblem(format string, args ...any) Check {
 const idFillWarning = 0.5
 
 const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
-	"`holdfast cluster config set transactional.id.expiration.ms=86400000` forgets those that are idle for a day"
+	"`holdfast cluster config set transactional.id.expiration.ms=1d` forgets those that are idle for a day"
 
 func (t *Transactions) stateTopicChecks() (list []Check) {
 	for _, kind := range []struct {

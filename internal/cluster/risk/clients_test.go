@@ -24,7 +24,7 @@ func TestAssess_NoFixOfRetentionLowersAnother(t *testing.T) {
 		got = append(got, f.Commands...)
 	}
 	slices.Sort(got)
-	const size, age = "holdfast topic alter t --set retention.bytes=10000", "holdfast topic alter t --set retention.ms=72000000"
+	const size, age = "holdfast topic alter t --set retention.bytes=10000", "holdfast topic alter t --set retention.ms=20h"
 	if want := []string{size, size, age, age}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

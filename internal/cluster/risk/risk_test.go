@@ -87,7 +87,7 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 		"warning no-acks": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.Writers = []risk.WeakAcksProducer{{Acks: 1}, {}}
 		}),
-		"until then keep more holdfast topic alter t --set retention.ms=1728000000": three(
+		"until then keep more holdfast topic alter t --set retention.ms=20d": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 				t.RetentionMs, t.Readers = week,
 					[]risk.GroupPosition{{Group: "g", Committed: 4, FirstRecent: 5, End: 9, Oldest: 240 * time.Hour}}

@@ -8,7 +8,7 @@ func TestQueues_AdviceIsNoFinding(t *testing.T) {
 	if len(shareGroupFindings(topic)) > 0 || len(advice) != 2 {
 		t.Fatalf("%+v and %+v", shareGroupFindings(topic), advice)
 	}
-	for i, want := range []string{"share.record.lock.duration.ms=3600000", "share.retry.backoff.ms=10000"} {
+	for i, want := range []string{"share.record.lock.duration.ms=1h", "share.retry.backoff.ms=10s"} {
 		if got := advice[i].Commands[0]; got != "holdfast group config set g "+want {
 			t.Error(got)
 		}

@@ -32,7 +32,7 @@ func parseSettings(text string) (map[string]*string, error) {
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch {
 		case !ok || key == "":
-			return nil, failure.Usagef("settings: expected KEY=VALUE, for example retention.ms=86400000, but got %q", line)
+			return nil, failure.Usagef("settings: expected KEY=VALUE, for example retention.ms=7d, but got %q", line)
 		case settings[key] != nil:
 			return nil, failure.Usagef("settings: %q is there twice", key)
 		}

@@ -69,7 +69,7 @@ func tierFindings(s archivecall.Status) (all []Finding) {
 		}
 		all = append(all, Finding{Severity: trouble.Passing, Cause: NeverEvicts, Topics: neverEvict,
 			Text: "these tiered topics have no local retention, so all their records stay on the disks: " + names,
-			Fix:  "Set a limit, for example one day with `holdfast topic alter NAME --set local.retention.ms=86400000`."})
+			Fix:  "Set a limit, for example with `holdfast topic alter NAME --set local.retention.ms=1d`."})
 	}
 	if s.Tier != nil && s.Reading != nil && s.Tier.ScrubTime > s.Reading.ScrubInterval {
 		all = append(all, scrubFinding(s.Tier.ScrubTime, s.Reading.ScrubInterval))
@@ -99,8 +99,8 @@ func scrubFinding(needed, interval time.Duration) Finding {
 			longText(interval)),
 		Fix: "Raise archive.read.bytes.per.second and archive.read.requests.per.second, or add brokers."}
 	if keeps := (needed + needed/4).Truncate(time.Hour) + time.Hour; keeps <= 365*24*time.Hour {
-		f.Fix += fmt.Sprintf(" With the present limits, the cluster can keep `holdfast cluster config set archive.scrub.interval.ms=%d`.",
-			keeps.Milliseconds())
+		f.Fix += fmt.Sprintf(" With the present limits, the cluster can keep `holdfast cluster config set archive.scrub.interval.ms=%dh`.",
+			int64(keeps/time.Hour))
 	}
 	return f
 }

@@ -28,7 +28,7 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 		{archivecall.TierWork{RetentionWaits: in, RetentionWaitCount: 1}, 0, "warning", "tier-retention-stuck", "stuck in orders-2: why"},
 		{archivecall.TierWork{Fill: 0.8, Fullest: "orders-2"}, 0, "warning", "tier-near-limit", "orders-2 has used 80%"},
 		{archivecall.TierWork{NeverEvict: []string{"b", "a", "b"}}, 0, "passing", "tier-never-evicts", "disks: a, b."},
-		{archivecall.TierWork{}, 8 * day, "passing", "tier-scrub-too-slow", "archive.scrub.interval.ms=867600000"},
+		{archivecall.TierWork{}, 8 * day, "passing", "tier-scrub-too-slow", "archive.scrub.interval.ms=241h"},
 	} {
 		// The cluster has no archive of its own, as after a restore that has attached the history.
 		findings := archivestatus.Findings(archivecall.Status{Tier: &archivecall.TierStatus{ScrubTime: c.scrub},
