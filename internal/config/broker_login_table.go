@@ -17,8 +17,7 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB. While it is not set, a listener with " +
 			"OAUTHBEARER takes 512 KiB."},
 	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low,
-		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own for the mechanism is accepted, which says what " +
-			"happens here anyway."},
+		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own class for the mechanism is accepted."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,
 		Doc: "How long a login is valid. Clients that know of it log in again on the same connection before it ends; others are " +
 			"disconnected. 0 means as long as the connection."},
@@ -27,10 +26,9 @@ var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "Where the keys are that sign the tokens of OAUTHBEARER: an https or file URL of a JSON Web Key Set."},
 	{Name: "sasl.oauthbearer.expected.audience", Type: List, NoDefault: true, Importance: Medium,
-		Doc: "For whom a token has to be. One of the listed audiences is enough. A token without aud has to have one of them " +
-			"as its client_id. OAUTHBEARER needs it."},
+		Doc: "The accepted audiences. A token must have one of them in aud or, if it has no aud, as its client_id. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.expected.issuer", Type: String, NoDefault: true, Importance: Medium,
-		Doc: "Who has to have issued a token. OAUTHBEARER needs it."},
+		Doc: "The issuer (iss) that a token must have. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Importance: Low,
 		Doc: "The claim of a token that has the name of the user."},
 	{Name: GroupsClaimKey, Type: String, NoDefault: true, Importance: Medium,

@@ -37,8 +37,8 @@ var brokerTable = []Key{
 	{Name: "broker.rack", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The rack or zone of this broker; clients are told."},
 	{Name: "machine.name", Type: String, NoDefault: true, Importance: Low,
-		Doc: "The name of the machine that runs this broker's container or virtual machine, such as the Kubernetes node. " +
-			"`holdfast doctor` counts brokers with the same name as one host. The name does not affect where replicas are placed."},
+		Doc: "The name of the machine that runs this broker's container or virtual machine, such as the Kubernetes node. `holdfast " +
+			"doctor` counts brokers with the same name as one host. It does not affect where replicas are placed."},
 	{Name: "process.roles", Type: List, Default: "broker,controller", Rule: Rule{Text: "broker, controller, or both", Check: roles}, Importance: High,
 		Doc: "The role of this process. A broker holds partitions; a controller may become a voter on metadata."},
 	{Name: VotersKey, Type: List, Rule: Rule{Text: "1, 3, 5 or 7 node ids", Check: voters}, Importance: Medium, Dynamic: true,
@@ -124,8 +124,8 @@ var brokerTable = []Key{
 	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Rule: atLeast(1), Importance: Low,
 		Doc: "How often expired producers are removed."},
 	{Name: DropTimeoutKey, Type: Int, Default: "120000", Rule: atLeast(1000), Importance: Low,
-		Doc: "Records that were refused for now count as probably given up when their partition has taken writes for so long " +
-			"without their retry."},
+		Doc: "How long a partition must take writes again before a send that got a retriable error, and was not retried, counts as " +
+			"probably given up."},
 	{Name: DropRetentionKey, Type: Long, Default: "604800000", Rule: atLeast(1000), Importance: Low,
 		Doc: "How long a producer error is kept after it last occurred, unless an operator accepts it."},
 	{Name: TelemetryKey, Type: Bool, Default: "true", Importance: Low,

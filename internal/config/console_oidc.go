@@ -25,13 +25,13 @@ var consoleOIDCTable = []Key{
 		Doc: "The console's client id at the OIDC provider. Setting it enables single sign-on. The provider is the " +
 			"sasl.oauthbearer.expected.issuer of a listener with OAUTHBEARER."},
 	{Name: OIDCSecretKey, Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
-		Doc: "The console's client secret at the OIDC provider. Without a secret, the console is a public client."},
+		Doc: "The console's client secret at the OIDC provider. Without one, the console is a public client."},
 	{Name: OIDCSecretFileKey, Type: String, Importance: Medium,
-		Doc: "A file that holds the console's client secret. The console reads the file for each request to the provider, so a new " +
-			"secret needs no restart."},
+		Doc: "A file that holds the console's client secret. It is read for each request to the provider, so a new secret needs no " +
+			"restart."},
 	{Name: OIDCScopesKey, Type: List, Default: "openid,profile,email,offline_access", Importance: Low,
-		Doc: "The scopes that the console requests at a login. The console always requests openid. Most providers issue a refresh " +
-			"token only for offline_access."},
+		Doc: "The scopes that the console requests at a login, besides openid. Most providers issue a refresh token only for " +
+			"offline_access."},
 	{Name: OIDCParametersKey, Type: List, Importance: Low,
 		Doc: "More parameters for the console's authorization request, as NAME=VALUE separated by commas, such as audience=kafka."},
 	{Name: OIDCListenerKey, Type: String, Importance: Low,

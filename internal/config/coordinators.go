@@ -51,7 +51,7 @@ var coordinatorsTable = []Key{
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Rule: atLeast(1), Importance: High,
 		Doc: "The longest transaction.timeout.ms that a producer may ask for."},
 	{Name: IDExpirationKey, Type: Int, Default: "604800000", Rule: atLeast(1), Importance: High, Dynamic: true,
-		Doc: "How long a transactional id is remembered after its last transaction. A lower value takes up to ten minutes."},
+		Doc: "How long a transactional id is remembered after its last transaction. A lower value takes effect within ten minutes."},
 	{Name: "group.consumer.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
 		Doc: "How long a member with group.protocol=consumer may be silent before its partitions go to others."},
 	{Name: "group.consumer.min.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,

@@ -109,7 +109,7 @@ var shareGroupTable = []Key{
 		Doc: "How long a record waits after its first failed attempt in a share group. The pause doubles with each further one. " +
 			"With 0 it is delivered again at once, as in Kafka."},
 	{Name: ShareBackoffMaxKey, Type: Int, Default: "600000", Rule: between(0, shareBackoffMax.Max), Importance: Medium, Dynamic: true,
-		Doc: "Where the doubling of " + ShareBackoffKey + " ends."},
+		Doc: "The longest pause before a failed record is delivered again."},
 	{Name: DeadLetterTopicKey, Type: String, Importance: Medium, Dynamic: true,
 		Doc: "The topic for records that a share group rejects, or fails on too often. Without one they are dropped, and counted. " +
 			"Changing it needs Alter on the cluster."},

@@ -87,7 +87,8 @@ var topicTable = []Key{
 		Broker: one("log.cleaner.min.compaction.lag.ms"),
 		Doc:    "The shortest time before a record is compacted."},
 	{Name: "min.insync.replicas", Type: Int, Derived: "replication factor / 2 + 1", Rule: atLeast(1), Importance: High, Broker: one("min.insync.replicas"),
-		Doc: "How many in-sync replicas a write needs. If unset, it is derived from the replication factor. A value set on a topic applies as it is; the broker's default is limited to the topic's number of replicas."},
+		Doc: "How many in-sync replicas a write needs. A value set on a topic applies as it is; the broker's default is limited to " +
+			"the topic's number of replicas."},
 	{Name: "preallocate", Type: Bool, Default: "false", Importance: Medium, Broker: one("log.preallocate"),
 		Doc: "Whether to reserve the disk space of a segment when it is created."},
 	{Name: "remote.log.copy.disable", Type: Bool, Default: "false",
@@ -99,8 +100,8 @@ var topicTable = []Key{
 	{Name: "retention.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium, Broker: one("log.retention.bytes"),
 		Doc: "The size of a partition above which its oldest segments are deleted; -1 means no limit."},
 	{Name: GroupsKey, Type: List, Rule: groupNames(), Importance: Medium,
-		Doc: "Consumer groups for which records are kept: neither retention, a trim nor the expiry of tombstones takes what one of " +
-			"them has not committed. Their offsets do not expire, and without one they begin at the start of the log."},
+		Doc: "Consumer groups for which records are kept: retention, trims and tombstone expiry delete only what all of them have " +
+			"committed. Their offsets never expire, and a group without one begins at the start of the log."},
 	{Name: GroupsMaxKey, Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Low,
 		Doc: "The age at which records stop waiting for the groups of retention.groups; -1 means never."},
 	{Name: "retention.ms", Type: Long, Default: "604800000", Rule: atLeast(-1), Importance: Medium,

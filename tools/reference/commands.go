@@ -37,62 +37,108 @@ func writeCommands(p *page) error {
 	p.add("# Commands\n\nEvery command and flag of `holdfast`. `--help` after a command prints its section.")
 	p.verbatim(root.Example)
 	p.verbatim(root.Long)
-	writeFlags(p, root, common)
-	writeChildren(p, root)
+	writeFlags(p, root, common, nil)
+	var index [][]string
+	for _, c := range root.Commands() {
+		index = append(index, []string{commandLink(c), prose(c.Short)})
+	}
+	p.table([]string{"command", "what it does"}, index)
 	p.add("## Common flags\n\nEach command says which of these it has.")
 	p.table(flagColumns, common)
 	for _, c := range root.Commands() {
-		writeCommand(p, c, "##", common)
+		writeCommand(p, c, "##", common, nil)
 	}
 	return nil
 }
 
-// writeCommand writes the section of a command, followed by the sections of its subcommands.
-func writeCommand(p *page, c *cobra.Command, heading string, common [][]string) {
+// flagTable is the table of flags in a command's section.
+type flagTable struct {
+	command *cobra.Command
+	rows    [][]string
+}
+
+// minSharedFlags is how many flags a command must share with an earlier one before a link replaces their rows.
+const minSharedFlags = 4
+
+// writeCommand writes the section of a command, followed by the sections of its subcommands. `siblings` holds the
+// tables of the earlier commands with the same parent.
+func writeCommand(p *page, c *cobra.Command, heading string, common [][]string, siblings []flagTable) flagTable {
 	p.add("%s %s", heading, c.CommandPath())
+	for _, other := range c.Root().Commands() {
+		if other != c && other.Use == c.Use && other.Short == c.Short {
+			p.add("The same as %s.", commandLink(other))
+			return flagTable{}
+		}
+	}
 	usage := code(strings.TrimSuffix(c.UseLine(), " [flags]"))
 	if len(c.Aliases) > 0 {
 		usage += " (also " + code(c.Aliases...) + ")"
 	}
 	p.add("%s: %s.", usage, prose(c.Short))
-	for _, text := range []string{c.Example, c.Long} {
+	for _, text := range []string{c.Example, strings.TrimSpace(strings.TrimPrefix(c.Long, c.Short+"."))} {
 		if text != "" {
 			p.verbatim(text)
 		}
 	}
-	writeFlags(p, c, common)
-	writeChildren(p, c)
+	table := writeFlags(p, c, common, siblings)
+	var links []string
 	for _, child := range c.Commands() {
-		writeCommand(p, child, "###", common)
+		links = append(links, commandLink(child))
 	}
+	if len(links) > 0 {
+		p.add("Commands: %s.", strings.Join(links, ", "))
+	}
+	var tables []flagTable
+	for _, child := range c.Commands() {
+		tables = append(tables, writeCommand(p, child, "###", common, tables))
+	}
+	return table
 }
 
-func writeChildren(p *page, c *cobra.Command) {
-	var rows [][]string
-	for _, child := range c.Commands() {
-		link := fmt.Sprintf("[%s](#%s)", child.Name(), strings.ReplaceAll(child.CommandPath(), " ", "-"))
-		rows = append(rows, []string{link, prose(child.Short)})
-	}
-	p.table([]string{"command", "what it does"}, rows)
+func commandLink(c *cobra.Command) string {
+	return fmt.Sprintf("[%s](#%s)", c.Name(), strings.ReplaceAll(c.CommandPath(), " ", "-"))
 }
 
-func writeFlags(p *page, c *cobra.Command, common [][]string) {
-	var rows [][]string
-	var shared []string
-	add := func(f *pflag.Flag) {
-		row := flagRow(f)
-		if slices.ContainsFunc(common, func(other []string) bool { return slices.Equal(row, other) }) {
-			shared = append(shared, "--"+f.Name)
-			return
-		}
-		rows = append(rows, row)
-	}
+// writeFlags writes the table of a command's flags, and links to those that the page has already explained.
+func writeFlags(p *page, c *cobra.Command, common [][]string, siblings []flagTable) flagTable {
+	var flags []*pflag.Flag
+	add := func(f *pflag.Flag) { flags = append(flags, f) }
 	c.LocalFlags().VisitAll(add)
 	c.InheritedFlags().VisitAll(add)
-	p.table(flagColumns, rows)
-	if len(shared) > 0 {
-		p.add("[Common flags](#common-flags): %s.", code(shared...))
+	var links []string
+	commonNames, flags := splitFlags(flags, common)
+	for _, sibling := range siblings {
+		if names, rest := splitFlags(flags, sibling.rows); len(names) >= minSharedFlags {
+			links = append(links, fmt.Sprintf("Flags as in %s: %s.", commandLink(sibling.command), code(names...)))
+			flags = rest
+		}
 	}
+	if len(commonNames) == len(common) {
+		links = append(links, "All [common flags](#common-flags) apply.")
+	} else if len(commonNames) > 0 {
+		links = append(links, fmt.Sprintf("[Common flags](#common-flags): %s.", code(commonNames...)))
+	}
+	table := flagTable{command: c}
+	for _, f := range flags {
+		table.rows = append(table.rows, flagRow(f))
+	}
+	p.table(flagColumns, table.rows)
+	if len(links) > 0 {
+		p.add("%s", strings.Join(links, " "))
+	}
+	return table
+}
+
+// splitFlags returns the names of the flags that have an identical row in `rows`, and the other flags.
+func splitFlags(flags []*pflag.Flag, rows [][]string) (names []string, rest []*pflag.Flag) {
+	for _, f := range flags {
+		if slices.ContainsFunc(rows, func(row []string) bool { return slices.Equal(row, flagRow(f)) }) {
+			names = append(names, "--"+f.Name)
+		} else {
+			rest = append(rest, f)
+		}
+	}
+	return names, rest
 }
 
 func flagRow(f *pflag.Flag) []string {

@@ -21,36 +21,37 @@ const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in
 - *dynamic*: ` + "`holdfast cluster config set`" + ` changes it while the broker runs. The others need a restart.
 - *for the whole cluster*: a file may not have it. It is set only while the cluster runs.
 - *per listener*: ` + "`listener.name.NAME.`" + ` before it sets it for one listener, whose name is in lower case there.
-- *secret*: its value is never shown.
-- *deprecated*: it is listed only where it is set.`
+- *secret*: its value is never shown.`
 
 const groupIntro = "`holdfast group config set` gives them to one group, within the brokers' `group.consumer.min.*` and " +
 	"`group.consumer.max.*`. Members of the classic protocol choose these times themselves."
 
 const ignoredIntro = "They are accepted so that Kafka's files and tools work. So are whole groups, such as `zookeeper.*` and `log4j.*`. " +
 	"A value that would decide who gets in [is refused](../guide/security.md#kafkas-settings-that-are-refused). " +
-	"`holdfast config check FILE` says what becomes of each line of a file."
+	"`holdfast config check FILE` says what becomes of each line of a file, " +
+	"and `holdfast config keys -O json` has their types and defaults."
 
 func writeSettings(p *page) error {
 	p.add("# Settings\n\n%s", settingsIntro)
-	var topic, broker, ignoredTopic, ignoredBroker [][]string
+	var topic, broker [][]string
+	topicDocs := map[string]string{} // by the name of the broker setting that holds the default
 	for _, k := range config.TopicKeys() {
 		if k.Ignored != "" {
-			ignoredTopic = append(ignoredTopic, ignoredRow(k))
 			continue
 		}
 		var names []string
 		for _, s := range k.Broker {
 			names = append(names, s.Name)
+			topicDocs[s.Name] = k.Doc
 		}
 		topic = append(topic, []string{code(k.Name), values(k), defaultOf(k), code(names...), prose(k.Doc)})
 	}
 	for _, k := range config.BrokerKeys() {
 		if k.Ignored != "" {
-			ignoredBroker = append(ignoredBroker, ignoredRow(k))
 			continue
 		}
-		broker = append(broker, []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(k.Doc)})
+		doc := strings.TrimSuffix(k.Doc, " "+topicDocs[k.Name])
+		broker = append(broker, []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(doc)})
 	}
 	p.add("## Topic settings\n\n%s", topicIntro)
 	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, topic)
@@ -67,13 +68,24 @@ func writeSettings(p *page) error {
 	p.add("## Broker settings\n\n%s", brokerIntro)
 	p.table([]string{"setting", "values", "default", "notes", "meaning"}, broker)
 	p.add("## Settings without effect\n\n%s", ignoredIntro)
-	p.table([]string{"topic setting", "values", "default", "notes", "why it has no effect"}, ignoredTopic)
-	p.table([]string{"broker setting", "values", "default", "notes", "why it has no effect"}, ignoredBroker)
+	p.table([]string{"topic settings", "why they have no effect"}, ignoredRows(config.TopicKeys()))
+	p.table([]string{"broker settings", "why they have no effect"}, ignoredRows(config.BrokerKeys()))
 	return nil
 }
 
-func ignoredRow(k config.Key) []string {
-	return []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(k.Ignored)}
+// ignoredRows lists the settings without effect, in one row for each reason.
+func ignoredRows(keys []config.Key) [][]string {
+	var rows [][]string
+	rowOf := map[string]int{}
+	for _, k := range keys {
+		if at, listed := rowOf[k.Ignored]; listed {
+			rows[at][0] += ", " + code(k.Name)
+		} else if k.Ignored != "" {
+			rowOf[k.Ignored] = len(rows)
+			rows = append(rows, []string{code(k.Name), prose(k.Ignored)})
+		}
+	}
+	return rows
 }
 
 // values describes a setting's type and allowed values, such as "int, at least 1".

@@ -22,8 +22,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const catLong = `Print the records that a restore point has of a topic, one partition after the other. It reads the store
-and needs no cluster. Without --point or --time, it takes the newest point that has the topic.
+const catLong = `Partitions are printed one after the other. Without --point or --time, the command reads the newest
+restore point that has the topic.
 
 Name the store with --url, with --config and the file of a broker, or with HOLDFAST_ARCHIVE_URL. Keys come
 from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.

@@ -19,9 +19,9 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-const initLong = `Begin continuous backups. First set archive.url in the file of every broker and controller: a directory
-that all of them have mounted, s3://BUCKET/PREFIX, or azblob://CONTAINER/PREFIX. Each of them must be able
-to write and read there.
+const initLong = `First set archive.url in the file of every broker and controller: a directory that all of them have
+mounted, s3://BUCKET/PREFIX, or azblob://CONTAINER/PREFIX. Each of them must be able to write and
+read there.
 
 From then on the cluster makes a restore point every 15 minutes. Running the command again only puts
 the archive's marker or claim back, if the store has lost it. It refuses a store that has the archive of

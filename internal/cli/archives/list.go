@@ -19,8 +19,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const listLong = `List the restore points of an archive, the oldest first, and the other archives in its store. With
---point or --time, list the topics of that point instead.
+const listLong = `The oldest point comes first, and the store's other archives are named too. --point or --time lists
+the topics of that point instead.
 
 ` + withoutCluster
 

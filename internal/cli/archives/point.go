@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const pointLong = `Make a restore point now, as before an upgrade, and wait until it is in the store. It has every record
-that was committed when the command began, except in partitions that it names as incomplete.
+const pointLong = `The point has every record that was committed when the command began, except in partitions that it
+names as incomplete.
 
 Exit status: 0 the point is complete, 10 it is not, 1 none was made in time.`
 

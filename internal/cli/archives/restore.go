@@ -22,9 +22,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const restoreLong = `Bring topics back from a restore point, with their offsets, settings and the offsets of their groups.
---all brings back every topic, and users, ACLs and quotas, also into a new cluster that has only the
-same archive.url. Without --point or --time, it takes the newest point that has the topics.
+const restoreLong = `Topics come back with their offsets, settings and the offsets of their groups. --all brings back
+every topic, and users, ACLs and quotas, also into a new cluster that has only the same archive.url.
+Without --point or --time, the command takes the newest point that has the topics.
 
 A restore creates topics, and never overwrites one: --as gives it another name. In such a copy, groups
 get their offsets only with --group-offsets. Consumers can read a topic while it is filled, and

@@ -20,8 +20,7 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-const statusLong = `Show how old the newest restore point is, what is not uploaded yet, and how far restores have come.
-If the whole cluster is lost, the records written since the newest complete point are lost too.
+const statusLong = `If the whole cluster is lost, the records written since the newest complete point are lost too.
 
 Exit status: 10 if there is a problem for which "cluster health" fails.`
 

@@ -20,8 +20,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-const verifyLong = `Read every byte of a restore point from the store, and compare it with its checksums. Without --point
-or --time, that is the newest point. Partitions that the point lists as incomplete are named, too.
+const verifyLong = `Every byte is compared with its checksum. Without --point or --time, the newest point is read.
+Partitions that the point lists as incomplete are named, too.
 
 ` + withoutCluster + `
 

@@ -15,9 +15,8 @@ func (a *app) apiCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "api", Aliases: []string{"api-versions"},
 		Short: "Show which requests the broker supports, and in which versions", Args: command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		Long: `Show which requests of Kafka's protocol each broker supports, in which versions, and the
-highest version that this program supports. USED is the version that the two use together,
-or "-" if they have none in common.`,
+		Long: `The table also has the highest version that this program supports. USED is the version that it uses
+with each broker, or "-" if they have none in common.`,
 		Example: "  holdfast api\n  holdfast api -b kafka-1:9092 -O json",
 		RunE:    command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.listAPIs) })}
 	a.OutputFlag(cmd)

@@ -20,17 +20,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const canStopLong = `Say whether these brokers and controllers can be stopped together now. They can if, without
-them, every partition that has a replica there takes writes and keeps a safe copy, and the
-controllers keep their majority. Deleted topics only get a warning. Nothing is changed.
+const canStopLong = `Brokers and controllers can be stopped if, without them, every partition that has a replica there
+takes writes and keeps a safe copy, and the controllers keep their majority. Deleted topics only get
+a warning. Nothing is changed.
 
 If the answer is yes, the command also shows how many more members may fail meanwhile, and what
-would become unavailable first. If it is no, the command shows why, and what to do. Unlike
-upgrade-check, it also says no for anything that is unavailable whenever the broker stops, such as a
-topic with one replica.
+would become unavailable first. If it is no, it shows why, and what to do. Unlike upgrade-check, it
+also says no for anything that is unavailable whenever the broker stops, such as a topic with one
+replica.
 
 Exit status: 0 yes, 10 no, 11 not known, because somebody has not answered; 1 if nobody could be
-asked, or no member has the id. --wait asks again until the answer is yes or the time is up.`
+asked, or no member has the id.`
 
 func canStopCommand(a *app) *cobra.Command {
 	var wait time.Duration

@@ -37,9 +37,9 @@ func (a *app) clusterCommand() *cobra.Command {
 		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a))
 }
 
-const unregisterLong = `Remove from the cluster a broker or controller that will not come back, so that it no longer
-counts and is not reported as down. The command refuses one that is running, that still has
-replicas or that controller.voters names: stop it, and reassign its replicas and vote first.`
+const unregisterLong = `The broker or controller then no longer counts, and is not reported as down. The command refuses one
+that is running, that still has replicas or that controller.voters names: stop it, and reassign its
+replicas and vote first.`
 
 func (a *app) clusterUnregisterCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "unregister ID", Short: "Remove a broker that will not come back", Long: unregisterLong,

@@ -17,10 +17,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const balanceLong = `Reassign replicas and leaders so that the brokers have even disk usage and traffic, for example
-after you have added a broker. The command shows the plan with each broker's load before and after,
-asks, and then shows the progress. Writes go on meanwhile. To let the cluster balance itself, set
-balance.continuous.enable=true.
+const balanceLong = `Use it after adding a broker, for example. The command shows its plan for replicas and leaders, with
+each broker's load before and after, asks, and then shows the progress. Writes go on meanwhile. To
+let the cluster balance itself, set balance.continuous.enable=true.
 
 The cluster does the work: it goes on after Ctrl-C and under another controller, and waits while
 a broker is down. Each broker copies at most move.bytes.per.second, on top of new writes.`

@@ -137,8 +137,10 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 	var del []string
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings of running brokers", ValidArgsFunction: brokerSettingNames("="),
-		Long:    "Change settings of all brokers while they run, or of some with --broker.\n`holdfast config keys -O json` marks the settings that can be changed this way. The others\nbelong in each broker's configuration file, and need a restart.",
-		Example: "  holdfast cluster config set scrub.bytes.per.second=1048576\n  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
+		Long: "`holdfast config keys -O json` marks the settings that can be changed this way. The others belong in\n" +
+			"each broker's configuration file, and need a restart.",
+		Example: "  holdfast cluster config set scrub.bytes.per.second=1MiB\n" +
+			"  holdfast cluster config set max.connections=500 --broker 2\n  holdfast cluster config set --delete max.connections",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			changes, err := topics.TopicAlter{Set: args, Del: del}.Changes()
 			if _, isValue := errors.AsType[*config.ValueError](err); isValue {

@@ -17,8 +17,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-const connectionsLong = `List the open connections of every broker by client id, user and address, the most numerous first.
-IDLE counts the connections without a request in the last minute. RECEIVED and SENT are the bytes
+const connectionsLong = `IDLE counts the connections without a request in the last minute. RECEIVED and SENT are the bytes
 that the broker has received and sent on these connections since they were opened.
 
 A broker that is at max.connections is asked through another broker. If all brokers are at the

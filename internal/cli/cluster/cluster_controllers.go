@@ -24,8 +24,8 @@ import (
 // votersSetting is what --set changes.
 const votersSetting = "controller.voters"
 
-const controllersLong = `List the voters: the controllers that decide on metadata (topics, leaders, settings).
-A majority of them must be running.
+const controllersLong = `A majority of the controllers that vote (the voters) must be running to change topics, leaders or
+settings.
 
 The cluster chooses one, three or five voters: members with process.roles=controller, and
 brokers too if there are fewer than three of these. A voter that is removed, or is down for

@@ -21,10 +21,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const decommissionLong = `Retire brokers, running or dead: reassign their replicas and their controller votes to other
-brokers, and remove them. The command shows the plan, asks, and then shows the progress. Writes go
-on meanwhile. Nothing is changed if a partition would have fewer replicas, if there is no room, or
-if fewer than three voters would stay.
+const decommissionLong = `The brokers may be running or dead. The command shows the plan, asks, and then shows the progress.
+Writes go on meanwhile. Nothing is changed if a partition would have fewer replicas, if there is no
+room, or if fewer than three voters would stay.
 
 Exit status 0 without --no-wait, --dry-run and --cancel means that the brokers may be stopped
 together. The cluster removes each once it has stopped, and refuses its data directory from then

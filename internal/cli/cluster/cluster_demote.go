@@ -15,9 +15,9 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-const demoteLong = `Stop writes from waiting for a slow broker. Other brokers take over its leaderships. It leaves each
-ISR that still has min.insync.replicas, and at least two replicas, without it. It keeps replicating,
-and rejoins an ISR wherever it is needed. No replica is reassigned.
+const demoteLong = `The broker hands over its leaderships, and leaves each ISR that still has min.insync.replicas, and
+at least two replicas, without it. It keeps replicating, and rejoins an ISR wherever it is needed.
+No replica is reassigned.
 
 The controller does this by itself for a slow disk or link (slow.broker.ms), and for a broker that
 most others cannot reach. A demotion by hand lasts through restarts until "cluster promote". Only
@@ -26,8 +26,8 @@ one broker can be demoted, and meanwhile "cluster health" says NOT healthy.
 Where broken links leave the broker too few replicas, this also replaces it as the leader. With
 acks.policy=allow, that loses the records which it alone has acknowledged.`
 
-const promoteLong = `End the demotion of a broker: it joins every ISR once it has caught up, and writes wait for it
-again. For the next hour the controller does not demote it, however slow it is.`
+const promoteLong = `The broker joins every ISR once it has caught up, and writes wait for it again. For the next hour
+the controller does not demote it, however slow it is.`
 
 func demoteCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{Use: "demote ID", Short: "Stop writes from waiting for a slow broker", Long: demoteLong}

@@ -17,10 +17,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const drainLong = `Reassign all replicas of these brokers, including those of internal topics, and place no new
-replicas on them. The command shows the plan, asks, and then shows the progress. Writes go on
-meanwhile. Nothing is reassigned if a partition would have fewer replicas or racks, or if there is
-no room.
+const drainLong = `Internal topics are included, and the brokers get no new replicas. The command shows the plan, asks,
+and then shows the progress. Writes go on meanwhile. Nothing is reassigned if a partition would have
+fewer replicas or racks, or if there is no room.
 
 The brokers stay members and keep their votes: "cluster decommission" retires one for good. A drain
 lasts through restarts until --cancel; then "cluster balance" fills the brokers again.

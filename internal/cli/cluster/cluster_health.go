@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-const healthLong = `Check every broker, controller and partition. The exit status is 0 if all is well, 10 if there
-is a problem (each is printed), and 1 if no broker could be asked.
+const healthLong = `The exit status is 0 if all is well, 10 if there is a problem (each is printed), and 1 if no broker
+could be asked.
 
 Status 0 guarantees that:
   - every registered broker and controller has answered for itself, and none has corrupt records
@@ -33,9 +33,8 @@ Status 0 guarantees that:
   - nothing is in doubt: every setting of retention and compaction is valid, and every loss
     has been accepted
 
-Lines that begin with "!" are warnings, and do not change the status. --wait checks again until
-all is well or the time is up. Topics with the same problem share a line; -O wide and -O json
-list each topic.
+Lines that begin with "!" are warnings, and do not change the status. Topics with the same problem
+share a line; -O wide and -O json list each topic.
 
 The command needs only the port for clients, and permission to describe the cluster.
 On a broker's machine, whoever can read the broker's secret needs no login.`

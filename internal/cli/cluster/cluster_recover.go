@@ -29,13 +29,11 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-const clusterRecoverLong = `Bring a cluster back after the disks of most of its controllers were lost for good.
-
-If a majority of the controllers can still come back, wait for them: then nothing is lost.
-Otherwise choose the surviving data directory whose broker was connected last, stop that
-broker, and run this command on its machine. It shows what can be recovered and what may be
-missing, and changes nothing until you confirm. First it asks every broker that the directory
-knows and those of --bootstrap, and refuses while a majority of the controllers runs.
+const clusterRecoverLong = `If a majority of the controllers can still come back with their disks, wait for them: then nothing
+is lost. Otherwise choose the surviving data directory whose broker was connected last, stop that
+broker, and run this command on its machine. It shows what can be recovered and what may be missing,
+and changes nothing until you confirm. First it asks every broker that the directory knows and those
+of --bootstrap, and refuses while a majority of the controllers runs.
 
 The cluster keeps its id, topics, groups and settings. The other brokers are excluded: one that
 is still running stops as soon as it learns of the recovery, even if it is healthy, and one that

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 )
 
-const clusterUpgradeLong = `Finalise an upgrade: let the cluster use features that need the new version on every broker.
+const clusterUpgradeLong = `Finalising lets the cluster use features that need the new version on every broker.
 
 Run it when every broker runs the new version and works well. Until then, each broker can go
 back to the previous version. Afterwards it cannot: older versions cannot read what the new one

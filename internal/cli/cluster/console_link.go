@@ -19,9 +19,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-const consoleLong = `Print a link that opens the web console of a broker.
-
-While ACLs are not enforced, the link lets one browser in without a login. It works
+const consoleLong = `While ACLs are not enforced, the link lets one browser in without a login. It works
 once, within ten minutes; whoever opens it can read and delete everything. Where the console
 asks for a login, or for nothing, the link is only its address.
 

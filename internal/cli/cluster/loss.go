@@ -47,8 +47,7 @@ func (a *app) lossCommand() *cobra.Command {
 func (a *app) lossListCommand() *cobra.Command {
 	var onlyOpen bool
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List losses, forced decisions and destructive changes",
-		Long: "List losses, forced decisions and destructive changes.\n" +
-			"Retention, compaction and `topic trim` are not recorded here, but in the brokers' logs.",
+		Long: "Retention, compaction and `topic trim` are not recorded here, but in the brokers' logs.",
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss list\n  holdfast loss list --open -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -119,8 +118,8 @@ type lossAccept struct {
 func (a *app) lossAcceptCommand() *cobra.Command {
 	var o lossAccept
 	cmd := &cobra.Command{Use: "accept [NUMBER...]", Short: "Accept losses, so that the cluster counts as healthy again",
-		Long: "Accept losses by their numbers in `holdfast loss list`. No record changes, and the entries stay in the ledger,\n" +
-			"with who accepted them. This needs the Alter permission on the cluster.",
+		Long: "The numbers are those of `holdfast loss list`. No record changes, and the entries stay in the\n" +
+			"ledger, with who accepted them. This needs the Alter permission on the cluster.",
 		Args: command.ArgRange(0, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast loss accept 7 --reason 'replayed from the database'\n  holdfast loss accept --all",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

@@ -18,9 +18,9 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-const upgradeCheckLong = `Say whether each broker and controller can be stopped now, to start another version. It can if
-the others answer and, without it, every partition keeps its min.insync.replicas and the
-controllers keep their majority. Replace one at a time, and ask again before the next one.
+const upgradeCheckLong = `A broker or controller may be replaced if the others answer and, without it, every partition keeps
+its min.insync.replicas and the controllers keep their majority. Replace one at a time, and ask
+again before the next one.
 
 The check is the same as in "holdfast cluster can-stop". Problems that waiting cannot fix, such as a
 topic with one replica, are only listed.
@@ -29,7 +29,7 @@ It also says whether a new feature level waits to be finalised with "holdfast cl
 what the level brings, and whether brokers can still go back to the older version.
 
 Exit status: 0 if any one broker may be replaced now, 10 if not, with each reason; 1 if nobody
-could be asked. --wait asks again until one may be replaced or the time is up.`
+could be asked.`
 
 func (a *app) upgradeCheckCommand() *cobra.Command {
 	var wait time.Duration

@@ -14,9 +14,8 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-const doctorConnectLong = `Check the connection from here to a broker, step by step: its name, the port, TLS and the
-certificate, the login, and the protocol; then the same for every address that the brokers
-tell clients to use.
+const doctorConnectLong = `The checks run from this machine, first for the given broker and then for every address that the
+brokers advertise.
 
 Each fault is printed with the setting that fixes it, and where to change it: at the client,
 the broker or the network. Exit status: 0 everything works, 10 a check failed.`

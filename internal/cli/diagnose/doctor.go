@@ -22,11 +22,9 @@ func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{(&app{App: with}).doctorCommand()}
 }
 
-const doctorLong = `Say for each topic which failures would lose an acknowledged record, and which would stop writes.
-
-Where one broker, one host, one rack or one power cut is enough, it says why, and prints the
-command that fixes it. It also names producers with acks=0, and groups whose unread records
-retention is about to delete. It changes nothing.
+const doctorLong = `Where the failure of one broker, host or rack, or one power cut, would lose records or stop writes,
+doctor says why, and prints the command that fixes it. It also names producers with acks=0, and
+groups whose unread records retention is about to delete. It changes nothing.
 
 Exit status: 0 nothing was found, 10 something was, 11 something could not be found out.
 It needs permission to describe the cluster, its groups, and its topics with their settings.`

@@ -31,9 +31,7 @@ func (a *app) groupCommand() *cobra.Command {
 		a.groupConfigCommand(), a.groupAcceptCommand(), a.groupResendCommand())
 }
 
-const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.
-
-LAG is the number of offsets between the committed one and the end. BEHIND is the
+const groupDescribeLong = `LAG is the number of offsets between the committed one and the end. BEHIND is the
 age of the oldest record that was not consumed. Offsets that retention deleted before
 the group read them are counted as expired unread.
 
@@ -380,8 +378,8 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "Delete consumer groups and their offsets permanently",
 		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteGroups,
-		Long: "Delete consumer groups and all their committed offsets, or share groups and their state. The\n" +
-			"broker refuses to delete a group that has members: stop its consumers first.",
+		Long: "A share group is deleted with its state. The broker refuses to delete a group that has members: stop\n" +
+			"its consumers first.",
 		Example: "  holdfast group delete billing --dry-run\n  holdfast group delete billing --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteGroups(ctx, adm, args, yes, dryRun) })
@@ -445,7 +443,8 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "offset-delete GROUP --topic TOPIC", Short: "Delete the offsets that a group committed for topics",
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteGroups,
-		Long:    "Delete the offsets that a group committed for topics, as if it had never read them. The\nbroker refuses a topic that members of the group are reading.",
+		Long: "The group then continues as if it had never read the topics. The broker refuses a topic that members\n" +
+			"of the group are reading.",
 		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {

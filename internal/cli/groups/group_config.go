@@ -118,7 +118,7 @@ func sourceOf(s kmsg.ConfigSource) string {
 	return "broker"
 }
 
-const configSetLong = `Give a group its own settings. The group need not exist yet, and its settings stay when it is deleted.
+const configSetLong = `The group need not exist yet, and its settings stay when it is deleted.
 
 For members with group.protocol=consumer, from their next heartbeat on:
   consumer.session.timeout.ms      how long a member may be silent

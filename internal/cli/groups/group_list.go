@@ -34,8 +34,8 @@ type listedGroup struct {
 // groupStates are those of both protocols, of the classic one, and of the consumer protocol.
 var groupStates = []string{"Stable", "Empty", "Dead", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}
 
-const groupListLong = `List consumer groups and share groups. LAG counts offsets, and so also the marker that ends each
-transaction: "holdfast group describe" looks at the records, and explains the columns of share groups.`
+const groupListLong = `LAG counts offsets, and so also the marker that ends each transaction: "holdfast group describe"
+looks at the records, and explains the columns of share groups.`
 
 func (a *app) groupListCommand() *cobra.Command {
 	var states []string

@@ -53,10 +53,9 @@ func (a *app) printMissed(g lag.Group) error {
 	return err
 }
 
-const groupAcceptLong = `Accept that a group has missed records. The missed records are then no longer shown by
-"group describe", the console, doctor and the metrics. No offset changes, and the group may be
-running. Several groups can be named, and a pattern such as 'console-consumer-*' chooses among the
-groups that have missed records.
+const groupAcceptLong = `Accepted records are no longer shown by "group describe", the console, doctor and the metrics. No
+offset changes, and the group may be running. A pattern chooses among the groups that have missed
+records.
 
 If "group describe" suggests a "group seek" command, run that first: accepting also removes the
 suggestion. It needs the same permissions as an offset commit: Read on the group and on the topics.`

@@ -17,8 +17,8 @@ import (
 	"holdfast/internal/ops/resend"
 )
 
-const groupResendLong = `Send the dead letters of a share group back, each to its own topic and partition, as a new job
-with a new time. Every group that reads the topic gets the job again; the plan names them.
+const groupResendLong = `Each dead letter goes to its original topic and partition, with a new timestamp. Every group that
+reads the topic gets the job again; the plan names them.
 
 The dead letters stay in the dead letter topic. Topic DEAD-LETTER-TOPIC.holdfast-resent notes which
 were sent, so the command can be interrupted, repeated, and run by several people at once. A dead

@@ -31,9 +31,9 @@ type groupSeek struct {
 	share      bool
 }
 
-const groupSeekLong = `Reset the committed offsets of a consumer group. Without --yes it only shows the plan. The group
-must have no members: stop its consumers first. Consumers that use assign() are not members, so the
-command cannot see them. If they keep running, they keep their positions and commit them again.
+const groupSeekLong = `The group must have no members: stop its consumers first. Consumers that use assign() are not
+members, so the command cannot see them. If they keep running, they keep their positions and commit
+them again.
 
 Choose one of:
   --to start|end         the first record; after the last one

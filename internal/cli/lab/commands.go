@@ -26,7 +26,7 @@ const (
 
 const labLong = `Run three brokers, a writer and a reader, and serve a page that draws them. Its buttons kill or
 freeze a broker, cut a link in one direction or both, lose large packets, fill, slow down or hang a
-disk, and take the power. A counter shows how many records were acknowledged, are present and are
+disk, and cut the power. A counter shows how many records were acknowledged, are present and are
 lost. Scenarios tell the classic accidents step by step.
 
 The brokers are those of "holdfast server". They run inside this process, on disks, a network and

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/trial/labserver"
 )
 
-const runLong = `Play scenarios of the lab without a browser, each on a new cluster. Without a name, all are played.
+const runLong = `Each scenario gets a new cluster. Without a name, all are played.
 
 Some scenarios must lose records under their settings; "holdfast lab list" says which. The
 exit status is 0 if each has ended as it should, 10 if one has not, and 11 if one was interrupted

@@ -13,11 +13,10 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-const checkLong = `Check whether the source of a link can be migrated to this cluster. The command checks the
-connection and its permissions, topic names that are taken, settings that are not copied, disk space
-and groups. It also lists missing users, ACLs and quotas, users who may read in only one of the
-clusters, and broker defaults that differ. It changes nothing.
--O wide also lists the topics.
+const checkLong = `The command checks the connection and its permissions, topic names that are taken, settings that are
+not copied, disk space and groups. It also lists missing users, ACLs and quotas, users who may read
+in only one of the clusters, and broker defaults that differ. It changes nothing. -O wide also lists
+the topics.
 
 --print-access prints the source's ACLs and quotas as a file for "holdfast user apply" instead.
 Passwords cannot be read there: add password_file to the users who log in with one.

@@ -14,9 +14,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const createLong = `Copy topics from the source of a link, with the same offsets. Each becomes a mirror: consumers can
-read it, and only the link writes to it until "mirror promote". It follows the partitions, the
-retention and the compaction of its source.
+const createLong = `Each topic becomes a mirror: consumers can read it, and only the link writes to it until "mirror
+promote". It follows the partitions, the retention and the compaction of its source.
 
 A link is named in the settings of every broker: mirror.link.LINK.bootstrap.servers, and a Kafka
 client's settings for TLS and SASL under the same prefix. The source is never changed.
@@ -25,9 +24,8 @@ client's settings for TLS and SASL under the same prefix. The source is never ch
 to add topics, or to copy one anew that was deleted: its groups then keep their offsets.
 The cluster does the copying; "mirror status" shows how far it is.`
 
-const standbyLong = `Keep a standby copy of another cluster, for disaster recovery. Every topic that matches becomes
-a mirror, now or later, and the offsets of their groups are copied every 10 seconds. Those groups
-belong to the source, so consumers here need other names.
+const standbyLong = `Every topic that matches becomes a mirror, now or later, and the offsets of their groups are copied
+every 10 seconds. Those groups belong to the source, so consumers here need other names.
 
 "mirror status" shows the replication lag (RPO), and "mirror promote --force" fails over. Run the
 command again to replace the pattern; mirrors that no longer match go on.`

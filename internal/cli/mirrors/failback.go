@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const failbackLong = `Fail back: return promoted topics to the source. First stop their producers and consumers.
+const failbackLong = `This is a failback. First stop the topics' producers and consumers.
 
 The command closes the topics here, waits for open transactions, writes the records that were committed
 since the promotion to the source, in order and once, and sets the groups there to the matching records.

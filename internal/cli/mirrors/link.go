@@ -48,8 +48,8 @@ func throttleCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-const removeLong = `End a link whose mirrors are all promoted or deleted. The topics stay. From then on nobody notices
-a producer that still writes to the source, so keep the link until that is shut down. It also ends
+const removeLong = `All mirrors of the link must be promoted or deleted. The topics stay. From then on nobody notices a
+producer that still writes to the source, so keep the link until that is shut down. It also ends
 "mirror move-back" and "mirror save" for the promoted topics.
 
 Afterwards, take the mirror.link settings out of the brokers' files.`

@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 )
 
-const lossesLong = `List the offsets that the mirrors of a link lack, or may lack: all of them, for every partition. They are
-stored with the topics, and stay when they are accepted or saved, and when the link is removed.`
+const lossesLong = `These are the offsets that the mirrors lack, or may lack. They are stored with the topics, and stay
+when they are accepted or saved, and when the link is removed.`
 
 // lossesResult is the JSON or YAML output of `mirror losses` and `mirror accept`.
 type lossesResult struct {

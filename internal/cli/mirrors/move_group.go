@@ -18,9 +18,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const moveGroupLong = `Copy the offsets and settings of groups from the source, so that consumers can migrate before the
-producers do. Stop the consumers, run the command, and start them with the address of this cluster.
-They go on in the mirrors, and skip or repeat no record.
+const moveGroupLong = `Stop the consumers, run the command, and start them with the address of this cluster. They go on in
+the mirrors, with their groups' settings, and skip or repeat no record.
 
 A group must have no members in either cluster. Offsets are only raised, so the command cannot
 rewind a group that has migrated already. "mirror promote" migrates the remaining groups.`

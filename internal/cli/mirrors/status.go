@@ -20,10 +20,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const statusLong = `Show how far the links have copied: the lag in offsets, the bytes and the time left, the replication
-lag (RPO) of a standby, and what is wrong. After a promotion it names the offsets that were still
-written at the source, and what will end or has ended the time for a failback. -O wide has a row for
-each partition.
+const statusLong = `The status has the lag in offsets, the bytes and the time left, and what is wrong. After a promotion
+it names the offsets that were still written at the source, and what will end or has ended the time
+for a failback. -O wide has a row for each partition.
 
 Exit status: 0, or 10 if a link has a problem for which "cluster health" fails.`
 

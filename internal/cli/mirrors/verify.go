@@ -16,9 +16,9 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const verifyLong = `Compare mirrors with their source: the offset, timestamp, key, value and headers of every committed
-record. The two sides compact at their own pace, so in a compacted topic each key's newest value
-counts. Offsets that only one side has deleted are listed, and are no difference.
+const verifyLong = `The comparison covers the offset, timestamp, key, value and headers of every committed record. The
+two sides compact at their own pace, so in a compacted topic each key's newest value counts. Offsets
+that only one side has deleted are listed, and are no difference.
 
 Producers may go on. The brokers read both sides in full, without the link's throttle.
 

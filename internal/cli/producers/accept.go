@@ -15,9 +15,8 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const acceptLong = `Clear producer errors, which also ends the health warning and the alert. Accepting sends no record
-again. The command prints the errors, and the brokers forget them. With --topic, errors whose
-topic is unknown stay.
+const acceptLong = `The command prints the errors, and the brokers forget them, which also ends the alert. No record is
+sent again. With --topic, errors whose topic is unknown stay.
 
 It fails if a broker does not answer or cannot save the change; the other brokers have accepted
 their errors then. This needs the Alter permission on the cluster.`

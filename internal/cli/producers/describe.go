@@ -18,9 +18,8 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-const describeLong = `Show the producer errors and risks of a client id in each topic, with the settings of its client
-library that fix them, and the quotas that have throttled the client in the last five minutes.
-'' is a client without an id.
+const describeLong = `The fixes are settings of the producer's client library. Quotas that have throttled it in the last
+five minutes are shown too. '' is a client without an id.
 
 The exit status is 11 if producer errors may be missing, as when a broker is down. This needs the
 Describe permission on the cluster.`

@@ -17,8 +17,7 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const profileLong = `Save the addresses and options of clusters under names, in one file:
-HOLDFAST_CONFIG, else $XDG_CONFIG_HOME/holdfast/config.yaml, else
+const profileLong = `Profiles are kept in one file: HOLDFAST_CONFIG, else $XDG_CONFIG_HOME/holdfast/config.yaml, else
 ~/.config/holdfast/config.yaml.
 
 Flags, including --profile, take precedence over HOLDFAST_BROKERS, HOLDFAST_ADMIN and

@@ -40,7 +40,7 @@ type consumeOptions struct {
 	decode     decodeOptions
 }
 
-const consumeLong = `Read records of topics and print them, until Ctrl-C, -n or the end of -o.
+const consumeLong = `Records are printed until Ctrl-C, -n or the end of -o.
 
 -o says where to begin and, after a colon, where to end (exclusive):
   start, end      the first record; only new records
@@ -59,9 +59,10 @@ key_decoded and value_decoded beside the bytes. What does not decode is printed 
 the reason. If the schema registry is unavailable, consume stops before that record and does
 not commit it. -X list shows the properties for the registry's login and TLS.
 
-Records of transactions are printed whether these commit or not, unless --read-committed is
-given. With it, a partition ends where its oldest open transaction begins. The marker that ends
-a transaction takes an offset and is never printed, so +2 and -3 may cover fewer records.
+Records of transactions are printed whether these commit or not, unless --read-committed is given.
+With it, a partition ends where its oldest open transaction begins. The marker that ends a
+transaction takes an offset and is never printed, so -o -1 prints nothing if a partition ends with a
+transaction: use -o -2.
 
 --group reads as a member of a consumer group and continues where the group stopped.
 Offsets are committed only after the records were written to stdout: killing this

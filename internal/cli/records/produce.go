@@ -33,11 +33,9 @@ type produceOptions struct {
 	transaction transactionOptions
 }
 
-const produceLong = `Write records from stdin to a topic.
-
-Every record is sent until the broker has acknowledged it. Retriable errors are retried
-without limit, and stderr says what produce is waiting for. The exit status is 0 only if
-every record was acknowledged; the last line on stderr is always
+const produceLong = `Every record is sent until the broker has acknowledged it. Retriable errors are retried without
+limit, and stderr says what produce is waiting for. The exit status is 0 only if every record was
+acknowledged; the last line on stderr is always
 
   acknowledged=N failed=M unknown=K
 
@@ -50,7 +48,6 @@ a second one gives up.
 default '%v\n' makes a record of every line. -f jsonl reads what consume -f jsonl
 writes: keys, values, headers and times, and with --keep-partitions the partition. Without
 that, keys choose the partition as in Java's client, which differs from librdkafka's.
---csv turns every row into a JSON object.
 
 --encode reads each value as JSON, and writes it as Avro, Protobuf or JSON Schema with the latest
 version of the subject TOPIC-value. Keys are encoded too if the subject TOPIC-key exists. It accepts

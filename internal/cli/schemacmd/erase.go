@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-const eraseLong = `Remove the schema of an id, as when it holds a secret. Records with this id can no longer be
-decoded; "holdfast schema check TOPIC" counts them beforehand. The id never gets another meaning.
+const eraseLong = `Use this when a schema holds a secret, for example. "holdfast schema check TOPIC" counts the
+affected records beforehand. The id never gets another meaning.
 
 First delete its versions with --permanent, and erase the schemas that refer to it. This needs the
 Alter permission on the cluster, and "holdfast loss list" keeps the reason.`

@@ -17,11 +17,10 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-const exportLong = `Copy all schemas with their ids to a file, or to another registry with Confluent's API.
-
-That registry needs the mode IMPORT, which the command sets for each subject and ends again. An id
-without a version goes into a soft-deleted subject holdfast-id-ID. At the end everything is read back
-and compared. The command fails if anything is missing there, or hidden from your login here.`
+const exportLong = `The other registry needs Confluent's API and the mode IMPORT, which the command sets for each
+subject and ends again. An id without a version goes into a soft-deleted subject holdfast-id-ID. At
+the end everything is read back and compared. The command fails if anything is missing there, or
+hidden from your login here.`
 
 const exportFormat = "holdfast-schemas/1"
 

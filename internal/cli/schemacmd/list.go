@@ -12,7 +12,7 @@ import (
 
 func (a *app) listCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list [SUBJECT]", Aliases: []string{"ls"}, Short: "List the subjects, or the versions of one",
-		Long: "List the subjects that you may describe, each with its latest version. With a subject, list all its versions.",
+		Long: "Only subjects that you may describe are listed, each with its latest version.",
 		Args: command.ArgRange(0, 1), Example: "  holdfast schema list\n  holdfast schema list orders-value --deleted"}
 	deleted := cmd.Flags().Bool("deleted", false, "also what is soft-deleted")
 	return a.withFlags(cmd, func(args []string) error {

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-const compatibilityLong = `Show or set which changes a subject takes. Without a subject, it is the level of all that have none.
+const compatibilityLong = `Without a subject, this is the global level, for all subjects that have none of their own.
 
   BACKWARD   the new version reads records of the latest one: update consumers first (the default)
   FORWARD    the latest version reads records of the new one: update producers first
@@ -26,7 +26,7 @@ const compatibilityLong = `Show or set which changes a subject takes. Without a 
 BACKWARD_TRANSITIVE, FORWARD_TRANSITIVE and FULL_TRANSITIVE compare with all earlier versions.
 To test a schema, use "holdfast schema register --dry-run".`
 
-const modeLong = `Show or set whether a subject takes changes. Without a subject, it is the mode of all that have none.
+const modeLong = `Without a subject, this is the global mode, for all subjects that have none of their own.
 
   READWRITE           it takes changes (the default)
   READONLY            it takes none

@@ -94,9 +94,9 @@ func (a *App) printACLs(list []accessadmin.ACLRow) error {
 	return command.Exit(command.ExitFailed)
 }
 
-const aclListLong = `List ACLs. With a topic or group, list the ACLs that apply to it, including prefixed and wildcard
-ACLs. With a user, list the ACLs for that user and for all users. Only a token says which groups
-a user is in, so add each Group:NAME whose ACLs you want to see.`
+const aclListLong = `With a topic or group, list the ACLs that apply to it, including prefixed and wildcard ACLs. With a
+user, list the ACLs for that user and for all users. Only a token says which groups a user is in, so
+add each Group:NAME whose ACLs you want to see.`
 
 func (a *App) aclListCommand() *cobra.Command {
 	var n accessadmin.ACLNames

@@ -46,8 +46,8 @@ func completeOperations(_ *cobra.Command, _ []string, toComplete string) (list [
 	return list, cobra.ShellCompDirectiveNoFileComp
 }
 
-const aclCreateLong = `Create ACLs. A deny ACL takes precedence over every allow ACL. The permission to read, write, delete
-or alter a resource includes the permission to describe it.
+const aclCreateLong = `A deny ACL takes precedence over every allow ACL. The permission to read, write, delete or alter a
+resource includes the permission to describe it.
 
 ` + aclNamesHelp
 

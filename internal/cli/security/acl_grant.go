@@ -23,8 +23,8 @@ const aclRolesHelp = `  producer  writes to the topics, and in transactions unde
 ` + aclNamesHelp
 
 func (a *App) aclGrantCommand() *cobra.Command {
-	return a.aclRoleCommand(&cobra.Command{Use: "grant ROLE USER", Short: "Allow a user what a kind of program needs",
-		Long: "Create the ACLs that an application needs for its role. They are shown first.\n\n" + aclRolesHelp,
+	return a.aclRoleCommand(&cobra.Command{Use: "grant ROLE USER", Short: "Give a user the ACLs of a role, such as producer",
+		Long: "The ACLs are shown first. The roles are:\n\n" + aclRolesHelp,
 		Example: "  holdfast acl grant producer ann --topic orders\n" +
 			"  holdfast acl grant producer copier --topic copies --transactional-id 'copier-*'\n" +
 			"  holdfast acl grant consumer billing --topic 'orders-*' --group billing\n" +
@@ -54,8 +54,8 @@ func (a *App) aclGrantCommand() *cobra.Command {
 
 func (a *App) aclRevokeCommand() *cobra.Command {
 	return a.aclRoleCommand(&cobra.Command{Use: "revoke ROLE USER", Short: "Delete the ACLs that grant created",
-		Long: "Delete the ACLs that grant created with the same arguments. They are shown first.\n" +
-			"If another role of the user needs some of them, too, grant that role again.\n\n" + aclRolesHelp,
+		Long: "The arguments are those of \"acl grant\", and the ACLs are shown first. If another role of the user\n" +
+			"needs some of them, too, grant that role again.",
 		Example: "  holdfast acl revoke producer ann --topic orders\n  holdfast acl revoke admin root --dry-run",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
 		there, err := accessadmin.FindACLs(ctx, a.Client, accessadmin.FiltersFor([]kafka.Principal{rules[0].Principal})...)

@@ -19,11 +19,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const aclReportLong = `List who would be refused if ACLs were enforced, and how to let them in. Each broker
-watches its own clients while security.mode is observe, and forgets what it saw when it stops.
-Once ACLs are enforced, each broker records refused requests in its audit log.
+const aclReportLong = `The report also says how to let each client in. Each broker watches its own clients while
+security.mode is observe, and forgets what it saw when it stops. Once ACLs are enforced, each broker
+records refused requests in its audit log.
 
-In both modes, also list the permissions that users have used through a group in their token.`
+In both modes, the report lists the permissions that users have used through a group in their token.`
 
 func (a *App) aclReportCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "report", Short: "List who would be refused if ACLs were enforced", Long: aclReportLong,

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops/accessadmin"
 )
 
-const userApplyLong = `Create and change users, ACLs and quotas to match a file:
+const userApplyLong = `The file looks like this:
 
   users:
     - name: billing

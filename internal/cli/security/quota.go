@@ -186,9 +186,9 @@ type listedQuota struct {
 func (a *App) quotaListCommand() *cobra.Command {
 	var who quotaEntity
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List quotas, and the clients that they throttle",
-		Long: "List quotas, and the clients that they have throttled in the last five minutes. DELAYED is the sum of\n" +
-			"the throttle times of all connections of a client. Naming the clients needs the Describe permission\n" +
-			"on the cluster.",
+		Long: "Clients are listed if they were throttled in the last five minutes. DELAYED is the sum of the\n" +
+			"throttle times of all connections of a client. Naming the clients needs the Describe permission on\n" +
+			"the cluster.",
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast quota list\n  holdfast quota list --user billing\n  holdfast quota ls -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

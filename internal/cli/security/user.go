@@ -76,7 +76,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 	var o userPassword
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.ArgRange(1, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Create a user who logs in with a password (SASL with SCRAM-SHA-256 or SCRAM-SHA-512).\n\n" +
+		Long: "The user logs in with SASL and SCRAM-SHA-256 or SCRAM-SHA-512.\n\n" +
 			"By default, the password is long and random. It is shown only once.",
 		Example: "  holdfast user create alice\n  holdfast user create alice --ask-password\n" +
 			"  holdfast user create ci --password-file /run/secrets/ci\n  holdfast user create ci -O json | jq -r .password",
@@ -137,8 +137,8 @@ func (a *App) userAlterCommand() *cobra.Command {
 	var draw bool
 	cmd := &cobra.Command{Use: "alter NAME", Aliases: []string{"passwd"}, Short: "Change the password of a user",
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.completeUsers,
-		Long: "Change the password of a user. The old one is refused from then on, for every mechanism.\n" +
-			"Connections that are open stay open until the broker asks their clients to log in again.",
+		Long: "The old password is refused from then on, for every mechanism. Connections that are open stay open\n" +
+			"until the broker asks their clients to log in again.",
 		Example: "  holdfast user alter alice --ask-password\n  holdfast user alter alice --new-password          a random one\n" +
 			"  holdfast user alter ci --password-file /run/secrets/ci --mechanism SCRAM-SHA-512",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

@@ -630,6 +630,6 @@ func survives(brokers int) string {
 		return `kill -9 and power cuts. Writes wait while one of the two is down, because a
           record is acknowledged only when both have it.`
 	}
-	return `kill -9 of any one broker, without an interruption of writes; kill -9 of all,
+	return `kill -9 of any one broker, with a brief pause of writes; kill -9 of all,
           power cuts and the loss of one data directory; not the loss of this machine`
 }

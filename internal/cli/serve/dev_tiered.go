@@ -97,7 +97,7 @@ func (d *devCluster) printTiered(store, flag string) error {
 
 Next, in another terminal:
 
-  %[3]s topic create events -p 1 -c remote.storage.enable=true -c local.retention.ms=5000%[2]s
+  %[3]s topic create events -p 1 -c remote.storage.enable=true -c local.retention.ms=5s%[2]s
   seq 1000 | %[3]s produce events%[2]s
   %[3]s topic describe events --watch%[2]s      # the records leave the disks within 30 s
   %[3]s consume events -o :end%[2]s

@@ -90,8 +90,7 @@ func (a *app) serverCommand() *cobra.Command {
 	return cmd
 }
 
-const devLong = `Run three durable brokers on this machine, without any configuration. Each is a
-separate process that can be killed and brought back.
+const devLong = `Each broker is a separate process that can be killed and brought back.
 
 Data stays in $XDG_DATA_HOME/holdfast/dev, or ~/.local/share/holdfast/dev, and is there
 again at the next start. The second broker uses dev-2 and the next ports, and so on;

@@ -28,9 +28,9 @@ func (a *app) configCommand() *cobra.Command {
 			}
 			return command.ArgRange(1, 1)(cmd, args)
 		},
-		Long: "Check every setting of a server.properties (- is stdin), and say what each unsafe one can\n" +
-			"cost. The files with certificates are opened, too. The exit status is 10 if a setting is\n" +
-			"unsafe, probably misspelt, or would keep the broker from starting.",
+		Long: "The report says what each unsafe setting can cost. FILE may be - for stdin. The files with\n" +
+			"certificates are opened, too. The exit status is 10 if a setting is unsafe, probably misspelt, or\n" +
+			"would keep the broker from starting.",
 		Example: "  holdfast config check /etc/kafka/server.properties\n  holdfast config check server.properties -O json\n" +
 			"  holdfast config check --env\n  holdfast config check server.properties --env --startup",
 		RunE: command.Run(func(_ *cobra.Command, args []string) error { return a.checkConfig(args, o) })}

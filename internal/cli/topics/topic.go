@@ -92,7 +92,7 @@ func settingFlags(list []string) (map[string]*string, error) {
 	for _, item := range list {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok || key == "" {
-			return nil, failure.Usagef("%q: expected KEY=VALUE, for example retention.ms=86400000", item)
+			return nil, failure.Usagef("%q: expected KEY=VALUE, for example retention.ms=7d", item)
 		}
 		value, err := command.SettingValue(key, value)
 		if err != nil {
@@ -252,9 +252,9 @@ type listedTopic struct {
 func (a *App) topicListCommand() *cobra.Command {
 	var internal, deleted bool
 	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List topics",
-		Long: "List topics. -O wide adds the size of all replicas together (SIZE) and of one copy of the records\n" +
-			"(ONE COPY). IN and OUT are the bytes per second that producers write and consumers read, averaged\n" +
-			"over five minutes. A figure is \"?\" if a broker is down, or if you may not describe the cluster.",
+		Long: "-O wide adds the size of all replicas together (SIZE) and of one copy of the records (ONE COPY). IN\n" +
+			"and OUT are the bytes per second that producers write and consumers read, averaged over five\n" +
+			"minutes. A figure is \"?\" if a broker is down, or if you may not describe the cluster.",
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 			if deleted {
 				return completeDeletedNames(a)(cmd, args, toComplete)

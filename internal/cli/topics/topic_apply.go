@@ -23,9 +23,8 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-const topicApplyLong = `Create and change topics to match a file: create missing topics, change settings, add partitions,
-change the replication factor. The file can be the output of "topic describe" with -O yaml or
--O json, or written by hand:
+const topicApplyLong = `The command creates missing topics, and changes settings, partition counts and replication factors.
+The file can be the output of "topic describe" with -O yaml or -O json, or written by hand:
 
   - name: orders
     partitions: 6

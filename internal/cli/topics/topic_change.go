@@ -223,8 +223,8 @@ func (a *App) topicAddPartitionsCommand() *cobra.Command {
 	var more int
 	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: a.CompleteTopics,
-		Long: "Add partitions to topics. New records may then go to another partition than older ones with\n" +
-			"the same key, and be read before them.\n\n" +
+		Long: "Afterwards, new records may go to another partition than older ones with the same key, and be read\n" +
+			"before them.\n\n" +
 			"A consumer group that has committed in the topic begins at the start of the new partitions. The\n" +
 			"command warns of the groups for which auto.offset.reset decides instead.",
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
@@ -378,11 +378,9 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 	return a.resultsHere(list, firstErr)
 }
 
-const topicTrimLong = `Delete every record before an offset, permanently (DeleteRecords).
-
--o is an offset, end (delete all current records), or @TIME: delete everything before
-the first record at or after that time. TIME is RFC 3339, a date, milliseconds
-since 1970, or a duration before now such as @-24h.
+const topicTrimLong = `Every record before -o is deleted (DeleteRecords). -o is an offset, end for all current records, or
+@TIME for the first record at or after that time. TIME is RFC 3339, a date, milliseconds since 1970,
+or a duration before now such as @-24h.
 
 A partition is never trimmed beyond the start of an open transaction: end and @TIME stop
 there. A transaction that has ended may be cut in two, and readers then get its later part.

@@ -21,15 +21,14 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-const topicCompactLong = `Compact topics now, whatever min.cleanable.dirty.ratio says. Every replica closes the segment that
-it is writing, and removes the records that a newer one with the same key replaces. The command waits
-until all have done so; after Ctrl-C they go on.
+const topicCompactLong = `Every replica closes its active segment and compacts its log, whatever min.cleanable.dirty.ratio
+says. The command waits until all have done so; after Ctrl-C they go on.
 
 The topics need cleanup.policy=compact, and you need permission to delete their records. Records
 that are younger than min.compaction.lag.ms stay, and so do tombstones until delete.retention.ms is
 over. The last record of a partition always stays. A pattern chooses only compacted topics.
 
---dry-run estimates how many records have a newer one with the same key. It works for any topic.`
+--dry-run works for any topic.`
 
 type topicCompact struct {
 	partitions     []int32

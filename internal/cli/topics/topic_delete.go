@@ -25,11 +25,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const topicDeleteLong = `Delete topics. Their names are free at once.
-
-The cluster keeps a deleted topic for topic.delete.retention.ms, a day by default, and
-` + "`holdfast topic undelete`" + ` brings it back. It is purged sooner if its disk space is needed. The
-command says beforehand if the deletion will be final.`
+const topicDeleteLong = "A deleted topic's name is free at once. The cluster keeps the topic for topic.delete.retention.ms, a\n" +
+	"day by default, and `holdfast topic undelete` brings it back. It is purged sooner if its disk space\n" +
+	"is needed. The command says beforehand if the deletion will be final."
 
 // deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
 // deleted topics. The deletion does not depend on their responses.

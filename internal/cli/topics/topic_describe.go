@@ -113,13 +113,13 @@ func (a *App) topicDescribeCommand() *cobra.Command {
 	return cmd
 }
 
-const topicDescribeLong = `Show partitions, offsets and settings of topics: acks.policy, durability and
-min.insync.replicas always, other settings if they differ from the default. It also shows how
-much was written in the last minute, by the records' timestamps, and which clients write with acks=0
-or acks=1. For topics with several replicas it shows what each broker has on stable storage, and why
-writes wait or are refused. For compacted topics it shows clean and dirty bytes, the live keys that
-the last round counted, and what the next round waits for. For tiered topics it shows which offsets are
-on the disks and in the store, and what eviction waits for.
+const topicDescribeLong = `The output has acks.policy, durability, min.insync.replicas, and the settings that differ from the
+default. It also shows how much was written in the last minute, by the records' timestamps, and
+which clients write with acks=0 or acks=1. For topics with several replicas it shows what each
+broker has on stable storage, and why writes wait or are refused. For compacted topics it shows
+clean and dirty bytes, the live keys that the last round counted, and what the next round waits for.
+For tiered topics it shows which offsets are on the disks and in the store, and what eviction waits
+for.
 
 The exit status is 11 if an answer is missing, such as the offsets of a partition without a
 leader. A warning says what is unknown.`

@@ -16,15 +16,15 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const topicMoveLong = `Reassign partitions to the brokers that you name; the first is the preferred leader.
-On a terminal the command shows the plan and asks first.
+const topicMoveLong = `The first broker of --to is the preferred leader. On a terminal the command shows the plan and asks
+first.
 
 The brokers copy in the background, without the throttle of drains and balances, and writes go on.
 An old replica is deleted only when all new ones are in sync. --wait and "cluster moves" show the
 progress. "doctor" prints this command where replicas share a host or a rack.
 
---cancel cancels the running reassignments. The cluster restarts those that belong to a drain or a
-balance: cancel these with "cluster drain --cancel" or "cluster balance --cancel".`
+After --cancel, the cluster restarts reassignments that belong to a drain or a balance: cancel these
+with "cluster drain --cancel" or "cluster balance --cancel".`
 
 // topicMove holds the flags of `topic move`, which reassigns partitions.
 type topicMove struct {

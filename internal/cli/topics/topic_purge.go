@@ -16,9 +16,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const topicPurgeLong = `Remove deleted topics for good, with the offsets of their groups, before their time is up.
-A name stands for every deleted topic that had it, unless --id names one. A topic that
-has the name now is not touched.`
+const topicPurgeLong = `Committed offsets are removed with the topics. A name stands for every deleted topic that had it,
+unless --id names one. A topic that has the name now is not touched.`
 
 type topicPurge struct {
 	*App

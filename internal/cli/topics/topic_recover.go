@@ -32,9 +32,7 @@ type topicRecover struct {
 	without   []int32
 }
 
-const topicRecoverLong = `Continue with a partition after records were permanently lost.
-
-If the partition has a leader but no replica still has some of its records (they are corrupt on
+const topicRecoverLong = `If the partition has a leader but no replica still has some of its records (they are corrupt on
 every disk, or files of the only copy were deleted), this command lists the missing offsets.
 It does not read the partition: it knows only of damage that a start, a reader or the scrub has met.
 With --reason and --yes the partition continues without those records: consumers skip them, and

@@ -20,19 +20,16 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-const topicUndeleteLong = `Bring a deleted topic back, with its records, its settings and the offsets of its groups.
-` + "`holdfast topic list --deleted`" + ` shows which are kept. Of several with one name, the
-last one that was deleted comes back, unless --id names another. If the last one is a partial
-copy, as after a cancelled restore, --id is needed.
-
-If another topic has had the name since, its clients would go on at their offsets in this
-one. Then choose a new name with --as, or stop those clients and add --force.
-
-Consumers continue at their committed offsets, also those that were started while the topic
-was gone. With --as, first stop those that already ask for the new name and choose their
-partitions themselves (assign): they would begin at auto.offset.reset, and commit that.
-
-Afterwards retention.ms and compaction wait for as long as the topic was deleted.`
+const topicUndeleteLong = "The topic returns with its records, its settings and the offsets of its groups.\n" +
+	"`holdfast topic list --deleted` shows which are kept. Of several with one name, the\n" +
+	"last one that was deleted comes back, unless --id names another. If the last one is a partial\n" +
+	"copy, as after a cancelled restore, --id is needed.\n\n" +
+	"If another topic has had the name since, its clients would go on at their offsets in this\n" +
+	"one. Then choose a new name with --as, or stop those clients and add --force.\n\n" +
+	"Consumers continue at their committed offsets, also those that were started while the topic\n" +
+	"was gone. With --as, first stop those that already ask for the new name and choose their\n" +
+	"partitions themselves (assign): they would begin at auto.offset.reset, and commit that.\n\n" +
+	"Afterwards retention.ms and compaction wait for as long as the topic was deleted."
 
 var errNotUndeleted = errors.New("the topic was not undeleted")
 

@@ -35,8 +35,8 @@ type endOptions struct {
 	other []string
 }
 
-const abortLong = `Abort an open transaction now, as its timeout would. Readers of committed records never see what
-it wrote, and go on. Its producer is fenced, and has to initialise again or restart.
+const abortLong = `The transaction ends as if it had timed out. Readers of committed records never see what it wrote,
+and go on. Its producer has to initialise again or restart.
 
 A program that has counted on the commit loses these records: Flink does, between a checkpoint and
 its commit. The coordinator refuses once a commit is decided, and names the markers that are
@@ -48,8 +48,8 @@ func (a *app) abortCommand() *cobra.Command {
 		Example: "  holdfast txn abort billing-1 --dry-run\n  holdfast txn abort billing-1 --yes"}, &o)
 }
 
-const resolveLong = `End a transaction that is in doubt. That happens after records were lost ("topic recover", "cluster
-recover"), when no log says any more whether it was committed. It holds readers back until you decide.
+const resolveLong = `A transaction is in doubt after records were lost ("topic recover", "cluster recover"), when no log
+says any more whether it was committed. It holds readers back until you decide.
 
 --commit makes its surviving records visible: choose it if its producer was told that it committed,
 or, in version 2 only, if another of its partitions has the commit marker. --abort hides them for good.

@@ -17,8 +17,7 @@ import (
 	"holdfast/internal/ops/txns"
 )
 
-const listLong = `List the transactions that are unfinished, the oldest first. Readers of committed records wait
-at the first record of each.
+const listLong = `The oldest transaction comes first. Readers of committed records wait at the first record of each.
 
   Ongoing         open: its producer ends it, or its timeout
   PrepareCommit   decided, and its markers are being written; so is PrepareAbort

@@ -13,7 +13,7 @@ func (e emitter) delays(v *View) {
 	e.gauge("holdfast_broker_demoted", "1 while this broker is demoted.", number(v.Demoted))
 	e.gauge("holdfast_demoted_lag_seconds", "How far a demoted broker is behind in the partitions that this broker leads.",
 		float64(v.LeftOut.LagMs)/1000)
-	e.gauge("holdfast_demoted_catching_up_partitions", "Partitions that this broker leads, and in which that lag is not known yet.",
+	e.gauge("holdfast_demoted_catching_up_partitions", "Partitions led here in which a demoted broker's lag is not known yet.",
 		float64(v.LeftOut.CatchingUp))
 }
 

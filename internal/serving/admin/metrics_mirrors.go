@@ -36,9 +36,9 @@ func (e emitter) link(l *Link) {
 		if l.Window == mirrorcall.Never {
 			known = 0
 		}
-		e.gauge("holdfast_mirror_loss_window_known", "1 if the replication lag (RPO) holds for every topic and group of a standby; "+
-			"0 if a fail-over may lose older records or offsets, too.", known, "link", l.Name)
-		e.gauge("holdfast_mirror_loss_window_max_seconds", "The highest healthy replication lag (RPO): mirror.window.max.ms.",
+		e.gauge("holdfast_mirror_loss_window_known", "1 if the replication lag holds for every topic and group of a standby; 0 if a "+
+			"fail-over may lose older records or offsets, too.", known, "link", l.Name)
+		e.gauge("holdfast_mirror_loss_window_max_seconds", "The highest healthy replication lag: mirror.window.max.ms.",
 			l.WindowMax.Seconds(), "link", l.Name)
 	}
 }

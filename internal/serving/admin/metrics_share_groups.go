@@ -75,7 +75,7 @@ func (e emitter) shareTopic(q *ShareTopicMetrics) {
 		e.gauge("holdfast_queue_oldest_age_seconds", "Age of a share group's oldest unfinished record, by its timestamp; 0 without one.",
 			q.Oldest.Seconds(), l...)
 	}
-	const stored = " The count is stored with the share group, and survives restarts."
+	const stored = " Survives restarts."
 	e.counter("holdfast_queue_accepted_total", "Records that workers have accepted."+stored, float64(q.Accepted), l...)
 	e.counter("holdfast_queue_dead_letters_total", "Records that went to the dead letter topic."+stored, float64(q.DeadLetters), l...)
 	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.Dropped), l...)

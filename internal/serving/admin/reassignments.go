@@ -74,7 +74,7 @@ func (e emitter) reassignments(m *Reassignments) {
 	e.gauge("holdfast_moves", help, float64(m.Running), "state", "running")
 	e.gauge("holdfast_moves", help, float64(m.Planned), "state", "planned")
 	e.gauge("holdfast_moves", help, float64(m.Stuck), "state", "stuck")
-	e.gauge("holdfast_moves_left_bytes", "Bytes that these reassignments have still to copy. On the active controller.",
+	e.gauge("holdfast_moves_left_bytes", "Bytes that drains, balances and replacements have still to copy. On the active controller.",
 		float64(m.BytesLeft))
 	e.gauge("holdfast_deleted_topics", "Deleted topics that can come back. On the active controller.", float64(m.DeletedTopics))
 	if m.Continuous {
