@@ -174,19 +174,14 @@ func (c *Cluster) WaitStands(limit time.Duration) error {
 	})
 }
 
-// questionTimeout limits each attempt of Await.
-const questionTimeout = 3 * time.Second
-
 // Await repeats a question until its answer is nil, at most for limit. The error
-// holds the last answer and what the brokers printed last.
+// holds the last answer and what the brokers printed last. A question that can hang needs a timeout of its own.
 func (c *Cluster) Await(limit time.Duration, question func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	last := errors.New("nothing asked")
 	for ctx.Err() == nil {
-		one, stop := context.WithTimeout(ctx, questionTimeout)
-		err := question(one)
-		stop()
+		err := question(ctx)
 		if err == nil {
 			return nil
 		}

@@ -121,6 +121,9 @@ func requestMetadata(ctx context.Context, n *Node, r *kmsg.MetadataRequest) (*km
 	return got.(*kmsg.MetadataResponse), nil
 }
 
+// requestTimeout limits one request, including its connection and login. A paused broker never responds.
+const requestTimeout = 3 * time.Second
+
 // request asks exactly one broker over a connection of its own.
 func request(ctx context.Context, n *Node, r kmsg.Request) (kmsg.Response, error) {
 	cl, err := kgo.NewClient(append(rig.Login(n.Place.Addr), kgo.SeedBrokers(n.Place.Addr), kgo.RequestRetries(0),
@@ -129,6 +132,8 @@ func request(ctx context.Context, n *Node, r kmsg.Request) (kmsg.Response, error
 		return nil, err
 	}
 	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	return cl.SeedBrokers()[0].Request(ctx, r)
 }
 
@@ -318,12 +323,7 @@ func (c *Cluster) WaitISR(limit time.Duration, topics ...string) error {
 	return c.Await(limit, func(ctx context.Context) error {
 		for _, n := range c.Nodes {
 			for _, topic := range topics {
-				// Each request gets its own timeout, because each opens a connection. On a busy machine, all the TLS
-				// handshakes together would never fit into one timeout.
-				request, cancel := context.WithTimeout(context.WithoutCancel(ctx), questionTimeout)
-				err := wholeISR(request, topic, n)
-				cancel()
-				if err != nil {
+				if err := wholeISR(ctx, topic, n); err != nil {
 					return fmt.Errorf("broker %d: %w", n.ID, err)
 				}
 			}
@@ -332,8 +332,7 @@ func (c *Cluster) WaitISR(limit time.Duration, topics ...string) error {
 	})
 }
 
-// wholeISR asks one broker for the metadata alone: every replica's end would take longer
-// than a question may.
+// wholeISR asks one broker for the metadata alone, because asking for every replica's end is slow.
 func wholeISR(ctx context.Context, topic string, witness *Node) error {
 	list, err := partitionsSeenBy(ctx, witness, topic)
 	if err != nil {

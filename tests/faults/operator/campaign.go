@@ -239,6 +239,8 @@ func (r *Run) retryAdmin(limit time.Duration, question func(context.Context, *ka
 			return err
 		}
 		defer client.Close()
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
 		return question(ctx, kadm.NewClient(client))
 	})
 }
