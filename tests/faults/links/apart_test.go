@@ -3,20 +3,17 @@
 package links_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
+	"holdfast/tests/harness/netns"
 	"holdfast/tests/harness/rig"
 )
 
@@ -71,13 +68,7 @@ func newSeries(t *testing.T, what string) *series {
 
 func requireNamespaces(t *testing.T) {
 	t.Helper()
-	try := exec.Command("nsenter", "sh", "-ec", "ip link add name one type veth peer name two; ip tuntap add dev three mode tun; "+
-		"nft add table ip faults")
-	try.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if out, err := try.CombinedOutput(); err != nil {
-		rig.Missing(t, "namespaces", fmt.Sprintf("a network namespace with veth, tun and nftables needs root, ip, nft and nsenter: %v %s",
-			err, bytes.TrimSpace(out)))
-	}
+	netns.Require(t, "nft add table ip faults")
 	if _, err := exec.LookPath("kcat"); err != nil {
 		rig.Missing(t, "kcat", err.Error())
 	}
@@ -94,12 +85,9 @@ func (s *series) run(name string, play func(*testing.T) outcome) {
 			return
 		}
 		t.Parallel()
-		self, err := os.Executable()
-		must(t, err)
 		path := filepath.Join(t.TempDir(), "outcome")
-		cmd := exec.Command(self, "-test.timeout=15m", "-test.run=^"+strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^")+"$")
-		cmd.Env = append(os.Environ(), outcomeVariable+"="+path, "HOLDFAST_RIG_BINARY="+rig.Binary(t))
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+		cmd := netns.Rerun(t, 15*time.Minute)
+		cmd.Env = append(cmd.Env, outcomeVariable+"="+path)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)
 		}

@@ -3,8 +3,7 @@
 // report the broken links, and no record may be lost.
 //
 // Each test case runs in its own process and network namespace, which contains the clients and routes traffic
-// between the brokers. The namespaces are unnamed and have no external route, so each disappears with its last
-// process. A distant site is simulated by a relay between two tun devices, because some kernels lack netem.
+// between the brokers. Package netns provides the namespaces, and the delay to a distant site.
 //
 // The tests need root, ip, nft, nsenter and kcat. A full run breaks every link and enforces the documented time
 // limits. A small run tries two faults and allows four times as long:

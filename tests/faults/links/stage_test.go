@@ -21,6 +21,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/netns"
 	"holdfast/tests/harness/rig"
 )
 
@@ -58,7 +59,7 @@ func newStage(t *testing.T, n *network, set ...string) *stage {
 		trials: rig.Topic{Name: "trials", Partitions: int32(2 * brokers)}}
 	var hosts []string
 	for i := range brokers {
-		hosts = append(hosts, addressOf(kafka.BrokerID(i+1)))
+		hosts = append(hosts, netns.Address(kafka.BrokerID(i+1)))
 	}
 	dir := rig.TempDir(t)
 	secret := filepath.Join(dir, "secret")
