@@ -34,6 +34,8 @@ type Options struct {
 	Env   []string // KEY=VALUE for every broker's process
 	// Binary is what every broker runs at first; empty: the one under test.
 	Binary string
+	// Login has the TLS and SASL options for the requests of Cluster's own methods. The default is rig.Login.
+	Login []kgo.Opt
 }
 
 // Cluster is several brokers of one binary.
@@ -94,7 +96,7 @@ func New(tb testing.TB, o Options) *Cluster {
 			rig.Secure(tb, n.Place.Addr)
 		}
 	}
-	c.ask = rig.NewClient(tb, c.Addr(), kgo.RequestRetries(3), kgo.RetryTimeout(2*time.Second))
+	c.ask = rig.NewClient(tb, c.Addr(), append(slices.Clone(o.Login), kgo.RequestRetries(3), kgo.RetryTimeout(2*time.Second))...)
 	return c
 }
 

@@ -126,7 +126,11 @@ const requestTimeout = 3 * time.Second
 
 // request asks exactly one broker over a connection of its own.
 func request(ctx context.Context, n *Node, r kmsg.Request) (kmsg.Response, error) {
-	cl, err := kgo.NewClient(append(rig.Login(n.Place.Addr), kgo.SeedBrokers(n.Place.Addr), kgo.RequestRetries(0),
+	login := slices.Clone(n.c.o.Login)
+	if login == nil {
+		login = rig.Login(n.Place.Addr)
+	}
+	cl, err := kgo.NewClient(append(login, kgo.SeedBrokers(n.Place.Addr), kgo.RequestRetries(0),
 		kgo.DialTimeout(time.Second), kgo.DisableClientMetrics())...)
 	if err != nil {
 		return nil, err
