@@ -247,7 +247,7 @@ var promises = []promise{
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
 			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost TestUpgradeToScaleNothingIsLost " +
-			"TestUpgradeFromSchemasNothingIsLost TestMixedVersionsForwardCommands",
+			"TestUpgradeFromSchemasNothingIsLost TestUpgradeFromTieringNothingIsLost TestMixedVersionsForwardCommands",
 		core: true,
 	},
 	{
@@ -306,6 +306,31 @@ var promises = []promise{
 			"latency",
 		suites:  "links",
 		tests:   "TestPoorLinksAreLeftAlone",
+		leftOut: onlyRounds,
+	},
+	{
+		text:   "Encryption between brokers, TLS, SCRAM, ACLs, backups, tiered storage and schemas work together in one cluster",
+		suites: "production",
+		tests:  "TestProductionFeaturesAreOn",
+		plain:  true,
+	},
+	{
+		text: "In a secured cluster with network latency, every acknowledged record of the Java client and of librdkafka is " +
+			"read once, although leaders are killed",
+		suites:  "production",
+		tests:   "TestProducersOutliveLeaders",
+		leftOut: onlyRounds,
+	},
+	{
+		text:   "In a secured cluster with network latency, an upgrade from version 0.4.0 and its rollback lose no write or commit",
+		suites: "production",
+		tests:  "TestUpgradeInProduction",
+	},
+	{
+		text:    "A follower catches up over a link with a round trip of 30 ms",
+		suites:  "production",
+		tests:   "TestDistantFollowerCatchesUp",
+		figures: true,
 		leftOut: onlyRounds,
 	},
 	{

@@ -96,6 +96,7 @@ var suites = []suite{
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
 	{name: "tiering", pkg: "./tests/faults/tiering", tags: "rig", full: 30 * time.Minute},
+	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 30 * time.Minute, ci: "TestProductionFeaturesAreOn"},
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},

@@ -18,6 +18,12 @@ func TestUpgradeFromSchemasNothingIsLost(t *testing.T) {
 	upgrade(t, rig.BinaryOf(t, rig.SchemasRelease), func(*cluster.Cluster) error { return nil })
 }
 
+// TestUpgradeFromTieringNothingIsLost does the same with release 0.4.0.
+func TestUpgradeFromTieringNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.TieringRelease), func(*cluster.Cluster) error { return nil })
+}
+
 // TestMixedVersionsForwardCommands runs a cluster of release 0.3.0 and this build under load. Every broker gets
 // administrative requests from the command line of both versions, so some are forwarded to a controller of the other
 // version. In the second round each broker has the version that it did not have in the first.

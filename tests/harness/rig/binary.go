@@ -108,6 +108,9 @@ const BeforeLinks = "cd066f16d2ded83f7775fbd79e466134b64e8ffe"
 // SchemasRelease is release 0.3.0, whose newest feature level is 24.
 const SchemasRelease = "9338e7ac91b98e015617e10a5f1945b2eb308935"
 
+// TieringRelease is release 0.4.0, whose newest feature level is 28.
+const TieringRelease = "d3d4a66225a5e385ca2fe6943aa9a0b0b850eea1"
+
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
 // its source never changes.
 func BinaryOf(tb testing.TB, commit string) string {

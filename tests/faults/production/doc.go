@@ -1,0 +1,10 @@
+// Package production tests the cluster of tests/harness/production, which is set up as users run one. It checks that
+// each feature of that cluster is in effect, and that no acknowledged write is lost or stored twice when leaders are
+// killed or brokers change their version. It also reports how fast a distant follower catches up.
+//
+// The test of killed leaders needs Java, Maven, Python and mkfs.xfs. In addition to the environment variables of
+// package rig, TestProductionFeaturesAreOn reads:
+//
+//	HOLDFAST_RIG_KEEP        how long the cluster stays up for manual use after the checks, such as 30m
+//	HOLDFAST_RIG_ROUND_TRIP  the round trip between its brokers during that time, by default 4ms
+package production
