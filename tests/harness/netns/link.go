@@ -1,7 +1,6 @@
 package netns
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"sync"
@@ -62,10 +61,16 @@ func openTun(tb testing.TB, device string, in Namespace) *os.File {
 	return tun
 }
 
+// buffer holds the largest packet, with the header of segmentation offload.
+type buffer [65 << 10]byte
+
+var buffers = sync.Pool{New: func() any { return new(buffer) }}
+
 // relay forwards each packet after the delay, until the device `from` is closed.
 func (l *Link) relay(from, to *os.File) {
 	type packet struct {
-		bytes []byte
+		bytes *buffer
+		size  int
 		due   time.Time
 	}
 	underWay := make(chan packet, queuedPackets)
@@ -73,20 +78,21 @@ func (l *Link) relay(from, to *os.File) {
 	go func() {
 		for p := range underWay {
 			time.Sleep(time.Until(p.due))
-			_, _ = to.Write(p.bytes) // A failed write is just a lost packet.
+			_, _ = to.Write(p.bytes[:p.size]) // A failed write is just a lost packet.
+			buffers.Put(p.bytes)
 		}
 	}()
-	buffer := make([]byte, 65<<10)
 	for {
-		size, err := from.Read(buffer)
+		bytes := buffers.Get().(*buffer)
+		size, err := from.Read(bytes[:])
 		if err != nil {
 			return
 		}
 		l.mu.Lock()
 		if l.observe != nil {
-			l.observe(buffer[:size])
+			l.observe(bytes[:size])
 		}
 		l.mu.Unlock()
-		underWay <- packet{bytes.Clone(buffer[:size]), time.Now().Add(time.Duration(l.roundTrip.Load() / 2))}
+		underWay <- packet{bytes, size, time.Now().Add(time.Duration(l.roundTrip.Load() / 2))}
 	}
 }
