@@ -18,7 +18,7 @@ var (
 const orderSchema = `{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}`
 
 // evictSoon shortens the waits for restore points and eviction, so that both happen during a test.
-var evictSoon = []string{"archive.interval.ms=5000", "archive.settle.ms=100", "log.retention.check.interval.ms=1000"}
+var evictSoon = []string{"archive.interval.ms=7000", "archive.settle.ms=100", "log.retention.check.interval.ms=1000"}
 
 // RegistryURL returns the address of a broker's schema registry.
 func RegistryURL(id kafka.BrokerID) string { return "https://" + netns.Address(id) + ":8081" }
