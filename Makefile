@@ -122,7 +122,7 @@ prove-core: ## what the README promises, in half an hour on a quiet machine; wri
 prove-oldest: ## half an hour of new worlds, fuzzing and the oldest rows of proof.md, which it renews; PROVEFLAGS='-within 10m' (needs what prove needs)
 	go run ./tests/prove -oldest $(PROVEFLAGS)
 
-bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (three hours on a quiet machine)
+bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (hours on a quiet machine; needs root)
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less

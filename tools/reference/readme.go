@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,63 +13,114 @@ import (
 )
 
 const (
-	readmePath = "README.md"
-	tablesPath = "docs/reference/performance-tables.md"
-	proofPath  = "docs/reference/proof.md"
+	readmePath      = "README.md"
+	performancePath = "docs/reference/performance.md"
+	proofPath       = "docs/reference/proof.md"
 
 	figuresBegin = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
 	figuresEnd   = "\n<!-- end of the figures -->"
-	// pair matches the Holdfast cell and the Kafka cell of a table row in the output of besideKafka.
-	pair = ` \| ([\d,.]+) \| ([\d,.]+) \|`
 )
 
-// headlines defines the README's performance figures. Each pattern is matched against a generated results page, and
-// its captures are substituted into the text.
-var headlines = []struct{ page, pattern, text string }{
-	{tablesPath, "`prod1k`\\) \\| records/s" + pair,
-		"- **With fsync on every write, Holdfast stores $1 records of 1 KiB a second** in large batches; Kafka without fsync stores $2."},
-	{tablesPath, "`prod16k100`\\) \\| records/s" + pair,
-		" With small batches to 100 partitions, Holdfast stores $1 records a second and Kafka stores $2.\n"},
-	{tablesPath, "`prod1k`.*\n(?:\\|  \\|.*\n)*?\\|  \\| memory under load, MB" + pair,
-		"- **Three Holdfast brokers use $1 MB of memory** while storing large batches; three Kafka brokers use $2 MB.\n"},
-	{proofPath, `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "- **When a leader is killed, writes pause for $1 $2** (median)."},
-	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When a leader freezes, writes pause for $1 $2.\n"},
+// lostWrites matches the rest of a row of the test results, and captures the acknowledged and the lost writes.
+const lostWrites = `[^|]*\| .powercut. \| of ([\d,]+) acknowledged writes, ([\d,]+) were lost`
+
+// provenFigures defines the README's figures from the test results. Each pattern's captures are substituted into
+// its text.
+var provenFigures = []struct{ placeholder, pattern, text string }{
+	{"OUR_LOSS", `power cut of one broker or of all brokers` + lostWrites, "$2 of $1"},
+	{"KAFKA_LOSS", `Apache Kafka` + lostWrites, "$2 of $1"},
+	{"KILLED", `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "$1 $2"},
+	{"FROZEN", `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, "$1 $2"},
 }
 
-// besideKafka reduces the benchmark tables in `page` to the label columns and the columns of Holdfast and Kafka. It
-// drops the tables that lack either system.
-func besideKafka(page string) string {
-	var rows strings.Builder
-	ours, theirs := -1, -1
+const (
+	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
+		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | not tested |\n"
+	lossConditions = "\nEach system has three brokers, with replication factor 3 and `acks=all`, and shares two cores with its client. " +
+		"Power was cut to all brokers at once, and in some of Holdfast's rounds to a single one. " +
+		"Kafka loses its most recent writes, so the share depends on the test."
+	rateConditions = " Rates are medians of rounds of at least 30 s, with a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
+		"for each broker. Only Holdfast encrypts replication."
+	coldKafka = " Kafka was still getting faster when its warm-up ended."
+	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"
+)
+
+// besideKafka returns the rows of the benchmark tables in `page` as load, figure, and the medians of the README's
+// three systems. It drops the tables that lack one of them.
+func besideKafka(page string) (rows [][]string) {
+	var head []string
 	for line := range strings.Lines(page) {
-		cells := strings.Split(strings.TrimSuffix(line, " |\n"), " | ")
-		switch {
-		case cells[0] == "| load":
-			ours, theirs = slices.Index(cells, "Holdfast"), slices.Index(cells, "Kafka without fsync")
-		case min(ours, theirs) > 0 && len(cells) > max(ours, theirs):
-			rows.WriteString(strings.Join([]string{cells[0], cells[1], cells[ours], cells[theirs]}, " | ") + " |\n")
+		cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), " |\n"), " | ")
+		if cells[0] == "load" || !strings.HasPrefix(line, "|") {
+			head = cells
+			continue
+		}
+		var medians []string
+		for _, system := range []string{"Holdfast", "Kafka without fsync", "Kafka with fsync"} {
+			if i := slices.Index(head, system); i >= 0 && i < len(cells) {
+				median, _, _ := strings.Cut(cells[i], " ")
+				medians = append(medians, median)
+			}
+		}
+		if len(medians) == 3 {
+			rows = append(rows, slices.Concat(cells[:2], medians))
 		}
 	}
-	return rows.String()
+	return rows
 }
 
-// readme returns the repository's README with its performance figures updated from the results pages.
-func readme(root fs.FS) ([]byte, error) {
-	figures := []byte(figuresBegin)
-	for _, h := range headlines {
-		page, err := fs.ReadFile(root, h.page)
-		if err != nil {
-			return nil, err
+// benchmarkRows returns the README's table rows with the rate of each load, and the memory under the first load.
+func benchmarkRows(page string) string {
+	var load, rates, memory string
+	for _, row := range besideKafka(page) {
+		load = cmp.Or(row[0], load)
+		values := strings.Join(row[2:], " | ")
+		switch row[1] {
+		case "MB/s":
+			rates += fmt.Sprintf("| MB/s in %s | %s |\n", load, values)
+		case "memory, MB":
+			batches, _, _ := strings.Cut(load, " to ")
+			memory = cmp.Or(memory, fmt.Sprintf("| MB of memory in all brokers, with %s | %s |\n", batches, values))
 		}
-		if h.page == tablesPath {
-			page = []byte(besideKafka(string(page)))
-		}
-		pattern := regexp.MustCompile(h.pattern)
-		found := pattern.FindSubmatchIndex(page)
+	}
+	return rates + memory
+}
+
+// readmeFigures returns the generated part of the README.
+func readmeFigures(performance, proof string) (string, error) {
+	rows := benchmarkRows(performance)
+	text := lossTable + rows + lossConditions
+	if rows != "" {
+		text += rateConditions
+	}
+	if strings.Contains(performance, "Kafka had not levelled off") {
+		text += coldKafka
+	}
+	text += failover
+	for _, f := range provenFigures {
+		pattern := regexp.MustCompile(f.pattern)
+		found := pattern.FindStringSubmatchIndex(proof)
 		if found == nil {
-			return nil, fmt.Errorf("%s has no figure for %q: repeat its run", h.page, h.pattern)
+			return "", fmt.Errorf("%s has no figure for %q: repeat its run", proofPath, f.pattern)
 		}
-		figures = pattern.Expand(figures, []byte(h.text), page, found)
+		text = strings.Replace(text, f.placeholder, string(pattern.ExpandString(nil, f.text, proof, found)), 1)
+	}
+	return text, nil
+}
+
+// readme returns the repository's README with its figures updated from the results pages.
+func readme(root fs.FS) ([]byte, error) {
+	performance, err := fs.ReadFile(root, performancePath)
+	if err != nil {
+		return nil, err
+	}
+	proof, err := fs.ReadFile(root, proofPath)
+	if err != nil {
+		return nil, err
+	}
+	figures, err := readmeFigures(string(performance), string(proof))
+	if err != nil {
+		return nil, err
 	}
 	old, err := fs.ReadFile(root, readmePath)
 	if err != nil {
@@ -79,7 +131,7 @@ func readme(root fs.FS) ([]byte, error) {
 	if !isMarked {
 		return nil, errors.New("the marks around the figures are missing")
 	}
-	return slices.Concat(before, figures, []byte(figuresEnd), after), nil
+	return slices.Concat(before, []byte(figuresBegin+figures+figuresEnd), after), nil
 }
 
 func writeReadme() error {

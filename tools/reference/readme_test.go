@@ -21,10 +21,11 @@ func TestReadme_HasTheMeasuredFigures(t *testing.T) {
 // A benchmark run with all systems has other columns between those of Holdfast and Kafka.
 func TestReadme_TakesKafkasColumn(t *testing.T) {
 	const page = "| load | figure | Holdfast | Holdfast without fsync | Kafka without fsync | Kafka with fsync |\n" +
-		"|---|---|--:|--:|--:|--:|\n| a (`a`) | records/s | 1 | 2 | 3 | 4 |\n|  | memory | 5 | 6 | 7 | 8 |\n\n" +
-		"| load | figure | Holdfast | limit broker (fsync) |\n|---|---|--:|--:|\n| b (`b`) | records/s | 9 | 10 |\n"
-	const want = "| a (`a`) | records/s | 1 | 3 |\n|  | memory | 5 | 7 |\n"
-	if got := besideKafka(page); got != want {
+		"|---|---|--:|--:|--:|--:|\n| a to b | MB/s | 1 (0–2) | 2 | 3 | 4 |\n|  | memory, MB | 5 | 6 | 7 | 8 |\n" +
+		"| c | MB/s | 9 | 8 | 7 | - |\n|  | memory, MB | 1 | 1 | 1 | 1 |\n\n" +
+		"| load | figure | Holdfast | limit broker (fsync) |\n|---|---|--:|--:|\n| d | MB/s | 9 | 10 |\n"
+	const want = "| MB/s in a to b | 1 | 3 | 4 |\n| MB/s in c | 9 | 7 | - |\n| MB of memory in all brokers, with a | 5 | 7 | 8 |\n"
+	if got := benchmarkRows(page); got != want {
 		t.Error(got)
 	}
 }

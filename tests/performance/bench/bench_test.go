@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/tests/harness/rig"
 )
@@ -72,7 +73,9 @@ func TestFloors(t *testing.T) {
 func TestEntryOfThePage(t *testing.T) {
 	r, rw := report3(least("kafka", 2.1))
 	r.got["r"]["l1f"], r.f.levelled = r.got["r"]["l1"], true
-	want := []line{{"x/s", map[string]string{ourTitle: "40", kafkaTitle: "20", "limit broker (fsync)": "60"}}}
+	want := []line{{"x/s", map[string]string{
+		ourTitle: "40 (20–2,000)", kafkaTitle: "20 (10–1,000)", "limit broker (fsync)": "60 (30–3,000)",
+	}}}
 	if e := r.entry(rw); !reflect.DeepEqual(e.lines, want) {
 		t.Errorf("the entry is %+v", e)
 	}
@@ -85,7 +88,7 @@ func TestOnlySureFiguresReachTheManual(t *testing.T) {
 		rounds       int
 		ours, theirs bool
 	}{
-		{"prod1k", true, 2, true, true}, {"prod1k", false, 2, true, false}, {"prod1k", true, 1, false, false},
+		{"cloud1m", true, 2, true, true}, {"cloud1m", false, 2, true, false}, {"cloud1m", true, 1, false, false},
 		{"first", false, 2, true, true}, {"txn1", true, 2, true, false}, {"idle", true, 1, true, false},
 	} {
 		r := measured(t, 3, 7, c.row)
@@ -94,10 +97,10 @@ func TestOnlySureFiguresReachTheManual(t *testing.T) {
 			delete(blocks, c.rounds)
 		}
 		text := section{c.row: r.entry(r.rows[0])}.text(3)
-		if strings.Contains(text, ourTitle) != c.ours || strings.Contains(text, kafkaTitle) != c.theirs {
+		if strings.Contains(text, "| "+ourTitle) != c.ours || strings.Contains(text, kafkaTitle) != c.theirs {
 			t.Errorf("%+v:\n%s", c, text)
 		}
-		if plot := r.plots()["throughput.svg"]; c.row == "prod1k" && strings.Contains(plot, kafkaTitle) != c.theirs {
+		if plot := r.plots()["throughput.svg"]; c.row == "cloud1m" && strings.Contains(plot, kafkaTitle) != c.theirs {
 			t.Errorf("%+v: the plot is %s", c, plot)
 		}
 	}
@@ -140,7 +143,7 @@ func measured(t *testing.T, brokers int, x float64, names ...string) *report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newReport(options{rows: names, blocks: 2, given: []string{"-blocks", fmt.Sprint(x)}},
+	r := newReport(options{rows: names, blocks: 2, last: 30 * time.Second, given: []string{"-blocks", fmt.Sprint(x)}},
 		&field{brokers: brokers, systems: everybody(brokers), levelled: true}, rows)
 	for _, rw := range rows {
 		for name, v := range map[string]float64{"holdfast": x, "kafka": 1} {
@@ -202,11 +205,15 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	}
 }
 
+const tables = "-tables"
+
+func pageOf(front, ending string) string { return strings.TrimSuffix(front, ".md") + ending + ".md" }
+
 // copyPages copies the manual's pages, and returns the path of the front page.
 func copyPages(t *testing.T) string {
 	t.Helper()
 	front := filepath.Join(t.TempDir(), "p.md")
-	for _, ending := range []string{"", threeBrokers, oneBroker, onCloud} {
+	for _, ending := range []string{"", tables} {
 		if err := os.WriteFile(pageOf(front, ending), []byte(thePage(t, ending)), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -226,10 +233,10 @@ func thePage(t *testing.T, ending string) string {
 // Reading the real pages and writing them again changes nothing.
 func TestThePagesAreReadAsTheyAreWritten(t *testing.T) {
 	front := copyPages(t)
-	for ending, brokers := range map[string]int{threeBrokers: 3, oneBroker: 1, onCloud: 3} {
-		err := newReport(options{}, &field{brokers: brokers}, nil).writePage(pageOf(front, ending))
-		if b, _ := os.ReadFile(pageOf(front, ending)); err != nil || string(b) != thePage(t, ending) {
-			t.Errorf("the page %s would become (%v)\n%s", ending, err, b)
+	for _, brokers := range []int{1, 3} {
+		err := newReport(options{}, &field{brokers: brokers}, nil).writePage(tablesOf(front))
+		if b, _ := os.ReadFile(tablesOf(front)); err != nil || string(b) != thePage(t, tables) {
+			t.Errorf("the tables of %d brokers would become (%v)\n%s", brokers, err, b)
 		}
 	}
 	err := writeFront(front)
@@ -243,15 +250,15 @@ func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
 	for _, rw := range r.rows {
 		s[rw.name] = r.entry(rw)
 	}
-	if text := frontTable(s); strings.Count(text, " | 7.00 | ") != len(headlines) {
+	if text := frontTable(s); strings.Count(text, " | 7 | 1 | ") != 3*len(headlines) {
 		t.Errorf("the front page would have\n%s", text)
 	}
 }
 
-// With every row measured, in runs of their own, a page stays within the limit for pages.
+// With every row measured, in runs of their own, each section stays within the limit for pages.
 func TestAFullPageFits(t *testing.T) {
-	for ending, brokers := range map[string]int{oneBroker: 1, threeBrokers: 3} {
-		path := pageOf(copyPages(t), ending)
+	for _, brokers := range []int{1, 3} {
+		path := filepath.Join(t.TempDir(), "p.md")
 		r := measured(t, brokers, 123_456)
 		r.rows = onDisk(r.rows, false)
 		for _, got := range r.got {
@@ -265,11 +272,10 @@ func TestAFullPageFits(t *testing.T) {
 		if err != nil || len(b)+runs > 20_000 {
 			t.Errorf("%d brokers: %d bytes, %v", brokers, len(b), err)
 		}
-		_, rest, _ := strings.Cut(string(b), "limit broker (journal) |")
-		line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", len(columns(brokers, defaultClients))) + " |\n"
-		if !strings.Contains(rest, line) ||
-			strings.Index(rest, line) > strings.Index(rest, "limit broker (fsync) |") {
-			t.Errorf("%d brokers: the first table lacks %q", brokers, line)
+		line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", len(columns(brokers, row{leads: true}))) + " |\n"
+		before, _, found := strings.Cut(string(b), line)
+		if !found || strings.LastIndex(before, "limit broker (journal) |") <= strings.LastIndex(before, "limit broker (fsync) |") {
+			t.Errorf("%d brokers: no table with the journal's limit broker has %q", brokers, line)
 		}
 	}
 }
@@ -319,10 +325,12 @@ func TestYoungRatio(t *testing.T) {
 }
 
 func TestPlotsOfMeasuredRows(t *testing.T) {
-	if got := measured(t, 1, 5, "prod1k").plots(); len(got) > 0 {
+	single := measured(t, 3, 5, "cloud1m")
+	single.f.brokers = 1
+	if got := single.plots(); len(got) > 0 {
 		t.Error("one broker is drawn in the place of three")
 	}
-	got := measured(t, 3, 5, "prod1k", "sync1").plots()
+	got := measured(t, 3, 5, "cloud1m", "sync1").plots()
 	var picture struct {
 		Curves []struct {
 			Points string `xml:"points,attr"`

@@ -6,36 +6,47 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/tests/harness/rig"
 )
 
-// volumeMiB is the size of each simulated volume. It fits ten seconds of writes plus the preallocated blocks after
-// them. Three such volumes are held in memory.
-const volumeMiB = 3072
+// longestLoad returns how long a load on simulated volumes may write.
+func longestLoad(o options) time.Duration { return max(o.lead+o.last, o.dur, warmStep) }
+
+// volumeMiB returns the size of each simulated volume, which is held in memory. It fits the brokers' own files and
+// one round of small batches. With large batches, retention deletes records before the volume fills.
+func volumeMiB(o options) int { return max(2560, 1024+96*int(longestLoad(o).Seconds())) }
+
+var throughputPlot = &plot{file: "throughput.svg", title: "Batches of 1 MB on simulated cloud volumes", unit: "MB/s", key: "MB/s"}
 
 // cloudRows returns the benchmarks in which each broker runs on a simulated cloud volume.
 func cloudRows() []row {
 	rate := func(name, title string, partitions int, args []string) row {
 		return row{name: name, title: title + ", " + partitionWords(partitions), partitions: partitions, args: args,
-			figures: []figure{{"MB/s", "MB/s", "", nil}, {"CPU seconds per GB", "brokerCPUs/GB", "", nil}}}
+			lasting: true, figures: []figure{
+				{rateLabel, "MB/s", "", floors{3: {least("kafka", 1)}}}, {cpuLabel, "brokerCPUs/GB", "", nil},
+				{memoryLabel, "brokerRSS", "", nil}, {compilerLabel, compilerKey, "", nil},
+			}}
 	}
 	latency := func(name, rate string, partitions int) row {
 		r := openLoop(name, rate, nil)
 		r.title, r.partitions, r.figures = r.title+", "+partitionWords(partitions), partitions, r.figures[:2]
 		return r
 	}
+	large := rate("cloud1m", "writes in batches of 1 MB", 6, strings.Fields("prod -size 1024 -batch 1000000 -linger 5ms"))
+	large.plot = throughputPlot
 	rows := []row{
+		large,
+		rate("cloud16k100", "writes in batches of 16 KB", 100, likeJava),
+		rate("cloud16k6", "writes in batches of 16 KB", 6, likeJava),
+		rate("cloud16k1", "writes in batches of 16 KB", 1, likeJava),
 		latency("cloudlat1k", "1,000", 6),
 		latency("cloudlat10k", "10,000", 100),
-		rate("cloud16k1", "write throughput with producer batches of 16 KB", 1, likeJava),
-		rate("cloud16k6", "write throughput with producer batches of 16 KB", 6, likeJava),
-		rate("cloud16k100", "write throughput with producer batches of 16 KB", 100, likeJava),
-		rate("cloud1m", "write throughput with producer batches of 1 MB", 6, []string{"prod", "-size", "1024", "-batch",
-			"1000000", "-linger", "5ms"}),
 	}
 	for i := range rows {
-		rows[i].cloud, rows[i].brokers, rows[i].systems = true, []int{3}, []string{"holdfast", "cached", "kafka", "kafkaf"}
+		rows[i].cloud, rows[i].brokers = true, []int{3}
+		rows[i].systems = []string{"holdfast", "trusted", "cached", "kafka", "kafkaf", "kafkatls"}
 	}
 	young := latency("cloudyoung", "10,000", 100)
 	young.title += ", on a newly started cluster"
@@ -49,9 +60,9 @@ func cloudRows() []row {
 // only one system runs at a time.
 type volumes []*rig.Volume
 
-func mountVolumes(n int) (all volumes, err error) {
+func mountVolumes(n, mib int) (all volumes, err error) {
 	for range n {
-		v, err := rig.MountVolume(volumeMiB, true)
+		v, err := rig.MountVolume(mib, true)
 		if err != nil {
 			all.remove()
 			return nil, err
@@ -88,17 +99,24 @@ func (all volumes) remove() {
 
 // sizingTable formats Holdfast's results on cloud volumes as a Markdown table, with one line per workload.
 func sizingTable(s section) string {
-	lines := []string{"", "", "| load | three brokers on cloud volumes |", "|---|---|"}
+	lines := []string{"", "", "| load | three brokers on cloud volumes | replication |", "|---|---|---|"}
 	for _, r := range slices.DeleteFunc(cloudRows(), func(r row) bool { return s[r.name] == nil }) {
 		var figures []string
 		for _, l := range s[r.name].lines {
+			if l.label == memoryLabel || l.label == compilerLabel {
+				continue
+			}
 			if title, unit, ok := strings.Cut(l.label, ", "); ok {
-				figures = append(figures, title+" "+l.cells[ourTitle]+" "+unit)
+				figures = append(figures, title+" "+l.median(ourTitle)+" "+unit)
 			} else {
-				figures = append(figures, l.cells[ourTitle]+" "+title)
+				figures = append(figures, l.median(ourTitle)+" "+title)
 			}
 		}
-		lines = append(lines, fmt.Sprintf("| %s | %s |", r.title, strings.Join(figures, ", ")))
+		replication := "unencrypted"
+		if s[r.name].isEncrypted() {
+			replication = "encrypted"
+		}
+		lines = append(lines, fmt.Sprintf("| %s | %s | %s |", r.title, strings.Join(figures, ", "), replication))
 	}
 	return strings.Join(lines, "\n") + "\n\n"
 }

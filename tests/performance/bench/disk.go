@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -24,10 +23,13 @@ var diskFigures = []figure{
 	{"bytes for each byte produced", "diskBytes/byte", "", nil},
 }
 
-// workDir creates the directory for the data of all brokers: on the file system that the flag -fs selects, or else
-// in TMPDIR.
-func workDir(o options) (dir string, remove func() error, err error) {
-	if o.fs == "" {
+// defaultFS is the file system of the manual's figures.
+const defaultFS = "ext4"
+
+// workDir creates the directory of all brokers, on the file system that the flag -fs selects. If their data is on
+// simulated volumes, TMPDIR is enough for the rest.
+func workDir(o options, hasVolumes bool) (dir string, remove func() error, err error) {
+	if o.fs == "tmpdir" || hasVolumes {
 		dir, err = os.MkdirTemp("", "holdfast-bench-")
 		return dir, func() error { return os.RemoveAll(dir) }, err
 	}
@@ -138,6 +140,6 @@ func (r *report) diskTable(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, "### Writes to the disk\n\nTotals of all brokers on %s (%s). "+
 		"Pages that are still dirty when a load ends are not counted.\n",
-		strings.Join(r.f.disks, ", "), cmp.Or(r.o.fs, "the default file system"))
+		strings.Join(r.f.disks, ", "), r.o.fs)
 	r.figureTable(b, func(row) []figure { return diskFigures })
 }

@@ -1,68 +1,98 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 )
 
-// The column titles of the two systems that the summary page of the benchmark results compares.
+// The column titles of the systems on the summary page.
 const (
-	ourTitle   = "Holdfast"
-	kafkaTitle = "Kafka without fsync"
+	ourTitle        = "Holdfast"
+	trustedTitle    = "Holdfast without encryption"
+	kafkaTitle      = "Kafka without fsync"
+	kafkaFsyncTitle = "Kafka with fsync"
+	kafkaTLSTitle   = "Kafka with TLS"
 )
 
-// headlines selects the results for the summary page, with descriptions that can be understood without the full
-// tables. An entry with an empty `load` continues the previous entry's workload.
-var headlines = []struct{ load, row, label string }{
-	{"records of 1 KiB in large batches", "prod1k", "records/s"},
-	{"", "prod1k", "CPU seconds per GB"},
-	{"", "prod1k", "memory under load, MB"},
-	{"records of 100 B in large batches", "prod100", "records/s"},
-	{"Java's producer with its defaults, 100 partitions", "javaprod100", "records/s"},
-	{"batches of 16 KB to 100 partitions", "prod16k100", "records/s"},
-	{"writes, while three groups follow", "groups3", "MB/s"},
-	{"a second reader of the same history", "second", "MB/s"},
-	{"10,000 records of 1 KiB a second, after a heavy load", "latafter", "produce p99, ms"},
-	{"from empty directories to the first acknowledged record", "first", "time, s"},
+// The labels of the throughput figures on cloud volumes.
+const (
+	rateLabel     = "MB/s"
+	cpuLabel      = "CPU seconds per GB"
+	memoryLabel   = "memory, MB"
+	compilerLabel = "cores used by JIT compilers"
+)
+
+// headlines lists the benchmarks of the summary page. tools/reference copies their rates into the README.
+var headlines = []struct{ load, row string }{
+	{"batches of 1 MB to 6 partitions", "cloud1m"},
+	{"batches of 16 KB to 100 partitions", "cloud16k100"},
+	{"batches of 16 KB to 1 partition", "cloud16k1"},
 }
 
-// frontTable formats the summary table. It shows each headline result as the ratio of Holdfast to Kafka, because
-// the absolute values are in the full tables.
+// frontTable formats the generated part of the summary page.
 func frontTable(s section) string {
-	lines := []string{"", "", "| load | figure | Holdfast ÷ Kafka | better is |", "|---|---|--:|---|"}
+	systems := []string{ourTitle, kafkaTitle, kafkaFsyncTitle}
+	var lines, costs []string
+	var conditions grouping
 	for _, h := range headlines {
-		if e := s[h.row]; e != nil {
-			if i := slices.IndexFunc(e.lines, func(l line) bool { return l.label == h.label }); i >= 0 {
-				figure, _, _ := strings.Cut(h.label, ", ")
-				lines = append(lines, fmt.Sprintf("| %s | %s | %s | %s |", h.load, figure, e.lines[i].ratio(), better(h.label)))
+		e := s[h.row]
+		if !e.isHeadline() {
+			continue
+		}
+		conditions.add(e.conditions, h.load)
+		load := h.load
+		for _, l := range e.lines {
+			if slices.Contains([]string{rateLabel, cpuLabel, memoryLabel}, l.label) {
+				lines, load = append(lines, l.text(load, systems)), ""
+			}
+			if l.label == cpuLabel && l.cells[trustedTitle] != "" {
+				costs = append(costs, l.ratio(ourTitle, trustedTitle)+" with "+h.load)
 			}
 		}
 	}
-	return strings.Join(lines, "\n") + "\n\n"
-}
-
-func better(label string) string {
-	if strings.HasSuffix(label, "/s") {
-		return "more"
+	if lines == nil {
+		return "\n\nThe results are in [the performance tables](performance-tables.md).\n\n"
 	}
-	return "less"
+	blocks := []string{tableHead(systems) + "\n" + strings.Join(lines, "\n")}
+	for _, text := range conditions.keys {
+		if len(conditions.keys) > 1 {
+			text = "with " + strings.Join(conditions.of[text], " and ") + ", " + text
+		}
+		blocks = append(blocks, conditionsPrefix+text)
+	}
+	if s["cloud1m"].isHeadline() {
+		blocks = append(blocks, "![Megabytes acknowledged in each second](plots/"+throughputPlot.file+")")
+	}
+	if costs != nil {
+		blocks = append(blocks, "Compared with `broker.network.trusted`, encryption multiplies Holdfast's CPU time per GB by "+
+			strings.Join(costs, ", and by ")+".")
+	}
+	return "\n\n" + strings.Join(blocks, "\n\n") + "\n\n"
 }
 
-func (l line) ratio() string {
+// median returns a system's value without its range.
+func (l line) median(title string) string {
+	value, _, _ := strings.Cut(l.cells[title], " ")
+	return cmp.Or(value, absent)
+}
+
+// ratio divides the median of one system by that of another.
+func (l line) ratio(dividend, divisor string) string {
 	var values [2]float64
-	for i, title := range []string{ourTitle, kafkaTitle} {
-		if _, err := fmt.Sscan(strings.ReplaceAll(l.cells[title], ",", ""), &values[i]); err != nil {
+	for i, title := range []string{dividend, divisor} {
+		if _, err := fmt.Sscan(strings.ReplaceAll(l.median(title), ",", ""), &values[i]); err != nil {
 			return absent
 		}
 	}
 	return fmt.Sprintf("%.2f", values[0]/values[1])
 }
 
-// writeFront updates the summary table in the file `front` from the page with the three-broker results.
+// writeFront updates the summary in the file `front` from the three-broker results in the tables.
 func writeFront(front string) error {
-	_, figures, _, err := cutPage(pageOf(front, threeBrokers), 3)
+	_, figures, _, err := cutPage(tablesOf(front), 3)
 	if err != nil {
 		return err
 	}

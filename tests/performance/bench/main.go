@@ -9,11 +9,12 @@
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
 //	go run ./tests/performance/bench -brokers 3 -rows prod1k,cold -systems holdfast,kafka
-//	go run ./tests/performance/bench -rows cloud16k100      on simulated cloud volumes (cloud.go); needs root
+//	go run ./tests/performance/bench -rows cloud16k100      on simulated cloud volumes (cloud.go)
 //	go run ./tests/performance/bench -rows sync1 -blocks 1 -systems holdfast,l1f -print
 //	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before,./holdfast-older -print
-//	go run ./tests/performance/bench -rows prod16k100 -fs xfs   on a new file system (disk.go); needs root
+//	go run ./tests/performance/bench -rows prod16k100 -fs xfs   on another file system (disk.go)
 //
+// It needs root for its network namespace (network.go) and its file systems; -loopback -fs tmpdir does without.
 // Apache Kafka is fetched with Maven; where that fails, the report leaves it out and
 // says NOT SHOWN. Compare systems: absolute figures depend on the machine and the hour.
 package main
@@ -51,6 +52,8 @@ type options struct {
 	systems    []string
 	out        string
 	print      bool
+	loopback   bool
+	warmFixed  bool
 	beside     []string
 	fs         string
 	fsGiB      int
@@ -63,7 +66,8 @@ func main() {
 	var o options
 	brokers := flag.String("brokers", "1,3", "brokers of each system: 1, 3 or both, one after the other")
 	rowList := flag.String("rows", "", "comma-separated rows; all when empty")
-	systemList := flag.String("systems", "", "comma-separated systems (holdfast, cached, kafka, kafkaf, l1, l1f, l1j, l3, l3f, l3j); all when empty")
+	systemList := flag.String("systems", "",
+		"comma-separated systems (holdfast, trusted, cached, kafka, kafkaf, kafkatls, l1, l1f, l1j, l3, l3f, l3j); all when empty")
 	flag.IntVar(&o.blocks, "blocks", 5, "blocks; each system runs once in each")
 	flag.DurationVar(&o.dur, "dur", 3*time.Second, "length of one measurement")
 	flag.DurationVar(&o.last, "last", 30*time.Second, "length of a measurement of a sustained load; each half of the row cold has a third")
@@ -75,16 +79,18 @@ func main() {
 	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the pages with the tables lie beside it")
+	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the page with the tables lies beside it")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.Func("beside", "comma-separated other builds of Holdfast, measured in the same blocks", func(list string) error {
 		o.beside = append(o.beside, strings.Split(list, ",")...)
 		return nil
 	})
-	flag.StringVar(&o.fs, "fs", "", "ext4 or xfs: keep the data on a new file system on a loop device, and leave the manual's pages alone")
+	flag.BoolVar(&o.warmFixed, "warm-fixed", false, "warm Kafka for all of -warm, and publish its figures even if it has not levelled off")
+	flag.BoolVar(&o.loopback, "loopback", false, "listen on 127.0.0.1, where Holdfast does not encrypt, and leave the manual alone")
+	flag.StringVar(&o.fs, "fs", defaultFS, "ext4 or xfs on a loop device, or tmpdir for TMPDIR itself; only ext4 reaches the manual")
 	flag.IntVar(&o.fsGiB, "fs-gib", 24, "size of that file system in GiB")
 	flag.StringVar(&o.kbench, "kbench", "", "a ready build of the load generator; it is compiled when empty")
-	flag.IntVar(&o.tries, "tries", 3, "runs of one measurement while others use more than a quarter of a core")
+	flag.IntVar(&o.tries, "tries", 1, "runs of one measurement while others, such as a loop device, use more than a quarter of a core")
 	flag.Parse()
 	if flag.Arg(0) == touchWord {
 		if err := touchMemory(flag.Arg(1)); err != nil {
@@ -100,30 +106,39 @@ func main() {
 		o.rows = strings.Split(*rowList, ",")
 	}
 	o.given = givenFlags(o)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	var err error
-	for _, text := range strings.Split(*brokers, ",") {
-		n, bad := strconv.Atoi(text)
-		if bad != nil || n != 1 && n != 3 {
-			err = fmt.Errorf("-brokers %s: want 1, 3 or 1,3", *brokers)
-		}
-		if err == nil {
-			err = bench(ctx, o, n)
-		}
-	}
-	stop()
-	rig.RemoveBuilds()
-	if err != nil {
+	if err := benchAll(o, *brokers); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+}
+
+// benchAll measures with each of the comma-separated numbers of brokers.
+func benchAll(o options, brokers string) error {
+	if !o.loopback {
+		if err := isolate(); err != nil {
+			return err
+		}
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	defer rig.RemoveBuilds()
+	for text := range strings.SplitSeq(brokers, ",") {
+		n, err := strconv.Atoi(text)
+		if err != nil || n != 1 && n != 3 {
+			return fmt.Errorf("-brokers %s: want 1, 3 or 1,3", brokers)
+		}
+		if err := bench(ctx, o, n); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // givenFlags returns the flags that were set and affect the figures.
 func givenFlags(o options) (given []string) {
 	flag.Visit(func(f *flag.Flag) {
 		if !slices.Contains([]string{"brokers", "rows", "out", "print", "kbench", "beside"}, f.Name) {
-			given = append(given, "-"+f.Name, f.Value.String())
+			given = append(given, "-"+f.Name+"="+f.Value.String())
 		}
 	})
 	for _, binary := range o.beside { // its directory means nothing to a reader
@@ -135,7 +150,7 @@ func givenFlags(o options) (given []string) {
 // bench measures on the machine's own disk, and then on cloud volumes.
 func bench(ctx context.Context, o options, brokers int) error {
 	rows, err := chosen(o.rows, brokers)
-	if o.fs != "" {
+	if o.fs != defaultFS {
 		if o.rows != nil && len(onDisk(rows, true)) > 0 {
 			return errors.New("-fs does not apply to the rows on cloud volumes, which have their own ext4: measure them in another run")
 		}
@@ -159,7 +174,7 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) (err err
 	for i := range rows {
 		rows[i].title = sizes.Replace(rows[i].title)
 	}
-	dir, remove, err := workDir(o)
+	dir, remove, err := workDir(o, rows[0].cloud)
 	if err != nil {
 		return err
 	}
@@ -170,7 +185,7 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) (err err
 	}
 	defer f.stop()
 	if rows[0].cloud {
-		if f.volumes, err = mountVolumes(brokers); err != nil && o.rows == nil {
+		if f.volumes, err = mountVolumes(brokers, volumeMiB(o)); err != nil && o.rows == nil {
 			fmt.Println("NOT SHOWN cloud volumes:", err)
 			return nil
 		} else if err != nil {
@@ -181,15 +196,9 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) (err err
 		return err
 	}
 	r := newReport(o, f, f.runnable(rows))
-	if err := r.all(ctx, f); err != nil {
-		fmt.Println(r.full()) // what there is; it is not written
-		return err
-	}
+	err = r.all(ctx, f)
 	fmt.Println(r.full())
-	if o.print {
-		return nil
-	}
-	return r.write()
+	return err
 }
 
 // frontPage is the manual's page.
@@ -197,27 +206,25 @@ const frontPage = "docs/reference/performance.md"
 
 // write stores the full report, and brings the pages up to date.
 func (r *report) write() error {
-	name, ending := fmt.Sprint("brokers-", r.f.brokers), threeBrokers
-	if r.f.volumes != nil {
-		name, ending = name+onCloud, onCloud
-	} else if r.f.brokers == 1 {
-		ending = oneBroker
+	if r.o.print {
+		return nil
 	}
-	if r.o.fs != "" {
-		name += "-" + r.o.fs
+	name := fmt.Sprintf("brokers-%d-%s", r.f.brokers, r.o.fs)
+	if r.f.volumes != nil {
+		name = fmt.Sprintf("brokers-%d-cloud", r.f.brokers)
 	}
 	full := filepath.Join(rig.Root(), "bin", "bench", name+".md")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(r.full()), 0o644)); err != nil {
 		return err
 	}
-	if r.o.fs != "" { // A page shows the figures of one file system.
+	if r.o.fs != defaultFS || r.o.loopback {
 		return nil
 	}
 	front := r.o.out
 	if !filepath.IsAbs(front) {
 		front = filepath.Join(rig.Root(), front)
 	}
-	page := pageOf(front, ending)
+	page := tablesOf(front)
 	for name, picture := range r.plots() {
 		path := filepath.Join(filepath.Dir(page), "plots", name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(picture), 0o644)); err != nil {
@@ -242,7 +249,7 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if !slices.ContainsFunc(r.rows, loaded) {
 		return nil
 	}
-	if err := f.start(ctx); err != nil {
+	if err := f.start(ctx, r.rows); err != nil {
 		return err
 	}
 	if err := f.warm(ctx, r.o.warm, r.rows); err != nil {
@@ -256,32 +263,44 @@ func (r *report) all(ctx context.Context, f *field) error {
 	return r.run(ctx, f, loaded)
 }
 
-// run measures the rows that are wanted on every system in every block.
-func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) error {
+var errInterrupted = errors.New("interrupted")
+
+// run measures the rows that are wanted on every system in every block. It saves the results after each measurement,
+// and continues after one has failed.
+func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) (failures error) {
 	for block := range r.o.blocks {
 		for _, row := range r.rows {
 			if !wanted(row) || row.once && block < r.o.blocks-1 {
 				continue
 			}
 			for _, s := range f.order(block) {
-				if ctx.Err() != nil {
-					return errors.New("interrupted")
-				}
 				if !row.measures(s) {
 					continue
 				}
-				began, topic := time.Now(), fmt.Sprintf("b%d-%s-%s", block, row.name, s.name)
-				if err := f.syncData(); err != nil {
-					return err
+				began := time.Now()
+				m, err := f.round(ctx, row, s, fmt.Sprintf("b%d-%s-%s", block, row.name, s.name))
+				if ctx.Err() != nil {
+					return errors.Join(failures, errInterrupted)
 				}
-				m, err := f.disks.during(func() (measurement, error) { return row.measure(ctx, f, s, topic) })
 				if err != nil {
-					return fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
+					err = fmt.Errorf("block %d, %s on %s: %w", block, row.name, s.name, err)
+					fmt.Println("FAILED", err)
+					failures = errors.Join(failures, err)
+					continue
 				}
 				fmt.Printf("block %d %-11s %-9s %3.0f s %s\n", block, row.name, s.name, time.Since(began).Seconds(), m)
 				r.add(block, row, s, m)
+				failures = errors.Join(failures, r.write())
 			}
 		}
 	}
-	return nil
+	return failures
+}
+
+// round measures a row once, while only the system s runs.
+func (f *field) round(ctx context.Context, row row, s *system, topic string) (measurement, error) {
+	if err := errors.Join(f.switchTo(ctx, s), f.syncData()); err != nil {
+		return measurement{}, err
+	}
+	return f.disks.during(func() (measurement, error) { return row.measure(ctx, f, s, topic) })
 }

@@ -20,15 +20,8 @@ import (
 // broker's speed.
 var reportOnly = []string{"rounds", "wraps"}
 
-// The file name suffixes of the manual pages that hold the result tables.
-const (
-	oneBroker    = "-one-broker"
-	threeBrokers = "-tables"
-	onCloud      = "-cloud"
-)
-
-// pageOf returns the path of a page with result tables, given the path of the summary page and a suffix.
-func pageOf(front, ending string) string { return strings.TrimSuffix(front, ".md") + ending + ".md" }
+// tablesOf returns the path of the page with the result tables, given the path of the summary page.
+func tablesOf(front string) string { return strings.TrimSuffix(front, ".md") + "-tables.md" }
 
 // sectionMarkers returns the two HTML comments that enclose the generated section of a results page.
 func sectionMarkers(brokers int) (start, end string) {
@@ -41,6 +34,8 @@ type entry struct {
 	title string
 	lines []line
 	run   string // run describes the run that gave the results: command, commit, time and machine.
+
+	conditions string
 }
 
 // line is one metric of a benchmark, shown as one table line.
@@ -68,7 +63,11 @@ func readSection(text string) section {
 	}
 	var head []string
 	var last *entry
+	var conditions string
 	for text := range strings.SplitSeq(text, "\n") {
+		if rest, ok := strings.CutPrefix(text, conditionsPrefix); ok {
+			conditions = rest
+		}
 		if m := runLine.FindStringSubmatch(text); m != nil {
 			for name := range strings.SplitSeq(m[1], ", ") {
 				of(name).run = m[2]
@@ -82,7 +81,7 @@ func readSection(text string) section {
 			head = cells
 		} else if m := titleCell.FindStringSubmatch(cells[0]); m != nil {
 			last = of(m[2])
-			last.title = m[1]
+			last.title, last.conditions = m[1], conditions
 		}
 		if cells[0] == "load" || last == nil {
 			continue
@@ -101,51 +100,55 @@ func readSection(text string) section {
 // absent is the table cell for a metric that a system has no value for.
 const absent = "-"
 
-// text formats the section as Markdown, with the benchmarks in the order of table(). Results of benchmarks that
-// table() does not list are dropped.
+// text formats the section as Markdown, with encrypted replication first. Results of benchmarks that table() does
+// not list are dropped.
 func (s section) text(brokers int) string {
 	lines := []string{"", ""}
-	for _, h := range []heading{defaultClients, otherLoads, cloudVolumes} {
-		lines = append(lines, s.tables(brokers, h)...)
-	}
-	var runs grouping
-	for _, row := range table() {
-		if e := s[row.name]; e != nil {
-			runs.add(e.run, row.name)
+	for _, isEncrypted := range []bool{true, false} {
+		var runs grouping
+		for _, row := range table() {
+			if e := s[row.name]; e != nil && e.isEncrypted() == isEncrypted {
+				runs.add(e.run, row.name)
+			}
+		}
+		switch {
+		case len(runs.keys) == 0 || brokers == 1:
+		case isEncrypted:
+			lines = append(lines, "### Encrypted replication", "")
+		default:
+			lines = append(lines, "### Unencrypted replication on loopback", "")
+		}
+		for _, run := range runs.keys {
+			var conditions grouping
+			for _, name := range runs.of[run] {
+				conditions.add(s[name].conditions, name)
+			}
+			for _, text := range conditions.keys {
+				lines = slices.Concat(lines, []string{conditionsPrefix + text, ""}, s.tables(brokers, conditions.of[text]))
+			}
+			lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run), "")
 		}
 	}
-	lines = append(lines, "### Commands that reproduce the figures", "",
-		"Each line below names the benchmarks of one run, and then gives the command that repeats the run. "+
-			"The comment after each command gives the Git commit, the time and the machine of the measurement.", "")
-	for _, run := range runs.keys {
-		lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run))
-	}
-	return strings.Join(lines, "\n") + "\n\n"
+	return strings.Join(lines, "\n") + "\n"
 }
 
-// tables returns the Markdown tables under the heading h. Benchmarks with results for the same systems share a
-// table, so that no column is empty.
-func (s section) tables(brokers int, h heading) (lines []string) {
+// tables returns the Markdown tables of the named benchmarks. Those with results for the same systems share a table,
+// so that no column is empty.
+func (s section) tables(brokers int, names []string) (lines []string) {
 	var tables grouping
-	for _, row := range table() {
-		e := s[row.name]
-		if e == nil || row.heading() != h {
-			continue
-		}
+	for _, name := range names {
+		e := s[name]
 		var systems []string
-		for _, c := range columns(brokers, h) {
+		for _, c := range everybody(brokers) {
 			if slices.ContainsFunc(e.lines, func(l line) bool { return l.cells[c.title] != "" }) {
 				systems = append(systems, c.title)
 			}
 		}
-		title := fmt.Sprintf("%s (`%s`)", e.title, row.name)
+		title := fmt.Sprintf("%s (`%s`)", e.title, name)
 		for _, l := range e.lines {
 			tables.add(tableHead(systems), l.text(title, systems))
 			title = ""
 		}
-	}
-	if len(tables.keys) > 0 {
-		lines = []string{"### " + string(h), ""}
 	}
 	for _, head := range tables.keys {
 		lines = slices.Concat(lines, []string{head}, tables.of[head], []string{""})
@@ -181,32 +184,13 @@ func (g *grouping) add(key, text string) {
 	g.of[key] = append(g.of[key], text)
 }
 
-// heading is the title of a group of result tables.
-type heading string
-
-const (
-	defaultClients heading = "Clients with their default settings"
-	otherLoads     heading = "Large batches, single records and other loads"
-	cloudVolumes   heading = "Records of 1 KiB, replication factor 3"
-)
-
-func (r row) heading() heading {
-	switch {
-	case r.cloud:
-		return cloudVolumes
-	case r.leads:
-		return defaultClients
-	}
-	return otherLoads
-}
-
-// columns returns the systems that may appear as columns in the tables under the heading h.
-func columns(brokers int, h heading) []*system {
+// columns returns the systems whose results in a benchmark may appear in the manual.
+func columns(brokers int, r row) []*system {
 	return slices.DeleteFunc(everybody(brokers), func(s *system) bool {
-		switch h {
-		case cloudVolumes:
+		switch {
+		case r.cloud:
 			return s.name == "cached" || s.maker == limitBroker
-		case defaultClients:
+		case r.leads:
 			return s.maker == limitBroker && s.mode != "journal"
 		}
 		return s.maker == limitBroker && s.mode != "fsync"
@@ -222,13 +206,13 @@ func (r *report) isReliable(row row, s *system) bool {
 	if rounds > 0 && (row.idle || row.console) {
 		rounds = r.o.blocks
 	}
-	warm := row.starts || r.f.levelled && !row.alone() && row.coordinated == nil
+	warm := row.starts || (r.f.levelled || r.o.warmFixed) && !row.alone() && row.coordinated == nil
 	return rounds > 1 && (s.maker != apacheKafka || warm)
 }
 
 // entry returns this run's results for a benchmark, or nil if none of them is reliable.
 func (r *report) entry(row row) *entry {
-	e := &entry{title: row.title, run: fmt.Sprintf("%s  # %s.", r.command(), r.where()) + r.f.warmed}
+	e := &entry{title: row.title, run: fmt.Sprintf("%s  # %s.", r.command(), r.where()), conditions: r.conditions(row)}
 	for _, n := range r.f.notShown {
 		e.run += " NOT SHOWN " + strings.Join(strings.Fields(n), " ")
 	}
@@ -238,9 +222,9 @@ func (r *report) entry(row row) *entry {
 			unit, scale = "ms", 1000
 		}
 		l := line{label: strings.TrimSuffix(fig.title+", "+unit, ", "), cells: map[string]string{}}
-		for _, s := range columns(r.f.brokers, row.heading()) {
+		for _, s := range columns(r.f.brokers, row) {
 			if values := r.values(row, fig, s.name); len(values) > 0 && r.isReliable(row, s) {
-				l.cells[s.title] = plain(median(values) / scale)
+				l.cells[s.title] = withRange(values, scale)
 			}
 		}
 		if len(l.cells) > 0 && !slices.Contains(reportOnly, fig.key) {
@@ -251,6 +235,15 @@ func (r *report) entry(row row) *entry {
 		return nil
 	}
 	return e
+}
+
+// withRange formats the median of the values, followed by their range. All are divided by `scale`.
+func withRange(values []float64, scale float64) string {
+	middle, low, high := plain(median(values)/scale), plain(slices.Min(values)/scale), plain(slices.Max(values)/scale)
+	if low == high {
+		return middle
+	}
+	return fmt.Sprintf("%s (%s–%s)", middle, low, high)
 }
 
 // plain formats a number with thousands separators. Numbers from 100 to 9,999 are rounded to integers, and all

@@ -14,8 +14,7 @@ import (
 type plot struct {
 	file, title, unit string
 	// key names a metric. For each system, the chart shows the round with the median value of that metric.
-	key           string
-	before, after string // before and after label the two phases of the chart, which are split at measurement.turn.
+	key string
 }
 
 // curve is the line of one system in a chart.
@@ -79,8 +78,7 @@ func (p *plot) draw(curves []curve, turn int, footnote string) string {
 	at := x(float64(min(turn, seconds)))
 	fmt.Fprintf(&b, "<rect x='%.0f' y='%d' width='%.0f' height='%d' fill='#f2f2f2'/>\n",
 		at, plotTop-20, plotRight-at, plotBottom-plotTop+20)
-	text(plotLeft+6, plotTop-6, "", p.before)
-	text(at+6, plotTop-6, "", p.after)
+	text(at+6, plotTop-6, "", "measured")
 	text(plotLeft-8, plotTop-16, "text-anchor='end'", p.unit)
 	for v := 0.0; v < top+step/2; v += step {
 		fmt.Fprintf(&b, "<path d='M%d %.0fH%d' stroke='#dddddd'/>\n", plotLeft, y(v), plotRight)

@@ -17,17 +17,22 @@ import (
 
 // report collects measurements and renders the tables.
 type report struct {
-	o     options
-	f     *field
-	rows  []row
-	began time.Time
+	o      options
+	f      *field
+	rows   []row
+	began  time.Time
+	commit string // of the checkout when the run began
 	// got is by row, system and block.
 	got   map[string]map[string]map[int]measurement
 	noisy int
 }
 
 func newReport(o options, f *field, rows []row) *report {
-	return &report{o: o, f: f, rows: rows, began: time.Now(), got: map[string]map[string]map[int]measurement{}}
+	commit := "unknown commit"
+	if out, err := exec.Command("git", "-C", rig.Root(), "rev-parse", "--short=12", "HEAD").Output(); err == nil {
+		commit = "commit " + strings.TrimSpace(string(out))
+	}
+	return &report{o: o, commit: commit, f: f, rows: rows, began: time.Now(), got: map[string]map[string]map[int]measurement{}}
 }
 
 func (r *report) add(block int, row row, s *system, m measurement) {
@@ -54,13 +59,9 @@ func (r *report) command() string {
 
 // where is the commit, the time and the machine.
 func (r *report) where() string {
-	commit := "unknown commit"
-	if out, err := exec.Command("git", "-C", rig.Root(), "rev-parse", "--short=12", "HEAD").Output(); err == nil {
-		commit = "commit " + strings.TrimSpace(string(out))
-	}
 	var u unix.Utsname
 	_ = unix.Uname(&u)
-	return fmt.Sprintf("%s, %s UTC, %d processors, Linux %s, %s", commit, r.began.UTC().Format("2006-01-02 15:04"),
+	return fmt.Sprintf("%s, %s UTC, %d processors, Linux %s, %s", r.commit, r.began.UTC().Format("2006-01-02 15:04"),
 		runtime.NumCPU(), unix.ByteSliceToString(u.Release[:]), runtime.Version())
 }
 

@@ -29,8 +29,8 @@ type row struct {
 	systems    []string // none: every one
 	client     *client  // runs instead of kbench
 	figures    []figure
-	leads      bool // it is in the first table of the page
-	cloud      bool // each broker has a simulated cloud volume; such rows have a page of their own
+	leads      bool // the page compares it with the limit broker that has a journal
+	cloud      bool // each broker has a simulated cloud volume
 	young      bool // compares the first seconds of a new cluster with later ones
 	tls        bool // clients use it
 	starts     bool // measures a start, not a load
@@ -170,8 +170,6 @@ func table() []row {
 			}},
 		{name: "prod1k", title: "sustained write throughput with records of 1 KiB", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"},
-			plot: &plot{file: "throughput.svg", title: "Three brokers, records of 1 KiB: acknowledged in each second", unit: "MB/s",
-				key: "MB/s", before: "warm-up", after: "measured"},
 			figures: []figure{
 				{"records/s", "msgs/s", "", floors{
 					1: {least("kafkaf", 2.5), least("kafka", 2), least("l1f", 0.8)},
@@ -485,7 +483,7 @@ func (r row) attempt(ctx context.Context, f *field, s *system, topic string) (me
 		return m, fmt.Errorf("the load had errors: %s", line)
 	}
 	for _, fig := range r.figures {
-		if _, ok := m.values[fig.key]; !ok {
+		if _, ok := m.values[fig.key]; !ok && fig.key != compilerKey {
 			return m, fmt.Errorf("kbench printed no %s: %s", fig.key, line)
 		}
 	}

@@ -22,24 +22,28 @@ import (
 // system is one subject of measurement: somebody's brokers, and how its topics
 // are set.
 type system struct {
-	name    string
-	title   string
-	maker   maker             // whose brokers it uses
-	binary  string            // of another build of Holdfast
-	mode    string            // of a limit broker
-	configs map[string]string // of its topics
-	retains bool              // they have retention by size
-	rows    []string          // the only rows that it runs in; none: all
+	name     string
+	title    string
+	maker    maker             // whose brokers it uses
+	binary   string            // of another build of Holdfast
+	mode     string            // of a limit broker
+	configs  map[string]string // of its topics
+	retains  bool              // they have retention by size
+	rows     []string          // the only rows that it runs in; none: all
+	encrypts bool              // its brokers encrypt replication
 	*cluster
 }
 
 // program identifies the brokers that systems share.
 type program struct {
-	maker  maker
-	binary string
+	maker    maker
+	binary   string
+	encrypts bool
 }
 
-// maker is whose brokers they are. Systems of one maker and binary share their processes,
+func (s *system) program() program { return program{s.maker, s.binary, s.encrypts} }
+
+// maker is whose brokers they are. Systems of one program share their processes,
 // but for the limit brokers, which start anew for each measurement.
 type maker int
 
@@ -58,6 +62,8 @@ type cluster struct {
 	pids  string // likewise
 	admin string // the first one's; not of the limit brokers
 	procs []*rig.Process
+
+	dataDirs []string // not of the limit brokers
 }
 
 // add takes up a broker that was started.
@@ -101,9 +107,9 @@ type field struct {
 func everybody(brokers int) []*system {
 	flushed := map[string]string{"flush.messages": "1"}
 	all := []*system{
-		{name: "holdfast", title: ourTitle},
+		{name: "holdfast", title: ourTitle, encrypts: true},
 		{name: "kafka", title: kafkaTitle, maker: apacheKafka},
-		{name: "kafkaf", title: "Kafka with fsync", maker: apacheKafka, configs: flushed},
+		{name: "kafkaf", title: kafkaFsyncTitle, maker: apacheKafka, configs: flushed},
 	}
 	limit := func(name, title, mode string, rows ...string) *system {
 		name = fmt.Sprintf("l%d%s", brokers, name)
@@ -112,8 +118,11 @@ func everybody(brokers int) []*system {
 	if brokers == 1 {
 		return append(all, limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal"))
 	}
-	cached := &system{name: "cached", title: "Holdfast without fsync", configs: map[string]string{"durability": "page-cache"}}
-	return append(slices.Insert(all, 1, cached),
+	cached := &system{name: "cached", title: "Holdfast without fsync", encrypts: true,
+		configs: map[string]string{"durability": "page-cache"}}
+	trusted := &system{name: "trusted", title: trustedTitle, rows: []string{"cloud1m", "cloud16k100"}}
+	return append(slices.Insert(all, 1, trusted, cached),
+		&system{name: "kafkatls", title: kafkaTLSTitle, maker: apacheKafka, encrypts: true, rows: []string{"cloud1m"}},
 		limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal", "prod16k1", "prod16k6", "sync32"))
 }
 
@@ -147,7 +156,7 @@ func newField(dir string, o options, brokers int) (*field, error) {
 func otherBuilds(binaries []string) (systems []*system) {
 	for i, binary := range binaries {
 		systems = append(systems, &system{name: fmt.Sprint("beside", i+1), title: "Holdfast, " + filepath.Base(binary),
-			maker: otherBuild, binary: binary})
+			maker: otherBuild, binary: binary, encrypts: true})
 	}
 	return systems
 }
@@ -181,23 +190,29 @@ func (f *field) buildKbench() error {
 }
 
 // start starts the brokers that live through all blocks.
-func (f *field) start(ctx context.Context) error {
+func (f *field) start(ctx context.Context, rows []row) error {
 	f.tls = true // The benchmarks that start their own brokers have run by now, without TLS.
 	for _, s := range f.systems {
-		if s.maker == limitBroker {
+		if s.maker == limitBroker || !slices.ContainsFunc(rows, func(r row) bool { return r.measures(s) }) {
 			continue
 		}
-		p := program{s.maker, s.binary}
-		if f.running[p] == nil {
-			c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000",
-				fmt.Sprintf("transaction.state.log.replication.factor=%d", f.brokers),
-				fmt.Sprintf("transaction.state.log.min.isr=%d", f.brokers/2+1))
-			if err != nil {
-				return fmt.Errorf("start %s: %w", s.name, err)
-			}
-			f.running[p] = c
+		if s.cluster = f.running[s.program()]; s.cluster != nil {
+			continue
 		}
-		s.cluster = f.running[p]
+		f.freezeExcept(nil)
+		c, err := f.launch(s, filepath.Join(f.dir, s.name), sustainedCheck, "max.connections=20000",
+			fmt.Sprintf("transaction.state.log.replication.factor=%d", f.brokers),
+			fmt.Sprintf("transaction.state.log.min.isr=%d", f.brokers/2+1))
+		if err == nil {
+			f.running[s.program()], s.cluster = c, c
+			err = f.switchTo(ctx, s)
+		}
+		if err == nil {
+			err = f.verifyEncryption(ctx, s)
+		}
+		if err != nil {
+			return fmt.Errorf("start %s: %w", s.name, err)
+		}
 	}
 	return nil
 }
@@ -205,8 +220,9 @@ func (f *field) start(ctx context.Context) error {
 // launch starts the system's brokers on empty directories, with settings that both makers know, and
 // waits for them.
 func (f *field) launch(s *system, dir string, settings ...string) (*cluster, error) {
+	settings = slices.Concat(settings, s.replicationSettings())
 	if s.maker == apacheKafka {
-		return f.launchKafka(dir, settings)
+		return f.launchKafka(dir, append(settings, kafkaTimeouts...))
 	}
 	// Deleted topics are purged at once, or those of earlier measurements would fill the disk.
 	return f.launchBuild(cmp.Or(s.binary, f.holdfast), dir, append(settings, "topic.delete.retention.ms=0"))
@@ -229,8 +245,12 @@ func (f *field) end(c *cluster) {
 }
 
 func (f *field) launchBuild(binary, dir string, settings []string) (*cluster, error) {
+	secret, err := writeSecret(dir)
+	if err != nil {
+		return nil, err
+	}
 	return f.launchPlaces(dir, rig.Holdfast{}, func(p rig.Place) (rig.Command, error) {
-		p.Set = append(p.Set, settings...)
+		p.Set = slices.Concat(p.Set, settings, []string{secret})
 		return p.Server(binary), nil
 	})
 }
@@ -243,25 +263,31 @@ func (f *field) launchKafka(dir string, settings []string) (*cluster, error) {
 
 // launchPlaces starts as many brokers as the field has and waits until they serve.
 func (f *field) launchPlaces(dir string, target rig.Target, server func(rig.Place) (rig.Command, error)) (*cluster, error) {
-	places, err := rig.Cluster(dir, f.brokers)
+	places, err := rig.ClusterOn(dir, slices.Repeat([]string{f.o.host()}, f.brokers))
 	if err != nil {
 		return nil, err
 	}
 	if f.brokers == 1 {
 		places[0].ID, places[0].Members = 0, nil
 	}
+	if target == (rig.Holdfast{}) { // The console is measured without a login, which needs loopback.
+		for i := range places {
+			places[i].Admin = strings.Replace(places[i].Admin, isolatedHost, loopbackHost, 1)
+		}
+	}
 	c := &cluster{dir: dir, admin: places[0].Admin}
 	for i, p := range places {
 		if f.volumes != nil {
 			p.DataDir = filepath.Join(f.volumes[i].Path(), filepath.Base(dir))
 		}
+		c.dataDirs = append(c.dataDirs, p.DataDir)
 		if f.tls {
 			port, err := rig.FindPort()
 			if err != nil {
 				f.end(c)
 				return nil, err
 			}
-			p.SSL = fmt.Sprintf("127.0.0.1:%d", port)
+			p.SSL = fmt.Sprintf("%s:%d", f.o.host(), port)
 			p.Set = rig.Secure(fatal{}, p.SSL)
 			c.tls = strings.TrimPrefix(c.tls+","+p.SSL, ",")
 		}
@@ -278,7 +304,7 @@ func (f *field) launchPlaces(dir string, target rig.Target, server func(rig.Plac
 		c.add(p.Addr, proc)
 	}
 	for i, p := range places {
-		if err := rig.WaitReady(target, p, c.procs[i], 2*time.Minute); err != nil {
+		if err := rig.WaitReady(target, p, c.procs[i], 5*time.Minute); err != nil {
 			f.end(c)
 			return nil, err
 		}
@@ -337,7 +363,11 @@ func (f *field) order(block int) []*system {
 // load runs kbench against the system on a topic of its own, each of args after
 // the other, and returns the last one's line.
 func (f *field) load(ctx context.Context, s *system, topic string, partitions int, loads ...[]string) (line string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(f.o.sustain, f.o.lead+f.o.last)+3*time.Minute)
+	limit := max(f.o.sustain, f.o.lead+f.o.last) + 3*time.Minute
+	if f.volumes != nil {
+		limit = longestLoad(f.o) + readyMax
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if s.maker != limitBroker { // which have one topic, and that is theirs
 		t := rig.Topic{Name: topic, Partitions: int32(partitions), Replicas: int16(f.brokers), Configs: s.configs}
@@ -348,6 +378,11 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 		defer remove()
 	}
 	last := loads[len(loads)-1][0]
+	if s.maker != limitBroker && (last == "prod" || last == "sync") { // The other loads would read these records.
+		if err := s.awaitReplicas(ctx, topic, partitions); err != nil {
+			return "", err
+		}
+	}
 	bulk := last == "prod" || last == "cons" // the others need little memory
 	if bulk {
 		defer func() { f.freed = time.Now() }()
@@ -367,12 +402,19 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.volumes.release()) }()
+	compiled, began := s.compilerSeconds(), time.Now()
 	for _, args := range loads {
 		if line, err = f.kbenchOn(ctx, s, topic, partitions, args); err != nil {
 			return "", err
 		}
 	}
-	return line, nil
+	if s.maker == limitBroker {
+		return line, nil
+	}
+	if s.maker == apacheKafka {
+		line += fmt.Sprintf(" %s=%.2f", compilerKey, max(0, s.compilerSeconds()-compiled)/time.Since(began).Seconds())
+	}
+	return line, s.checkInSync(ctx) // A smaller ISR would have made the load cheaper.
 }
 
 // kbenchOn runs one load on a topic that is there, and returns its line; also when ctx has ended it early.
@@ -389,7 +431,7 @@ func (f *field) kbenchOn(ctx context.Context, s *system, topic string, partition
 	return string(out), err
 }
 
-// makeTopic returns when the topic has leaders. The caller removes it, so that the disk does not fill.
+// makeTopic returns when the topic has leaders and full ISRs. The caller removes it, so that the disk does not fill.
 func (s *system) makeTopic(ctx context.Context, t rig.Topic) (remove func(), err error) {
 	cl, err := kgo.NewClient(rig.Options(s.addr)...)
 	if err != nil {
@@ -399,6 +441,9 @@ func (s *system) makeTopic(ctx context.Context, t rig.Topic) (remove func(), err
 	if err = rig.CreateTopic(ctx, adm, t); err == nil {
 		err = awaitLeaders(ctx, adm, t.Name)
 	}
+	if err == nil {
+		err = await(ctx, s.checkInSync)
+	}
 	if err != nil {
 		cl.Close()
 		return nil, err
@@ -407,7 +452,11 @@ func (s *system) makeTopic(ctx context.Context, t rig.Topic) (remove func(), err
 		defer cl.Close()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 		defer cancel()
-		if _, err := adm.DeleteTopics(ctx, t.Name); err != nil {
+		_, err := adm.DeleteTopics(ctx, t.Name)
+		if err == nil {
+			err = s.awaitPurge(ctx, t.Name)
+		}
+		if err != nil {
 			fmt.Fprintf(os.Stderr, "delete %s on %s: %v\n", t.Name, s.name, err)
 		}
 	}, nil

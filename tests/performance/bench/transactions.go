@@ -142,6 +142,9 @@ func (f *field) warmCoordinators(ctx context.Context, d time.Duration) error {
 	if i < 0 || d == 0 {
 		return nil
 	}
+	if err := f.switchTo(ctx, f.systems[i]); err != nil {
+		return err
+	}
 	fmt.Printf("warming the coordinators of Apache Kafka for %v\n", d)
 	_, err := transactions{producers: 32, offsets: true}.measure(ctx, f.systems[i], "warm-transactions", d)
 	return err

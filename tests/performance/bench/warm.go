@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // warmUp is a workload that makes Apache Kafka's JVM compile the code paths that some benchmarks use.
@@ -14,6 +17,8 @@ type warmUp struct {
 	client *client
 	args   string // args are the arguments for kbench. They are used if `client` is nil.
 	tls    bool
+	// partitions replaces warmPartitions if it is not 0.
+	partitions int
 }
 
 // warmPartitions is the partition count of each warm-up topic.
@@ -29,7 +34,7 @@ func (r row) warmUps() []warmUp {
 	case r.alone() || r.args == nil:
 		return nil
 	case r.args[0] == "prod":
-		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls}}
+		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls, partitions: r.partitions}}
 	case r.args[0] == "sync":
 		return []warmUp{{args: "sync -clients 32 -size 1024"}}
 	case slices.Contains(r.args, "-groups"):
@@ -56,7 +61,7 @@ func warmUpsOf(rows []row, peers []*system) (all []warmUp) {
 // warmStep is how long each workload runs in one warm-up pass. The coordinator warm-up has no passes, and runs for
 // at most warmCoordinatorsMax.
 const (
-	warmStep            = 5 * time.Second
+	warmStep            = 10 * time.Second
 	warmCoordinatorsMax = 4 * time.Minute
 )
 
@@ -68,39 +73,91 @@ func hasLevelled(speeds []float64) bool {
 }
 
 // warm runs the benchmarks' workloads on Apache Kafka in repeated passes, until Kafka stops getting faster. No new
-// pass starts after `limit`.
+// workload starts after `limit`.
 func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error {
 	peers := slices.DeleteFunc(slices.Clone(f.systems), func(s *system) bool { return s.maker != apacheKafka })
-	loads := warmUpsOf(rows, peers)
-	if len(loads) == 0 {
+	if len(warmUpsOf(rows, peers)) == 0 {
 		return nil
 	}
 	var speeds []float64
 	began := time.Now()
-	for !hasLevelled(speeds) && time.Since(began) < limit {
-		mean := 1.0 // This is the geometric mean of the speeds.
-		for i, load := range loads {
-			for _, s := range peers {
-				speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, len(speeds), i))
-				if err != nil {
-					return fmt.Errorf("warm %s: %w", s.name, err)
-				}
-				mean *= math.Pow(speed, 1/float64(len(loads)*len(peers)))
-			}
+	for pass := 0; (f.o.warmFixed || !hasLevelled(speeds)) && time.Since(began) < limit; pass++ {
+		speed, err := f.warmPass(ctx, peers, rows, pass, began.Add(limit))
+		if err != nil {
+			return err
 		}
-		speeds = append(speeds, mean)
-		fmt.Printf("warming Apache Kafka with %d kinds of load: speed %.4g after %.0f s\n", len(loads), mean, time.Since(began).Seconds())
+		if speed > 0 {
+			speeds = append(speeds, speed)
+		}
 	}
-	f.warmed = fmt.Sprintf(" Kafka had levelled off after %.0f s.", time.Since(began).Seconds())
+	f.warmed = fmt.Sprintf(" Kafka had levelled off after a warm-up of %.0f s.", time.Since(began).Seconds())
 	if f.levelled = hasLevelled(speeds); !f.levelled {
 		f.warmed = strings.Replace(f.warmed, "had", "had not", 1)
 	}
 	return nil
 }
 
+// warmPass runs each workload once, and returns the geometric mean of their speeds, or 0 if the pass is incomplete.
+// A system that shares its JVMs with an earlier one runs a single workload in the first pass, so that the compiler
+// sees its code paths.
+func (f *field) warmPass(ctx context.Context, peers []*system, rows []row, pass int, end time.Time) (float64, error) {
+	var logs []float64
+	var failure error
+	for k, s := range peers {
+		isShared := slices.ContainsFunc(peers[:k], func(earlier *system) bool { return earlier.cluster == s.cluster })
+		for i, load := range warmUpsOf(rows, []*system{s}) {
+			if isShared && (pass > 0 || i > 0) {
+				break
+			}
+			if time.Now().After(end) {
+				return 0, nil
+			}
+			speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, pass, i))
+			if ctx.Err() != nil {
+				return 0, errInterrupted
+			}
+			if err != nil {
+				fmt.Printf("FAILED warming %s: %v\n", s.name, err)
+				failure = fmt.Errorf("warm %s: %w", s.name, err)
+				continue
+			}
+			fmt.Printf("warming %s, pass %d, load %d: speed %.6g\n", s.name, pass, i, speed)
+			if !isShared {
+				logs = append(logs, math.Log(speed))
+			}
+		}
+	}
+	if len(logs) == 0 {
+		return 0, failure
+	}
+	if failure != nil { // The other workloads still warm Kafka up.
+		return 0, nil
+	}
+	return math.Exp(mean(logs)), nil
+}
+
+// compilerKey names the cores that Kafka's JIT compilers used during a load. It shows how warm Kafka was.
+const compilerKey = "jitCPU"
+
+// compilerSeconds returns the CPU time of the brokers' JIT compiler threads, except for threads that have ended.
+func (c *cluster) compilerSeconds() (seconds float64) {
+	for _, p := range c.procs {
+		threads, _ := procfs.AllThreads(p.PID()) // The load reports a broker that has ended.
+		for _, thread := range threads {
+			if stat, err := thread.Stat(); err == nil && strings.Contains(stat.Comm, " CompilerThre") {
+				seconds += stat.CPUTime()
+			}
+		}
+	}
+	return seconds
+}
+
 // run runs the warm-up workload once, and returns its throughput. For a fixed-rate workload, it returns the inverse
 // of the median latency instead.
 func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (speed float64, err error) {
+	if err := f.switchTo(ctx, s); err != nil {
+		return 0, err
+	}
 	if w.client != nil {
 		m, err := w.client.measure(ctx, f, s, topic, warmPartitions)
 		return m.values["msgs/s"], err
@@ -110,7 +167,7 @@ func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (spe
 		args = s.overTLS(args)
 	}
 	f.freed = time.Time{} // Skip the usual pause before a load, because idle time warms nothing up.
-	line, err := f.load(ctx, s.withRetention(), topic, warmPartitions, args)
+	line, err := f.load(ctx, s.withRetention(), topic, cmp.Or(w.partitions, warmPartitions), args)
 	values := parse(line).values
 	if p50 := values["produce.p50"]; p50 > 0 {
 		return 1 / p50, err

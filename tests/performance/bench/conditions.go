@@ -1,0 +1,67 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The pages state the conditions of each result in a paragraph, from which later runs read them again.
+const (
+	conditionsPrefix = "Conditions: "
+	encryptedWords   = "Holdfast encrypts replication"
+	// headlineSeconds is the shortest round whose result may appear on the summary page and in the README.
+	headlineSeconds = 30
+)
+
+var roundSeconds = regexp.MustCompile(`rounds of (\d+) s`)
+
+// conditions describes the network, the disk and the rounds with which this run has measured a benchmark.
+func (r *report) conditions(row row) string {
+	parts := []string{encryptedWords, "one disk with ext4 on a loop device"}
+	if row.cloud {
+		parts[1] = "a simulated cloud volume for each broker"
+	}
+	if r.f.brokers == 1 {
+		parts = parts[1:]
+	}
+	return strings.Join(append(parts, r.rounds(row)), "; ") + "." + r.f.warmed
+}
+
+// rounds says how often and how long the published systems were measured. An interrupted run has unequal counts.
+func (r *report) rounds(row row) string {
+	least, most := r.o.blocks, 0
+	for _, blocks := range r.got[row.name] {
+		if n := len(blocks); n > 1 {
+			least, most = min(least, n), max(most, n)
+		}
+	}
+	text := fmt.Sprintf("%d rounds", least)
+	if most > least {
+		text = fmt.Sprintf("%d to %d rounds", least, most)
+	}
+	switch {
+	case row.lasting:
+		return fmt.Sprintf("%s of %d s", text, int(r.o.last.Seconds()))
+	case row.args != nil && !row.compacts && slices.Equal(row.timed(r.o)[len(row.args):], []string{"-dur", r.o.dur.String()}):
+		return fmt.Sprintf("%s of %g s", text, r.o.dur.Seconds())
+	}
+	return text
+}
+
+func (e *entry) isEncrypted() bool { return strings.Contains(e.conditions, encryptedWords) }
+
+// isHeadline reports whether the result was measured with encryption and long rounds. The entry may be nil.
+func (e *entry) isHeadline() bool {
+	if e == nil || !e.isEncrypted() {
+		return false
+	}
+	found := roundSeconds.FindStringSubmatch(e.conditions)
+	if found == nil {
+		return false
+	}
+	seconds, err := strconv.Atoi(found[1])
+	return err == nil && seconds >= headlineSeconds
+}
