@@ -106,6 +106,16 @@ func TestJudge_Probation(t *testing.T) {
 	c.pass(20, false, sick, fast, fast)
 }
 
+func TestJudge_ADistantBrokerReturnsUnlessItHoversAtTheLimit(t *testing.T) {
+	c := newFixture(t, meta.LevelDemotion)
+	c.pass(8, true, slowbroker.Report{Link: 75 * ms}, fast, fast)
+	for range 5 {
+		c.pass(100, true, slowbroker.Report{Link: 46 * ms, Disk: ms}, fast, fast)
+		c.pass(10, true, slowbroker.Report{Link: 52 * ms, Disk: ms}, fast, fast)
+	}
+	c.pass(60, false, slowbroker.Report{Link: 30 * ms, Disk: 5 * ms}, fast, fast)
+}
+
 func TestJudge_Obstacles(t *testing.T) {
 	c := newFixture(t, meta.LevelUndelete)
 	c.pass(20, false, sick, fast, fast)

@@ -41,7 +41,7 @@ type sample struct {
 	// over is empty if the latency was within the limit. Otherwise it is Due, or the reason not to demote the
 	// broker.
 	over    Reason
-	healthy bool // healthy is true if the latency was below half of the threshold for a slow broker.
+	healthy bool // healthy is true if the latency was low enough for a demotion to end.
 	cutOff  bool
 }
 
@@ -55,7 +55,10 @@ func sampleOf(own Report, others []Report, limit time.Duration) sample {
 	if slices.Sort(delays); len(delays) >= 2 {
 		g.delays.Others = delays[len(delays)/2]
 	}
-	g.healthy = delay < max(limit, slowFactor*g.delays.Others)/2
+	// A promotion gives the disk more work, so the broker must stay fast enough even if its disk takes twice as long.
+	// The round trip does not grow with the load. A margin of a tenth keeps a broker at the threshold from flapping.
+	threshold := max(limit, slowFactor*g.delays.Others)
+	g.healthy = delay+max(own.Disk, threshold/10) < threshold
 	switch {
 	case delay <= limit:
 	case own.Rate > busyRate, own.Rate > relativeBusyRate && own.Rate > 2*rate:
