@@ -91,7 +91,10 @@ func (c *Channel) Seal(dst, plain []byte) []byte {
 // Open opens the first chunk of what has come and tells how many bytes it took; none
 // while it is not whole. plain stands in its place in b. After ErrAltered nothing
 // opens any more.
-func (c *Channel) Open(b []byte) (plain []byte, used int, err error) {
+func (c *Channel) Open(b []byte) (plain []byte, used int, err error) { return c.OpenInto(nil, b) }
+
+// OpenInto is like Open, but decrypts into the start of dst if the chunk fits there, which saves a copy.
+func (c *Channel) OpenInto(dst, b []byte) (plain []byte, used int, err error) {
 	if c.in.broken {
 		return nil, 0, ErrAltered
 	}
@@ -106,8 +109,11 @@ func (c *Channel) Open(b []byte) (plain []byte, used int, err error) {
 	if used = ChunkHead + int(size); len(b) < used {
 		return nil, 0, nil
 	}
+	if int(size)-tagBytes > len(dst) {
+		dst = b[ChunkHead:]
+	}
 	nonce := c.in.next()
-	if plain, err = c.in.aead.Open(b[ChunkHead:ChunkHead], nonce[:], b[ChunkHead:used], nil); err != nil {
+	if plain, err = c.in.aead.Open(dst[:0], nonce[:], b[ChunkHead:used], nil); err != nil {
 		c.in.broken = true
 		return nil, 0, ErrAltered
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 
+	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/serving/api"
 )
 
@@ -17,8 +18,12 @@ type packer struct {
 
 // pack calls `write` with a packer for this connection, and then flushes the packer.
 func (c *conn) pack(write func(*packer) error) error {
-	buf := copyBuffers.Get().(*[]byte)
-	defer copyBuffers.Put(buf)
+	buffers := &copyBuffers
+	if _, sealed := c.stream.(*seal.Conn); sealed {
+		buffers = &sealedBuffers
+	}
+	buf := buffers.Get().(*[]byte)
+	defer buffers.Put(buf)
 	p := packer{to: c.stream, buf: *buf, sent: c.progress}
 	if err := write(&p); err != nil {
 		return err

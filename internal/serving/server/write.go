@@ -18,7 +18,11 @@ const copyChunk = 64 << 10
 // sendStep is how much is sent between two looks whether it may still be.
 const sendStep = 4 << 20
 
-var copyBuffers = sync.Pool{New: func() any { b := make([]byte, copyChunk); return &b }}
+var (
+	copyBuffers = sync.Pool{New: func() any { b := make([]byte, copyChunk); return &b }}
+	// sealedBuffers are for connections of brokers. Those are few, so they can have larger buffers than clients.
+	sealedBuffers = sync.Pool{New: func() any { b := make([]byte, seal.BatchBytes); return &b }}
+)
 
 // write sends one reply and reports whether the connection lives on.
 func (c *conn) write(r *api.Reply) bool {

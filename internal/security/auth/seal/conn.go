@@ -8,12 +8,15 @@
 //
 //  1. Nothing is written or read on the connection below from the first use on.
 //  2. Memory is two chunks for each connection at most, whatever is announced. It grows with what is said: most connections
-//     between brokers say little.
+//     between brokers say little. While a long message passes, a direction also borrows a buffer of BatchBytes.
 package seal
 
 import (
+	"errors"
 	"io"
 	"net"
+	"slices"
+	"sync"
 
 	"holdfast/internal/security/auth"
 )
@@ -29,6 +32,7 @@ type Conn struct {
 	in         []byte
 	start, end int
 	plain      []byte
+	own        []byte // is set while `in` is borrowed, and takes its place afterwards
 }
 
 // New seals everything that is said on nc from now on.
@@ -37,6 +41,17 @@ func New(nc net.Conn, channel *auth.Channel) *Conn {
 }
 
 const bufferFirst = 1 << 10
+
+const (
+	// batchChunks is how many chunks one system call moves. More would no longer fit into a processor's cache.
+	batchChunks = 4
+	// BatchBytes is the size of a write that costs the least for each byte.
+	BatchBytes = batchChunks * auth.ChunkMax
+)
+
+type batch [batchChunks * auth.SealedMax]byte
+
+var batches = sync.Pool{New: func() any { return new(batch) }}
 
 // grown is a buffer with the same bytes that has room for more, up to a whole chunk.
 func grown(b []byte) []byte {
@@ -74,7 +89,7 @@ func WriteAll(nc net.Conn, b net.Buffers) error {
 }
 
 // writeAll fills chunks with the bytes of list, one after the other. What fills one by
-// itself is not copied before.
+// itself, or is all there is, is not copied before.
 func (c *Conn) writeAll(list [][]byte) (written int64, err error) {
 	room := c.roomFor(list)
 	n := 0
@@ -88,12 +103,16 @@ func (c *Conn) writeAll(list [][]byte) (written int64, err error) {
 	}
 	for _, p := range list {
 		for len(p) > 0 {
-			if n == 0 && len(p) >= len(room) {
-				if err := send(p[:len(room)]); err != nil {
+			if size := min(len(p), BatchBytes); n == 0 && size >= auth.ChunkMax {
+				if err := c.writeBatch(p[:size]); err != nil {
 					return written, err
 				}
-				p = p[len(room):]
+				p, written = p[size:], written+int64(size)
 				continue
+			}
+			if n == 0 && len(list) == 1 {
+				err = send(p)
+				return written, err
 			}
 			took := copy(room[n:], p)
 			n, p = n+took, p[took:]
@@ -111,32 +130,65 @@ func (c *Conn) writeAll(list [][]byte) (written int64, err error) {
 	return written, err
 }
 
-// Read implements net.Conn.
-func (c *Conn) Read(p []byte) (int, error) {
-	for len(c.plain) == 0 && len(p) > 0 {
-		plain, used, err := c.channel.Open(c.in[c.start:c.end])
-		if err != nil {
-			return 0, err
-		}
+// writeBatch seals up to BatchBytes, and writes them with one system call.
+func (c *Conn) writeBatch(p []byte) error {
+	b := batches.Get().(*batch)
+	defer batches.Put(b)
+	out := b[:0]
+	for plain := range slices.Chunk(p, auth.ChunkMax) {
+		out = c.channel.Seal(out, plain)
+	}
+	_, err := c.Conn.Write(out)
+	return err
+}
+
+// Read implements net.Conn. It returns all chunks that have arrived, and decrypts those that fit directly into p.
+func (c *Conn) Read(p []byte) (n int, err error) {
+	n = copy(p, c.plain)
+	c.plain = c.plain[n:]
+	for n < len(p) {
+		plain, used, err := c.channel.OpenInto(p[n:], c.in[c.start:c.end])
 		c.start += used
-		if c.plain = plain; used > 0 {
-			break
-		}
-		if c.end == len(c.in) && len(c.in) < auth.SealedMax { // the last read has filled it
-			c.in = grown(c.in)
-		}
-		c.end = copy(c.in, c.in[c.start:c.end])
-		c.start = 0
-		n, err := c.Conn.Read(c.in[c.end:])
-		c.end += n
-		if err == io.EOF && c.end > 0 {
-			err = io.ErrUnexpectedEOF
-		}
-		if n == 0 && err != nil {
+		switch {
+		case len(plain) > len(p)-n:
+			c.plain = plain[copy(p[n:], plain):]
+			return len(p), nil
+		case used > 0:
+			n += len(plain)
+		case n > 0:
+			return n, nil // The next call meets an error again.
+		case err != nil:
 			return 0, err
+		default:
+			if err := c.fill(len(p)); err != nil {
+				return 0, err
+			}
 		}
 	}
-	n := copy(p, c.plain)
-	c.plain = c.plain[n:]
 	return n, nil
+}
+
+// fill reads from the connection below, for a caller that wants so many bytes. It borrows a larger buffer while
+// reads fill the one that it has.
+func (c *Conn) fill(wanted int) error {
+	rest, wasFull := c.in[c.start:c.end], c.end == len(c.in)
+	switch {
+	case wasFull && len(c.in) < auth.SealedMax:
+		c.in = grown(c.in)
+	case wasFull && c.own == nil && wanted > auth.ChunkMax:
+		c.own, c.in = c.in, batches.Get().(*batch)[:]
+	case c.own != nil && len(rest) == 0 && (!wasFull || wanted <= auth.ChunkMax):
+		batches.Put((*batch)(c.in))
+		c.own, c.in = nil, c.own
+	}
+	c.start, c.end = 0, copy(c.in, rest)
+	n, err := c.Conn.Read(c.in[c.end:])
+	c.end += n
+	switch {
+	case n > 0:
+		return nil
+	case errors.Is(err, io.EOF) && c.end > 0:
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }
