@@ -66,8 +66,11 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	doctor.AddReaders(ctx, a.Conn, &facts)
 	r := risk.Assess(facts)
 	r.ThreeDisks = risk.ChanceOfThree(facts)
+	if len(topics) == 0 {
+		r.Replacement = doctor.SlowestReplacement(ctx, a.Conn, facts)
+	}
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
-		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks}}
+		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks, "slowest_replacement": r.Replacement}}
 	for i := range r.Topics {
 		rows = append(rows, &r.Topics[i])
 	}

@@ -10,6 +10,9 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 )
 
 // These limit the length of the report, unless -O wide or --topic asks for all of it.
@@ -48,9 +51,27 @@ func text(report *risk.Report, whole bool) string {
 		}
 		writeFinding(&out, f, whole)
 	}
+	if x := report.Replacement; x != nil && x.Seconds > 0 {
+		writeFinding(&out, replacementAdvice(x), whole)
+	}
 	writeUnknown(&out, r, whole)
 	fmt.Fprintf(&out, "\nAssumed: %s.\n", strings.Join(r.Assumed, "; "))
 	return out.String()
+}
+
+// replacementAdvice says how long the replicas of a dead broker would be missing, and how to shorten that time.
+func replacementAdvice(x *risk.Replacement) risk.SharedFinding {
+	receivers := "the other brokers"
+	if x.NeedsNewBroker {
+		receivers = "a new broker"
+	}
+	return risk.SharedFinding{OfCluster: true, Finding: risk.Finding{
+		What: fmt.Sprintf("if broker %d is lost, copying its %s to %s takes %s at best", x.Broker, display.BytesText(x.Bytes),
+			receivers, ops.TimeText(x.Seconds)),
+		Why:      fmt.Sprintf("%s lets each broker copy %s", config.MoveRateKey, display.RateText(x.Rate)),
+		Advice:   "if that is too long to be a replica short, raise the rate as far as disks and network allow, for example:",
+		Commands: []string{fmt.Sprintf("holdfast cluster config set %s=%dMiB", config.MoveRateKey, max(1, x.Rate>>20)*2)},
+	}}
 }
 
 // headline returns the report's first line, such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".

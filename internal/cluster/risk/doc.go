@@ -25,6 +25,7 @@
 //	tally.go            only the numbers of an assessment, for metrics
 //	failure.go          the failures that lose a record of one partition, or stop its writes
 //	chance.go           the probability that three lost disks lose records
+//	replacement.go      how long replacing a dead broker would take
 //	failure_domains.go  hosts and racks whose failure alone loses records or stops writes
 //	replicas.go         findings about the number, placement and state of replicas
 //	absence.go          why a broker is down, out of sync or refuses clients, and how to bring it back

@@ -273,15 +273,7 @@ func (r *groupCollector) addSizes(ctx context.Context) {
 	if len(limited) == 0 {
 		return
 	}
-	sizes := map[kafka.TopicPartition]int64{}
-	// The error is ignored: one replica's size is enough, and a partition with none is reported below.
-	brokers, _ := kadm.NewClient(r.cl).DescribeAllLogDirs(ctx, limited)
-	brokers.Each(func(dir kadm.DescribedLogDir) {
-		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-			sizes[at] = max(sizes[at], p.Size)
-		})
-	})
+	sizes := partitionSizes(ctx, kadm.NewClient(r.cl), limited)
 	r.dropUnanswered("their sizes", func(at kafka.TopicPartition) bool {
 		_, told := sizes[at]
 		return told || r.topics[at.Topic].RetentionBytes < 0
