@@ -20,9 +20,10 @@ const (
 	// firstCommitted is the first Fetch version that supports read_committed. lastByName is the last Fetch version
 	// that uses topic names instead of topic ids.
 	firstCommitted, lastByName = 4, 12
-	// partitionBytes is the maximum number of bytes per partition in a fetch response.
-	partitionBytes = 4 << 20
-	noSession      = -1 // the session epoch of a fetch that uses no session
+	// partitionBytes is the maximum number of bytes per partition in a fetch response. The only busy partition of a
+	// session may have soleBytes, which still leaves room for the others.
+	partitionBytes, soleBytes = 4 << 20, 9 << 20
+	noSession                 = -1 // the session epoch of a fetch that uses no session
 )
 
 // reader implements mirrorsvc.Reader. Its client has a single seed broker and talks only to that broker.
@@ -38,7 +39,8 @@ type reader struct {
 // created a session.
 type session struct {
 	id, epoch int32
-	fetches   int // number of fetch requests built so far
+	busy      []*sessionPartition // the partitions that got over half of partitionBytes in the last response
+	fetches   int                 // number of fetch requests built so far
 	known     map[kafka.TopicPartition]*sessionPartition
 	names     map[kafka.TopicID]string
 }
@@ -137,6 +139,9 @@ func (s *session) request(f mirrorsvc.Fetch) *kmsg.FetchRequest {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.FetchOffset = int32(w.Partition), int64(w.From)
 		p.CurrentLeaderEpoch, p.PartitionMaxBytes = int32(w.Epoch), partitionBytes
+		if len(s.busy) == 1 && s.busy[0] == k {
+			p.PartitionMaxBytes = soleBytes
+		}
 		t := &q.Topics[topicIndex[w.Topic]]
 		t.Partitions = append(t.Partitions, p)
 	}
@@ -169,6 +174,7 @@ func (s *session) advance(answer *kmsg.FetchResponse) {
 
 func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) map[int]mirrorsource.Fetched {
 	all := map[int]mirrorsource.Fetched{}
+	s.busy = nil
 	for _, t := range answer.Topics {
 		if answer.Version > lastByName {
 			t.Topic = s.names[t.TopicID]
@@ -177,6 +183,9 @@ func (s *session) partitionResponses(answer *kmsg.FetchResponse, what string) ma
 			k := s.known[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]
 			if k == nil {
 				continue
+			}
+			if len(p.RecordBatches) > partitionBytes/2 {
+				s.busy = append(s.busy, k)
 			}
 			f := mirrorsource.Fetched{Start: kafka.Offset(p.LogStartOffset), Stable: kafka.Offset(p.LastStableOffset),
 				End:     kafka.Offset(p.HighWatermark),

@@ -229,8 +229,8 @@ func (c *copier) addToFetcher(from Records, key fetcherKey, r *replica) *mirrors
 // These constants limit the size of fetch responses. One response gets between replyMin and replyMax bytes, and all
 // fetchers of a link together stay near repliesMax. The fetchers hold twice that amount in memory.
 const (
-	repliesMax = 24 << 20
-	replyMax   = 8 << 20
+	repliesMax = 30 << 20
+	replyMax   = 10 << 20
 	replyMin   = 1 << 20
 )
 
