@@ -127,6 +127,7 @@ type Cluster struct {
 	NetworkTrusted    bool
 	ReplicaLagMax     time.Duration
 	ReplicaPush       bool
+	ReplicaFetch      ReplicaFetch
 	TierReadRate      int64         // bytes a second of evicted records from the store
 	LeaderThrottle    int64         // bytes a second to throttled replicas
 	FollowerThrottle  int64         // bytes a second of throttled replicas here
@@ -370,6 +371,7 @@ func (b *Broker) fill(v map[string]Value) {
 		NetworkTrusted:    v["broker.network.trusted"].Bool,
 		ReplicaLagMax:     millis(v["replica.lag.time.max.ms"].Int),
 		ReplicaPush:       v["replica.push.enable"].Bool,
+		ReplicaFetch:      replicaFetchOf(b.layers, v),
 		TierReadRate:      v["remote.log.manager.fetch.max.bytes.per.second"].Int,
 		LeaderThrottle:    v["leader.replication.throttled.rate"].Int,
 		FollowerThrottle:  v["follower.replication.throttled.rate"].Int,

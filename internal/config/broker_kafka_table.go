@@ -149,7 +149,6 @@ var changeableInKafka = map[string]bool{
 	"remote.log.reader.threads":                      true,
 	"share.coordinator.cached.buffer.max.bytes":      true,
 	"transaction.partition.verification.enable":      true,
-	"num.replica.fetchers":                           true,
 	"num.network.threads":                            true,
 	"num.io.threads":                                 true,
 	"background.threads":                             true,

@@ -209,6 +209,6 @@ var (
 	topicIndex  = newIndex(topicTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
 		brokerLaterTable, growthTable, continuousBalanceTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable,
-		shareBrokerTable, consoleOIDCTable,
+		shareBrokerTable, consoleOIDCTable, replicaFetchTable,
 		brokerIgnoredTable, brokerKafkaTable, floorTable)
 )

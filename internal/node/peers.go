@@ -17,10 +17,7 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-const (
-	dataPurpose    = peer.Data
-	controlPurpose = peer.Control
-)
+const controlPurpose = peer.Control
 
 // present are the parts that other brokers reach, once they are there.
 type present struct {

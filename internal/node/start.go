@@ -241,11 +241,13 @@ func (n *Node) isOneOfSeveral() bool {
 func (n *Node) build(background context.Context) {
 	id := n.dir.Identity()
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
-		TakesPushes: n.o.Config.ReplicaPush,
-		DiskFull:    n.dir.Full,
-		Fill:        func() groupretention.Fill { return n.broker.Fills.Own() },
-		Data:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, dataPurpose) },
-		Control:     func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
+		TakesPushes:    n.o.Config.ReplicaPush,
+		DiskFull:       n.dir.Full,
+		Fill:           func() groupretention.Fill { return n.broker.Fills.Own() },
+		Data:           func(b kafka.BrokerID, session int) fetcher.Client { return n.peers.ForSession(b, session) },
+		PartitionBytes: n.o.Config.ReplicaFetch.PartitionBytes,
+		Sessions:       func() int { return n.broker.Settings().ReplicaFetch.Sessions },
+		Control:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)
 	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },

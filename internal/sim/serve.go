@@ -129,16 +129,16 @@ func (f *serving) begin() kafka.ErrorCode {
 func (f *serving) look(expired bool) {
 	f.looks++
 	out, seen, found := f.read()
-	answered := f.wait.Enough(&found, int(f.q.MinBytes)) || f.session.Len() == 0 || expired
+	answered := f.wait.Enough(&found, int(f.q.MinBytes), f.n.w.moment()) || f.session.Len() == 0 || expired
 	if f.session.EndScan(seen, answered); answered {
 		f.reply(out.Append(nil, f.version))
 		return
 	}
 	turn := f.looks
-	again := func(expired func() bool) func() {
+	again := func(expired bool) func() {
 		return func() {
 			if f.looks == turn {
-				f.look(expired())
+				f.look(expired)
 			}
 		}
 	}
@@ -146,11 +146,11 @@ func (f *serving) look(expired bool) {
 	if !f.wait.RecordsOnly() {
 		news |= session.HighWatermarkMoved
 	}
-	if f.wake = again(func() bool { return false }); !f.mail.Await(news) {
+	if f.wake = again(false); !f.mail.Await(news) {
 		f.n.after(0, f.wake)
 		return
 	}
-	f.n.after(f.wait.Until().Sub(f.n.w.moment()), again(func() bool { return f.wait.Over(f.n.w.moment()) }))
+	f.n.after(f.wait.Until().Sub(f.n.w.moment()), again(true))
 }
 
 // read looks once at every partition of which there may be something to say.
@@ -187,7 +187,6 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 			Wanted: x.Told.CleanTarget, Pushed: x.Pushed}
 		found.Bytes += answer.Bytes
 		found.Failed = found.Failed || x.Code != kafka.ErrNone || answer.Special
-		found.HasUncommitted = found.HasUncommitted || x.Offsets.HighWatermark < x.Offsets.LogEnd
 		told := !f.wait.Found(&found, p, answer)
 		if seen = append(seen, session.ReadResult{Partition: p, Answer: answer, Included: told}); told {
 			out.Topics = append(out.Topics, wire.FetchResponseTopic{TopicID: w.Key.ID.TopicID,
@@ -207,7 +206,8 @@ func (f *serving) readOne(at *session.Partition, p *partition.Partition) partiti
 		return p.Read(q)
 	}
 	if f.q.TakesPushes && at.IsSettled() && f.refused[w.Key.ID] == kafka.ErrNone {
-		q.Pusher = f.n.pusherOf(f.from)
+		q.Push = partition.PushOffer{To: f.n.pusherOf(f.from), Compacted: f.q.TakesCompactedPushes,
+			ReapableOnAll: at.LastAnswer().Everywhere, CleanTarget: at.LastAnswer().Wanted}
 	}
 	x := p.Read(q)
 	h.pushed = x.Pushed

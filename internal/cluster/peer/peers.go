@@ -126,6 +126,7 @@ type linkKey struct {
 	broker  kafka.BrokerID
 	address string
 	purpose Purpose
+	session int // numbers the connections for Data
 	// relays: broker passes the requests on to relaysTo.
 	relays   bool
 	relaysTo kafka.BrokerID
@@ -174,6 +175,11 @@ func (p *Peers) Learned() map[kafka.BrokerID]string {
 
 // Client speaks with a broker for the purpose of fetching data.
 func (p *Peers) Client(broker kafka.BrokerID) *Client { return p.For(broker, Data) }
+
+// ForSession is like Client, with one connection for each fetch session. Sessions are numbered from 0.
+func (p *Peers) ForSession(broker kafka.BrokerID, session int) *Client {
+	return p.client(linkKey{broker: broker, purpose: Data, session: session})
+}
 
 // For speaks with a broker. Calling it costs no connection.
 func (p *Peers) For(broker kafka.BrokerID, purpose Purpose) *Client {

@@ -31,6 +31,7 @@ type Link struct {
 	Latency   time.Duration // each segment takes so long
 	Jitter    time.Duration // and up to so much more, by seed, in order within a connection
 	Bandwidth int64         // bytes per second of each connection; 0 is unlimited
+	Window    int           // bytes that each connection may have in flight, if more than 256 KiB
 	Cut       bool          // nothing arrives until the cut is healed; dials time out
 	Refuse    bool          // somebody on the way refuses dials; open connections stay
 	// MTU, when set, loses longer writes, as a path does whose MTU is smaller than its ends believe. What follows such a write

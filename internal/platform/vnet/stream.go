@@ -283,7 +283,7 @@ func (s *stream) put(p []byte) (int, waiting, error) {
 	case s.deaf:
 		return len(p), waiting{}, nil // the reset is on its way back
 	}
-	n := min(len(p), windowSize-s.buffered, maxSegment)
+	n := min(len(p), max(windowSize, s.link.Window)-s.buffered, maxSegment)
 	if n <= 0 {
 		return 0, waiting{changed: s.nextChange()}, nil
 	}

@@ -99,6 +99,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterResponse.Report": {100, 0},
 
 	"FetchRequest.TakesPushes":                            {100, 0},
+	"FetchRequest.TakesCompactedPushes":                   {103, 0},
 	"FetchRequest.DiskFull":                               {101, 0},
 	"FetchResponseTopicPartition.KeepReserve":             {102, 0},
 	"FetchResponseTopicPartition.Dates":                   {103, 0},

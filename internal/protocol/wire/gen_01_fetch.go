@@ -9,21 +9,22 @@ import (
 
 // FetchRequest is the request of key 1 (Fetch), versions 0 to 18.
 type FetchRequest struct {
-	ClusterID       *string                  // tag 0, nil is null
-	ReplicaState    FetchRequestReplicaState // tag 1
-	Topics          []FetchRequestTopic
-	ForgottenTopics []FetchRequestForgottenTopic // since version 7
-	Rack            string                       // since version 11
-	ReplicaID       int32                        // versions 0 to 14, default -1
-	MaxWaitMillis   int32
-	MinBytes        int32
-	MaxBytes        int32 // since version 3, default 2147483647
-	SessionID       int32 // since version 7
-	SessionEpoch    int32 // since version 7, default -1
-	IsolationLevel  int8  // since version 4
-	TakesPushes     bool  // tag 100
-	DiskFull        bool  // tag 101
-	DiskFill        int8  // tag 102
+	ClusterID            *string                  // tag 0, nil is null
+	ReplicaState         FetchRequestReplicaState // tag 1
+	Topics               []FetchRequestTopic
+	ForgottenTopics      []FetchRequestForgottenTopic // since version 7
+	Rack                 string                       // since version 11
+	ReplicaID            int32                        // versions 0 to 14, default -1
+	MaxWaitMillis        int32
+	MinBytes             int32
+	MaxBytes             int32 // since version 3, default 2147483647
+	SessionID            int32 // since version 7
+	SessionEpoch         int32 // since version 7, default -1
+	IsolationLevel       int8  // since version 4
+	TakesPushes          bool  // tag 100
+	DiskFull             bool  // tag 101
+	DiskFill             int8  // tag 102
+	TakesCompactedPushes bool  // tag 103
 }
 
 // NewFetchRequest returns the defaults.
@@ -119,6 +120,9 @@ func (v *FetchRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 102:
 			v.DiskFill = r.Int8()
 			r.CloseTag(rest)
+		case 103:
+			v.TakesCompactedPushes = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -180,6 +184,10 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 	if hasDiskFill {
 		n++
 	}
+	hasTakesCompactedPushes := v.TakesCompactedPushes
+	if hasTakesCompactedPushes {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasClusterID {
 		dst = append(dst, 0)
@@ -209,6 +217,12 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 102)
 		mark := len(dst)
 		dst = bin.AppendInt8(dst, v.DiskFill)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTakesCompactedPushes {
+		dst = append(dst, 103)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TakesCompactedPushes)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -110,6 +110,7 @@ func (l *leader) noteSession(list []answer) {
 		default:
 			a.n.failures = 0
 			l.mu.touch.gotResponse(a.n)
+			a.n.busy = a.read > partitionBytesFirst/2
 			l.mu.touched = append(l.mu.touched, a.n)
 		}
 	}

@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -72,7 +73,8 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
 	l.f.o.tellDisk(&s.request)
 	s.request.MaxBytes = int32(min(asideResponseBytes, l.f.budget.baseShare()))
-	s.request.Topics = appendTopics(topics, s.list, min(asidePartitionBytes, l.f.o.PartitionBytes))
+	each := min(asidePartitionBytes, cmp.Or(l.f.o.PartitionBytes, asidePartitionBytes))
+	s.request.Topics = appendTopics(topics, s.list, partitionLimits{usual: each, busy: each})
 	return 0, true
 }
 

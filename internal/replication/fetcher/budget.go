@@ -3,21 +3,21 @@ package fetcher
 import "sync"
 
 // budget limits the total bytes that this broker's replica fetches request at once, and thus the memory for the
-// responses. Half is divided evenly among the leaders, so that fetching from one leader never waits for a catch-up
-// with another. The other half is lent to the fetch sessions whose last response was large. A batch that exceeds
+// responses. Half is divided evenly among the fetch sessions, so that one session never waits for a catch-up
+// in another. The other half is lent to the sessions whose last response was large. A batch that exceeds
 // the requested size is still returned whole.
 type budget struct {
 	total int
 
 	mu        sync.Mutex
-	leaders   int
+	sessions  int
 	borrowers int
 	lent      int
 }
 
 const (
 	budgetDefault = 64 << 20
-	// fetchBytesMin is the size that a fetch may always request, however many leaders share the budget.
+	// fetchBytesMin is the size that a fetch may always request, however many sessions share the budget.
 	fetchBytesMin = 64 << 10
 )
 
@@ -27,20 +27,20 @@ type loan struct {
 	bytes  int
 }
 
-func (b *budget) setLeaderCount(n int) {
+func (b *budget) setSessionCount(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.leaders = n
+	b.sessions = n
 }
 
-// baseShare returns how many bytes each of a leader's two fetch connections may request without borrowing.
+// baseShare returns how many bytes a session, and the fetch beside it, may each request without borrowing.
 func (b *budget) baseShare() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.baseShareLocked()
 }
 
-func (b *budget) baseShareLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.leaders)) }
+func (b *budget) baseShareLocked() int { return max(fetchBytesMin, b.total/4/max(1, b.sessions)) }
 
 // renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
 // borrows again if its last response, of `received` bytes, was large.

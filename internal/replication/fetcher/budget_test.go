@@ -12,7 +12,7 @@ func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := budget{total: budgetDefault}
 		leaders := rapid.IntRange(1, 200).Draw(t, "leaders")
-		b.setLeaderCount(leaders)
+		b.setSessionCount(leaders)
 		loans, asked := make([]loan, leaders), make([]int, leaders)
 		for range 500 {
 			i := rapid.IntRange(0, leaders-1).Draw(t, "leader")
@@ -30,7 +30,7 @@ func TestBudget_BoundsAllLeadersTogether(t *testing.T) {
 
 func TestBudget_IdleLeadersHoldNoLoan(t *testing.T) {
 	b := budget{total: budgetDefault}
-	b.setLeaderCount(99)
+	b.setSessionCount(99)
 	loans := make([]loan, 99)
 	for _, answered := range []int{responseBytesDefault, 0} {
 		for i := range loans {

@@ -1,6 +1,6 @@
 // Package fetcher keeps the partitions that follow up to date: it fetches what
-// their leaders have and reports to the leaders what is durable here. There is one
-// fetch session for each leader broker, with all of its partitions (KIP-227).
+// their leaders have and reports to the leaders what is durable here. The partitions
+// of one leader broker are divided among one or more fetch sessions (KIP-227).
 //
 // What it is not: it does not decide whom to follow (broker says so, from the
 // metadata), it does not write (partition does), and it never asks twice for what
@@ -26,7 +26,7 @@
 //
 // # Lanes
 //
-// There are three for each leader that is followed: the session, what is fetched beside
+// There are three for each session: the session itself, what is fetched beside
 // it, and the progress. A Lane says what to ask next and takes the answer over; it sends
 // nothing and waits for nothing. Its Driver does: the real one with a goroutine for each
 // lane, and a few more while logs are cut, which Close ends and waits for; that of package
@@ -38,4 +38,5 @@
 //
 // session.go has the fetch that is always at work, and aside.go those beside it. copy.go gets a piece of a partition from any replica.
 // parallel_apply.go shares a large answer among goroutines. leader_contact.go tells partitions that their leader is not heard any more.
+// assignment.go gives each partition its session, and sizes.go says how much a fetch asks for.
 package fetcher

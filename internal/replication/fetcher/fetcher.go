@@ -38,11 +38,12 @@ type Options struct {
 	// Epoch is the incarnation that this broker is registered with, below 0 while it
 	// is not: nothing is fetched then. It never waits.
 	Epoch func() kafka.BrokerEpoch
-	// Data leads to a broker over a connection on which answers may be long in
+	// Data leads to a broker over the connection of one fetch session, on which answers may be long in
 	// coming; Control over one on which everything is answered at once.
-	Data, Control func(kafka.BrokerID) Client
-	Clock         clock.Clock
-	Log           *slog.Logger
+	Data    func(leader kafka.BrokerID, session int) Client
+	Control func(kafka.BrokerID) Client
+	Clock   clock.Clock
+	Log     *slog.Logger
 	// Flusher makes durable what was fetched; it is the data directory.
 	Flusher Flusher
 	// DiskFull, when set, reports whether the data directory is below its reserve. Every fetch tells its leader.
@@ -56,9 +57,11 @@ type Options struct {
 
 	// Wait is how long a leader may hold a fetch that has nothing to tell.
 	Wait time.Duration
-	// PartitionBytes and ResponseBytes bound what is asked of one partition, and of
-	// all, at once. Each of many leaders is asked for less. A larger batch comes whole.
-	PartitionBytes, ResponseBytes int
+	// PartitionBytes bounds what is asked of one partition at once; with 0, sizes.go chooses. A larger batch comes whole.
+	PartitionBytes int
+	// Sessions returns how many fetch sessions to open to each leader, or 0 to choose by the number of CPUs. Its result
+	// may change, and it never waits. It is not called before Follow. If it is nil, each leader gets one session.
+	Sessions func() int
 }
 
 // tellDisk puts into a fetch how full the disk is.
@@ -69,13 +72,8 @@ func (o *Options) tellDisk(q *wire.FetchRequest) {
 	}
 }
 
-// The defaults are those of Apache Kafka: replica.fetch.wait.max.ms,
-// replica.fetch.max.bytes, replica.fetch.response.max.bytes.
-const (
-	waitDefault           = 500 * time.Millisecond
-	partitionBytesDefault = 1 << 20
-	responseBytesDefault  = 10 << 20
-)
+// waitDefault is Apache Kafka's default of replica.fetch.wait.max.ms.
+const waitDefault = 500 * time.Millisecond
 
 // Fetcher keeps partitions up to date with their leaders. It is safe for
 // concurrent use.
@@ -92,7 +90,8 @@ type Fetcher struct {
 	mu struct {
 		sync.Mutex
 		closed    bool
-		leaders   map[kafka.BrokerID]*leader
+		sessions  map[sessionKey]*leader
+		perLeader int // sessions for each leader, at most
 		followers map[kafka.TopicIDPartition]*follower
 	}
 }
@@ -126,19 +125,10 @@ func (f *Fetcher) Follow(p *partition.Partition, from kafka.BrokerID) {
 	if old != nil {
 		f.dropLocked(old)
 	}
-	l := f.mu.leaders[from]
-	if l == nil {
-		l = newLeader(f, from)
-		// The lanes wake each other, but none before there is a follower.
-		for _, lane := range []*Lane{&l.session, &l.aside, &l.progress} {
-			lane.wake = f.driver.Drive(lane)
-		}
-		f.mu.leaders[from] = l
-		f.budget.setLeaderCount(len(f.mu.leaders))
+	if len(f.mu.followers) == 0 {
+		f.mu.perLeader = f.o.sessionsPerLeader()
 	}
-	n := &follower{p: p, id: p.ID(), leader: l, place: waiting}
-	f.mu.followers[n.id] = n
-	l.add(n)
+	f.addLocked(p, f.leastUsedLocked(from))
 }
 
 // Forget ends the fetching of p: it leads, or leaves this broker. An answer that is
@@ -148,16 +138,6 @@ func (f *Fetcher) Forget(p *partition.Partition) {
 	defer f.mu.Unlock()
 	if old := f.mu.followers[p.ID()]; old != nil && old.p == p {
 		f.dropLocked(old)
-	}
-}
-
-func (f *Fetcher) dropLocked(old *follower) {
-	delete(f.mu.followers, old.id)
-	if old.leader.remove(old) == 0 {
-		delete(f.mu.leaders, old.leader.id)
-		old.leader.cancel()
-		f.budget.setLeaderCount(len(f.mu.leaders))
-		old.leader.repay()
 	}
 }
 
@@ -171,7 +151,7 @@ func (f *Fetcher) Progressed(p *partition.Partition) {
 	}
 }
 
-// Following is how the fetching from one leader goes.
+// Following is how the fetching in one session goes.
 type Following struct {
 	Leader     kafka.BrokerID
 	Partitions int
@@ -181,16 +161,9 @@ type Following struct {
 	Err error
 }
 
-// Describe tells how the fetching goes, in the order of leaders.
-func (f *Fetcher) Describe() []Following {
-	f.mu.Lock()
-	leaders := make([]*leader, 0, len(f.mu.leaders))
-	for _, l := range f.mu.leaders {
-		leaders = append(leaders, l)
-	}
-	f.mu.Unlock()
-	out := make([]Following, 0, len(leaders))
-	for _, l := range leaders {
+// Describe tells how the fetching goes, for each session in the order of leaders.
+func (f *Fetcher) Describe() (out []Following) {
+	for _, l := range f.sessions() {
 		out = append(out, l.describe())
 	}
 	slices.SortFunc(out, func(a, b Following) int { return cmp.Compare(a.Leader, b.Leader) })

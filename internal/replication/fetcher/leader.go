@@ -37,6 +37,7 @@ type follower struct {
 	calm      bool
 	failures  int  // in a row
 	quick     int  // answers with records in a row, beside the session
+	busy      bool // the last answer of the session had many of its records; see partitionBytes
 	dirty     bool // in leader.dirty
 	cached    bool // in page-cache mode, and in leader.cached
 	confirmed confirmed
@@ -67,10 +68,11 @@ func backoff(failures int) time.Duration {
 	return min(backoffMost, backoffFirst<<min(max(failures-1, 0), 16))
 }
 
-// leader is one broker from which partitions are fetched.
+// leader is one fetch session with a broker, and the partitions that belong to it.
 type leader struct {
-	f      *Fetcher
-	id     kafka.BrokerID
+	f *Fetcher
+	sessionKey
+	size   int // the number of its followers; Fetcher.mu guards it
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -97,13 +99,13 @@ type leader struct {
 }
 
 // newLeader makes a leader whose lanes nobody drives yet.
-func newLeader(f *Fetcher, id kafka.BrokerID) *leader {
-	l := &leader{f: f, id: id}
+func newLeader(f *Fetcher, key sessionKey) *leader {
+	l := &leader{f: f, sessionKey: key}
 	l.ctx, l.cancel = context.WithCancel(f.ctx)
 	l.mu.followers = make(map[kafka.TopicIDPartition]*follower)
 	l.mu.touch = leaderContact{lastResponse: l.clock().Now(), outside: make(map[*follower]time.Time)}
 	lane := func(s steps) Lane { return Lane{l: l, steps: s, wake: func() {}} }
-	l.session, l.progress = lane(&session{l: l}), lane(&progress{l: l})
+	l.session, l.progress = lane(&session{l: l, window: windowMin}), lane(&progress{l: l})
 	l.aside = lane(&aside{l: l, asked: make(map[*follower]partition.FetchPosition)})
 	return l
 }
@@ -132,8 +134,7 @@ func (l *leader) add(n *follower) {
 	l.pokeLanes()
 }
 
-// remove returns how many followers are left.
-func (l *leader) remove(n *follower) int {
+func (l *leader) remove(n *follower) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.mu.followers, n.id)
@@ -142,7 +143,6 @@ func (l *leader) remove(n *follower) int {
 	n.place = gone
 	delete(l.mu.touch.outside, n)
 	n.setOutOfTouch(false)
-	return len(l.mu.followers)
 }
 
 // renew has a follower fetched at once, whatever it waited for: it has entered

@@ -1,8 +1,6 @@
 package fetcher
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"holdfast/internal/replication/partition"
@@ -60,10 +58,7 @@ func (l *leader) checkContactLocked(now time.Time) {
 }
 
 func (f *Fetcher) checkContact() {
-	f.mu.Lock()
-	leaders := slices.Collect(maps.Values(f.mu.leaders))
-	f.mu.Unlock()
-	for _, l := range leaders {
+	for _, l := range f.sessions() {
 		l.mu.Lock()
 		l.checkContactLocked(l.clock().Now())
 		l.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// One goroutine verifies and appends less than a gigabyte per second, and all of a leader's partitions arrive
+// One goroutine verifies and appends less than a gigabyte per second, and many partitions may arrive
 // through one fetch session. A large fetch response is therefore applied by several goroutines, with each partition
 // handled by one of them.
 const (

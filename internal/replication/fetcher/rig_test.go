@@ -104,7 +104,7 @@ func newRig(t *testing.T, n int) *rig {
 	r.leader, r.follower = r.newHost(leads), r.newHost(follows)
 	r.door = &door{r: r, sessions: map[int32]*fakeSession{}, refuse: map[kafka.PartitionIndex]kafka.ErrorCode{}}
 	r.fetcher = New(Options{Self: follows, Epoch: func() kafka.BrokerEpoch { return incarnation[follows] },
-		Data:    func(kafka.BrokerID) Client { return r.door },
+		Data:    func(kafka.BrokerID, int) Client { return r.door },
 		Control: func(kafka.BrokerID) Client { return r.door },
 		Clock:   r.follower.ground.Clock, Flusher: r.follower.dir, Log: slog.New(slog.DiscardHandler)})
 	for i := range n {

@@ -13,18 +13,12 @@ func New(o Options) *Fetcher {
 	if o.Wait <= 0 {
 		o.Wait = waitDefault
 	}
-	if o.PartitionBytes <= 0 {
-		o.PartitionBytes = partitionBytesDefault
-	}
-	if o.ResponseBytes <= 0 {
-		o.ResponseBytes = responseBytesDefault
-	}
 	f := &Fetcher{o: o, budget: budget{total: budgetDefault}, hands: 1}
 	if f.driver = o.Driver; f.driver == nil {
 		f.driver, f.hands = &goroutines{o: &f.o, group: &f.group}, workerCount()
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.mu.leaders = make(map[kafka.BrokerID]*leader)
+	f.mu.sessions = make(map[sessionKey]*leader)
 	f.mu.followers = make(map[kafka.TopicIDPartition]*follower)
 	if o.Driver == nil {
 		f.group.Go(f.runTouch)
@@ -36,6 +30,7 @@ func New(o Options) *Fetcher {
 func (f *Fetcher) runTouch() {
 	for clock.Wait(f.ctx, f.o.Clock, clock.ToNext(f.o.Clock, contactCheckInterval), nil) {
 		f.checkContact()
+		f.redistribute()
 	}
 }
 
@@ -69,7 +64,7 @@ func (d *goroutines) Begin(work func()) { d.group.Go(work) }
 func (d *goroutines) run(a *Lane, woken chan struct{}) {
 	var (
 		ctx           = a.l.ctx
-		data, control = d.o.Data(a.Leader()), d.o.Control(a.Leader())
+		data, control = d.o.Data(a.Leader(), a.l.number), d.o.Control(a.Leader())
 		u             buffer
 	)
 	for !a.Over() {

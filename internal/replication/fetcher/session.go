@@ -48,6 +48,7 @@ type session struct {
 	failures int       // in a row
 	began    time.Time // of the last request
 	read     int       // bytes of records in the last answer
+	window   int       // bytes that the next request may ask for; see nextWindow
 	poor     int       // answers in a row without a record, which came at once
 	quiet    int       // answers in a row that had nothing to tell
 	missed   int       // requests in a row that were made while some were fetched beside
@@ -75,8 +76,10 @@ func (s *session) take(err error) (rest time.Duration) {
 	if err == nil {
 		code = kafka.ErrorCode(s.response.ErrorCode)
 	}
+	took := s.l.clock().Since(s.began)
 	switch {
 	case s.settle(code, err):
+		s.window = min(nextWindow(s.window, s.read, took), s.l.f.o.responseBytes())
 		s.failures = 0
 		if s.barren() {
 			return barrenPause
@@ -86,6 +89,7 @@ func (s *session) take(err error) (rest time.Duration) {
 		return 0
 	}
 	s.failures++
+	s.window = windowMin
 	return backoff(s.failures)
 }
 
@@ -259,12 +263,13 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 	topics, forgotten := q.Topics[:0], q.ForgottenTopics[:0]
 	q.Default()
 	q.ReplicaState = wire.FetchRequestReplicaState{ID: int32(o.Self), Epoch: int64(broker)}
-	q.MinBytes, q.MaxBytes = 1, int32(s.l.f.budget.renew(&s.l.mu.loan, s.read, o.ResponseBytes))
-	q.SessionID, q.SessionEpoch, q.TakesPushes = s.id, s.epoch, o.TakesPushes
+	q.MinBytes, q.MaxBytes = 1, int32(s.l.f.budget.renew(&s.l.mu.loan, s.read, s.window))
+	q.SessionID, q.SessionEpoch = s.id, s.epoch
+	q.TakesPushes, q.TakesCompactedPushes = o.TakesPushes, o.TakesPushes
 	o.tellDisk(q)
 	slices.SortFunc(s.list, byID)
 	s.l.carryLocked(s.list)
-	q.Topics = appendTopics(topics, s.list, o.PartitionBytes)
+	q.Topics = appendTopics(topics, s.list, o.partitionBytes(s.list, int(q.MaxBytes)))
 	for _, id := range s.forgets {
 		q.ForgottenTopics = append(forgotten, wire.FetchRequestForgottenTopic{TopicID: id.TopicID, Partitions: []int32{int32(id.Partition)}})
 		forgotten = q.ForgottenTopics
@@ -281,9 +286,9 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 
 // appendTopics appends the partitions of a sorted list by topic. It uses what dst
 // has room for again.
-func appendTopics(dst []wire.FetchRequestTopic, list []wanted, bytesMax int) []wire.FetchRequestTopic {
+func appendTopics(dst []wire.FetchRequestTopic, list []wanted, limits partitionLimits) []wire.FetchRequestTopic {
 	for i := range list {
-		n, pos := list[i].n, &list[i].pos
+		n, pos, bytesMax := list[i].n, &list[i].pos, limits.of(list[i].n)
 		if len(dst) == 0 || i == 0 || dst[len(dst)-1].TopicID != n.id.TopicID {
 			if len(dst) < cap(dst) {
 				dst = dst[:len(dst)+1]

@@ -19,7 +19,7 @@ func TestSession_IsOpenedAnewForAnEpoch(t *testing.T) {
 		defer func() { _ = r.leader.dir.Close() }()
 		defer func() { _ = r.follower.dir.Close() }()
 		defer r.fetcher.Close()
-		l := newLeader(r.fetcher, leads)
+		l := newLeader(r.fetcher, sessionKey{id: leads})
 		p := r.follower.partitions[0]
 		n := &follower{p: p, id: p.ID(), leader: l, place: waiting}
 		step := func() int32 {

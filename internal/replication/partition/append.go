@@ -216,7 +216,7 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 		return refusal
 	}
 	p.countIn(int64(h.Count), span.Length)
-	Pushes{p}.appendedLocked(span, r.Records, h.Attributes.Control())
+	Pushes{p}.appendedLocked(span, r.Records)
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
 	result.Waiting = p.parkLocked(span.End, *r)
 	return result

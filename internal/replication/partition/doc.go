@@ -57,6 +57,7 @@
 //	leader_contact.go  a follower that is out of touch sends consumers back
 //	tail.go       records that a blind leader lacks
 //	pushes.go     small batches without a fetch: when a leader pushes, and what a follower takes
+//	pushes_begin.go  when a fetch turns into pushes
 //	trim.go       deleting the oldest records, so that no election brings them back
 //	compaction.go  compaction: what every replica has, and who begins anew
 //	tombstone_expiry.go  compaction: where tombstones have had their time

@@ -116,8 +116,7 @@ func (p *Partition) storeCopyLocked(batches []byte, headers []record.Header, now
 		return refusal
 	}
 	p.countIn(records, span.Length)
-	// Let followers fetch these batches, because no producer benefits from the lower latency of a push.
-	Pushes{p}.appendedLocked(span, batches, true)
+	// Followers fetch these batches, because no producer benefits from the lower latency of a push.
 	return AppendResult{}
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // A leader can push small batches to an in-sync follower instead of answering its fetch (decisions/0028). Pushing
-// starts at a fetch that matches the leader's log and finds no new records; that fetch then stays parked at its old
+// starts at a fetch that matches the leader's log (pushes_begin.go); that fetch then stays parked at its old
 // offset. Any unusual event stops the pushing. The parked fetch is then answered, and the follower resumes fetching
 // from its log end.
 
@@ -36,11 +36,24 @@ type Piece struct {
 	Records       []byte
 }
 
-// The leader starts pushing after pushAfter consecutive appends of at most PushedMax bytes, each within pushWithin
-// of the previous one. Only then is pushing worth the cost of starting and stopping it. Larger batches are cheaper
-// to send from the segment file.
+// PushOffer says how a follower that fetches could get pushes instead.
+type PushOffer struct {
+	To Pusher // To is nil if the follower takes no pushes.
+	// Compacted is true if the follower also takes pushes of compacted topics, which release 0.4.0 does not.
+	Compacted bool
+	// ReapableOnAll and CleanTarget are the values of compaction.PeerState in the follower's last fetch response.
+	ReapableOnAll, CleanTarget kafka.Offset
+}
+
+// PushedMax is the maximum size in bytes of the batches in one Piece. It equals what one journal write accepts from a
+// single log.
+const PushedMax = 256 << 10
+
+// The leader starts pushing after pushAfter consecutive appends of at most smallBatch bytes, each within pushWithin
+// of the previous one. Only then is pushing worth the cost of starting and stopping it. It goes on for every batch
+// that fits into a Piece, because stopping costs a round trip.
 const (
-	PushedMax  = 32 << 10
+	smallBatch = 32 << 10
 	pushAfter  = 3
 	pushWithin = 250 * time.Millisecond
 )
@@ -60,6 +73,7 @@ type pushTarget struct {
 	parkedAt kafka.Offset // parkedAt is the offset of the follower's parked fetch, or NoOffset once that fetch is answered.
 	next     kafka.Offset // next is the offset after the last pushed batch.
 	start    kafka.Offset // start is the follower's log start offset.
+	compact  bool         // compact is true if the topic was compacted when pushing started.
 }
 
 func (s *pushState) of(replica kafka.BrokerID) *pushTarget {
@@ -83,19 +97,15 @@ type Pushes struct{ p *Partition }
 func (p *Partition) Pushes() Pushes { return Pushes{p} }
 
 // isPushable reports whether the topic can be replicated by pushing. Topics in page-cache mode cannot, because the
-// leader counts their fetches as progress. Compacted topics cannot, because their followers need the compaction
-// state in fetch responses.
-func (x Pushes) isPushable() bool {
-	c := x.p.config.Load()
-	return !c.Compact && !x.p.pageCache(c)
-}
+// leader counts their fetches as progress.
+func (x Pushes) isPushable() bool { return !x.p.pageCache(x.p.config.Load()) }
 
 // appendedLocked pushes a batch that the leader has just appended. If a follower does not get the batch,
-// changedLocked stops pushing to that follower. Transaction markers are never pushed: markers in __consumer_offsets
-// must be fetched anyway, and markers in one fetch response share one flush.
-func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
+// changedLocked stops pushing to that follower.
+func (x Pushes) appendedLocked(span log.Span, batch []byte) {
 	p := x.p
-	small := span.Length <= PushedMax && !marker && len(p.mu.term.ISR) > 1 && x.isPushable()
+	fits := span.Length <= PushedMax && len(p.mu.term.ISR) > 1 && x.isPushable()
+	small := fits && span.Length <= smallBatch
 	if p.mu.pushes == nil {
 		if !small {
 			return
@@ -117,10 +127,10 @@ func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 		to := &s.list[i]
 		// Do not push to a follower that has missed a DeleteRecords. Its log would grow, and a recovery election
 		// would prefer it to replicas that applied the deletion.
-		follows := to.by != nil && to.next == span.Base && to.start >= p.log.Start()
+		follows := to.by != nil && to.next == span.Base && to.start >= p.log.Start() && to.compact == p.config.Load().Compact
 		// The first batch of a segment is not pushed, because only a fetch response tells the follower about a
 		// segment roll.
-		if small && follows && span.Position > 0 && to.by.Push(p, piece, span.End) {
+		if fits && follows && span.Position > 0 && to.by.Push(p, piece, span.End) {
 			to.next = span.End
 		}
 	}
@@ -169,7 +179,7 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) pushVerdict {
 		return serveFetch
 	}
 	parked := r.From == to.parkedAt
-	if to.by != nil && to.by == r.Pusher && parked {
+	if to.by != nil && to.by == r.Push.To && parked {
 		return isPushed
 	}
 	if to.by != nil { // The fetch comes from a new session, or the follower has lost records.
@@ -184,26 +194,6 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) pushVerdict {
 		return staleFetch
 	}
 	return serveFetch
-}
-
-// beginLocked tries to start pushing to a follower whose fetch matched the leader's log, and reports whether
-// pushing started.
-func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
-	p, s := x.p, x.p.mu.pushes
-	if r.Pusher == nil || s == nil || s.run < pushAfter || now.Sub(s.last) > pushWithin || s.of(r.Replica) != nil {
-		return false
-	}
-	lacks := r.From != p.log.End() || r.LogStart < p.log.Start()
-	counts := p.mu.lead.InSync(r.Replica) && slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
-	if lacks || !counts || p.mu.failed != nil || p.mu.lead.IsBackingOff(now) || !x.isPushable() ||
-		p.log.CompactionState().SupersedeEnd > 0 {
-		return false
-	}
-	if !r.Pusher.Begin(p, Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked()}) {
-		return false
-	}
-	s.list = append(s.list, pushTarget{replica: r.Replica, by: r.Pusher, parkedAt: r.From, next: r.From, start: r.LogStart})
-	return true
 }
 
 // End stops pushing to the follower, after a rejected or possibly lost push or report, or when the partition is

@@ -45,8 +45,8 @@ type ReadRequest struct {
 	Mends bool
 	// Archives: they are for a backup, which counts as no reader's traffic. It needs what Mends brings.
 	Archives bool
-	// Pusher is set for a follower that takes pushes, whose session has been answered in this epoch and subscribes.
-	Pusher Pusher
+	// Push is set for a follower that takes pushes, whose session has been answered in this epoch and subscribes.
+	Push PushOffer
 }
 
 // ReadResult is what there is to read. Range.Source, when set, is retained: the
@@ -260,7 +260,8 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	}
 	result := p.matchLocked(r, now, &a)
 	matched := result.Code == kafka.ErrNone && result.Diverging == nil
-	begun := matched && turn == serveFetch && Pushes{p}.beginLocked(r, now)
+	mayPush := matched && turn == serveFetch && Pushes{p}.mayBeginLocked(r, now)
+	begun := mayPush && Pushes{p}.beginLocked(r, nil, r.From)
 	throttle := p.sendThrottleLocked(r.Replica)
 	r.Again = r.Again || p.mu.sent.isRepeated(r)
 	result.KeepReserve = matched && diskReserve{p}.keepReserveLocked(r)
@@ -272,6 +273,9 @@ func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
 	result.Urgent = turn != serveFetch
 	if !matched || turn == staleFetch {
 		return result
+	}
+	if mayPush {
+		return Pushes{p}.beginWith(r, p.readForReplica(r, result), now)
 	}
 	if throttle == nil {
 		return p.readForReplica(r, result)
@@ -322,8 +326,6 @@ type Await struct {
 	// HighWatermark, which is what its last answer said.
 	Replica       kafka.BrokerID
 	HighWatermark kafka.Offset
-	// DataOnly: only the end of the log wakes the follower.
-	DataOnly bool
 	// FromFollower and Committed: as in ReadRequest.
 	FromFollower, Committed bool
 	// SendsBack: the fetch is answered when RedirectTarget names a leader, so it must not wait then.
@@ -336,7 +338,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	role, high := p.mu.role, p.highLocked()
-	nothingNew := wait.DataOnly || high <= wait.HighWatermark
+	nothingNew := high <= wait.HighWatermark
 	if wait.Committed && !p.planted.Plants(p.planted.AwaitsHighWatermark) {
 		high = p.lastStableLocked()
 	}
@@ -350,9 +352,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 		return true
 	case wait.Replica != kafka.NoBroker && p.log.End() <= wait.From && nothingNew:
 		p.mu.fetchers.Add(w)
-		if !wait.DataOnly {
-			p.mu.watchers.Add(w)
-		}
+		p.mu.watchers.Add(w)
 		return true
 	case wait.Replica != kafka.NoBroker && nothingNew:
 		// There is data that a throttle holds back: the next fetch asks again.

@@ -223,6 +223,7 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 		}
 	}
 	p.mu.Lock()
+	p.noteHorizonLocked(r.Told)
 	err := p.takeOverLocked(r, a)
 	p.mu.blind = p.mu.blind.AfterFetch(r.Blind, p.log.End() >= r.HighWatermark)
 	p.mu.Unlock()
@@ -282,7 +283,6 @@ func (p *Partition) takeOverLocked(r Replicated, a *after) error {
 		return p.mu.failed
 	}
 	before := p.highLocked()
-	p.noteHorizonLocked(r.Told)
 	err := p.appendReceivedLocked(r)
 	a.starved = errors.Is(err, log.ErrNoSpace)
 	p.mu.following.pacing.charge(p.mu.throttles.pace, r, p.log.End())

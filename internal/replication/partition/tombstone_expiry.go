@@ -58,7 +58,13 @@ func (p *Partition) followerExpiryLocked(x isr.ReplicaState) (expired kafka.Offs
 	if x.DurableEnd == kafka.NoOffset {
 		return 0, p.config.Load().Compact
 	}
-	report, ok := p.mu.reaping.followerExpiry[x.ID]
+	return p.reportedExpiryLocked(x.ID)
+}
+
+// reportedExpiryLocked returns the offset below which a follower has reported, in this leader epoch, that its
+// tombstones have expired.
+func (p *Partition) reportedExpiryLocked(replica kafka.BrokerID) (expired kafka.Offset, known bool) {
+	report, ok := p.mu.reaping.followerExpiry[replica]
 	return report.expiredBelow, ok && report.epoch == p.mu.epoch && report.expiredBelow >= 0
 }
 

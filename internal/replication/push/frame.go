@@ -22,9 +22,7 @@ const (
 	atHigh     = 32
 	atLength   = 40
 	reportSize = 40
-	// recordsMax is the maximum size in bytes of the batches in one pushed frame. It equals what one journal write
-	// accepts from a single log.
-	recordsMax = 256 << 10
+	recordsMax = partition.PushedMax
 )
 
 // piece is a frame from the leader: a partition.Piece and the partition to which it belongs.

@@ -30,6 +30,7 @@ type pair struct {
 	leader, follower replica
 	epoch            kafka.LeaderEpoch
 	sender           *Sender
+	offer            partition.PushOffer
 	receiver         *Receiver
 	asked            partition.FetchPosition // position of the parked fetch
 	heard            partition.Change        // changes reported to the fetch session
@@ -58,6 +59,7 @@ func newPair(t *testing.T) *pair {
 	x.leader.Subscribe(x)
 	x.sender = NewSender(follows, x)
 	x.sender.Opened()
+	x.offer = partition.PushOffer{To: x.sender, Compacted: true}
 	x.receiver = NewReceiver(Follower{Epoch: func() kafka.BrokerEpoch { return incarnation },
 		Find: func(kafka.TopicIDPartition) *partition.Partition { return x.follower.Partition }}, leads, func() {})
 	x.elect(leads, follows)
@@ -130,7 +132,7 @@ func (x *pair) writeAndFetch() bool {
 func (x *pair) write(size int) {
 	x.t.Helper()
 	b := record.NewBuilder(record.Options{})
-	b.Append(1000, nil, make([]byte, size))
+	b.Append(1000, []byte("k"), make([]byte, size))
 	batch, err := b.Build(nil)
 	x.must(err)
 	if got := x.leader.Append(partition.AppendRequest{Records: batch, Asked: -1, Wait: partition.WaitISR}); got.Code != kafka.ErrNone {
@@ -143,8 +145,12 @@ func (x *pair) write(size int) {
 // follower.
 func (x *pair) readParked() partition.ReadResult {
 	x.t.Helper()
+	offer := x.offer
+	if _, matched := x.follower.Progress(); !matched { // The session offers pushes only after its first response.
+		offer.To = nil
+	}
 	got := x.leader.Read(partition.ReadRequest{From: x.asked.From, CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch,
-		LogStart: x.asked.LogStart, MaxBytes: 4 << 20, Replica: follows, ReplicaEpoch: incarnation, Pusher: x.sender})
+		LogStart: x.asked.LogStart, MaxBytes: 4 << 20, Replica: follows, ReplicaEpoch: incarnation, Push: offer})
 	if got.Pushed {
 		return got
 	}
@@ -155,7 +161,8 @@ func (x *pair) readParked() partition.ReadResult {
 		x.must(err)
 	}
 	x.must(x.follower.Replicate(partition.Replicated{Epoch: x.asked.Epoch, From: x.asked.From, Records: records, Code: got.Code,
-		HighWatermark: got.Offsets.HighWatermark, LogStart: got.Offsets.LogStart}))
+		HighWatermark: got.Offsets.HighWatermark, LogStart: got.Offsets.LogStart, Told: got.Told}))
+	x.offer.ReapableOnAll, x.offer.CleanTarget = got.Told.ReapableOnAll, got.Told.CleanTarget
 	return got
 }
 

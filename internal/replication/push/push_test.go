@@ -31,6 +31,25 @@ func TestPush_CountsWhenItIsDurable(t *testing.T) {
 	}
 }
 
+func TestPush_BeginsWithWhatTheFollowerLacksAndGoesOnForLargerBatches(t *testing.T) {
+	x := newPair(t)
+	x.leader.Pushes().End(follows)
+	x.wantFetching()
+	for range 3 {
+		x.write(100)
+	}
+	if !x.readParked().Pushed || x.deliver() < 300 {
+		t.Fatal("the three batches were not pushed")
+	}
+	if x.write(partition.PushedMax / 2); x.deliver() < partition.PushedMax/2 {
+		t.Fatal("the larger batch was not pushed")
+	}
+	x.flush()
+	if x.report(); x.committed() != x.leader.Log().End() {
+		t.Errorf("%d of %d records are committed", x.committed(), x.leader.Log().End())
+	}
+}
+
 func TestPush_EndsInAFetch(t *testing.T) {
 	cases := map[string]func(x *pair){
 		"a large batch": func(x *pair) { x.write(partition.PushedMax) },
@@ -120,7 +139,7 @@ func TestPush_DoesNotBegin(t *testing.T) {
 			x.elect(leads)
 			return x.writeAndFetch()
 		},
-		"in a compacted topic": func(x *pair) bool {
+		"in a compacted topic whose follower has reported no expiry": func(x *pair) bool {
 			x.writeAndFetch()
 			compacted := x.settings
 			compacted.Compact = true

@@ -160,10 +160,6 @@ func (f *fetching) sessions() *sessions {
 // Finish implements Pending. It reads the partitions of which there may be something to
 // say. When that is too little and there is time left, it waits until one of them changes.
 func (f *fetching) Finish(expired bool) (*Reply, bool) {
-	if expired && !f.wait.Over(f.a.o.Clock.Now()) {
-		f.Abandon()
-		f.waiter, expired = nil, false
-	}
 	if f.waiter != nil && !f.waiter.Done() && !expired {
 		return nil, false
 	}
@@ -312,7 +308,7 @@ func (f *fetching) awaitEach(w *purgatory.Waiter) bool {
 // these marks.
 func (f *fetching) await(want session.Want, seen partition.Offsets) partition.Await {
 	wait := partition.Await{From: want.From, Replica: f.reader.replica, HighWatermark: seen.HighWatermark,
-		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower(), Committed: f.committed(),
+		FromFollower: f.fromFollower(), Committed: f.committed(),
 		SendsBack: !f.mends() && want.From >= f.visible(seen)}
 	if f.q.MinBytes > 1 || !f.reader.isReplica() {
 		// More than the first byte is asked for, or a batch without records was not enough: wake when there is more

@@ -36,7 +36,7 @@ type replyMarks struct{ topicCount, throttle int }
 
 // enough reports whether the reply can be sent without waiting.
 func (b *building) enough(f *fetching) bool {
-	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit())) || !f.hasPartitions()
+	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit()), f.a.o.Clock.Now()) || !f.hasPartitions()
 }
 
 // takesAny reports whether the next batch may be of any size. Batches without a record do not use that turn up, within a bound.
@@ -131,7 +131,9 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 			read.MaxBytes, read.MinOne = 0, false
 		}
 		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
-			read.Pusher = f.pusher
+			last := s.LastAnswer()
+			read.Push = partition.PushOffer{To: f.pusher, Compacted: f.q.TakesCompactedPushes, ReapableOnAll: last.Everywhere,
+				CleanTarget: last.Wanted}
 		}
 		if out.ReadResult = part.Read(read); out.Pushed {
 			hears.pushed.Store(true)
@@ -163,7 +165,6 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 // add encodes one partition unless the session's client knows all of it.
 func (b *building) add(f *fetching, w session.Want, s *session.Partition, res answered) {
 	n := int(res.Range.Length)
-	b.found.HasUncommitted = b.found.HasUncommitted || res.Offsets.HighWatermark < res.Offsets.LogEnd
 	if !res.Range.Hollow { // some clients do not get past it, and would ask again at once, for ever
 		b.found.Bytes += n
 	}

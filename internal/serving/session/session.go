@@ -142,6 +142,9 @@ func (p *Partition) Knows(a Answer) (all, butHighWatermark bool) {
 // IsSettled reports whether the client has had an answer without an error to where it is, or to an earlier position.
 func (p *Partition) IsSettled() bool { return p.told && p.last.Code == kafka.ErrNone }
 
+// LastAnswer returns what the client was told last.
+func (p *Partition) LastAnswer() Answer { return p.last }
+
 // AsksAgain reports whether the last answer had the records that are asked for. Who asks for
 // them again could perhaps not use them.
 func (p *Partition) AsksAgain() bool { return p.last.Bytes > 0 && p.given == p.Want.From }
