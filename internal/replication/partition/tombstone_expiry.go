@@ -40,7 +40,8 @@ func (p *Partition) noteFollowerExpiryLocked(replica kafka.BrokerID, expired kaf
 	if r.followerExpiry == nil {
 		r.followerExpiry = make(map[kafka.BrokerID]expiryReport)
 	}
-	if report := (expiryReport{p.mu.epoch, expired}); r.followerExpiry[replica] != report {
+	report := expiryReport{p.mu.epoch, expired}
+	if last, known := r.followerExpiry[replica]; !known || last != report { // The zero value is a valid report.
 		r.followerExpiry[replica] = report
 		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
