@@ -17,6 +17,7 @@ const (
 // more record.
 func withTombstone(t *testing.T, names string, minISR int) *cluster {
 	c := newCluster(t, names, minISR)
+	c.epoch = kafka.NoLeaderEpoch // A new topic begins with leader epoch 0.
 	c.elect(c.nodes[0], c.nodes...)
 	for _, v := range []string{"value", "tombstone", "other"} {
 		c.leader.produce(v)
