@@ -155,6 +155,21 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 
 // A group has committed the offset just before the final transaction marker. The aging marker must not be reported
 // as an unread record.
+func TestDoctor_EstimatesAReplacement(t *testing.T) {
+	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3}), t}
+	p.run("topic create orders").want(t, 0)
+	p.write("orders", 0, -1, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	p.run("cluster config set move.bytes.per.second=1024").want(t, 0)
+	hasEstimate := func() bool {
+		return strings.Contains(p.run("doctor").out, "KiB to a new broker takes a few seconds at best")
+	}
+	p.Await("the doctor has an estimate", hasEstimate)
+	const fix = "cluster config set move.bytes.per.second=2MiB"
+	p.run("doctor").want(t, 10, "ADVICE: the cluster", fix) // The status is that of brokers on one machine.
+	p.run(fix).want(t, 0)
+	p.Await("the copy takes less than a second", func() bool { return !hasEstimate() })
+}
+
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
 		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}}), t}
