@@ -137,6 +137,9 @@ func (l *leader) noteAside(list []answer) {
 			if a.n.quick++; a.read == 0 || a.n.quick%asideQuick == 0 {
 				a.n.quick, due = 0, now.Add(asideEvery)
 			}
+			if l.mu.hurries { // With a distant leader, the session would miss so short a pause again and again.
+				due = now.Add(l.f.o.Wait)
+			}
 			l.waitLocked(a.n, due, true)
 		}
 	}

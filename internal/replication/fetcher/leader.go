@@ -86,6 +86,7 @@ type leader struct {
 		cached    int         // how many are in page-cache mode
 		parked    bool        // the session's fetch is at the leader
 		beside    bool        // so is one beside the session
+		hurries   bool        // the session's fetch returns soon, to take over those that are fetched beside it
 		leaving   []*follower // registered, and not in the session any more
 		dirty     []*follower // have progress to report
 		again     []*follower // will have, though it is known: the leader was not ready

@@ -215,7 +215,7 @@ const (
 // others are fetched beside: a whole wait later they could be under way again, and so
 // for ever, since both lanes keep time.
 func (s *session) waitLocked() time.Duration {
-	if !s.l.mu.beside {
+	if s.l.mu.hurries = s.l.mu.beside; !s.l.mu.hurries {
 		s.missed = 0
 		if s.quiet >= idleAfter && len(s.list)+len(s.l.mu.waiting) == 0 {
 			return idleWaits * s.l.f.o.Wait
