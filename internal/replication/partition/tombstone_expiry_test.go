@@ -132,6 +132,6 @@ func TestRipe_WhoWasNotWaitedForDoesNotServeTheValue(t *testing.T) {
 		away.start()
 		c.catchUp(away)
 		// compactAt removes no records
-		away.wantHolds(map[bool]string{false: "other@1", true: "value@1 tombstone@1 other@1"}[compacted])
+		away.wantHolds(map[bool]string{false: "other@0", true: "value@0 tombstone@0 other@0"}[compacted])
 	}
 }

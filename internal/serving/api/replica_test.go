@@ -144,7 +144,7 @@ func TestFetch_CarriesProgress(t *testing.T) {
 }
 
 // TestFetch_TheHighWatermarkTravelsWithRecords: a parked follower is told of a moved
-// high watermark with the next records, alone after a few milliseconds, and at once
+// high watermark with the next records, or alone after a few milliseconds, also
 // when it has moved late.
 func TestFetch_TheHighWatermarkTravelsWithRecords(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -160,7 +160,8 @@ func TestFetch_TheHighWatermarkTravelsWithRecords(t *testing.T) {
 		}{
 			{name: "with records", more: true},
 			{name: "alone", within: 5 * time.Millisecond},
-			{name: "late", stall: 100 * time.Millisecond},
+			{name: "late", stall: 100 * time.Millisecond, within: 5 * time.Millisecond},
+			{name: "late, with records", stall: 100 * time.Millisecond, more: true},
 		} {
 			end := client.end("t")
 			client.send(produceTo(9, -1, "t", one("a")))
