@@ -17,7 +17,7 @@ func (x Pushes) mayBeginLocked(r ReadRequest, now time.Time) bool {
 	}
 	counts := p.mu.lead.InSync(r.Replica) && slices.Contains(p.mu.term.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch})
 	return counts && r.From >= p.highLocked() && r.LogStart >= p.log.Start() && p.mu.failed == nil &&
-		!p.mu.lead.IsBackingOff(now) && x.isPushable() && x.agreesOnCompactionLocked(r)
+		!p.mu.lead.IsBackingOff(now) && x.isPushable() && x.agreesOnCompactionLocked(r) && r.Push.To.Ready()
 }
 
 // agreesOnCompactionLocked reports whether the leader and the follower have nothing to tell each other about

@@ -156,6 +156,13 @@ func TestPush_DoesNotBegin(t *testing.T) {
 			}
 			return x.fetchAll()
 		},
+		"while the stream is behind": func(x *pair) bool {
+			for range 3 {
+				x.write(queuedMax / 5)
+			}
+			x.leader.Pushes().End(follows)
+			return x.writeAndFetch()
+		},
 		"before a stream is open": func(x *pair) bool {
 			x.sender.Lost()
 			x.sender.Retry()

@@ -81,14 +81,21 @@ func NewSender(follower kafka.BrokerID, d Driver) *Sender {
 	return &Sender{follower: follower, driver: d}
 }
 
-// Begin implements partition.Pusher.
-func (s *Sender) Begin(p *partition.Partition, at partition.Piece) bool {
+// Ready implements partition.Pusher. Half of the queue is left to the partitions that are already being pushed.
+func (s *Sender) Ready() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.state == closed {
 		s.mu.state = opening
 		s.driver.Open()
 	}
+	return s.mu.state == open && len(s.mu.queued) <= queuedMax/2
+}
+
+// Begin implements partition.Pusher.
+func (s *Sender) Begin(p *partition.Partition, at partition.Piece) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.mu.state != open {
 		return false
 	}

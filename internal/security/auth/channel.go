@@ -49,6 +49,7 @@ type lane struct {
 	key    [keyBytes]byte
 	chunks uint64 // under this key
 	broken bool
+	nonce  [12]byte // of the last chunk; a local one would be allocated for each
 }
 
 // key is that of what one side says on this connection.
@@ -68,15 +69,15 @@ func newLane(key [keyBytes]byte) lane {
 
 // next is the nonce of the next chunk. Both ends count, so that they change to the
 // next key at the same chunk without a word.
-func (l *lane) next() (nonce [12]byte) {
+func (l *lane) next() []byte {
 	if l.chunks == keyChunks {
 		key, err := hkdf.Expand(sha256.New, l.key[:], "next", keyBytes)
 		invariant.Check(err == nil, "next key of a channel: %v", err)
 		*l = newLane([keyBytes]byte(key))
 	}
-	binary.BigEndian.PutUint64(nonce[4:], l.chunks)
+	binary.BigEndian.PutUint64(l.nonce[4:], l.chunks)
 	l.chunks++
-	return nonce
+	return l.nonce[:]
 }
 
 // Seal appends plain, 1 to ChunkMax bytes, to dst as one chunk. plain may stand
@@ -85,7 +86,7 @@ func (c *Channel) Seal(dst, plain []byte) []byte {
 	invariant.Check(len(plain) > 0 && len(plain) <= ChunkMax, "a chunk of %d bytes", len(plain))
 	nonce := c.out.next()
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(plain)+tagBytes))
-	return c.out.aead.Seal(dst, nonce[:], plain, nil)
+	return c.out.aead.Seal(dst, nonce, plain, nil)
 }
 
 // Open opens the first chunk of what has come and tells how many bytes it took; none
@@ -113,7 +114,7 @@ func (c *Channel) OpenInto(dst, b []byte) (plain []byte, used int, err error) {
 		dst = b[ChunkHead:]
 	}
 	nonce := c.in.next()
-	if plain, err = c.in.aead.Open(dst[:0], nonce[:], b[ChunkHead:used], nil); err != nil {
+	if plain, err = c.in.aead.Open(dst[:0], nonce, b[ChunkHead:used], nil); err != nil {
 		c.in.broken = true
 		return nil, 0, ErrAltered
 	}

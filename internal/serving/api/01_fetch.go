@@ -108,7 +108,8 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 		a.o.Broker.Fills.SetFollower(f.reader.replica, groupretention.Fill(f.q.DiskFill))
 		f.takeProgress()
 	}
-	if f.reader.isReplica() && f.q.TakesPushes && a.o.Pushes != nil {
+	// Only a fetch response can allow a follower with a full disk to use its reserve.
+	if f.reader.isReplica() && f.q.TakesPushes && !f.q.DiskFull && a.o.Pushes != nil {
 		f.pusher = a.o.Pushes.To(f.reader.replica)
 	}
 	return nil, f

@@ -96,6 +96,7 @@ type Conn struct {
 	handshake *auth.Responder
 	probes    bool // a broker only tries its link with this connection
 	channel   *auth.Channel
+	sealed    bool         // it is a broker's, and encrypted
 	guest     *ConsoleUser // for whom a broker has just asked for the connection
 	heir      func(net.Conn)
 }

@@ -175,6 +175,7 @@ func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	out.Proof = own[:]
 	r.Conn.Principal = brokerPrincipal(who.Broker)
 	r.Conn.channel = machine.Channel()
+	r.Conn.sealed = r.Conn.channel != nil
 	r.Conn.peer.Store(&who)
 	if d.o.Arrived != nil {
 		d.o.Arrived(who.Broker, r.Conn.Client)

@@ -295,7 +295,7 @@ func (b *building) partition(f *fetching, w session.Want, res answered) {
 	if b.version >= 11 {
 		b.i32(int32(res.preferred))
 	}
-	b.records(res.ReadResult)
+	b.records(res.ReadResult, f.request.Conn.sealed)
 	if b.flexible() {
 		b.partitionTags(res)
 	}
@@ -320,7 +320,8 @@ func (b *building) aborted(committed bool, list []log.Aborted) {
 	}
 }
 
-func (b *building) records(res partition.ReadResult) {
+// records places the batches of one partition. An encrypted connection gathers ranges itself, so none is copied for it.
+func (b *building) records(res partition.ReadResult, sealed bool) {
 	n := int(res.Range.Length)
 	if b.flexible() {
 		b.uv(n + 1)
@@ -331,7 +332,7 @@ func (b *building) records(res partition.ReadResult) {
 		b.reply.buf, b.evicted = append(b.reply.buf, res.Evicted...), b.evicted+n
 		return
 	}
-	if n > copyBelow || b.copied+n > copyTotal {
+	if sealed || n > copyBelow || b.copied+n > copyTotal {
 		b.reply.place(FilePart{Source: res.Range.Source, Position: res.Range.Position, Length: res.Range.Length, Waited: res.Range.Waited})
 		return
 	}
