@@ -107,6 +107,11 @@ func (l *leader) noteSession(list []answer) {
 			l.punishLocked(a.n, now)
 		case a.later != nil:
 			l.cutLocked(a)
+		case a.n.moved:
+			// The old session's last answer may have overtaken this one, which was then dropped with its high watermark.
+			// Joining the session again makes the leader repeat that.
+			a.n.moved = false
+			l.waitLocked(a.n, now, true)
 		default:
 			a.n.failures = 0
 			l.mu.touch.gotResponse(a.n)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/partition"
 )
 
 // A fetch session receives a response, appends it, and only then fetches again. A leader's partitions are therefore
@@ -40,10 +39,17 @@ func (f *Fetcher) sessions() []*leader {
 	return slices.Collect(maps.Values(f.mu.sessions))
 }
 
-// isFirstSession reports whether l has the lowest number among its leader's sessions. Only that session logs that the
-// leader cannot be reached.
-func (f *Fetcher) isFirstSession(l *leader) bool {
-	return !slices.ContainsFunc(f.sessions(), func(other *leader) bool { return other.id == l.id && other.number < l.number })
+// mayWarnOf reports whether a session may log that its leader cannot be reached. The sessions of one leader usually
+// fail together, and one line is enough for them.
+func (f *Fetcher) mayWarnOf(from kafka.BrokerID) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.o.Clock.Now()
+	if now.Sub(f.mu.warned[from]) < callMax {
+		return false
+	}
+	f.mu.warned[from] = now
+	return true
 }
 
 // sizeLocked returns the number of partitions in a session, which is 0 if it is not open.
@@ -67,7 +73,7 @@ func (f *Fetcher) leastUsedLocked(from kafka.BrokerID) sessionKey {
 }
 
 // addLocked adds a partition to a session, which it opens if necessary.
-func (f *Fetcher) addLocked(p *partition.Partition, key sessionKey) *follower {
+func (f *Fetcher) addLocked(n *follower, key sessionKey) {
 	l := f.mu.sessions[key]
 	if l == nil {
 		l = newLeader(f, key)
@@ -78,11 +84,10 @@ func (f *Fetcher) addLocked(p *partition.Partition, key sessionKey) *follower {
 		f.mu.sessions[key] = l
 		f.budget.setSessionCount(len(f.mu.sessions))
 	}
-	n := &follower{p: p, id: p.ID(), leader: l, place: waiting}
+	n.id, n.leader = n.p.ID(), l
 	f.mu.followers[n.id] = n
 	l.size++
 	l.add(n)
-	return n
 }
 
 // dropLocked removes a partition from its session, and ends a session that has become empty.
@@ -110,7 +115,8 @@ func (f *Fetcher) redistribute() {
 		from, to := old.leader, f.leastUsedLocked(old.leader.id)
 		if from.number >= f.mu.perLeader || from.size > f.sizeLocked(to)+1 {
 			f.dropLocked(old)
-			n := f.addLocked(old.p, to)
+			n := &follower{p: old.p, moved: true}
+			f.addLocked(n, to)
 			n.leader.report(n) // The old session may not have sent its last report.
 		}
 	}

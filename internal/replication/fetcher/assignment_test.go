@@ -57,10 +57,16 @@ func TestSizes_BusyPartitionsLeaveRoomForOthers(t *testing.T) {
 }
 
 func TestSizes_TheWindowFollowsTheLink(t *testing.T) {
-	window := windowMin
-	for _, link := range []struct{ rate, want int }{{100 << 20, 10 << 20}, {6 << 20, 5 << 20}, {1 << 20, windowMin}, {6 << 20, 4 << 20}} {
+	window := windowFirst
+	for _, link := range []struct{ rate, want int }{
+		{100 << 20, 10 << 20}, {6 << 20, 5 << 20}, {1 << 20, windowFirst}, {100 << 10, 512 << 10}, {6 << 20, 4 << 20},
+	} {
 		for range 5 {
-			window = min(nextWindow(window, window, time.Duration(window)*time.Second/time.Duration(link.rate)), responseBytesDefault)
+			if took := time.Duration(window) * time.Second / time.Duration(link.rate); took > callMax {
+				window = windowAfterFailure(window, callMax)
+			} else {
+				window = min(nextWindow(window, window, took), responseBytesDefault)
+			}
 		}
 		if window != link.want {
 			t.Errorf("at %d bytes a second, the window is %d, want %d", link.rate, window, link.want)

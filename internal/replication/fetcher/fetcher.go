@@ -91,7 +91,8 @@ type Fetcher struct {
 		sync.Mutex
 		closed    bool
 		sessions  map[sessionKey]*leader
-		perLeader int // sessions for each leader, at most
+		warned    map[kafka.BrokerID]time.Time // see mayWarnOf
+		perLeader int                          // sessions for each leader, at most
 		followers map[kafka.TopicIDPartition]*follower
 	}
 }
@@ -128,7 +129,7 @@ func (f *Fetcher) Follow(p *partition.Partition, from kafka.BrokerID) {
 	if len(f.mu.followers) == 0 {
 		f.mu.perLeader = f.o.sessionsPerLeader()
 	}
-	f.addLocked(p, f.leastUsedLocked(from))
+	f.addLocked(&follower{p: p}, f.leastUsedLocked(from))
 }
 
 // Forget ends the fetching of p: it leads, or leaves this broker. An answer that is

@@ -38,6 +38,7 @@ type follower struct {
 	failures  int  // in a row
 	quick     int  // answers with records in a row, beside the session
 	busy      bool // the last answer of the session had many of its records; see partitionBytes
+	moved     bool // it comes from another session, and has had no answer in this one
 	dirty     bool // in leader.dirty
 	cached    bool // in page-cache mode, and in leader.cached
 	confirmed confirmed
@@ -106,7 +107,7 @@ func newLeader(f *Fetcher, key sessionKey) *leader {
 	l.mu.followers = make(map[kafka.TopicIDPartition]*follower)
 	l.mu.touch = leaderContact{lastResponse: l.clock().Now(), outside: make(map[*follower]time.Time)}
 	lane := func(s steps) Lane { return Lane{l: l, steps: s, wake: func() {}} }
-	l.session, l.progress = lane(&session{l: l, window: windowMin}), lane(&progress{l: l})
+	l.session, l.progress = lane(&session{l: l, window: windowFirst}), lane(&progress{l: l})
 	l.aside = lane(&aside{l: l, asked: make(map[*follower]partition.FetchPosition)})
 	return l
 }

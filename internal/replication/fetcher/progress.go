@@ -92,7 +92,7 @@ func (l *leader) lost(err error) {
 	l.mu.err = err
 	l.mu.Unlock()
 	l.reportAll()
-	if first && l.f.isFirstSession(l) {
+	if first && l.f.mayWarnOf(l.id) {
 		l.f.o.Log.Warn("cannot fetch from a leader; trying again", "leader", l.id, "error", err)
 	}
 }

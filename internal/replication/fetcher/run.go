@@ -3,6 +3,7 @@ package fetcher
 import (
 	"context"
 	"sync"
+	"time"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -19,6 +20,7 @@ func New(o Options) *Fetcher {
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.sessions = make(map[sessionKey]*leader)
+	f.mu.warned = make(map[kafka.BrokerID]time.Time)
 	f.mu.followers = make(map[kafka.TopicIDPartition]*follower)
 	if o.Driver == nil {
 		f.group.Go(f.runTouch)

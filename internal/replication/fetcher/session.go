@@ -89,7 +89,7 @@ func (s *session) take(err error) (rest time.Duration) {
 		return 0
 	}
 	s.failures++
-	s.window = windowMin
+	s.window = windowAfterFailure(s.window, took)
 	return backoff(s.failures)
 }
 

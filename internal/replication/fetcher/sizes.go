@@ -7,8 +7,8 @@ const (
 	responseBytesDefault = 10 << 20
 	// partitionBytesFirst is what a fetch asks of a partition that is not known to have more.
 	partitionBytesFirst = 1 << 20
-	// windowMin is what a new session asks for.
-	windowMin = 2 << 20
+	// windowFirst is what a new session asks for. Only timeouts make it ask for less.
+	windowFirst = 2 << 20
 	// slowResponse is the time from which a response counts as too large for the link or the leader's disk. All
 	// partitions of a session wait for it.
 	slowResponse = time.Second
@@ -25,12 +25,21 @@ func nextWindow(window, received int, took time.Duration) int {
 	switch {
 	case received <= window/4: // The fetch may have been parked, so its time says nothing about the link.
 		return window
+	case window < windowFirst && took < callMax/4:
 	case took > slowResponse:
-		return max(windowMin, window/2)
+		return max(min(window, windowFirst), window/2)
 	case took > slowResponse/2:
 		return window
 	}
 	return 2 * window
+}
+
+// windowAfterFailure is like nextWindow, for a fetch that got no response.
+func windowAfterFailure(window int, took time.Duration) int {
+	if window = min(window, windowFirst); took >= callMax {
+		return max(fetchBytesMin, window/2)
+	}
+	return window
 }
 
 // partitionLimits are the bytes that one fetch asks of each of its partitions.

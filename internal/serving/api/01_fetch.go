@@ -222,6 +222,9 @@ func (f *fetching) start() kafka.ErrorCode {
 			f.sessions().close(id, owner)
 		}
 		if epoch == 0 && version >= 7 {
+			if f.reader.isReplica() { // A follower has one session on a connection, so it has given up any earlier one.
+				f.request.Conn.endSession()
+			}
 			wanted := f.wanted()
 			if len(wanted) > 0 {
 				f.session = f.sessions().open(owner, version, wanted)
