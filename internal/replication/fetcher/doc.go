@@ -36,7 +36,21 @@
 //
 // Fetcher.mu, then leader.mu, then budget.mu or the partitions' own. None is held across a wait.
 //
-// session.go has the fetch that is always at work, and aside.go those beside it. copy.go gets a piece of a partition from any replica.
-// parallel_apply.go shares a large answer among goroutines. leader_contact.go tells partitions that their leader is not heard any more.
-// assignment.go gives each partition its session, and sizes.go says how much a fetch asks for.
+// # File map
+//
+//	fetcher.go         Fetcher and its options
+//	assignment.go      which session has a partition
+//	leader.go          the partitions of one session
+//	session.go         the fetch that is always at work
+//	aside.go           the fetches beside it
+//	sizes.go           how much a fetch asks for
+//	budget.go          the memory that all sessions share
+//	buffer.go          where answers are read into
+//	apply.go           hands answers to the partitions
+//	parallel_apply.go  shares a large answer among goroutines
+//	progress.go        reports what is durable
+//	leader_contact.go  tells partitions that their leader is not heard any more
+//	copy.go            gets a piece of a partition from any replica
+//	lane.go            Lane and Driver
+//	run.go             the goroutines
 package fetcher
