@@ -174,8 +174,8 @@ func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 	})
 }
 
-// A replica whose cleaner is paused has a corrupt tombstone that the other replicas have removed. The repair must
-// also remove the value that the tombstone deletes.
+// A replica whose cleaner is paused has a corrupt tombstone. The other replicas have compacted their logs, but must
+// have kept the tombstone for it, so that the deleted value does not survive the repair.
 func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k := newCompactedRig(t, 0, "scrub.interval.ms", "5000")
@@ -195,6 +195,16 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(30 * time.Second)
+		for _, b := range k.boxes {
+			if got := b.pairs("kv-0"); !slices.Contains(got, "a") {
+				t.Fatalf("broker %d holds %v, without the tombstone", b.id, got)
+			}
+		}
+		on := set("log.cleaner.enable", "true")
+		if r, err := kadm.NewClient(k.c).AlterBrokerConfigs(context.Background(), on, int32(paused.id)); err != nil || r[0].Err != nil {
+			t.Fatal(err, r)
+		}
+		k.put()
 		k.want("b=1", "c=1")
 	})
 }
