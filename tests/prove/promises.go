@@ -708,6 +708,12 @@ var promises = []promise{
 		leftOut: "the whole test",
 	},
 	{
+		text:    "For comparison: the same for Kafka with an fsync after every append",
+		suites:  "powercut",
+		tests:   "TestPowerCutOfThreeOfKafkaWithFsync",
+		leftOut: "the whole test",
+	},
+	{
 		text: "`holdfast verify` finds no lost record during `kill -9` and power cuts, and its file survives when the command " +
 			"itself is killed",
 		suites:  "verify",

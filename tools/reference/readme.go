@@ -29,13 +29,14 @@ const lostWrites = `[^|]*\| .powercut. \| of ([\d,]+) acknowledged writes, ([\d,
 var provenFigures = []struct{ placeholder, pattern, text string }{
 	{"OUR_LOSS", `power cut of one broker or of all brokers` + lostWrites, "$2 of $1"},
 	{"KAFKA_LOSS", `Apache Kafka` + lostWrites, "$2 of $1"},
+	{"FSYNC_LOSS", `Kafka with an fsync` + lostWrites, "$2 of $1"},
 	{"KILLED", `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "$1 $2"},
 	{"FROZEN", `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, "$1 $2"},
 }
 
 const (
 	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
-		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | not tested |\n"
+		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
 	lossConditions = "\nEach system has three brokers, with replication factor 3 and `acks=all`, and shares two cores with its client. " +
 		"Power was cut to all brokers at once, and in some of Holdfast's rounds to a single one. " +
 		"Kafka loses its most recent writes, so the share depends on the test."

@@ -117,11 +117,19 @@ func TestPowerCutOfThreeCatchesPlantedFaults(t *testing.T) {
 // TestPowerCutOfThreeOfApacheKafka is for comparison: three brokers of Apache Kafka as they
 // come, in the same rig. What they lose is no failure of the test.
 func TestPowerCutOfThreeOfApacheKafka(t *testing.T) {
+	cutPowerOfKafka(t, rig.ApacheKafka{}, "in its default mode")
+}
+
+func TestPowerCutOfThreeOfKafkaWithFsync(t *testing.T) {
+	cutPowerOfKafka(t, rig.ApacheKafka{Flush: true}, "with fsync")
+}
+
+func cutPowerOfKafka(t *testing.T, target rig.ApacheKafka, mode string) {
 	if !rig.Full() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
 	}
 	t.Parallel()
-	c := clusterCampaign(t, rig.ApacheKafka{}, "", 3, 4)
+	c := clusterCampaign(t, target, "", 3, 4)
 	out, err := c.Run(t)
 	if err != nil {
 		t.Logf("the run ended early: %v", err)
@@ -129,5 +137,5 @@ func TestPowerCutOfThreeOfApacheKafka(t *testing.T) {
 	if out.Rounds == 0 || out.Report.Acknowledged == 0 {
 		t.Error("nothing was compared")
 	}
-	rig.Record(t, out.Result("for comparison: three brokers of Apache Kafka in its default mode, power cut of all under load", c.Seed))
+	rig.Record(t, out.Result("for comparison: three brokers of Apache Kafka "+mode+", power cut of all under load", c.Seed))
 }
