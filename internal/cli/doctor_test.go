@@ -158,16 +158,17 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 func TestDoctor_EstimatesAReplacement(t *testing.T) {
 	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3}), t}
 	p.run("topic create orders").want(t, 0)
-	p.write("orders", 0, -1, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	lines := strings.Repeat(strings.Repeat("x", 999)+"\n", 720)
+	hf(t, lines, "produce", "orders", "-z", "none", "-b", p.Addresses[0]).want(t, 0)
 	p.run("cluster config set move.bytes.per.second=1024").want(t, 0)
-	hasEstimate := func() bool {
-		return strings.Contains(p.run("doctor").out, "KiB to a new broker takes a few seconds at best")
-	}
-	p.Await("the doctor has an estimate", hasEstimate)
 	const fix = "cluster config set move.bytes.per.second=2MiB"
-	p.run("doctor").want(t, 10, "ADVICE: the cluster", fix) // The status is that of brokers on one machine.
+	p.Await("the doctor suggests a higher rate", func() bool { return strings.Contains(p.run("doctor").out, fix) })
+	p.run("doctor").want(t, 10, "KiB to a broker that you add takes about 12 min") // The status is that of brokers on one machine.
 	p.run(fix).want(t, 0)
-	p.Await("the copy takes less than a second", func() bool { return !hasEstimate() })
+	p.Await("the estimate is short, and needs no advice", func() bool {
+		out := p.run("doctor").out
+		return strings.Contains(out, "takes a few seconds") && !strings.Contains(out, "raise the rate")
+	})
 }
 
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {

@@ -51,27 +51,29 @@ func text(report *risk.Report, whole bool) string {
 		}
 		writeFinding(&out, f, whole)
 	}
-	if x := report.Replacement; x != nil && x.Seconds > 0 {
-		writeFinding(&out, replacementAdvice(x), whole)
+	if report.Replacement != nil {
+		writeReplacement(&out, report.Replacement)
 	}
 	writeUnknown(&out, r, whole)
 	fmt.Fprintf(&out, "\nAssumed: %s.\n", strings.Join(r.Assumed, "; "))
 	return out.String()
 }
 
-// replacementAdvice says how long the replicas of a dead broker would be missing, and how to shorten that time.
-func replacementAdvice(x *risk.Replacement) risk.SharedFinding {
+// slowReplacementSeconds is the time to replace a broker from which the doctor suggests a higher rate.
+const slowReplacementSeconds = 600
+
+// writeReplacement says how long the replicas of a dead broker would take to copy, and how to shorten a long time.
+func writeReplacement(out *strings.Builder, x *risk.Replacement) {
 	receivers := "the other brokers"
 	if x.NeedsNewBroker {
-		receivers = "a new broker"
+		receivers = "a broker that you add"
 	}
-	return risk.SharedFinding{OfCluster: true, Finding: risk.Finding{
-		What: fmt.Sprintf("if broker %d is lost, copying its %s to %s takes %s at best", x.Broker, display.BytesText(x.Bytes),
-			receivers, ops.TimeText(x.Seconds)),
-		Why:      fmt.Sprintf("%s lets each broker copy %s", config.MoveRateKey, display.RateText(x.Rate)),
-		Advice:   "if that is too long to be a replica short, raise the rate as far as disks and network allow, for example:",
-		Commands: []string{fmt.Sprintf("holdfast cluster config set %s=%dMiB", config.MoveRateKey, max(1, x.Rate>>20)*2)},
-	}}
+	fmt.Fprintf(out, "\nIf broker %d is lost, copying its %s to %s takes %s at best (%s is %s).\n", x.Broker,
+		display.BytesText(x.Bytes), receivers, ops.TimeText(x.Seconds), config.MoveRateKey, display.RateText(x.Rate))
+	if x.Seconds >= slowReplacementSeconds {
+		fmt.Fprintf(out, "Its partitions are a replica short meanwhile. If disks and network allow, raise the rate:\n"+
+			"  holdfast cluster config set %s=%dMiB\n", config.MoveRateKey, max(1, x.Rate>>20)*2)
+	}
 }
 
 // headline returns the report's first line, such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".
