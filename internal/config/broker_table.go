@@ -2,7 +2,7 @@ package config
 
 // Texts that several rows share.
 const (
-	notReplicated = "replication has its own fixed limits"
+	notReplicated = "brokers choose this limit for their connections themselves"
 	votersAgree   = "the brokers in bootstrap choose the voters themselves"
 	notStreams    = "streams groups are not supported"
 	noAssignor    = "in a share group every member gets every partition of its topics"

@@ -86,6 +86,7 @@ func check(s Sources, env []string) []Finding {
 		}
 		if f.Verdict == VerdictAccepted {
 			warnMinISR(&f, final)
+			warnReplicaFetch(&f)
 		}
 		cost := unsafeCost(s, final)
 		if cost == "" || f.Verdict == VerdictIgnored {

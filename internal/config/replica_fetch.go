@@ -1,5 +1,7 @@
 package config
 
+import "strconv"
+
 const (
 	replicaFetchersKey   = "num.replica.fetchers"
 	replicaFetchBytesKey = "replica.fetch.max.bytes"
@@ -14,20 +16,31 @@ type ReplicaFetch struct {
 
 // Both settings accept every number, because earlier releases did. Tools are told Kafka's defaults.
 var replicaFetchTable = []Key{
-	{Name: replicaFetchersKey, Type: Int, Default: "1", Importance: Low, Dynamic: true,
-		Doc: "How many fetch sessions a follower opens to each leader, up to 16. Unless it is set to 1 or more, the broker opens " +
-			"one for every two CPUs, up to 8."},
-	{Name: replicaFetchBytesKey, Type: Int, Default: "1048576", Importance: Low,
-		Doc: "How much of one partition a follower fetches at once, from 64 KiB to 32 MiB; a larger batch still comes whole. Unless " +
-			"it is set to 1 or more, a busy partition gets up to 9 MiB."},
+	{Name: replicaFetchersKey, Type: Int, Default: "1", Most: 16, Importance: Low, Dynamic: true,
+		Doc: "How many fetch sessions a follower opens to each leader, up to 16. If unset or 0, the broker opens one for " +
+			"every two CPUs, up to 8, and the default is only what tools are told."},
+	{Name: replicaFetchBytesKey, Type: Int, Default: "1048576", Most: 32 << 20, Importance: Low,
+		Doc: "How much of one partition a follower fetches at once, from 64 KiB to 32 MiB; a larger batch still comes whole. If " +
+			"unset or 0, a busy partition gets up to 9 MiB, and the default is only what tools are told."},
 }
 
 func replicaFetchOf(l layers, v map[string]Value) ReplicaFetch {
-	explicit := func(name string, least, most int64) int {
+	explicit := func(name string, least int64) int {
 		if _, _, set := l.lookup(name); !set || v[name].Int < 1 {
 			return 0
 		}
-		return int(min(max(v[name].Int, least), most))
+		return int(max(v[name].Int, least))
 	}
-	return ReplicaFetch{Sessions: explicit(replicaFetchersKey, 1, 16), PartitionBytes: explicit(replicaFetchBytesKey, 64<<10, 32<<20)}
+	return ReplicaFetch{Sessions: explicit(replicaFetchersKey, 1), PartitionBytes: explicit(replicaFetchBytesKey, 64<<10)}
+}
+
+// warnReplicaFetch adds a warning to the finding `f` if its setting can make replication slower than it is without the
+// setting. Files that come from Kafka often have such values.
+func warnReplicaFetch(f *Finding) {
+	switch n, _ := strconv.Atoi(f.Value); {
+	case f.Key == replicaFetchBytesKey && n > 0 && n < 9<<20:
+		f.Text = "warning: without this setting, a busy partition gets up to 9 MiB in each fetch; remove it unless you want less"
+	case f.Key == replicaFetchersKey && n == 1:
+		f.Text = "warning: without this setting, a broker with four or more CPUs uses several fetchers; remove it unless you want one"
+	}
 }

@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"strings"
 	"testing"
 
 	"holdfast/internal/config"
@@ -24,6 +25,21 @@ func TestReplicaFetch_OnlyExplicitValuesCountAndNoneIsRefused(t *testing.T) {
 		}
 		if b.ReplicaFetch != want {
 			t.Errorf("with %s: %+v, want %+v", text, b.ReplicaFetch, want)
+		}
+	}
+}
+
+func TestReplicaFetch_CheckWarnsOfSlowAndCappedValues(t *testing.T) {
+	for _, test := range []struct{ key, value, want string }{
+		{"replica.fetch.max.bytes", "1048576", "remove it"},
+		{"replica.fetch.max.bytes", "10485760", ""},
+		{"num.replica.fetchers", "1", "remove it"},
+		{"num.replica.fetchers", "4", ""},
+		{"num.replica.fetchers", "64", "counts as 16"},
+	} {
+		got := config.CheckSources(config.Sources{File: []config.Setting{{Key: test.key, Value: test.value}}})[0]
+		if got.Verdict != config.VerdictAccepted || !strings.Contains(got.Text, test.want) || test.want == "" && got.Text != "" {
+			t.Errorf("%+v, want %q", got, test.want)
 		}
 	}
 }

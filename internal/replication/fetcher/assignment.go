@@ -111,6 +111,7 @@ func (f *Fetcher) redistribute() {
 		return
 	}
 	f.mu.perLeader = f.o.sessionsPerLeader()
+	f.o.Log.Info("the number of fetch sessions for each leader has changed", "sessions", f.mu.perLeader)
 	for _, old := range slices.Collect(maps.Values(f.mu.followers)) {
 		from, to := old.leader, f.leastUsedLocked(old.leader.id)
 		if from.number >= f.mu.perLeader || from.size > f.sizeLocked(to)+1 {
