@@ -708,7 +708,7 @@ var promises = []promise{
 		leftOut: "the whole test",
 	},
 	{
-		text:    "For comparison: the same for Kafka with an fsync after every append",
+		text:    "For comparison: the same for Kafka with an fsync after every append. In both tests, one of five producers uses `acks=1`",
 		suites:  "powercut",
 		tests:   "TestPowerCutOfThreeOfKafkaWithFsync",
 		leftOut: "the whole test",

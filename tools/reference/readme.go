@@ -37,10 +37,11 @@ var provenFigures = []struct{ placeholder, pattern, text string }{
 const (
 	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
 		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
-	lossConditions = "\nEach system has three brokers, with replication factor 3 and `acks=all`, and shares two cores with its client. " +
+	lossConditions = "\nEach system has three brokers, with replication factor 3, and shares two cores with its client. " +
 		"Power was cut to all brokers at once, and in some of Holdfast's rounds to a single one. " +
+		"One of five producers in that test uses `acks=1`, which only Holdfast treats as `acks=all`. " +
 		"Kafka loses its most recent writes, so the share depends on the test."
-	rateConditions = " Rates are medians of rounds of at least 30 s, with a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
+	rateConditions = " Rates are medians of rounds of at least 30 s, with `acks=all` and a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
 		"for each broker. Only Holdfast encrypts replication."
 	coldKafka = " Kafka was still getting faster when its warm-up ended."
 	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"

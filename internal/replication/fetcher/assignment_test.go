@@ -17,7 +17,8 @@ func (idleDriver) Begin(func())       {}
 func TestSessions_ShareALeadersPartitionsEvenly(t *testing.T) {
 	inBubble(t, 12, func(r *rig) {
 		sessions := 4
-		f := New(Options{Clock: r.follower.ground.Clock, Log: r.fetcher.o.Log, Driver: idleDriver{}, Sessions: func() int { return sessions }})
+		f := New(Options{Clock: r.follower.ground.Clock, Log: r.fetcher.o.Log, Driver: idleDriver{},
+			Sessions: func() int { return sessions }})
 		defer f.Close()
 		for _, p := range r.follower.partitions {
 			f.Follow(p, leads)
