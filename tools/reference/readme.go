@@ -43,7 +43,7 @@ const (
 		"Kafka loses its most recent writes, so the share depends on the test."
 	rateConditions = " Rates are medians of rounds of at least 30 s, with `acks=all` and a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
 		"for each broker. Only Holdfast encrypts replication."
-	coldKafka = " Kafka was still getting faster when its warm-up ended."
+	coldKafka = " A longer warm-up might make Kafka faster."
 	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"
 )
 
