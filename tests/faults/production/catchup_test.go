@@ -64,7 +64,8 @@ func TestDistantFollowerCatchesUp(t *testing.T) {
 		}
 		rig.Record(t, rig.Result{What: "a follower catches up with one partition over a distant link", Seconds: time.Since(began).Seconds(),
 			Figures: fmt.Sprintf("a backlog of %d MiB in one partition was copied at %.1f MiB in the time of a round trip on "+
-				"average, including the time to send and append it, and at most %.1f MiB", mib, carried.mean(betweenRegions)/(1<<20), carried.peak(betweenRegions)/(1<<20))})
+				"average, including the time to send and append it, and at most %.1f MiB",
+				mib, carried.mean(betweenRegions)/(1<<20), carried.peak(betweenRegions)/(1<<20))})
 	})
 }
 
