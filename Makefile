@@ -21,7 +21,7 @@ ROOMIER := GOGC=1600 GOMEMLIMIT=2GiB
 TEST := $(ROOMIER) go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
 
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
-PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
+PURE = $(shell sed -n 's|^pure |holdfast/internal/|p' tools/lint/layers.txt)
 CONCURRENT = $(filter-out $(PURE) holdfast/internal/sim% %/gen,$(shell go list ./internal/...))
 WRITE_PATH := $(addprefix ./internal/,serving/server serving/api replication/partition replication/fetcher \
   storage/log storage/datadir storage/journal)

@@ -136,7 +136,7 @@ func bannedNode(f *file, imports map[string]string, n ast.Node) (what, instead s
 func bannedMember(f *file, imports map[string]string, fun ast.Expr) (what, instead string) {
 	from, name := member(imports, fun)
 	apply := bans
-	if isOneOf(f.top(), secretKeepers...) {
+	if f.isBelow(secretKeepers...) {
 		apply = slices.Concat(bans, secretBans)
 	}
 	for _, b := range apply {

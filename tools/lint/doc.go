@@ -11,17 +11,16 @@
 //  1. Every rule has a planted source that it must find (selftest_test.go); a
 //     rule that cannot fail is not a rule.
 //  2. exemptions.txt and counts.txt only shrink: an entry that nothing needs fails the test.
-//  3. layers.txt is the one list of packages. A package without a line is a finding, and
-//     so is a name, there or in a rule, that no package has.
+//  3. A path in layers.txt, or a name in a rule, that no package has is a finding.
 //
 // # File map
 //
-//	layers.txt         where each package is, whether it is pure, what it may import, and who may use which module
+//	layers.txt         the order of folders, forbidden imports, pure packages, and who may use which module
 //	exemptions.txt     findings that are let through, each with its reason
 //	counts.txt         large types and old sleeps, with numbers that only shrink
 //	lint_test.go       runs every rule over the repository
 //	tree_test.go       the parsed repository
-//	layers_test.go     imports, and allowed imports that nothing uses
+//	layers_test.go     imports
 //	purity_test.go     pure packages
 //	calls_test.go      banned calls and imports, each with its replacement
 //	commands_test.go   command lines in messages are quoted
@@ -31,7 +30,7 @@
 //	counts_test.go     those numbers
 //	sleep_test.go      tests on the real clock wait for a condition
 //	docs_test.go       comments, names, links and formats
-//	map_test.go        the list of packages names every package, and only files that exist
+//	map_test.go        the pages about the code name only files that exist
 //	filemap_test.go    maps like this one
 //	uses_test.go       functions that nothing calls
 //	named_test.go      tests that documents name, and those that guard docs/internals/rules.md

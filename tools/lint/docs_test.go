@@ -106,7 +106,7 @@ func checkFormats(t *tree) (found []finding) {
 		}
 	}
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), formatPackages...) {
+		if !f.isBelow(formatPackages...) {
 			continue
 		}
 		f.inspect(func(n ast.Node, _ string) {

@@ -1,7 +1,7 @@
 package lint
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -9,234 +9,200 @@ import (
 	"strings"
 )
 
-// layers is layers.txt.
+const layersFile = "tools/lint/layers.txt"
+
+// layers is the content of layersFile.
 type layers struct {
-	paths   map[string]string   // of the packages, by name: the last element
-	pure    map[string]bool     // by name
-	allowed map[string][]string // by name
-	modules map[string][]string // users by module
-	lines   map[string]int      // where the line of a package or module is
+	order     []string // the folders, highest first
+	forbidden []prohibition
+	pure      map[string]bool     // by path
+	modules   map[string][]string // the names of each module's users
+}
+
+// prohibition forbids the packages that match the patterns in from to import those that match the patterns in to.
+type prohibition struct {
+	from, to []string
+	reason   string
 }
 
 func parseLayers(text string) (layers, error) {
-	l := layers{paths: map[string]string{}, pure: map[string]bool{}, allowed: map[string][]string{},
-		modules: map[string][]string{}, lines: map[string]int{}}
-	for i, line := range strings.Split(text, "\n") {
-		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line == "" {
+	l := layers{pure: map[string]bool{}, modules: map[string][]string{}}
+	for line := range strings.Lines(strings.NewReplacer("\n\t", " ", "\n ", " ").Replace(text)) {
+		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		name, list, ok := strings.Cut(line, ":")
-		if !ok {
-			return l, fmt.Errorf("layers.txt:%d: no colon", i+1)
-		}
-		into := l.allowed
-		if module, is := strings.CutPrefix(name, "module "); is {
-			name, into = module, l.modules
-		} else {
-			pkg, pure := strings.CutPrefix(name, "pure ")
-			name = path.Base(pkg)
-			l.paths[name], l.pure[name] = pkg, pure
-		}
-		if into[name] != nil {
-			return l, fmt.Errorf("layers.txt:%d: %s has two lines", i+1, name)
-		}
-		into[name], l.lines[name] = append([]string{}, strings.Fields(list)...), i+1
-	}
-	for name, list := range l.allowed {
-		for _, to := range list {
-			if to != "*" && l.allowed[to] == nil {
-				return l, fmt.Errorf("layers.txt: %s may import %s, which has no line", name, to)
-			}
+		if err := l.add(line); err != nil {
+			return l, fmt.Errorf("%s: %q: %w", layersFile, line, err)
 		}
 	}
-	for module, users := range l.modules {
-		for _, user := range users {
-			if l.allowed[user] == nil {
-				return l, fmt.Errorf("layers.txt: %s may be used by %s, which has no line", module, user)
-			}
-		}
-	}
-	return l, cmp.Or(acyclic(l.allowed), acyclic(l.folders()))
+	return l, nil
 }
 
-// nameOf is the name of the line that counts for a package: its own, or that of the nearest package above it.
-func (l layers) nameOf(pkg string) string {
-	for ; pkg != "."; pkg = path.Dir(pkg) {
-		if name := path.Base(pkg); l.paths[name] == pkg {
-			return name
+func (l *layers) add(line string) error {
+	kind, rest, _ := strings.Cut(line, " ")
+	subject, detail, _ := strings.Cut(rest, ":")
+	switch kind {
+	case "order":
+		if l.order != nil {
+			return errors.New("the order has two lines")
+		}
+		l.order = strings.Fields(rest)
+	case "pure":
+		if rest == "" || strings.ContainsAny(rest, ": ") {
+			return errors.New("want `pure PATH`")
+		}
+		l.pure[rest] = true
+	case "forbid":
+		from, to, _ := strings.Cut(subject, "->")
+		p := prohibition{strings.Fields(from), strings.Fields(to), strings.TrimSpace(detail)}
+		if len(p.from) == 0 || len(p.to) == 0 || p.reason == "" {
+			return errors.New("want `forbid IMPORTERS -> IMPORTED: reason`")
+		}
+		l.forbidden = append(l.forbidden, p)
+	case "module":
+		if detail == "" || l.modules[subject] != nil {
+			return errors.New("want one line `module PATH: USERS` for each module")
+		}
+		l.modules[subject] = strings.Fields(detail)
+	default:
+		return errors.New("a line begins with order, forbid, pure or module; ordinary packages and imports need none")
+	}
+	return nil
+}
+
+// matches reports whether one of the patterns includes the package, and none excludes it.
+func (l layers) matches(pkg string, patterns ...string) (included bool) {
+	for _, pattern := range patterns {
+		pattern, excludes := strings.CutPrefix(pattern, "!")
+		parent, recursive := strings.CutSuffix(pattern, "/...")
+		if pattern == pkg || pattern == "..." || pattern == "pure" && l.pure[pkg] || recursive && isWithin(pkg, parent) {
+			if excludes {
+				return false
+			}
+			included = true
+		}
+	}
+	return included
+}
+
+func isWithin(name, parent string) bool { return name == parent || strings.HasPrefix(name, parent+"/") }
+
+// nameOf returns the name by which the rules know a package: the last element of its path, or one of the folders
+// whose packages all have the same rules.
+func nameOf(pkg string) string {
+	if folder := folderOf(pkg); isOneOf(folder, "cmd", "tests", "tools", "sim") {
+		return folder
+	}
+	return path.Base(pkg)
+}
+
+// rightsOf lists the names under which a package may be allowed a call or a module. What cli, console or ops may do,
+// each package of its folder may.
+func rightsOf(pkg string) []string {
+	if folder := folderOf(pkg); isOneOf(folder, "cli", "console", "ops") {
+		return []string{nameOf(pkg), folder}
+	}
+	return []string{nameOf(pkg)}
+}
+
+// checkLayers applies layersFile to every import outside of test files and tools.
+func checkLayers(t *tree) (found []finding) {
+	for _, f := range t.files {
+		if f.isTest() || f.top() == "tools" {
+			continue
+		}
+		if folder := folderOf(f.pkg); folder != "tests" && !isOneOf(folder, t.layers.order...) {
+			found = append(found, f.at(f.ast.Package, "package", "the folder %s is new: add it to the order in %s", folder, layersFile))
+		}
+		for _, spec := range f.ast.Imports {
+			importPath, _ := strconv.Unquote(spec.Path.Value)
+			if why := t.layers.refuses(f.pkg, importPath); why != "" {
+				found = append(found, f.at(spec.Pos(), importPath, "%s (%s)", why, layersFile))
+			}
+		}
+	}
+	return found
+}
+
+// refuses returns why the package may not have the import, or "" if it may.
+func (l layers) refuses(pkg, importPath string) string {
+	if !isWithin(importPath, modulePath) {
+		return l.refusesModule(pkg, importPath)
+	}
+	target := packageOf(importPath)
+	refusal := pkg + " may not import " + target + ": "
+	switch {
+	case servesTests(pkg):
+		return ""
+	case servesTests(target):
+		return refusal + "it serves tests"
+	case slices.Index(l.order, folderOf(target)) < slices.Index(l.order, folderOf(pkg)):
+		return refusal + "a folder imports only the folders below it; declare an interface in the package that needs it"
+	}
+	for _, p := range l.forbidden {
+		if l.matches(pkg, p.from...) && l.matches(target, p.to...) {
+			return refusal + p.reason
 		}
 	}
 	return ""
 }
 
-// rightsOf lists the names under which a package may be allowed a call or a module. What cli, console or ops may do,
-// each package of its folder may.
-func (l layers) rightsOf(pkg string) []string {
-	if folder := folderOf(pkg); isOneOf(folder, "cli", "console", "ops") {
-		return []string{l.nameOf(pkg), folder}
-	}
-	return []string{l.nameOf(pkg)}
-}
-
-// folders says which other folders the packages of each folder may import.
-func (l layers) folders() map[string][]string {
-	edges := map[string][]string{}
-	for name, list := range l.allowed {
-		from := folderOf(l.paths[name])
-		for _, other := range list {
-			if to := folderOf(l.paths[other]); other != "*" && to != from {
-				edges["folder "+from] = append(edges["folder "+from], "folder "+to)
-			}
-		}
-	}
-	return edges
-}
-
-// acyclic refuses edges that do not all go down.
-func acyclic(edges map[string][]string) error {
-	const visiting, done = 1, 2
-	state := map[string]int{}
-	var visit func(name string) error
-	visit = func(name string) error {
-		switch state[name] {
-		case visiting:
-			return fmt.Errorf("layers.txt: %s can import itself in a circle", name)
-		case done:
-			return nil
-		}
-		state[name] = visiting
-		for _, to := range edges[name] {
-			if to == "*" {
-				continue
-			}
-			if err := visit(to); err != nil {
-				return err
-			}
-		}
-		state[name] = done
-		return nil
-	}
-	for name := range edges {
-		if err := visit(name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkLayers holds imports to layers.txt.
-func checkLayers(t *tree) (found []finding) {
-	known := map[string]bool{}
-	for _, f := range t.files {
-		if f.top() == "" && !known[f.pkg] {
-			known[f.pkg] = true
-			found = append(found, f.at(f.ast.Package, "package",
-				"package %s is not in tools/lint/layers.txt: add it there, with what it may import", f.pkg))
-		}
-		if f.isTest() || isOneOf(f.top(), "", "tools") {
-			continue
-		}
-		for _, spec := range f.ast.Imports {
-			importPath, _ := strconv.Unquote(spec.Path.Value)
-			if why := t.layers.refuses(f.pkg, importPath); why != "" {
-				found = append(found, f.at(spec.Pos(), importPath, "%s", why))
-			}
-		}
-	}
-	return found
-}
-
-// checkEdges wants every import that layers.txt allows to be used, so that the file shows
-// how the packages depend on each other.
-func checkEdges(t *tree) (found []finding) {
-	used := map[[2]string]bool{} // by importing package and imported package or module
-	for _, f := range t.files {
-		if f.isTest() {
-			continue
-		}
-		for _, spec := range f.ast.Imports {
-			importPath, _ := strconv.Unquote(spec.Path.Value)
-			if isOurs(importPath) {
-				used[[2]string{f.top(), t.layers.nameOf(packageOf(importPath))}] = true
-				continue
-			}
-			for module := range t.layers.modules {
-				if importPath == module || strings.HasPrefix(importPath, module+"/") {
-					for _, user := range t.layers.rightsOf(f.pkg) {
-						used[[2]string{user, module}] = true
-					}
-				}
-			}
-		}
-	}
-	unused := func(line, from, to string) {
-		if to != "*" && !used[[2]string{from, to}] {
-			found = append(found, finding{"tools/lint/layers.txt#" + from + ":" + to, t.layers.lines[line],
-				fmt.Sprintf("%s does not import %s: remove it from this line", from, to)})
-		}
-	}
-	for from, list := range t.layers.allowed {
-		for _, to := range list {
-			unused(from, from, to)
-		}
-	}
-	for module, users := range t.layers.modules {
-		for _, from := range users {
-			unused(module, from, module)
-		}
-	}
-	return found
-}
-
-func (l layers) refuses(pkg, importPath string) string {
-	if !strings.Contains(strings.Split(importPath, "/")[0], ".") && !isOurs(importPath) {
-		return "" // the standard library
-	}
-	if !isOurs(importPath) {
-		return l.refusesModule(pkg, importPath)
-	}
-	target := packageOf(importPath)
-	if strings.HasSuffix(target, "test") && !strings.HasSuffix(pkg, "test") && l.nameOf(pkg) != "tests" {
-		return fmt.Sprintf("%s serves tests, and this is not one", target)
-	}
-	if l.nameOf(target) == l.nameOf(pkg) {
-		return ""
-	}
-	for _, allowed := range l.allowed[l.nameOf(pkg)] {
-		if allowed == "*" || allowed == l.nameOf(target) {
-			return ""
-		}
-	}
-	return fmt.Sprintf("%s may not import %s (tools/lint/layers.txt): imports go down only; "+
-		"an interface belongs to the package that needs it", pkg, target)
-}
-
-func isOurs(importPath string) bool {
-	return importPath == modulePath || strings.HasPrefix(importPath, modulePath+"/")
-}
+func servesTests(pkg string) bool { return folderOf(pkg) == "tests" || strings.HasSuffix(pkg, "test") }
 
 func (l layers) refusesModule(pkg, importPath string) string {
+	if !strings.Contains(folderOf(importPath), ".") {
+		return "" // the standard library
+	}
 	for module, users := range l.modules {
-		if importPath != module && !strings.HasPrefix(importPath, module+"/") {
+		if !isWithin(importPath, module) {
 			continue
 		}
-		if slices.ContainsFunc(l.rightsOf(pkg), func(name string) bool { return isOneOf(name, users...) }) {
+		if slices.ContainsFunc(users, func(user string) bool { return isUser(pkg, user) }) {
 			return ""
 		}
-		return fmt.Sprintf("only %s may use %s (tools/lint/layers.txt)", strings.Join(users, ", "), module)
+		return fmt.Sprintf("only %s may use %s", strings.Join(users, ", "), module)
 	}
-	return fmt.Sprintf("%s is not a module that shipped code may use: "+
-		"it needs a decision note and a line in tools/lint/layers.txt", importPath)
+	return importPath + " is not a module that shipped code may use: it needs a decision note and a `module` line"
 }
 
-// checkKnownNames wants a package behind each line of layers.txt, and a line for each package that a rule names.
-// Otherwise a package that moves or is renamed would switch its rules off in silence.
+func isUser(pkg, user string) bool { return user == "*" || isOneOf(user, rightsOf(pkg)...) }
+
+// checkModuleUsers finds the listed users of a module that do not import it.
+func checkModuleUsers(t *tree) (found []finding) {
+	for module, users := range t.layers.modules {
+		for _, user := range users {
+			if !slices.ContainsFunc(t.files, func(f *file) bool { return !f.isTest() && isUser(f.pkg, user) && f.importsFrom(module) }) {
+				found = append(found, finding{layersFile + "#" + user + ":" + module, 0,
+					fmt.Sprintf("%s does not import %s: remove it from the module's line", user, module)})
+			}
+		}
+	}
+	return found
+}
+
+func (f *file) importsFrom(module string) bool {
+	for _, spec := range f.ast.Imports {
+		if importPath, _ := strconv.Unquote(spec.Path.Value); isWithin(importPath, module) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkKnownNames wants a package behind each path in layersFile, and behind each name in a rule. Otherwise a package
+// that moves or is renamed would silently lose its rules.
 func checkKnownNames(t *tree) (found []finding) {
-	const list = "tools/lint/layers.txt#"
-	for _, name := range sortedKeys(t.layers.paths) {
-		if !slices.ContainsFunc(t.files, func(f *file) bool { return f.top() == name }) {
-			found = append(found, finding{list + name, t.layers.lines[name], "there is no package " + t.layers.paths[name]})
+	patterns := sortedKeys(t.layers.pure)
+	for _, folder := range t.layers.order {
+		patterns = append(patterns, folder+"/...")
+	}
+	for _, p := range t.layers.forbidden {
+		patterns = slices.Concat(patterns, p.from, p.to)
+	}
+	for _, pattern := range patterns {
+		pattern = strings.TrimPrefix(pattern, "!")
+		if !slices.ContainsFunc(t.files, func(f *file) bool { return t.layers.matches(f.pkg, pattern) }) {
+			found = append(found, finding{layersFile + "#" + pattern, 0, "there is no package " + pattern})
 		}
 	}
 	named := slices.Concat(goroutinePackages, filePackages, secretKeepers, formatPackages, healthPackages, dialers,
@@ -245,9 +211,22 @@ func checkKnownNames(t *tree) (found []finding) {
 		named = append(named, b.allowed...)
 	}
 	for _, name := range named {
-		if t.layers.paths[name] == "" {
-			found = append(found, finding{list + name, 0, "a rule names " + name + ", which has no line"})
+		if !slices.ContainsFunc(t.files, func(f *file) bool { return f.top() == name }) {
+			found = append(found, finding{"tools/lint#" + name, 0, "a rule names " + name + ", and no package has that name"})
 		}
+	}
+	return found
+}
+
+// checkUniqueNames refuses a second package with the same name, which would get what the rules allow the first.
+func checkUniqueNames(t *tree) (found []finding) {
+	paths := map[string]string{"cmd": "cmd/", "tests": "tests/", "tools": "tools/"}
+	for _, pkg := range t.packages() {
+		name := path.Base(pkg)
+		if other, taken := paths[name]; taken {
+			found = append(found, finding{"internal/" + pkg, 0, other + " has the same name: choose another"})
+		}
+		paths[name] = pkg
 	}
 	return found
 }

@@ -20,7 +20,8 @@ type rule struct {
 var rules = []rule{
 	{"parse", func(t *tree) []finding { return t.broken }},
 	{"layers", checkLayers},
-	{"edges", checkEdges},
+	{"module-users", checkModuleUsers},
+	{"unique-names", checkUniqueNames},
 	{"known-names", checkKnownNames},
 	{"purity", checkPurity},
 	{"calls", checkCalls},

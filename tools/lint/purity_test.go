@@ -21,11 +21,8 @@ var impureImports = map[string]string{
 var clockCalls = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}
 
 // isPure tells whether layers.txt marks the package so. Pure packages decide and encode. Whoever calls them brings
-// the time, the bytes and the randomness, so that every run can be repeated. A program or a helper for tests below one
-// is not held to that.
-func isPure(f *file) bool {
-	return f.tree.layers.pure[f.top()] && !f.isCommand() && !strings.HasSuffix(f.pkg, "test")
-}
+// the time, the bytes and the randomness, so that every run can be repeated.
+func isPure(f *file) bool { return f.tree.layers.pure[f.pkg] }
 
 // checkPurity keeps the outside world and concurrency out of pure packages.
 // Generated files are held to it as well.

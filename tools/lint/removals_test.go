@@ -22,7 +22,7 @@ var (
 // functions that remove only files without records.
 func checkRemovals(t *tree) (found []finding) {
 	for _, f := range t.shipped() {
-		if !isOneOf(f.top(), filePackages...) {
+		if !f.isBelow(filePackages...) {
 			continue
 		}
 		f.eachFunc(func(d *ast.FuncDecl) {

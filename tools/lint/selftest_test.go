@@ -15,30 +15,16 @@ type planted struct {
 }
 
 const plantedLayers = `
-log: vfs kafka
-pure isr: kafka
-api: log
-vfs:
-pure kafka:
-quorum: log
-pure record:
-pure wire:
-clock:
-server:
-login:
-datadir:
-broker:
-partition:
-trail:
-node:
-sim:
-cli:
-cli/topics:
-pure folder/outer:
-folder/outer/shell: outer
-folder/store: shell
-pure folder/store/plan:
-tests: *
+order cli api quorum folder log isr vfs
+forbid folder/... !folder/outer -> vfs:
+	it has a reason
+pure isr
+pure kafka
+pure record
+pure wire
+pure folder/outer
+pure folder/store/plan
+module example.com/common: *
 module go.etcd.io/raft/v3: quorum
 module example.com/flags: cli
 `
@@ -67,32 +53,33 @@ var plants = map[string]planted{
 	"upward import below a package": {checkLayers, "internal/log/index/a.go", `import "holdfast/internal/api"`, "may not import api"},
 	"tests import everything":       {checkLayers, "tests/rig/a.go", `import "holdfast/internal/api"`, ""},
 	"test files are free":           {checkLayers, "internal/log/a_test.go", `import "holdfast/internal/api"`, ""},
-	"package without a line":        {checkLayers, "internal/stranger/a.go", ``, "not in tools/lint/layers.txt"},
+	"folder outside of the order":   {checkLayers, "internal/stranger/a.go", ``, "add it to the order"},
 	"module of somebody else":       {checkLayers, "internal/log/a.go", `import "go.etcd.io/raft/v3/raftpb"`, "only quorum may use"},
 	"module of its user":            {checkLayers, "internal/quorum/a.go", `import "go.etcd.io/raft/v3"`, ""},
 	"module that nobody knows":      {checkLayers, "internal/quorum/a.go", `import "example.com/x"`, "not a module that shipped code may use"},
 
-	"nested: upward import":       {checkLayers, "internal/folder/outer/a.go", `import "holdfast/internal/folder/store"`, "may not import"},
-	"nested: downward import":     {checkLayers, "internal/folder/store/a.go", `import "holdfast/internal/folder/outer/shell"`, ""},
-	"nested: a line of its own":   {checkLayers, "internal/folder/store/a.go", `import "holdfast/internal/folder/store/plan"`, "may not"},
-	"nested: without a line":      {checkLayers, "internal/folder/stranger/a.go", ``, "not in tools/lint/layers.txt"},
-	"nested: a name elsewhere":    {checkLayers, "internal/folder/vfs/a.go", ``, "not in tools/lint/layers.txt"},
+	"module for every package":    {checkLayers, "internal/log/a.go", `import "example.com/common"`, ""},
+	"new package":                 {checkLayers, "internal/folder/stranger/a.go", `import "holdfast/internal/folder/store"`, ""},
+	"forbidden import":            {checkLayers, "internal/folder/store/a.go", `import "holdfast/internal/vfs"`, "it has a reason"},
+	"exception":                   {checkLayers, "internal/folder/outer/a.go", `import "holdfast/internal/vfs"`, ""},
+	"import of a harness":         {checkLayers, "internal/cli/a.go", `import "holdfast/tests/rig"`, "serves tests"},
+	"import of a tool":            {checkLayers, "internal/cli/a.go", `import "holdfast/tools/lint"`, "only the folders below"},
+	"name that is taken":          {checkUniqueNames, "internal/folder/tests/a.go", ``, "has the same name"},
+	"prohibition of nothing":      {checkKnownNames, "internal/vfs/part/a.go", ``, "there is no package vfs}"},
+	"nested: restricted":          {checkRemovals, "internal/log/part/a.go", `func f() { fsys.Remove(name) }`, "with a permit"},
 	"nested: pure":                {checkPurity, "internal/folder/store/plan/a.go", `func f() { go f() }`, "a go statement"},
-	"nested: below a pure one":    {checkPurity, "internal/folder/outer/part/a.go", `func f() { go f() }`, "a go statement"},
 	"nested: shell of a pure one": {checkPurity, "internal/folder/outer/shell/a.go", `func f() { go f() }`, ""},
 	"line without a package":      {checkKnownNames, "internal/log/a.go", ``, "there is no package folder/outer"},
-	"rule that names no package":  {checkKnownNames, "internal/log/a.go", ``, "a rule names vnet, which has no line"},
+	"rule that names no package":  {checkKnownNames, "internal/log/a.go", ``, "a rule names vnet"},
 
 	"cli's folder: a call":      {checkCalls, "internal/cli/topics/a.go", `import "os"; var _, _ = os.Open("x")`, ""},
 	"cli's folder: a goroutine": {checkGoroutines, "internal/cli/topics/a.go", `func f() { all.Go(f) }`, ""},
 	"a panic below a page":      {checkGoroutines, "internal/ops/lag/a.go", `func f() { go f() }`, "use fanout.Group"},
 	"cli's folder: a module":    {checkLayers, "internal/cli/topics/a.go", `import "example.com/flags"`, ""},
-	"cli's folder: an import":   {checkLayers, "internal/cli/topics/a.go", `import "holdfast/internal/cli"`, "may not import"},
 	"cli's module elsewhere":    {checkLayers, "internal/log/a.go", `import "example.com/flags"`, "only cli may use"},
 
 	"file that is gone":     {checkHouseMap, houseMap, "| `log` | segments | `append.go` |", "no internal/log/append.go"},
 	"path that is gone":     {checkHouseMap, houseMap, "| 1 | `folder/store/a.go`, `b.go` |", "no internal/folder/store/b.go"},
-	"package off the map":   {checkHouseMap, houseMap, "| `store` |", "no table names `folder/store`"},
 	"folder without a word": {checkHouseMap, "internal/folder/store/doc.go", "", "internal/folder 0 neither a README.md"},
 
 	"long page":              {checkManual, "docs/a.md", longText, "at most 20000"},
@@ -132,8 +119,7 @@ var plants = map[string]planted{
 	"name in a command":   {checkCommands, "internal/log/a.go", "var s = \"`holdfast topic \" + \"delete %s`\"", "shell.Holdfast"},
 	"number in a command": {checkCommands, "internal/log/a.go", "var s = \"`holdfast cluster unregister %d` ends %s\"", ""},
 
-	"import that nothing uses": {checkEdges, "internal/log/a.go", `import "holdfast/internal/vfs"`, "log does not import kafka"},
-	"module that nothing uses": {checkEdges, "internal/quorum/a.go", ``, "quorum does not import go.etcd.io/raft/v3"},
+	"module that nothing uses": {checkModuleUsers, "internal/quorum/a.go", ``, "quorum does not import go.etcd.io/raft/v3"},
 
 	"lock in a pure package":       {checkPurity, "internal/isr/a.go", `import "sync"; var mu sync.Mutex`, "imports sync"},
 	"pool in record":               {checkPurity, "internal/record/a.go", `import "sync"; var p sync.Pool`, ""},
@@ -376,17 +362,56 @@ func TestLayers_FileIsChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ text, want string }{
-		{"log vfs", "no colon"},
-		{"log: vfs", "has no line"},
-		{"log:\nlog:", "two lines"},
-		{"log: vfs\nvfs: log", "in a circle"},
-		{"a/log:\nb/log:", "two lines"},
-		{"a/one: two\nb/two:\nb/three: four\na/four:", "in a circle"},
-		{"module example.com/x: nobody", "has no line"},
+		{"log: vfs", "need none"},
+		{"order a\norder b", "two lines"},
+		{"pure isr: kafka", "pure PATH"},
+		{"forbid a -> b", "reason"},
+		{"forbid a b: why", "IMPORTED"},
+		{"module example.com/x:", "USERS"},
+		{"module example.com/x: a\nmodule example.com/x: b", "one line"},
 	} {
 		if _, err := parseLayers(c.text); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: %v, want %q", c.text, err, c.want)
 		}
+	}
+}
+
+func TestLayers_EachProhibitionRefusesAnImport(t *testing.T) {
+	repository, err := parsedRepository()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var refusals []string
+	for from, to := range map[string]string{
+		"replication/isr":      "platform/clock",
+		"cluster/controller":   "storage/objects",
+		"protocol/kafka":       "platform/invariant",
+		"storage/logcheck":     "storage/log",
+		"trial/verifier":       "protocol/record",
+		"console/topicpages":   "replication/broker",
+		"copying/archivestore": "cluster/quorum",
+		"node":                 "storage/objects/azure",
+		"cluster/quorum":       "cluster/controller/mutant",
+		"cli/serve":            "sim",
+		"security/certs":       "cluster/meta",
+	} {
+		why := repository.layers.refuses(from, "holdfast/internal/"+to)
+		if why == "" {
+			t.Errorf("%s may import %s", from, to)
+		}
+		refusals = append(refusals, why)
+	}
+	for _, p := range repository.layers.forbidden {
+		if !strings.Contains(fmt.Sprint(refusals), p.reason) {
+			t.Errorf("add an import to this test that is refused because %s", p.reason)
+		}
+	}
+}
+
+func TestNames_AreUnique(t *testing.T) {
+	twice := plant(map[string]string{"internal/a/clock/a.go": "package clock", "internal/b/clock/a.go": "package clock"})
+	if found := checkUniqueNames(twice); len(found) != 1 {
+		t.Errorf("found %v, want the second clock", found)
 	}
 }
 

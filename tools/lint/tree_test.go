@@ -60,12 +60,22 @@ func (f *file) needsTag(tag string) bool {
 // isCommand tells whether the file belongs to a program of its own.
 func (f *file) isCommand() bool { return f.ast.Name.Name == "main" }
 
-// top is the name under which layers.txt and the rules know the file's package; "" if it has no line.
-func (f *file) top() string { return f.tree.layers.nameOf(f.pkg) }
+// top is the name under which layers.txt and the rules know the file's package.
+func (f *file) top() string { return nameOf(f.pkg) }
 
 // isAmong tells whether the file's package is one of those that a rule allows something.
 func (f *file) isAmong(allowed ...string) bool {
-	return slices.ContainsFunc(f.tree.layers.rightsOf(f.pkg), func(name string) bool { return isOneOf(name, allowed...) })
+	return slices.ContainsFunc(rightsOf(f.pkg), func(name string) bool { return isOneOf(name, allowed...) })
+}
+
+// isBelow tells whether the file is in one of the packages that a rule restricts, or in a package nested in one.
+func (f *file) isBelow(names ...string) bool {
+	for pkg := f.pkg; pkg != "."; pkg = path.Dir(pkg) {
+		if isOneOf(nameOf(pkg), names...) {
+			return true
+		}
+	}
+	return false
 }
 
 // folderOf is the entry of internal/, or of the root, that holds a package.
@@ -107,6 +117,17 @@ func (t *tree) shipped() []*file {
 		}
 	}
 	return list
+}
+
+// packages returns the sorted paths of the packages below internal/.
+func (t *tree) packages() []string {
+	paths := map[string]bool{}
+	for _, f := range t.files {
+		if !f.isTest() && strings.HasPrefix(f.path, "internal/") {
+			paths[f.pkg] = true
+		}
+	}
+	return sortedKeys(paths)
 }
 
 func (t *tree) addGo(name string, source []byte) {
@@ -154,7 +175,7 @@ func load(root string) (*tree, error) {
 		_, err := os.Stat(filepath.Join(root, name))
 		return err == nil
 	}
-	text, err := os.ReadFile(filepath.Join(root, "tools/lint/layers.txt"))
+	text, err := os.ReadFile(filepath.Join(root, layersFile))
 	if err != nil {
 		return nil, err
 	}
