@@ -30,11 +30,20 @@ SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 # The tests that only a build with planted faults has.
 FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./internal ./tests)
 
+# The tests whose golden files "make gen" renews. Those with samples of stored formats are not among them.
+GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldentest\.(Text|Lines)' ./internal ./tests ./tools)))
+GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
+
+# "make" lists these targets first, in this order.
+EVERYDAY := dev build changed test gen fmt lint check
+
 .DEFAULT_GOAL := help
 .PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules lint fuzz check accident rigs prove prove-core prove-oldest bench gen screenshots dist install clean
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@list() { awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }'; }; \
+	  echo 'Everyday targets:'; for target in $(EVERYDAY); do grep -h "^$$target:" $(MAKEFILE_LIST); done | list; \
+	  echo; echo 'Other targets:'; grep -hv $(EVERYDAY:%=-e '^%:') $(MAKEFILE_LIST) | list
 
 build: ## bin/holdfast, static; for a debugger use go build
 	@GOGC=off GOMEMLIMIT=1500MiB tools/build -ldflags=-w -o bin/holdfast ./cmd/holdfast
@@ -45,10 +54,10 @@ dev: build ## build and start three durable brokers, with nothing to configure; 
 test: ## unit, model and crash tests, fuzz seeds, and a few tests of whole brokers
 	@$(ROOMIER) .ci/test quick $(PURE)
 
-test-slow: ## the rest, which .ci/slow lists: whole brokers, commands, worlds and long sweeps
+test-slow: ## the tests that .ci/slow lists: whole brokers, commands, worlds and long sweeps
 	@$(ROOMIER) .ci/test slow $(PURE)
 
-test-all: ## both; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
+test-all: ## test and test-slow; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
 	@$(ROOMIER) .ci/test all $(PURE)
 
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
@@ -88,12 +97,13 @@ fmt: ## gofmt everything
 rules: ## the house rules: layers, purity, budgets, links
 	$(TEST) -count 1 ./tools/lint/...
 
-lint: rules ## these, the checks of go vet on all code, and golangci-lint on new code
+lint: rules ## the house rules, the checks of go vet on all code, and golangci-lint on new code
 	GOGC=400 GOMEMLIMIT=4GiB .ci/lint
 
-gen: ## regenerate generated code, and the reference of settings, commands, metrics and requests
+gen: ## renew the generated code, the reference pages, the list of packages and the golden files
 	go run ./internal/protocol/wire/gen
 	go run ./tools/reference
+	$(TEST) $(GOLDEN_PACKAGES) -run '$(GOLDEN_TESTS)' -update
 
 screenshots: ## the README's pictures of the console and the lab (needs Chromium)
 	go test -count 1 -vet=off -tags rig,screenshots -run '^TestScreenshot' ./tests/harness/browser

@@ -1,36 +1,19 @@
 package cli_test
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"holdfast/tests/harness/goldentest"
 )
-
-var update = flag.Bool("update", false, "write the golden files anew")
 
 // golden compares text with testdata/NAME.golden.
 func golden(t *testing.T, name, text string) {
 	t.Helper()
-	file := filepath.Join("testdata", name+".golden")
-	if *update {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatalf("%v; -update writes it", err)
-	}
-	if diff := cmp.Diff(string(want), text); diff != "" {
-		t.Errorf("%s (-want +got; -update accepts it):\n%s", file, diff)
-	}
+	goldentest.Text(t, filepath.Join("testdata", name+".golden"), text)
 }
 
 // nowhere answers nothing, so that completion of leaf commands offers nothing.

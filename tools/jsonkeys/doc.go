@@ -3,7 +3,5 @@
 // users' scripts read the output, so renaming a Go type or field must not change a key.
 //
 // The test type-checks internal/, finds every struct that can reach encoding/json, and compares the keys with
-// testdata/objects.txt. That file contains no Go names. After adding a key, rewrite the file and review the diff:
-//
-//	go test ./tools/jsonkeys -update
+// testdata/objects.txt. That file contains no Go names. After adding a key, run `make gen` and review the diff.
 package jsonkeys

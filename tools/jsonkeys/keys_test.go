@@ -1,16 +1,15 @@
 package jsonkeys
 
 import (
-	"flag"
 	"go/token"
 	"maps"
-	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "rewrite "+goldenFile)
+	"holdfast/tests/harness/goldentest"
+)
 
 const goldenFile = "testdata/objects.txt"
 
@@ -41,23 +40,40 @@ func TestJSONKeys_AreTaggedAndUnchanged(t *testing.T) {
 	for place, name := range untagged {
 		t.Errorf("%s: the field %s has no JSON key in its tag, so a rename would change the key: add `json:%q`", place, name, name)
 	}
-	if *update {
-		if err := os.WriteFile(goldenFile, []byte(strings.Join(slices.Sorted(maps.Keys(objects)), "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
+	goldentest.Lines(t, goldenFile, slices.Sorted(maps.Keys(objects)), extendsObject)
+}
+
+// memberPattern matches a key with its type, and the type's constants, in the description of an object.
+var memberPattern = regexp.MustCompile(`([^ (]+)(?:\((".*?")\))?`)
+
+// extendsObject reports whether the newer description only adds keys or constants to the older.
+func extendsObject(newer, older string) bool {
+	constants := map[string][]string{}
+	for _, member := range memberPattern.FindAllStringSubmatch(newer, -1) {
+		constants[member[1]] = strings.Split(member[2], "|")
+	}
+	for _, member := range memberPattern.FindAllStringSubmatch(older, -1) {
+		for constant := range strings.SplitSeq(member[2], "|") {
+			if !slices.Contains(constants[member[1]], constant) {
+				return false
+			}
 		}
 	}
-	golden, err := os.ReadFile(goldenFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, object := range strings.Split(strings.TrimSpace(string(golden)), "\n") {
-		if _, ok := objects[object]; !ok {
-			t.Errorf("no struct has these keys, which older brokers, stored data or scripts may rely on:\n%s", object)
+	return true
+}
+
+func TestExtendsObject_AcceptsOnlyNewKeysAndConstants(t *testing.T) {
+	for newer, want := range map[string]bool{
+		`a:int b:int kind:string("x"|"y z")`:    true,
+		`a:int kind:string("w"|"x"|"y z")`:      true,
+		`a:int kind:string("x"|"y")`:            false,
+		`b:int kind:string("x"|"y z")`:          false,
+		`a:[]int kind:string("x"|"y z")`:        false,
+		`a,omitzero:int kind:string("x"|"y z")`: false,
+	} {
+		if got := extendsObject(newer, `a:int kind:string("x"|"y z")`); got != want {
+			t.Errorf("%s: %t, want %t", newer, got, want)
 		}
-		delete(objects, object)
-	}
-	for object, place := range objects {
-		t.Errorf("%s: these keys are not in %s; if the change only adds keys, run the test with -update:\n%s", place, goldenFile, object)
 	}
 }
 

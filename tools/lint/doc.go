@@ -31,6 +31,7 @@
 //	sleep_test.go      tests on the real clock wait for a condition
 //	docs_test.go       comments, names, links and formats
 //	map_test.go        the pages about the code name only files that exist
+//	packages_test.go   writes the list of packages from their comments
 //	filemap_test.go    maps like this one
 //	uses_test.go       functions that nothing calls
 //	named_test.go      tests that documents name, and those that guard docs/internals/rules.md

@@ -8,7 +8,6 @@ import (
 
 const (
 	houseMap  = "docs/internals/packages.md"
-	clientMap = "docs/internals/packages-clients.md"
 	frontPage = "ARCHITECTURE.md"
 	pathsPage = "docs/internals/paths.md"
 )
@@ -19,7 +18,7 @@ var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
 // checkHouseMap wants each path in the tables of these pages to exist. A bare file name belongs to the package that
 // its row named last. Each directory directly in internal/ must have a README.md or a doc.go.
 func checkHouseMap(t *tree) (found []finding) {
-	for _, page := range []string{houseMap, clientMap, frontPage, pathsPage} {
+	for _, page := range []string{houseMap, frontPage, pathsPage} {
 		found = append(found, t.missingPaths(page)...)
 	}
 	entries := map[string]bool{}
@@ -36,7 +35,8 @@ func checkHouseMap(t *tree) (found []finding) {
 
 // missingPaths returns a finding for each path in the tables of a page that does not exist.
 func (t *tree) missingPaths(page string) (found []finding) {
-	for i, line := range strings.Split(t.markdown[page], "\n") {
+	handwritten, _, _ := strings.Cut(t.markdown[page], packagesMark)
+	for i, line := range strings.Split(handwritten, "\n") {
 		if !strings.HasPrefix(line, "|") {
 			continue
 		}

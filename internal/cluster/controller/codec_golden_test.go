@@ -1,16 +1,14 @@
 package controller
 
 import (
-	"flag"
+	"encoding/json"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
-)
 
-var updateEncodings = flag.Bool("update-encodings", false, "rewrite "+encodingsFile)
+	"holdfast/tests/harness/goldentest"
+)
 
 // encodingsFile has one encoding of each command, sorted by name, and then one encoding of the reply.
 const encodingsFile = "testdata/encodings.jsonl"
@@ -39,25 +37,39 @@ func TestCodec_EncodingsAreUnchanged(t *testing.T) {
 	}
 	got = append(got, string(encoded))
 
-	if *updateEncodings {
-		if err := os.WriteFile(encodingsFile, []byte(strings.Join(got, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
+	goldentest.Lines(t, encodingsFile, got, extendsEncoding)
+}
+
+// extendsEncoding reports whether the newer JSON only adds keys to the older.
+func extendsEncoding(newer, older string) bool {
+	var n, o any
+	return json.Unmarshal([]byte(newer), &n) == nil && json.Unmarshal([]byte(older), &o) == nil && extendsValue(n, o)
+}
+
+func extendsValue(newer, older any) bool {
+	switch older := older.(type) {
+	case map[string]any:
+		object, ok := newer.(map[string]any)
+		for key, value := range older {
+			ok = ok && extendsValue(object[key], value)
 		}
+		return ok
+	case []any:
+		list, ok := newer.([]any)
+		return ok && slices.EqualFunc(list, older, extendsValue)
 	}
-	golden, err := os.ReadFile(encodingsFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := strings.Split(strings.TrimSpace(string(golden)), "\n")
-	for _, line := range want {
-		if !slices.Contains(got, line) {
-			t.Errorf("an older broker uses this encoding, and this build does not:\n%s", line)
-		}
-	}
-	for _, line := range got {
-		if !slices.Contains(want, line) {
-			t.Errorf("this encoding is not in %s; if the change only adds to it, run the test with -update-encodings:\n%s",
-				encodingsFile, line)
+	return newer == older
+}
+
+func TestExtendsEncoding_AcceptsOnlyNewKeys(t *testing.T) {
+	for newer, want := range map[string]bool{
+		`{"a":[{"b":1,"c":1}],"d":1}`: true,
+		`{"a":[{"c":1}]}`:             false,
+		`{"a":[{"b":"1"}]}`:           false,
+		`{"a":{"b":1}}`:               false,
+	} {
+		if got := extendsEncoding(newer, `{"a":[{"b":1}]}`); got != want {
+			t.Errorf("%s: %t, want %t", newer, got, want)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package controller_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,9 +12,8 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/goldentest"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write the expected pictures of the scenarios anew")
 
 // TestScenarios plays the files of testdata. A line that begins with "> " is a
 // command; what follows it is what came of it. Everything else is prose.
@@ -54,16 +52,7 @@ func TestScenarios(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := play(newWorld(t, 0), string(text))
-			if *rewrite {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-				return
-			}
-			if got != string(text) {
-				t.Errorf("%s tells another story now; -rewrite writes it down. Got:\n%s", file, got)
-			}
+			goldentest.Text(t, file, play(newWorld(t, 0), string(text)))
 		})
 	}
 }

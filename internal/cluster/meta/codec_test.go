@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -18,9 +16,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
+	"holdfast/tests/harness/goldentest"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write golden files anew")
 
 // samples has one record of every kind, every field set and distinct.
 func samples() map[string]meta.Record {
@@ -110,19 +107,8 @@ func golden(t *testing.T, version string, samples map[string]meta.Record) {
 	for name, r := range samples {
 		file := filepath.Join("testdata", "format", version, name+".hex")
 		got := meta.AppendRecords(nil, []meta.Record{r})
-		if *rewrite {
-			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(file, []byte(hex.EncodeToString(got)+"\n"), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		want, err := hex.DecodeString(strings.TrimSpace(string(text)))
+		text := goldentest.Sample(t, file, hex.EncodeToString(got)+"\n")
+		want, err := hex.DecodeString(strings.TrimSpace(text))
 		if err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: %x, golden %x", name, got, want)
 		}

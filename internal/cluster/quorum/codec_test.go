@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
-	"flag"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,9 +15,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/goldentest"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write golden files anew")
 
 func reseal(b []byte) []byte {
 	binary.BigEndian.PutUint32(b[len(b)-4:], bin.CRC32C(b[:len(b)-4]))
@@ -67,14 +64,8 @@ func TestFormat_GoldenBytes(t *testing.T) {
 	for name, got := range map[string][]byte{"vote-slot": sampleVote().appendSlot(nil)[:voteBodySize+4], "snapshot": sampleSnapshot().encode(), "entries": sampleBatches(t),
 		"joining": encodeJoining(sampleSnapshot().membership.members)} {
 		file := filepath.Join("testdata", "format", "v1", name+".hex")
-		if *rewrite {
-			must(t, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(hex.EncodeToString(got)+"\n"), 0o644))
-		}
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want, err := hex.DecodeString(strings.TrimSpace(string(text))); err != nil || !bytes.Equal(got, want) {
+		text := goldentest.Sample(t, file, hex.EncodeToString(got)+"\n")
+		if want, err := hex.DecodeString(strings.TrimSpace(text)); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: %x, golden %x", name, got, want)
 		}
 	}

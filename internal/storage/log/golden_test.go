@@ -3,7 +3,6 @@ package log_test
 import (
 	"bytes"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logcheck"
+	"holdfast/tests/harness/goldentest"
 )
 
 const (
@@ -48,10 +48,10 @@ func goldenOptions(fsys vfs.FS, dir string) log.Options {
 }
 
 // TestGolden_V1OpensInEveryLaterVersion opens a directory that the first version
-// wrote. With HOLDFAST_GOLDEN=write and no directory, it makes it.
+// wrote. With -update and no directory, it makes it.
 func TestGolden_V1OpensInEveryLaterVersion(t *testing.T) {
 	want := goldenBatches()
-	if isWanted(goldenDir) {
+	if goldentest.ShouldCreate(goldenDir) {
 		must(t, makeGolden(t, goldenDir, want).Close())
 	}
 	l := openGolden(t, goldenDir)
@@ -78,7 +78,7 @@ func TestGolden_V1OpensInEveryLaterVersion(t *testing.T) {
 func TestGolden_V2OpensInEveryLaterVersion(t *testing.T) {
 	const replaced = 73 // offsets
 	all := goldenBatches()
-	if isWanted(replacedDir) {
+	if goldentest.ShouldCreate(replacedDir) {
 		l := makeGolden(t, replacedDir, all)
 		_, err := l.Checkpoint()
 		must(t, err)
@@ -101,11 +101,6 @@ func TestGolden_V2OpensInEveryLaterVersion(t *testing.T) {
 			t.Errorf("batch %d at %d: want it %t", i, h.BaseOffset, kept)
 		}
 	}
-}
-
-func isWanted(dir string) bool {
-	_, err := os.Stat(dir)
-	return errors.Is(err, fs.ErrNotExist) && os.Getenv("HOLDFAST_GOLDEN") == "write"
 }
 
 // openGolden opens a copy of a directory, in which nothing is wrong and nothing has to be done.

@@ -5,5 +5,5 @@
 // requires the same responses, except for the differences listed in differences_test.go. After changing the scenes,
 // record the file again from real Kafka:
 //
-//	go test -tags rig -run TestKafkaAnswersAsRecorded ./tests/compat/shares -update
+//	go test -tags rig -run TestKafkaAnswersAsRecorded ./tests/compat/shares -record
 package shares

@@ -14,7 +14,7 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-var update = flag.Bool("update", false, "write "+recordFile+" with the answers of Apache Kafka")
+var recordAnswers = flag.Bool("record", false, "write "+recordFile+" with the answers of Apache Kafka")
 
 // A real Apache Kafka must give the responses that are recorded in testdata/kafka.txt.
 func TestKafkaAnswersAsRecorded(t *testing.T) {
@@ -29,7 +29,7 @@ func TestKafkaAnswersAsRecorded(t *testing.T) {
 	for _, sc := range scenes {
 		t.Run(sc.name, func(t *testing.T) { answers = append(answers, sc.on(t, b)...) })
 	}
-	if *update {
+	if *recordAnswers {
 		var text strings.Builder
 		for _, a := range answers {
 			text.WriteString(a.step + arrow + a.text + "\n")
