@@ -1,83 +1,15 @@
 package brokers_test
 
 import (
-	"context"
-	"io"
-	"net"
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
-	"github.com/prometheus/common/expfmt"
-	"github.com/prometheus/common/model"
 
 	"holdfast/internal/platform/vfs"
 )
-
-const adminAddress = "broker:9644"
-
-// getFrom asks the admin door from a machine.
-func (r *rig) getFrom(machine, path string) (code int, body string) {
-	r.t.Helper()
-	return r.getFromAt(machine, adminAddress, path)
-}
-
-func (r *rig) getFromAt(machine, at, path string) (code int, body string) {
-	r.t.Helper()
-	settle()
-	host := r.world.Network.Host(machine)
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return host.Dial(at, time.Second) }}
-	client := http.Client{Transport: transport, Timeout: 10 * time.Second}
-	got, err := client.Get("http://" + at + path)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer got.Body.Close()
-	b, err := io.ReadAll(got.Body)
-	if err != nil {
-		r.t.Fatalf("%s: %v", path, err)
-	}
-	return got.StatusCode, string(b)
-}
-
-func (r *rig) get(path string) (code int, body string) { return r.getFrom("operator", path) }
-
-// families are the metrics as Prometheus parses them.
-func (r *rig) families() map[string]*dto.MetricFamily { return r.familiesAt(adminAddress) }
-
-func (r *rig) familiesAt(address string) map[string]*dto.MetricFamily {
-	r.t.Helper()
-	code, body := r.getFromAt("operator", address, "/metrics")
-	if code != 200 {
-		r.t.Fatalf("/metrics: %d %s", code, body)
-	}
-	parser := expfmt.NewTextParser(model.LegacyValidation)
-	got, err := parser.TextToMetricFamilies(strings.NewReader(body))
-	if err != nil {
-		r.t.Fatalf("/metrics does not parse: %v", err)
-	}
-	return got
-}
-
-func valueOf(m *dto.Metric) float64 {
-	return m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue()
-}
-
-// metrics are the metrics without labels.
-func (r *rig) metrics() map[string]float64 {
-	out := map[string]float64{}
-	for name, f := range r.families() {
-		for _, m := range f.Metric {
-			if len(m.Label) == 0 {
-				out[name] = valueOf(m)
-			}
-		}
-	}
-	return out
-}
 
 // TestAdmin_MetricsSpeakPrometheus: names, types, help and labels are what
 // Prometheus and the dashboards expect, and the numbers are those of what happened.

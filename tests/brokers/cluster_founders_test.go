@@ -2,7 +2,6 @@ package brokers_test
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/platform/vnet"
-	"holdfast/internal/serving/admin"
 )
 
 // leavesWhileFounding starts a broker and ends it when every directory has founded the
@@ -41,26 +39,6 @@ func (b *box) leavesWhileFounding() {
 		b.f.t.Fatal("it has registered before it could leave")
 	}
 	b.node = nil
-}
-
-// trouble is what the brokers say that is wrong.
-func (f *flock) trouble() (list []string) {
-	for _, b := range f.boxes {
-		if b.node == nil {
-			continue
-		}
-		code, body := (&rig{t: f.t, world: f.world}).getFromAt("operator", b.door(), "/v1/status")
-		var s admin.BrokerStatus
-		if err := json.Unmarshal([]byte(body), &s); code != 200 || err != nil {
-			f.t.Fatalf("status of broker %d: %d %s, %v", b.id, code, body, err)
-		}
-		for _, c := range s.Checks {
-			if !c.OK || c.Damage {
-				list = append(list, c.Reason)
-			}
-		}
-	}
-	return list
 }
 
 // TestFounders_AreCountedOn: a founder that has agreed to the cluster and is gone counts as

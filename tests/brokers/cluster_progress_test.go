@@ -2,7 +2,6 @@ package brokers_test
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/vnet"
-	"holdfast/internal/serving/admin"
 )
 
 // TestCluster_AWipedBrokerShowsItsProgress: while it fetches everything again, the
@@ -53,18 +51,4 @@ func TestCluster_AWipedBrokerShowsItsProgress(t *testing.T) {
 		}
 		f.awaitISR(c, "orders", 0, 3)
 	})
-}
-
-// status is what a broker says of its replica of partition 0; nothing: it has none yet.
-func (f *flock) status(b *box, topic string) admin.PartitionStatus {
-	f.t.Helper()
-	code, body := (&rig{t: f.t, world: f.world}).getFromAt("operator", b.door(), "/v1/partitions?topic="+topic)
-	var s admin.PartitionStatuses
-	if err := json.Unmarshal([]byte(body), &s); code != 200 || err != nil {
-		f.t.Fatalf("partitions of broker %d: %d %s, %v", b.id, code, body, err)
-	}
-	if len(s.Partitions) == 0 {
-		return admin.PartitionStatus{}
-	}
-	return s.Partitions[0]
 }

@@ -1,14 +1,12 @@
 package brokers_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -82,16 +80,6 @@ func (f *flock) someCut(r *rand.Rand) cut {
 	}
 	c.lasts = min(c.lasts+time.Duration(r.Int64N(int64(c.lasts))), 3*time.Second)
 	return c
-}
-
-// status is what a broker says of itself and of the quorum.
-func (b *box) status() (s admin.BrokerStatus) {
-	b.f.t.Helper()
-	_, body := (&rig{t: b.f.t, world: b.f.world}).getFromAt("operator", b.door(), "/v1/status")
-	if err := json.Unmarshal([]byte(body), &s); err != nil {
-		b.f.t.Fatalf("status of broker %d: %s, %v", b.id, body, err)
-	}
-	return s
 }
 
 // unsettled says what is wrong in a cluster whose network is whole: empty: nothing.

@@ -14,21 +14,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// createOn makes a topic of partitions that have these replicas.
-func (f *flock) createOn(c *kgo.Client, name string, partitions int, minISR string, ids ...int32) {
-	f.t.Helper()
-	q := kmsg.NewPtrCreateTopicsRequest()
-	x := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: &minISR}}}
-	for i := range int32(partitions) {
-		x.ReplicaAssignment = append(x.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: ids})
-	}
-	q.Topics = []kmsg.CreateTopicsRequestTopic{x}
-	if r := request[*kmsg.CreateTopicsResponse](f.t, c, q).Topics[0]; r.ErrorCode != 0 {
-		f.t.Fatalf("create %s: %d", name, r.ErrorCode)
-	}
-}
-
 // TestCluster_ABrokerWhoseDiskFailsHandsOver: its process goes on, and its heartbeats with
 // it, but nothing is acknowledged in its directory any more. Others lead, and nobody waits
 // for it as a follower.

@@ -3,15 +3,9 @@ package brokers_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -68,45 +62,9 @@ func newFlock(t *testing.T, seed uint64, n int, extra ...string) *flock {
 	return f
 }
 
-func (f *flock) addresses() string {
-	var list []string
-	for _, b := range f.boxes {
-		list = append(list, b.address())
-	}
-	return strings.Join(list, ",")
-}
-
 func (b *box) address() string { return b.host + ":9092" }
 
 func (b *box) door() string { return b.host + ":9644" }
-
-func (b *box) start(ctx context.Context) error {
-	flags := append([]config.Setting{setting("listeners", "PLAINTEXT://"+b.address()), setting("admin.listen", ""), setting("node.id", fmt.Sprint(b.id))}, b.f.extra...)
-	flags = append(flags, b.extra...)
-	if b.gate != "" {
-		flags = append(flags, setting("advertised.listeners", "PLAINTEXT://"+b.gate))
-	}
-	if b.role != "" {
-		flags = append(flags, setting("process.roles", b.role))
-	}
-	if b.f.doors {
-		flags = append(flags, setting("admin.listen", b.door()))
-	}
-	if !b.alone {
-		flags = append(flags, setting("bootstrap", b.f.addresses()))
-	}
-	c, _, err := config.Load(config.Sources{Flags: flags, Hostname: b.host})
-	if err != nil {
-		return err
-	}
-	log := quietLog().With("box", b.id)
-	if b.said != nil {
-		log = slog.New(slog.NewTextHandler(b.said, nil))
-	}
-	b.node, err = node.Start(ctx, node.Options{Env: b.ground.Env, Config: c, DataDir: dataDir, Version: "test", Secret: b.f.secret,
-		UserSecret: b.f.shared, Log: log, Faults: b.f.faults, Level: b.level, Mounts: b.f.mounts, DNS: b.dns})
-	return err
-}
 
 // startAll starts every broker that does not run, side by side.
 func (f *flock) startAll() {
@@ -159,80 +117,6 @@ func (b *box) end(next *env.Test) {
 	b.node, b.ground = nil, next
 }
 
-func (f *flock) client(opts ...kgo.Opt) *kgo.Client {
-	f.t.Helper()
-	settle()
-	all := slices.Concat(f.seeds(strings.Split(f.addresses(), ",")), []kgo.Opt{
-		kgo.WithHooks(settling{}),
-		kgo.DisableClientMetrics(),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.MetadataMinAge(20 * time.Millisecond),
-		kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-	}, opts)
-	c, err := kgo.NewClient(all...)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return c
-}
-
-func (f *flock) createTopic(c *kgo.Client, name string, partitions int32, replicas int16) {
-	f.t.Helper()
-	if _, err := kadm.NewClient(c).CreateTopic(context.Background(), partitions, replicas, nil, name); err != nil {
-		f.t.Fatalf("create %s: %v", name, err)
-	}
-}
-
-// leader is the box that leads a partition.
-func (f *flock) leader(c *kgo.Client, topic string, partition int32) *box {
-	f.t.Helper()
-	for range 200 {
-		m, err := metadata(c, topic)
-		if err == nil {
-			if p, ok := m.Topics[topic].Partitions[partition]; ok && p.Leader > 0 {
-				return f.boxes[p.Leader-1]
-			}
-		}
-		<-time.After(50 * time.Millisecond)
-	}
-	f.t.Fatalf("%s-%d has no leader", topic, partition)
-	return nil
-}
-
-// produce writes numbers [from, to) into a partition, each acknowledged.
-func (f *flock) produce(c *kgo.Client, topic string, partition int32, from, to int) (slowest time.Duration) {
-	f.t.Helper()
-	for i := from; i < to; i++ {
-		began := time.Now()
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		err := c.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: fmt.Append(nil, i)}).FirstErr()
-		cancel()
-		if err != nil {
-			f.t.Fatalf("produce %d: %v", i, err)
-		}
-		slowest = max(slowest, time.Since(began))
-	}
-	return slowest
-}
-
-// readAll reads a partition from its start to its high watermark.
-func (f *flock) readAll(topic string, partition int32, want int) (records []*kgo.Record) {
-	f.t.Helper()
-	c := f.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}))
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	for len(records) < want {
-		got := c.PollFetches(ctx)
-		if err := ctx.Err(); err != nil {
-			f.t.Fatalf("read %s-%d: %d records of %d: %v", topic, partition, len(records), want, err)
-		}
-		got.EachRecord(func(rec *kgo.Record) { records = append(records, rec) })
-	}
-	return records
-}
-
 // TestCluster_LeaderDies: three brokers found a cluster, a topic with three replicas
 // is written to with acks=all, its leader is killed, writing goes on, and everything
 // that was acknowledged is read, once.
@@ -256,23 +140,6 @@ func TestCluster_LeaderDies(t *testing.T) {
 		}
 		wantValues(t, f.readAll("orders", 0, 100), numbers(0, 100))
 	})
-}
-
-// awaitISR waits until a partition has so many in-sync replicas and a leader.
-func (f *flock) awaitISR(c *kgo.Client, topic string, partition int32, size int) {
-	f.t.Helper()
-	began := time.Now()
-	var last kadm.PartitionDetail
-	for time.Since(began) < 30*time.Second {
-		if m, err := metadata(c, topic); err == nil {
-			last = m.Topics[topic].Partitions[partition]
-			if last.Leader > 0 && len(last.ISR) == size {
-				return
-			}
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-	f.t.Fatalf("%s-%d has leader %d and the ISR %v, want %d members", topic, partition, last.Leader, last.ISR, size)
 }
 
 // TestCluster_ReturnsAfterAKill: each broker in turn is killed while records are
@@ -423,34 +290,6 @@ func TestCluster_WipedBrokerComesBack(t *testing.T) {
 		}
 		wantValues(t, f.readAll("orders", 0, 60), numbers(0, 60))
 	})
-}
-
-// voters are the members that vote on metadata, none where nobody can say.
-func (f *flock) voters(c *kgo.Client) []kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-	q := kmsg.NewDescribeQuorumRequest()
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	got, err := q.RequestWith(context.Background(), c)
-	if err != nil || len(got.Topics) == 0 || len(got.Topics[0].Partitions) == 0 {
-		return nil
-	}
-	return got.Topics[0].Partitions[0].CurrentVoters
-}
-
-// awaitVoters waits until the quorum has so many voters, one of them the directory.
-func (f *flock) awaitVoters(c *kgo.Client, size int, with kafka.DirectoryID) {
-	f.t.Helper()
-	last := ""
-	for range 1500 {
-		voters, has := f.voters(c), false
-		for _, v := range voters {
-			has = has || kafka.DirectoryID(v.ReplicaDirectoryID) == with
-		}
-		if last = fmt.Sprint(voters); len(voters) == size && has {
-			return
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-	f.t.Fatalf("the voters are %s, want %d with directory %s", last, size, with)
 }
 
 // TestCluster_TwoWipedBrokersFoundNothing while the third, which knows the cluster,

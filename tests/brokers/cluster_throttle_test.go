@@ -15,39 +15,6 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-func set(pairs ...string) (all []kadm.AlterConfig) {
-	for i := 0; i < len(pairs); i += 2 {
-		all = append(all, kadm.AlterConfig{Op: kadm.SetConfig, Name: pairs[i], Value: &pairs[i+1]})
-	}
-	return all
-}
-
-// throttle bounds what replicas that are not in sync copy of the topic's first partition,
-// on one side, in bytes a second.
-func (f *flock) throttle(adm *kadm.Client, side, topic string, bytes int) {
-	f.t.Helper()
-	ctx, ids, replicas := context.Background(), []int32{}, []string{}
-	for _, b := range f.boxes {
-		ids, replicas = append(ids, int32(b.id)), append(replicas, fmt.Sprintf("0:%d", b.id))
-	}
-	if r, err := adm.AlterBrokerConfigs(ctx, set(side+".replication.throttled.rate", fmt.Sprint(bytes)), ids...); err != nil || r[0].Err != nil {
-		f.t.Fatal(err, r)
-	}
-	if r, err := adm.AlterTopicConfigs(ctx, set(side+".replication.throttled.replicas", strings.Join(replicas, ",")), topic); err != nil || r[0].Err != nil {
-		f.t.Fatal(err, r)
-	}
-}
-
-// move begins to bring the topic's first partition to other brokers.
-func (f *flock) move(adm *kadm.Client, topic string, replicas ...int32) {
-	f.t.Helper()
-	var q kadm.AlterPartitionAssignmentsReq
-	q.Assign(topic, 0, replicas)
-	if r, err := adm.AlterPartitionAssignments(context.Background(), q); err != nil || r.Error() != nil {
-		f.t.Fatal(err, r.Error())
-	}
-}
-
 // TestCluster_DeathsWhileCopying: a partition moves away from its leader. The broker that
 // it goes to is killed while it copies, then the leader, then both are back: the move ends,
 // and nothing that was acknowledged is lost.
@@ -106,15 +73,6 @@ func TestCluster_DeathsWhileCopying(t *testing.T) {
 		}
 		wantValues(t, f.readAll("orders", 0, records+20), numbers(0, records+20))
 	})
-}
-
-// replicas are the brokers of a topic's first partition.
-func (f *flock) replicas(adm *kadm.Client, topic string) []int32 {
-	m, err := adm.Metadata(kadm.WithAuthorizedOps(context.Background()), topic) // not from the cache
-	if err != nil {
-		return nil
-	}
-	return m.Topics[topic].Partitions[0].Replicas
 }
 
 // throttleWarnings are the brokers' words about throttles, as cluster health prints them.

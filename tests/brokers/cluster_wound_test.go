@@ -16,34 +16,6 @@ import (
 	"holdfast/tests/harness/sizetest"
 )
 
-// altered is a cluster of which each replica of a partition has written what it holds itself,
-// when a byte changes in record 5 of 20 on some of them.
-func altered(t *testing.T, seed uint64, on func(leader *box, held []int32) []int32) (f *flock, c *kgo.Client, leader *box) {
-	t.Helper()
-	const records, size = 20, 100_000
-	f = newFlock(t, seed, 3)
-	f.doors = true
-	for _, b := range f.boxes {
-		b.said = &journal{}
-	}
-	f.startAll()
-	c = f.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-	f.createTopic(c, "orders", 1, 3)
-	for i := range records {
-		if err := c.ProduceSync(context.Background(), &kgo.Record{Topic: "orders", Key: make([]byte, size), Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	f.awaitISR(c, "orders", 0, 3)
-	leader = f.leader(c, "orders", 0)
-	for _, id := range on(leader, []int32{1, 2, 3}) {
-		if err := f.boxes[id-1].ground.Disk.FlipBit(path.Join(dataDir, "orders-0", fmt.Sprintf("%020d.log", 0)), 5*size+size/2); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return f, c, leader
-}
-
 // TestCluster_AlteredInTheOpenSegment: nobody has looked at what the leader wrote. A consumer
 // meets the wrong checksum and asks again: the leader looks, fetches another replica's copy, and
 // the consumer gets every record.
@@ -95,20 +67,6 @@ func TestCluster_AlteredOnTheDiskReachesNoConsumer(t *testing.T) {
 			t.Errorf("broker %d has mended nothing:\n%s", leader.id, text)
 		}
 	})
-}
-
-// readInVain asks for 20 s for a record that nobody can serve.
-func (f *flock) readInVain(topic string, at int64) {
-	f.t.Helper()
-	c := f.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(at)}}))
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	for ctx.Err() == nil {
-		if n := c.PollFetches(ctx).NumRecords(); n > 0 {
-			f.t.Errorf("%d records from the altered one on", n)
-		}
-	}
 }
 
 // TestCluster_AlteredEverywhere: no replica has a good copy. Health names the offsets and the
@@ -186,11 +144,6 @@ func TestCluster_AlteredWhereTheGoodCopyIsAway(t *testing.T) {
 		}
 		wantValues(t, f.readAll("orders", 0, 20), numbers(0, 20))
 	})
-}
-
-// get asks the admin listener of a broker.
-func (f *flock) get(b *box, path string) (code int, body string) {
-	return (&rig{t: f.t, world: f.world}).getFromAt("operator", b.door(), path)
 }
 
 // TestCluster_ASegmentThatWasCutShortIsRepaired, though its broker runs.

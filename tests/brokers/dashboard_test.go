@@ -3,12 +3,10 @@ package brokers_test
 import (
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -141,29 +139,6 @@ func (f *flock) expectSums(topic string, want map[string]float64) {
 			f.t.Errorf("%s summed over the brokers is %v, want %v", name, got[name], n)
 		}
 	}
-}
-
-// sums adds up, over all brokers that run, the series of a name that are of the
-// topic or of none.
-func (f *flock) sums(topic string, names map[string]float64) map[string]float64 {
-	f.t.Helper()
-	operator, sums := &rig{t: f.t, world: f.world}, map[string]float64{}
-	for _, b := range f.boxes {
-		if b.node == nil {
-			continue
-		}
-		for name, family := range operator.familiesAt(b.door()) {
-			if _, ok := names[name]; !ok {
-				continue
-			}
-			for _, m := range family.GetMetric() {
-				if at := slices.IndexFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "topic" }); at < 0 || m.GetLabel()[at].GetValue() == topic {
-					sums[name] += valueOf(m)
-				}
-			}
-		}
-	}
-	return sums
 }
 
 // TestMetrics_TakeAnyName: names that strangers choose neither end a scrape nor

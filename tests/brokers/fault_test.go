@@ -20,12 +20,6 @@ func (r *rig) once() *kgo.Client {
 	return r.client(kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RequestRetries(0))
 }
 
-func produceOne(c *kgo.Client, topic string, value string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	return c.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr()
-}
-
 // TestNode_FailedSyncEndsAcknowledgements: after the first failed sync nothing is
 // acknowledged any more, in any topic; reads go on; a restart recovers what was
 // acknowledged.

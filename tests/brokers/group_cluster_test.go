@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -105,25 +104,4 @@ func (f *flock) coordinator(c *kgo.Client, group string) *box {
 	}
 	f.t.Fatalf("group %s has no coordinator", group)
 	return nil
-}
-
-// committed is the offset that the group has committed.
-func (f *flock) committed(group, topic string) int64 {
-	f.t.Helper()
-	c := f.client() // one that knows no coordinator yet
-	defer c.Close()
-	var last error
-	for range 400 {
-		got, err := kadm.NewClient(c).FetchOffsets(context.Background(), group)
-		if last = err; err == nil {
-			o, _ := got.Lookup(topic, 0)
-			if o.Err == nil {
-				return o.At
-			}
-			last = o.Err
-		}
-		<-time.After(50 * time.Millisecond)
-	}
-	f.t.Fatalf("the offsets of group %s cannot be fetched: %v", group, last)
-	return 0
 }

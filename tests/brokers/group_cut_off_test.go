@@ -176,28 +176,3 @@ func TestCluster_ANewDiskWhoseQuorumGoes(t *testing.T) {
 		}
 	})
 }
-
-// commitOffset commits an offset of the topic's partition 0, however long it takes to find
-// the coordinator.
-func (f *flock) commitOffset(c *kgo.Client, group, topic string, at int64) {
-	f.t.Helper()
-	for range 2000 {
-		var o kadm.Offsets
-		o.AddOffset(topic, 0, at, -1)
-		if got, err := kadm.NewClient(c).CommitOffsets(context.Background(), group, o); err == nil && got.Error() == nil {
-			return
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-	f.t.Fatalf("offset %d is not committed", at)
-}
-
-// stranger connects to the broker from a host that no partition of the network names.
-func (f *flock) stranger(b *box) *line {
-	f.t.Helper()
-	conn, err := f.world.Network.Host("stranger").Dial(b.address(), time.Second)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return &line{t: f.t, conn: conn}
-}

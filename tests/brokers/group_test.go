@@ -116,16 +116,3 @@ func poll(t *testing.T, c *kgo.Client, n int) {
 		got += f.NumRecords()
 	}
 }
-
-// until repeats a look until it finds no fault.
-func (r *rig) until(what string, look func() error) {
-	r.t.Helper()
-	var err error
-	for range 600 {
-		if err = look(); err == nil {
-			return
-		}
-		<-time.After(100 * time.Millisecond)
-	}
-	r.t.Fatalf("%s: not within a minute: %v", what, err)
-}

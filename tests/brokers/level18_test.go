@@ -5,23 +5,25 @@ import (
 
 	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/fixture"
 )
 
 // A data directory of feature level 18 must open with its share group, whose share-partition resumes where it
 // stopped. testdata/level18/make.sh created the directory.
 func TestLevel18_Opens(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		f := newTxnFlock(t, 2, 1)
-		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level18/level18.tar.gz")
-		f.begin()
-		y := shareRigOf(f)
-		y.wantFigures("start 5, waiting 5, accepted 3, expired 2")
-		if code := y.seek(0); code != kafka.ErrNonEmptyGroup {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := fixture.NewTxnCluster(t, 2, 1)
+		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level18/level18.tar.gz")
+		f.Start()
+		y := fixture.ShareClusterOf(f)
+		y.WantFigures("start 5, waiting 5, accepted 3, expired 2")
+		if code := y.ResetStart(0); code != kafka.ErrNonEmptyGroup {
 			t.Errorf("its member is gone: %v", code)
 		}
-		a := y.joinConsumer("a")
-		a.gets(10, "5-9x1")
-		a.acks(sharepartition.Reject, 5, 5, kafka.ErrNone)
-		wantValues(t, y.readAll("dlq.work", 0, 1), []string{"5"})
+		a := y.JoinConsumer("a")
+		a.Gets(10, "5-9x1")
+		a.Acks(sharepartition.Reject, 5, 5, kafka.ErrNone)
+		brokertest.WantValues(t, y.ReadAll("dlq.work", 0, 1), []string{"5"})
 	})
 }

@@ -9,36 +9,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestLevel23_Opens(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		f := newFlock(t, 2, 1)
-		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level23/level23.tar.gz")
-		f.startAll()
-		defer f.stopAll()
-		c := f.client()
-		defer c.Close()
-		if got := f.finalized(c); got != meta.LevelScale {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 2, Directory: "level23"})
+		c := f.Client()
+		if got := f.Finalized(c); got != meta.LevelScale {
 			t.Errorf("level %d", got)
 		}
-		wantValues(t, f.readAll("orders", 0, 10), numbers(0, 10))
+		brokertest.WantValues(t, f.ReadAll("orders", 0, 10), brokertest.Numbers(0, 10))
 	})
 }
 
 // A large metadata snapshot must reach a voter that was down and a broker that joins, at feature level 23 and at
 // the level before.
 func TestLevel23_LargeSnapshotArrives(t *testing.T) {
-	skipWhereMetadataIsChecked(t)
+	brokertest.SkipWithInvariants(t)
 	for _, level := range []meta.FeatureLevel{meta.LevelScale - 1, meta.LevelScale} {
-		bubble(t, func(t *testing.T) {
-			f := newFlock(t, 23, 3)
-			f.boxes[0].level = level
-			f.startAll()
-			defer f.stopAll()
-			c := f.client()
-			defer c.Close()
-			if err := f.boxes[2].stop(); err != nil {
+		brokertest.Bubble(t, func(t *testing.T) {
+			f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 23})
+			f.Brokers[0].Level = level
+			f.StartAll()
+			c := f.Client()
+			if err := f.Brokers[2].Stop(); err != nil {
 				t.Fatal(err)
 			}
 			// Write more metadata entries than the log keeps before a snapshot, and enough data for a snapshot of
@@ -56,10 +51,10 @@ func TestLevel23_LargeSnapshotArrives(t *testing.T) {
 				}
 			}
 			<-time.After(time.Second)
-			f.boxes = append(f.boxes, &box{f: f, id: 4, host: "broker4", ground: f.world.Host("broker4", 4)})
-			f.startAll()
-			f.createTopic(c, "orders", 1, 4)
-			f.awaitISR(c, "orders", 0, 4)
+			f.Brokers = append(f.Brokers, &brokertest.Broker{Cluster: f, ID: 4, Host: "broker4", Env: f.World.Host("broker4", 4)})
+			f.StartAll()
+			f.CreateTopic(c, "orders", 1, 4)
+			f.AwaitISR(c, "orders", 0, 4)
 		})
 	}
 }

@@ -12,19 +12,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/fixture"
 )
 
 func TestLevel25_Opens(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		f := newFlock(t, 2, 1).withRegistry()
-		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level25/level25.tar.gz")
-		f.startAll()
-		defer f.stopAll()
-		c := f.client()
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := fixture.WithRegistry(brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 2}))
+		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level25/level25.tar.gz")
+		f.StartAll()
+		defer f.StopAll()
+		c := f.Client()
 		defer c.Close()
-		wantValues(t, f.readAll("orders", 1, 10), numbers(0, 10))
+		brokertest.WantValues(t, f.ReadAll("orders", 1, 10), brokertest.Numbers(0, 10))
 		for group, want := range map[string]int64{"early": 0, "late": -1} {
-			if got := f.offsetGivenToMember(group, "orders", 1); got != want {
+			if got := offsetGivenToMember(f, group, "orders", 1); got != want {
 				t.Errorf("a member of %s gets the offset %d in the added partition, want %d", group, got, want)
 			}
 		}
@@ -32,19 +35,19 @@ func TestLevel25_Opens(t *testing.T) {
 		if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, 1, weak, "weak"); !errors.Is(err, kerr.PolicyViolation) {
 			t.Errorf("creating a topic below the floor: %v", err)
 		}
-		acls := f.acls(c, f.boxes[0])
+		acls := f.ACLs(c, f.Brokers[0])
 		if !slices.ContainsFunc(acls, func(acl string) bool { return strings.HasPrefix(acl, "/subjects/shop/money.proto ") }) {
 			t.Errorf("the ACL for the subject is missing in %q", acls)
 		}
-		f.boxes[0].registry().want("GET /subjects/json/versions/2", "", `~"owner":"shop"`)
+		fixture.Registry(f.Brokers[0]).Want("GET /subjects/json/versions/2", "", `~"owner":"shop"`)
 	})
 }
 
 // offsetGivenToMember joins the group, and returns the offset that the coordinator gives the member in a partition.
-func (f *flock) offsetGivenToMember(group, topic string, partition int32) int64 {
-	f.t.Helper()
+func offsetGivenToMember(f *brokertest.Cluster, group, topic string, partition int32) int64 {
+	f.T.Helper()
 	given := make(chan int64, 1)
-	member := f.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+	member := f.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
 		kgo.OnOffsetsFetched(func(_ context.Context, _ *kgo.Client, r *kmsg.OffsetFetchResponse) error {
 			for _, t := range r.Topics {
 				for _, p := range t.Partitions {
@@ -60,7 +63,7 @@ func (f *flock) offsetGivenToMember(group, topic string, partition int32) int64 
 	case offset := <-given:
 		return offset
 	case <-time.After(time.Minute):
-		f.t.Fatalf("the member of %s has not fetched its offsets", group)
+		f.T.Fatalf("the member of %s has not fetched its offsets", group)
 		return 0
 	}
 }

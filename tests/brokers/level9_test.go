@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/brokertest"
 )
 
 // A data directory of feature level 9 must open with its records, its loss ledger, and the default retention from
@@ -20,30 +21,29 @@ func TestLevel9_Opens(t *testing.T) {
 		"4 records-given-up burnt-0 offsets 0 to 6 by User:ANONYMOUS: rm on the wrong disk",
 		"5 records-lost orders-0 offsets 5 to 5 open",
 	}
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1, "admin.listen", adminAddress)
-		unpackKept(t, r.ground.Disk, "testdata/level9/level9.tar.gz")
+	brokertest.Bubble(t, func(t *testing.T) {
+		r := brokertest.NewStandalone(t, 1, "admin.listen", brokertest.StandaloneAdminAddress)
+		brokertest.Unpack(t, r.Env.Disk, "testdata/level9/level9.tar.gz")
 		<-time.After(30 * 24 * time.Hour) // longer than the built-in retention, and this broker has no config file
-		r.mustStart()
-		defer func() { _ = r.stop() }()
+		r.MustStart()
 		<-time.After(10 * time.Minute)
-		records, err := r.readAll("orders", 0)
+		records, err := r.ReadAll("orders", 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantValues(t, records, numbers(0, 6))
-		if got := r.lossLedger(); !slices.Equal(got, want) || r.metrics()["holdfast_losses_unaccepted"] != 1 {
-			t.Errorf("the loss ledger has %q, with %v open", got, r.metrics()["holdfast_losses_unaccepted"])
+		brokertest.WantValues(t, records, brokertest.Numbers(0, 6))
+		if got := lossLedger(r); !slices.Equal(got, want) || r.Metrics()["holdfast_losses_unaccepted"] != 1 {
+			t.Errorf("the loss ledger has %q, with %v open", got, r.Metrics()["holdfast_losses_unaccepted"])
 		}
 	})
 }
 
 // lossLedger returns one line for each entry of the loss ledger, the cluster's list of data losses.
-func (r *rig) lossLedger() (lines []string) {
-	r.t.Helper()
+func lossLedger(r *brokertest.Standalone) (lines []string) {
+	r.T.Helper()
 	var ledger admin.LossLedger
-	if _, body := r.get(admin.LossesRoute); json.Unmarshal([]byte(body), &ledger) != nil {
-		r.t.Fatalf("losses: %s", body)
+	if _, body := r.Get(admin.LossesRoute); json.Unmarshal([]byte(body), &ledger) != nil {
+		r.T.Fatalf("losses: %s", body)
 	}
 	for _, x := range ledger.Entries {
 		state := fmt.Sprintf("by %s: %s", x.Principal, x.Reason)

@@ -1,7 +1,6 @@
 package brokers_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -10,12 +9,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
 
@@ -117,24 +113,4 @@ func (r *rig) givenUp(topic string) []admin.GivenUp {
 		r.t.Fatalf("partitions: %s", body)
 	}
 	return s.Partitions[0].GivenUp
-}
-
-// goOn asks a broker what a partition that it leads lacks, or to go on without it.
-func goOn(t *testing.T, c *kgo.Client, leader int32, reason string, do bool) string {
-	t.Helper()
-	return goOnWith(t, c, "orders", leader, reason, do)
-}
-
-func goOnWith(t *testing.T, c *kgo.Client, topic string, leader int32, reason string, do bool) string {
-	t.Helper()
-	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, 10_000
-	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
-	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !do, Reason: reason}.Append(nil))
-	reply, err := c.Broker(int(leader)).Request(context.Background(), q)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := reply.(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0]
-	return fmt.Sprintf("%d %s", p.ErrorCode, *p.ErrorMessage)
 }

@@ -1,14 +1,8 @@
 package brokers_test
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path"
 	"slices"
 	"testing"
 	"time"
@@ -16,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -49,51 +42,6 @@ func tell(rec *kgo.Record) string {
 		text += ", " + string(rec.Key)
 	}
 	return text
-}
-
-// unpackKept puts a directory that was kept on a disk and waits until the bubble's clock
-// is an hour past its making.
-func unpackKept(t *testing.T, disk *vfs.Mem, archive string) {
-	t.Helper()
-	f, err := os.Open(archive)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	plain, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var made time.Time
-	for files := tar.NewReader(plain); ; {
-		h, err := files.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			made = slices.MaxFunc([]time.Time{made, h.ModTime}, time.Time.Compare)
-			err = unpack(disk, h, files)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := vfs.SyncAll(disk, "/"); err != nil {
-		t.Fatal(err)
-	}
-	<-time.After(time.Until(made.Add(time.Hour)))
-}
-
-func unpack(disk *vfs.Mem, h *tar.Header, from io.Reader) error {
-	name := path.Join(dataDir, h.Name)
-	if h.Typeflag == tar.TypeDir {
-		return disk.MkdirAll(name)
-	}
-	content, err := io.ReadAll(from)
-	if err != nil {
-		return err
-	}
-	return vfs.WriteFile(disk, name, content)
 }
 
 // wantOldState demands the topics, their settings and the offsets of the group. more are

@@ -13,44 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
 	"holdfast/tests/harness/sizetest"
 )
-
-// open is the surviving directory of a broker that is down.
-func (b *box) open() (*rescue.Directory, error) {
-	return rescue.Open(rescue.Options{Env: b.ground.Env, Dir: dataDir, Log: quietLog()})
-}
-
-// foundAnew is `holdfast cluster recover` on a broker that is down.
-func (b *box) foundAnew(others ...kafka.BrokerID) (founding kafka.Founding, err error) {
-	d, err := b.open()
-	if err != nil {
-		return 0, err
-	}
-	defer d.Close()
-	if !d.IsDecided() {
-		plan, err := d.Plan(others, false)
-		if err != nil {
-			return 0, err
-		}
-		return d.Founding(), d.Found(plan)
-	}
-	return d.Founding(), d.Found(nil)
-}
-
-// commit stores a group's position.
-func commit(t *testing.T, c *kgo.Client, group string, at int64) {
-	t.Helper()
-	offsets := kadm.Offsets{}
-	offsets.AddOffset("orders", 0, at, -1)
-	if err := kadm.NewClient(c).CommitAllOffsets(context.Background(), group, offsets); err != nil {
-		t.Fatalf("commit: %v", err)
-	}
-}
 
 // TestRecover_TwoOfThreeDisksAreLost: the cluster goes on from the third with every
 // acknowledged record, position and setting; who was given up stays out, from whichever

@@ -13,23 +13,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// marks are the log start and the high watermark of partition 0.
-func (r *rig) marks(c *kgo.Client, topic string) (start, end int64) {
-	r.t.Helper()
-	admin := kadm.NewClient(c)
-	starts, err := admin.ListStartOffsets(context.Background(), topic)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	ends, err := admin.ListEndOffsets(context.Background(), topic)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	s, _ := starts.Lookup(topic, 0)
-	e, _ := ends.Lookup(topic, 0)
-	return s.Offset, e.Offset
-}
-
 // fetchCode is how a fetch of one offset is answered.
 func (r *rig) fetchCode(c *kgo.Client, topic string, offset int64) kafka.ErrorCode {
 	r.t.Helper()

@@ -3,32 +3,11 @@ package brokers_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
 )
-
-func (f *flock) awaitVoting(c *kgo.Client, want ...int32) {
-	f.t.Helper()
-	var got []int32
-	for range 1500 {
-		got = nil
-		for _, v := range f.voters(c) {
-			got = append(got, v.ReplicaID)
-		}
-		if slices.Equal(got, want) {
-			return
-		}
-		<-time.After(20 * time.Millisecond)
-	}
-	f.t.Fatalf("broker %v vote, want %v", got, want)
-}
 
 // TestRoles_ControllersApart: three controllers and three brokers found a cluster. The
 // controllers vote and hold nothing; clients do not see them. One of them dies, and
@@ -103,19 +82,6 @@ func TestRoles_VotesMove(t *testing.T) {
 		write()
 		wantValues(t, f.readAll("orders", 0, next), numbers(0, next))
 	})
-}
-
-// name chooses the voters; empty: the cluster does.
-func (f *flock) name(c *kgo.Client, voters string) {
-	f.t.Helper()
-	change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: "controller.voters"}
-	if voters != "" {
-		change = kadm.AlterConfig{Op: kadm.SetConfig, Name: "controller.voters", Value: &voters}
-	}
-	got, err := kadm.NewClient(c).AlterBrokerConfigs(context.Background(), []kadm.AlterConfig{change})
-	if err != nil || len(got) != 1 || got[0].Err != nil {
-		f.t.Fatalf("name %q: %v", voters, fmt.Sprint(got, err))
-	}
 }
 
 // TestRoles_RefusesToForgetReplicas: who holds partitions does not come back as a

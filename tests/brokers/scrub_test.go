@@ -93,23 +93,6 @@ func TestScrub_KeepsItsIntervalUnderLoad(t *testing.T) {
 // scrubbedBytes is about what scrubbedRig has in closed segments.
 const scrubbedBytes = 15 * 300 << 10
 
-// scrubbedRig is a broker that has run for 45 s, with five closed segments of topic t.
-func scrubbedRig(t *testing.T, settings ...string) *rig {
-	r := newRig(t, 2, append(settings, "admin.listen", adminAddress)...)
-	r.mustStart()
-	c := r.client()
-	defer c.Close()
-	r.createTopic(c, "t", 1, "segment.bytes", "1048576")
-	r.createTopic(c, "load", 1)
-	for range 16 {
-		if err := produceOne(c, "t", string(make([]byte, 300<<10))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	<-time.After(45 * time.Second)
-	return r
-}
-
 func (r *rig) scrubRateUnderLoad(d time.Duration) float64 {
 	c := r.client()
 	defer c.Close()

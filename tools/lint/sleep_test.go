@@ -39,7 +39,7 @@ type testFunction struct {
 	decl  *ast.FuncDecl
 	name  string          // "f", or ".m" for a method
 	names map[string]bool // the names that the function mentions, in the same form
-	fake  bool            // the function mentions synctest
+	fake  bool            // the function mentions synctest, or a harness that uses it
 }
 
 func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
@@ -53,7 +53,7 @@ func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
 			from, _ := member(imports, n)
-			fn.fake = fn.fake || from == "testing/synctest"
+			fn.fake = fn.fake || usesFakeClock(from, n.Sel.Name)
 			if from == "" {
 				fn.names["."+n.Sel.Name] = true
 				ast.Inspect(n.X, visit)
@@ -68,6 +68,12 @@ func readTestFunction(f *file, d *ast.FuncDecl) *testFunction {
 	}
 	ast.Inspect(d, visit)
 	return fn
+}
+
+// usesFakeClock reports whether a member of an imported package starts a synctest bubble, or works only inside one.
+func usesFakeClock(from, name string) bool {
+	return isOneOf(from, "testing/synctest", "holdfast/tests/harness/fixture") ||
+		from == "holdfast/tests/harness/brokertest" && isOneOf(name, "Bubble", "BusyBubble")
 }
 
 // testFunctions are the functions in the test files of one package.

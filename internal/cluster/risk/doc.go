@@ -6,7 +6,7 @@
 // # Invariants
 //
 //  1. The Failures of a topic are exact: each has the stated effect, and no smaller failure does.
-//     TestRisk_BrokersLoseWhatTheDoctorNames in tests/brokers checks this against real brokers. If a link is
+//     TestRisk_BrokersLoseWhatTheDoctorNames in tests/brokers/cluster checks this against real brokers. If a link is
 //     broken, the count in a Failure of several brokers is only a lower bound.
 //  2. A Finding describes the effect of a single event: the failure of a broker, a host or a rack, or a power cut.
 //     Three brokers on three hosts with default settings have no findings.

@@ -3,16 +3,30 @@
 package flock
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 )
 
 // stopMax is the timeout for a clean shutdown of a broker.
 const stopMax = 30 * time.Second
+
+// Start starts a broker with the settings from `sources`, and waits until it serves requests. The log is discarded
+// unless the options have a logger.
+func Start(ctx context.Context, sources config.Sources, o node.Options) (*node.Node, error) {
+	var err error
+	if o.Config, _, err = config.Load(sources); err != nil {
+		return nil, err
+	}
+	o.Version, o.Log = cmp.Or(o.Version, "test"), cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	return node.Start(ctx, o)
+}
 
 // Stop shuts a broker down cleanly, as SIGTERM does.
 func Stop(n *node.Node) error {

@@ -28,7 +28,7 @@ const (
 func TestIdlePartitionsAreLeftAlone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "brokers")
 	build := exec.Command("go", "test", "-c", "-covermode=atomic", "-coverpkg=holdfast/internal/...", "-o", program,
-		"holdfast/tests/brokers")
+		"holdfast/tests/brokers/cluster")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -29,7 +29,7 @@ func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "brokers")
 	packages := "holdfast/internal/" + strings.Join(counted, ",holdfast/internal/")
 	build := exec.Command("go", "test", "-c", "-vet=off", "-covermode=atomic", "-coverpkg="+packages,
-		"-o", program, "holdfast/tests/brokers")
+		"-o", program, "holdfast/tests/brokers/cluster")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -7,7 +7,7 @@
 # HOLDFAST_BROKERS chooses another address than 127.0.0.1:19092.
 #
 # It is kept to be opened by later versions, not to be made again.
-# compacted_test.go of the package says what is in it.
+# level8_test.go of the package says what is in it.
 set -eu
 holdfast=$1
 work=$2

@@ -1,0 +1,58 @@
+package backups_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+	"holdfast/tests/harness/fixture"
+)
+
+func wantFailure(v fixture.ArchiveCluster, call archivecall.Call, cause objects.Cause, text string) {
+	v.T.Helper()
+	if _, err := v.Try(call); objects.CauseOf(err) != cause || !strings.Contains(err.Error(), text) {
+		v.T.Fatalf("%s should fail as %s with %q: %s, %v", call.Kind, cause, text, objects.CauseOf(err), err)
+	}
+}
+
+func awaitTrouble(v fixture.ArchiveCluster, cause objects.Cause, severity trouble.Severity) {
+	v.T.Helper()
+	v.Await(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
+		return slices.ContainsFunc(archivestatus.Findings(v.State()), func(t archivestatus.Finding) bool {
+			return t.Cause == cause && t.Severity == severity
+		})
+	})
+}
+
+func awaitNoTrouble(v fixture.ArchiveCluster) {
+	v.T.Helper()
+	v.Await("all troubles end", func() bool {
+		s := v.State()
+		return s.Watch != nil && len(archivestatus.Findings(s)) == 0
+	})
+}
+
+func setForAll(v fixture.ArchiveCluster, key, value string) {
+	v.T.Helper()
+	answers, err := kadm.NewClient(v.Admin).AlterBrokerConfigs(v.T.Context(), []kadm.AlterConfig{{Name: key, Value: &value}})
+	if err != nil || answers[0].Err != nil {
+		v.T.Fatal(err, answers)
+	}
+}
+
+// damageOf verifies a restore point and returns the errors found.
+func damageOf(v fixture.ArchiveCluster, point string) (notes []archivecall.PartitionError) {
+	v.T.Helper()
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
+		x := v.Call(call).Verified
+		if notes, call.Position = append(notes, x.Damaged...), x.Next; x.Done {
+			return notes
+		}
+	}
+}

@@ -1,0 +1,3 @@
+// Package clients tests what applications use, with whole brokers in one process: transactions, producers, fetches,
+// consumer groups, share groups and the schema registry.
+package clients
