@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"holdfast/internal/protocol/jsonsyntax"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -62,6 +63,7 @@ func (o object) without(keys ...string) (rest object) {
 
 type jsonReader struct {
 	*json.Decoder
+	text  []byte
 	isLax bool
 }
 
@@ -69,7 +71,8 @@ func readJSON(text string, isLax bool) (any, error) {
 	if !isLax && !utf8.ValidString(text) {
 		return nil, errors.New("the schema is not UTF-8")
 	}
-	r := jsonReader{json.NewDecoder(bytes.NewReader(blankComments(text))), isLax}
+	blanked := blankComments(text)
+	r := jsonReader{json.NewDecoder(bytes.NewReader(blanked)), blanked, isLax}
 	r.UseNumber()
 	value, err := r.value(0)
 	if err != nil {
@@ -77,7 +80,7 @@ func readJSON(text string, isLax bool) (any, error) {
 	}
 	end := r.InputOffset()
 	if _, err := r.Token(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("the schema ends at byte %d, and more text follows", end)
+		return nil, fmt.Errorf("the schema ends at %s, and more text follows", jsonsyntax.Position(r.text, end-1))
 	}
 	return value, nil
 }
@@ -104,7 +107,9 @@ func blankComments(text string) []byte {
 			length = len(comment) + len("/**/")
 		}
 		for j := range length {
-			out[i+j] = ' '
+			if out[i+j] != '\n' { // Errors name the line.
+				out[i+j] = ' '
+			}
 		}
 	}
 	return out
@@ -116,7 +121,7 @@ func (r jsonReader) next() (json.Token, error) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the schema is not JSON near byte %d: %w", r.InputOffset(), err)
+		return nil, fmt.Errorf("the schema is not JSON: %w", jsonsyntax.Locate(r.text, err))
 	}
 	return token, nil
 }
@@ -157,7 +162,8 @@ func (r jsonReader) object(depth int) (o object, err error) {
 		key, _ := token.(string) // The JSON decoder only returns strings as object keys.
 		at, isRepeated := positions[key]
 		if isRepeated && !r.isLax {
-			return nil, fmt.Errorf("an object has the key %.80q twice, near byte %d: remove one", key, r.InputOffset())
+			return nil, fmt.Errorf("an object has the key %.80q twice, at %s: remove one",
+				key, jsonsyntax.Position(r.text, r.InputOffset()-1))
 		}
 		if !isRepeated {
 			at, positions[key] = len(o), len(o)

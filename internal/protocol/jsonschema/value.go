@@ -12,6 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"holdfast/internal/protocol/jsonsyntax"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -149,7 +150,7 @@ func (d *decoder) decode(name, text string) (*value, error) {
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, []byte(text)); err != nil {
-		return nil, fmt.Errorf("the schema cannot be read as JSON: %w", err)
+		return nil, fmt.Errorf("the schema cannot be read as JSON: %w", jsonsyntax.Locate([]byte(text), err))
 	}
 	d.text, d.at = compact.String(), 0
 	return d.readValue(&place{name: name}, 0)
