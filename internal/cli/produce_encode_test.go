@@ -63,7 +63,7 @@ func TestProduceEncode_AnOldRecordKeepsItsVersion(t *testing.T) {
 	registeredID(t, addr, "t-value", orderSchema(""))
 	run(document, "produce", "t", "--encode").want(t, 1, "field dropped")
 	line := run("", "consume", "t", "--decode", "-o", ":end", "-f", "jsonl").want(t, 0).out
-	run(line, "produce", "t", "--encode", "-f", "jsonl").want(t, 0, "trying version 1 of subject t-value")
+	run(line, "produce", "t", "--encode", "-f", "jsonl").want(t, 0, "version 1 of subject t-value keep that version")
 	run("", "consume", "t", "--decode", "-o", ":end", "-f", `%o %v\n`).want(t, 0, "1 "+document)
 
 	run("", "topic", "create", "other", "-p", "1").want(t, 0)
@@ -97,4 +97,21 @@ func TestProduceEncode_AcceptsWhatConsumeDecodePrints(t *testing.T) {
 			t.Errorf("%s: %s", s.Format, got)
 		}
 	}
+}
+
+func TestProduceEncode_TakesOrdinaryFilesAndCountsTombstones(t *testing.T) {
+	t.Parallel()
+	addr, _ := withRecords(t, 1)
+	run := func(input string, args ...string) result {
+		t.Helper()
+		return hf(t, input, append(args, "-b", addr)...)
+	}
+	registeredID(t, addr, "t-value", orderSchema(""))
+	registeredID(t, addr, "t-key", `"string"`)
+	run("n\r\n1\r\n\r\n", "produce", "t", "--encode", "--csv", "--key-column", "n").want(t, 0, "acknowledged=1 ")
+	run("\n{\"n\":2}\n \n", "produce", "t", "--encode").want(t, 0, "skipped 2 blank line(s)", "acknowledged=1 ")
+	run("\n{}\n", "produce", "t", "--encode").want(t, 1, "input line 2")
+	run("", "consume", "t", "--decode", "-o", ":end", "-f", `%k %v;`).want(t, 0, `"1" {"n":1}; {"n":2};`)
+	run("\n", "produce", "t", "--encode", "-Z", "--transaction").want(t, 0, "wrote 1 tombstone(s)")
+	run(`{"key":"k","value":null}`, "produce", "t", "-f", "jsonl").want(t, 0, "wrote 1 tombstone(s)")
 }

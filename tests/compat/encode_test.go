@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,9 @@ import (
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/schemas"
 )
+
+// originalBytes matches a field of a JSON line that holds a key or value with a schema id.
+var originalBytes = regexp.MustCompile(`"(key|value)(_base64":"AA[^"]*|":"\\u0000(\\.|[^"\\])*)",`)
 
 // Confluent's deserializers must read the same from a record of Confluent's serializers and from its copy through
 // `consume --decode` and `produce --encode`.
@@ -47,7 +51,9 @@ func TestConfluentReadsWhatWasEncoded(t *testing.T) {
 		topic := source + "-" + format // Write registers each format's subjects under this name.
 		rig.CreateTopics(t, cl, rig.Topic{Name: topic, Partitions: 1})
 		run(strings.Join(lines, ""), "produce", topic)
-		run(strings.Join(lines, ""), "produce", topic, "--encode", "--schema-registry", registry)
+		// Without its original bytes, a line must be encoded again.
+		decodedOnly := originalBytes.ReplaceAllString(strings.Join(lines, ""), "")
+		run(decodedOnly, "produce", topic, "--encode", "--schema-registry", registry)
 		read := schemas.Read(t, b.addr, registry, topic, slices.Repeat(records[format], 2))
 		if diff := cmp.Diff(read[:len(lines)], read[len(lines):]); diff != "" {
 			t.Errorf("%s (-original +encoded):\n%s", format, diff)

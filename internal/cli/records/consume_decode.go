@@ -24,9 +24,10 @@ type recordDecoder struct {
 	decoder  *decode.Decoder
 	reader   *decode.Reader
 	// keys and values are true if the output format prints that part. Only printed parts are decoded.
-	keys, values bool
-	undecoded    int
-	warned       map[warningKey]bool
+	keys, values   bool
+	longsAsStrings bool
+	undecoded      int
+	warned         map[warningKey]bool
 }
 
 // warningKey identifies a decoding warning, so that it is printed only once for each topic, record part and cause.
@@ -45,7 +46,9 @@ func (a *app) newRecordDecoder(o decodeOptions, format string) (_ *recordDecoder
 	if options.Registry, err = a.RegistryClient(); err != nil {
 		return nil, err
 	}
-	return a.decoderWith(options, format), nil
+	d := a.decoderWith(options, format)
+	d.longsAsStrings = o.longsAsStrings
+	return d, nil
 }
 
 func (a *app) decoderWith(options decode.Options, format string) *recordDecoder {
@@ -89,6 +92,7 @@ func (d *recordDecoder) close() {
 // printed nor committed.
 func (d *recordDecoder) record(ctx context.Context, r *kgo.Record) (got decode.Results, _ error) {
 	record := decode.Of(r)
+	d.reader.SetLongsAsStrings(d.longsAsStrings)
 	if d.values {
 		got.Value = d.reader.Value(ctx, record)
 	}

@@ -17,6 +17,7 @@ import (
 // decodeOptions holds the flags that control how keys and values are decoded.
 type decodeOptions struct {
 	on                  bool
+	longsAsStrings      bool
 	proto               string
 	protoPaths          []string
 	message, keyMessage string
@@ -26,6 +27,7 @@ type decodeOptions struct {
 func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	f, numbers := cmd.Flags(), strings.Join(decode.NumberTypes(), ", ")
 	f.BoolVar(&o.on, "decode", false, "show keys and values that have a schema id as JSON")
+	f.BoolVar(&o.longsAsStrings, "longs-as-strings", false, "decode, and print longs as strings, which jq and JavaScript do not round")
 	f.StringVar(&a.SchemaRegistry, "schema-registry", "", "decode with this URL's registry, not the cluster's (HOLDFAST_SCHEMA_REGISTRY)")
 	f.StringVar(&o.proto, "proto", "", "decode values as Protobuf with this .proto file, without a registry")
 	f.StringArrayVarP(&o.protoPaths, "proto-path", "I", nil, "directory with the imports of --proto, before its own; may be repeated")
@@ -40,9 +42,9 @@ func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	cmd.MarkFlagsMutuallyExclusive("value-type", "message")
 }
 
-// enabled reports whether decoding is on. --proto, --key-type and --value-type imply --decode.
+// enabled reports whether decoding is on. --longs-as-strings, --proto, --key-type and --value-type imply --decode.
 func (o decodeOptions) enabled() bool {
-	return o.on || o.proto != "" || o.keyType != "" || o.valueType != ""
+	return o.on || o.longsAsStrings || o.proto != "" || o.keyType != "" || o.valueType != ""
 }
 
 func (o decodeOptions) check(metaOnly bool) error {

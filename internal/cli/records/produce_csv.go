@@ -17,7 +17,8 @@ import (
 )
 
 // csvParser makes a JSON object of each row, with the names of the first one. Every value
-// stays the text that it is: what 1,5 or 01/02/2026 means, the file does not say.
+// stays the text that it is: what 1,5 or 01/02/2026 means, the file does not say. With --encode,
+// encode.Part.Row then converts the values to the types of the schema.
 type csvParser struct {
 	in     csvLines
 	rows   *csv.Reader // nil before the first row

@@ -72,7 +72,7 @@ func (o inputOptions) parser(s *source, say func(format string, args ...any)) (r
 		}
 		return &csvParser{in: csvLines{lines: newLineReader(s)}, say: say, key: o.KeyColumn, comma: comma}, nil
 	case o.asWritten():
-		return &jsonlParser{lines: newLineReader(s), needsPartition: o.KeepPartitions, readsDecoded: o.Encode.On}, nil
+		return &jsonlParser{lines: newLineReader(s), needsPartition: o.KeepPartitions, encodes: o.Encode.On, say: sayOnce(say)}, nil
 	}
 	p, err := kgo.NewRecordReader(s, o.Format)
 	if err != nil {
@@ -114,14 +114,29 @@ func (o inputOptions) linesPerRecord() int64 {
 	return int64(strings.Count(o.Format, `\n`) + strings.Count(o.Format, "\n"))
 }
 
+// sayOnce returns a function that passes each message to `say` only the first time, and stops after 100 messages.
+func sayOnce(say func(format string, args ...any)) func(format string, args ...any) {
+	const most = 100
+	said := map[string]bool{}
+	return func(format string, args ...any) {
+		if text := fmt.Sprintf(format, args...); !said[text] && len(said) < most {
+			said[text] = true
+			say("%s", display.Clean(text))
+		}
+	}
+}
+
 // input is one record with its place in the input.
 type input struct {
 	record     *kgo.Record
 	start, end int64  // bytes of the kept input; meaningful with a ledger only
 	where      string // for people: "line 7"
 	from       int32  // the partition that a line of -f jsonl names; -1: none
-	// decoded holds the fields that consume --decode has added to a line of -f jsonl. It is read only for --encode.
+	// decoded holds the fields that consume --decode has added to a line of -f jsonl.
 	decoded recordjson.Decoding
+	// separator and keyColumn describe the CSV file that the record comes from. They are zero for other input.
+	separator rune
+	keyColumn string
 }
 
 // source turns bytes into records and knows where each one begins and ends.
@@ -138,6 +153,11 @@ type source struct {
 	oneByte bool
 	lines   int64                            // of every record; 0: any number
 	say     func(format string, args ...any) // about the first bytes; nil once they came
+
+	// skipsBlank is true if a blank line is no record. blanks counts the lines that were skipped.
+	skipsBlank bool
+	blanks     int
+	hasText    bool // hasText is true once the current record has more than white space.
 
 	// earlier is what an earlier run kept, and comes first; nil once it is read.
 	earlier io.Reader
@@ -183,7 +203,16 @@ func (s *source) next() (input, error) {
 	in := input{start: s.handed, where: s.where(), from: -1}
 	before := s.newlines
 	var err error
-	in.record, err = s.parser.ReadRecord()
+	for s.hasText = false; ; s.blanks++ {
+		in.record, err = s.parser.ReadRecord()
+		if err != nil || s.hasText || !s.skipsBlank {
+			break
+		}
+		in.where, before = s.where(), s.newlines
+	}
+	if s.lines > 0 && !s.hasText && errors.Is(err, io.ErrUnexpectedEOF) {
+		err = io.EOF // The input ends with blank lines.
+	}
 	in.end = s.handed
 	if _, plain := s.parser.(*kgo.RecordReader); !plain {
 		in.where = fmt.Sprintf("line %d", s.newlines) // blank lines, and the names of columns, are no records
@@ -196,6 +225,11 @@ func (s *source) next() (input, error) {
 		}
 		if jsonl, copied := s.parser.(*jsonlParser); copied {
 			in.from, in.decoded = in.record.Partition, jsonl.decoded
+		}
+		if csv, ok := s.parser.(*csvParser); ok {
+			if in.separator = csv.comma; csv.at >= 0 {
+				in.keyColumn = csv.header[csv.at]
+			}
 		}
 		s.records++
 		return in, nil
@@ -248,6 +282,7 @@ func (s *source) Read(p []byte) (int, error) {
 	copy(p, s.chunk[:n])
 	s.newlines += int64(bytes.Count(s.chunk[:n], []byte{'\n'}))
 	s.handed += int64(n)
+	s.hasText = s.hasText || len(bytes.TrimSpace(s.chunk[:n])) > 0
 	s.lastByte = s.chunk[n-1]
 	s.chunk = s.chunk[n:]
 	return n, nil

@@ -2,12 +2,14 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -57,8 +59,9 @@ func (l lineReader) next() ([]byte, error) {
 type jsonlParser struct {
 	lines          lineReader
 	needsPartition bool
-	readsDecoded   bool
-	decoded        recordjson.Decoding // decoded belongs to the last line that was read, if readsDecoded is true.
+	encodes        bool // encodes is true with --encode.
+	say            func(format string, args ...any)
+	decoded        recordjson.Decoding // decoded belongs to the last line that was read.
 }
 
 // writtenRecord is recordjson.Record, as far as it says what to write. What a line may lack is
@@ -71,6 +74,13 @@ type writtenRecord struct {
 	KeyBase64   string              `json:"key_base64"`
 	Value       json.RawMessage     `json:"value"` // nil: the line has none; null is a tombstone
 	ValueBase64 string              `json:"value_base64"`
+	recordjson.Decoding
+
+	// These fields say where the record was read. They are declared so that they cause no warning.
+	Topic       json.RawMessage `json:"topic"`
+	Offset      json.RawMessage `json:"offset"`
+	LeaderEpoch json.RawMessage `json:"leader_epoch"`
+	Delivery    json.RawMessage `json:"delivery_count"`
 }
 
 // ReadRecord implements recordParser.
@@ -81,10 +91,7 @@ func (p *jsonlParser) ReadRecord() (*kgo.Record, error) {
 			return nil, err
 		}
 		if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(command.ByteOrderMark))); len(line) > 0 {
-			r, err := parseWritten(line)
-			if p.decoded = (recordjson.Decoding{}); err == nil && p.readsDecoded {
-				err = json.Unmarshal(line, &p.decoded)
-			}
+			r, err := p.parse(line)
 			if err == nil && p.needsPartition && r.Partition < 0 {
 				return nil, errors.New(`--keep-partitions needs "partition" in every line, with a number from 0`)
 			}
@@ -96,20 +103,21 @@ func (p *jsonlParser) ReadRecord() (*kgo.Record, error) {
 // errNotUTF8: what would become of such characters is not known.
 var errNotUTF8 = errors.New("it contains bytes that are not UTF-8; save the text as UTF-8")
 
-func parseWritten(line []byte) (*kgo.Record, error) {
+func (p *jsonlParser) parse(line []byte) (*kgo.Record, error) {
 	if !utf8.Valid(line) {
 		return nil, errNotUTF8
 	}
 	if string(line) == "{" {
 		return nil, errors.New("the record continues on the next line, as `holdfast consume -f json` writes it; use -f jsonl there, which writes one line per record")
 	}
-	var w writtenRecord
-	if err := json.Unmarshal(line, &w); err != nil {
+	w, err := p.unmarshal(line)
+	if err != nil {
 		return nil, fmt.Errorf("not a record as written by consume -f jsonl: %w", err)
 	}
-	if w.Value == nil && w.ValueBase64 == "" {
-		return nil, errors.New(`not a record as written by consume -f jsonl: "value" is missing; without -f, each line is sent as it is`)
+	if err := p.checkDecoded(w); err != nil {
+		return nil, err
 	}
+	p.decoded = w.Decoding
 	r := &kgo.Record{Partition: -1}
 	if n, err := strconv.ParseUint(string(w.Partition), 10, 31); err == nil {
 		r.Partition = int32(n)
@@ -120,28 +128,69 @@ func parseWritten(line []byte) (*kgo.Record, error) {
 	var text *string
 	if w.Value != nil {
 		if err := json.Unmarshal(w.Value, &text); err != nil {
-			return nil, errors.New(`"value" is not a string: consume -f jsonl writes a JSON value as a string, too`)
+			return nil, errors.New(`"value" is not a string: consume -f jsonl writes a JSON value as a string, too; ` +
+				`with --decode and --encode, edit "value_decoded"`)
 		}
 	}
-	var err, err2 error
-	r.Value, err = unprintable(text, w.ValueBase64)
-	r.Key, err2 = unprintable(w.Key, w.KeyBase64)
+	var keyErr error
+	r.Value, err = unprintable("value", text, w.ValueBase64)
+	r.Key, keyErr = unprintable("key", w.Key, w.KeyBase64)
 	for _, h := range w.Headers {
-		key, err3 := unprintable(&h.Key, h.KeyBase64)
-		value, err4 := unprintable(h.Value, h.ValueBase64)
-		err = display.CmpOr(err, display.CmpOr(err3, err4))
+		key, nameErr := unprintable("key", &h.Key, h.KeyBase64)
+		value, valueErr := unprintable("value", h.Value, h.ValueBase64)
+		if err := cmp.Or(nameErr, valueErr); err != nil {
+			return nil, fmt.Errorf("header %.60q: %w", h.Key, err)
+		}
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 	}
-	return r, display.CmpOr(err, err2)
+	return r, cmp.Or(err, keyErr)
 }
 
-// unprintable undoes printable.
-func unprintable(text *string, encoded string) ([]byte, error) {
+// unmarshal reads a line, and warns of an unknown field, which is often an edit in the wrong place.
+func (p *jsonlParser) unmarshal(line []byte) (w writtenRecord, _ error) {
+	strict := json.NewDecoder(bytes.NewReader(line))
+	strict.DisallowUnknownFields()
+	unknown := strict.Decode(&w)
+	if unknown == nil && strict.InputOffset() == int64(len(line)) {
+		return w, nil
+	}
+	err := json.Unmarshal(line, &w)
+	if err == nil && unknown != nil && (w.Value != nil || w.ValueBase64 != "" || w.ValueDecoded != nil) {
+		p.say("warning: the %.100s is ignored, because it is outside the key and the value", strings.TrimPrefix(unknown.Error(), "json: "))
+	}
+	return w, err
+}
+
+// checkDecoded refuses a line that lacks a value or contradicts itself, and warns if its decoded form is ignored.
+func (p *jsonlParser) checkDecoded(w writtenRecord) error {
+	isMissing, isNull := w.Value == nil && w.ValueBase64 == "", string(w.Value) == "null" && w.ValueBase64 == ""
 	switch {
-	case encoded != "":
-		return base64.StdEncoding.DecodeString(encoded)
-	case text != nil:
+	case isMissing && w.ValueDecoded == nil:
+		return errors.New(`not a record as written by consume -f jsonl: "value" is missing; without -f, each line is sent as it is`)
+	case !p.encodes && isMissing:
+		return errors.New(`the line has its value only in "value_decoded"; add --encode`)
+	case isNull && w.ValueDecoded != nil && (!p.encodes || w.ValueSchema == nil):
+		return errors.New(`"value":null is a tombstone, but the line also has "value_decoded"; remove one of the two`)
+	case isNull && w.ValueDecoded != nil:
+		p.say(`warning: "value":null is ignored in a line with "value_decoded"; remove that field to write a tombstone`)
+	case !p.encodes && (w.KeyDecoded != nil || w.ValueDecoded != nil):
+		p.say("warning: without --encode, the original bytes are sent, and edits of key_decoded and value_decoded are ignored")
+	}
+	return nil
+}
+
+// unprintable is the inverse of recordjson.Printable. It refuses a text that contradicts the base64 form.
+func unprintable(field string, text *string, encoded string) ([]byte, error) {
+	switch {
+	case encoded == "" && text == nil:
+		return nil, nil
+	case encoded == "":
 		return []byte(*text), nil
 	}
-	return nil, nil
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	// A header's key is printed in both forms, with replacement characters in the text.
+	if err == nil && text != nil && *text != string(bytes.Runes(data)) {
+		err = fmt.Errorf(`"%[1]s" and "%[1]s_base64" differ; remove one of the two`, field)
+	}
+	return data, err
 }

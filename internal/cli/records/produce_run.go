@@ -44,6 +44,8 @@ type producing struct {
 	// batchMax is the largest batch in bytes that the topic takes. connect sets it,
 	// before the first record is handed over.
 	batchMax atomic.Int32
+	// tombstones counts the records with a null value that were sent without an error.
+	tombstones atomic.Int64
 
 	idle    chan struct{} // capacity 1: nothing is pending any more
 	readEnd chan error    // capacity 1: how reading ended; io.EOF is the end
@@ -168,6 +170,9 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 // runs in its own goroutine, because reading cannot be interrupted.
 func (p *producing) send(ctx context.Context) {
 	<-p.begunReading
+	// A blank line is not JSON. With -Z it is a tombstone, unless the lines hold only keys.
+	isTombstone := p.o.input.Tombstone && strings.Contains(p.o.input.Format, "%v")
+	p.source.skipsBlank = p.encoder != nil && p.encoder.value.Default != nil && p.source.lines == 1 && !isTombstone
 	for {
 		in, err := p.source.next()
 		if err == nil {
@@ -177,6 +182,9 @@ func (p *producing) send(ctx context.Context) {
 		if err != nil {
 			if !errors.Is(err, io.EOF) && p.keep != nil {
 				err = p.keepRest(err)
+			}
+			if p.source.blanks > 0 {
+				p.app.Talk("skipped %d blank line(s)", p.source.blanks)
 			}
 			p.readEnd <- err
 			return
@@ -255,6 +263,9 @@ func (p *producing) begin() (int64, bool) {
 
 // answered is the client's promise: it is called once for each record.
 func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
+	if err == nil && r.Value == nil {
+		p.tombstones.Add(1)
+	}
 	f := produce.OutcomeOf(err)
 	if f == produce.Acknowledged && p.acksNone {
 		f = produce.UnknownOutcome
@@ -388,6 +399,7 @@ func (p *producing) finish(end ending) error {
 		p.app.Talk("sending it again will not help: %s starts with a record that cannot be sent as it is; fix or remove it there", p.keep.path)
 	}
 	p.sayWhy(end, counts, doubt)
+	p.sayTombstones()
 	p.app.Talk("acknowledged=%d failed=%d unknown=%d", counts[produce.Acknowledged], counts[produce.Refused],
 		counts[produce.UnknownOutcome])
 	switch {
@@ -401,6 +413,16 @@ func (p *producing) finish(end ending) error {
 		return command.Exit(command.ExitUnknown)
 	}
 	return command.Exit(code)
+}
+
+// sayTombstones reports how many tombstones were written. A filter can turn a line of -f jsonl into one by accident.
+func (p *producing) sayTombstones() {
+	switch n := p.tombstones.Load(); {
+	case n > 0 && p.o.input.asWritten() && !p.o.input.Tombstone:
+		p.app.Talk(`wrote %d tombstone(s), for lines with "value":null and no "value_base64"`, n)
+	case n > 0:
+		p.app.Talk("wrote %d tombstone(s)", n)
+	}
 }
 
 // sayWhy says why the run ended before everything was acknowledged.

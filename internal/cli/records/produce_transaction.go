@@ -249,6 +249,7 @@ func (p *producing) commit(ctx context.Context, records int64, began time.Time) 
 			p.app.Talk("committed; readers get the records when the markers are written: `%s`",
 				shell.Program(p.app.Called(), "txn describe", p.txn.id))
 		}
+		p.sayTombstones()
 		p.app.Talk("acknowledged=%d failed=0 unknown=0", records)
 		return nil
 	case isRefusal && p.txn.endTxnCount.Load() <= 1:

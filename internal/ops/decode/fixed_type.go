@@ -70,6 +70,8 @@ func (n number) write(w *jsonout.Writer, f frame) string {
 		bits = bits<<8 | int64(b)
 	}
 	switch {
+	case !n.float && n.size == 8:
+		w.Long(bits)
 	case !n.float:
 		w.Int(bits)
 	case n.size == 4:

@@ -58,6 +58,9 @@ func (d *Decoder) Stream(l Limits) *Reader {
 	return &Reader{decoder: d, out: jsonout.New(d.options.Clock, l), budget: lookupBudget{math.MaxInt, math.MaxInt}}
 }
 
+// SetLongsAsStrings chooses whether longs, and JSON numbers that a double cannot hold, are written as strings.
+func (r *Reader) SetLongsAsStrings(on bool) { r.out.LongsAsStrings = on }
+
 // All decodes the values of all records first and then their keys, so that values have priority for schema lookups.
 func (r *Reader) All(ctx context.Context, records []Record) []Results {
 	all := make([]Results, len(records))
@@ -143,7 +146,7 @@ func errNoRegistry(id schemalookup.ID) error {
 
 func (r *Reader) write(s schema, f frame) Result {
 	r.out.Reset()
-	result := Result{ID: f.id, Format: s.format(), Message: s.write(r.out, f)}
+	result := Result{ID: f.id, Format: s.format(), Message: s.write(r.out, f), LongsAsStrings: r.out.LongsAsStrings}
 	text, err := r.out.Finish()
 	switch {
 	case errors.Is(err, jsonout.ErrLimit):

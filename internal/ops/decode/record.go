@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -84,6 +85,13 @@ func IDOf(data, header []byte) (schemalookup.ID, error) {
 	}
 	f, _, err := frameOf(data, header)
 	return f.id, err
+}
+
+// PayloadOf returns a key or value without its schema id, but with any Protobuf message indexes. It returns nil if the
+// schema id header is malformed.
+func PayloadOf(data, header []byte) []byte {
+	f, _, _ := frameOf(data, header)
+	return slices.Concat(f.indexes, f.payload)
 }
 
 func hasNumber(b []byte) bool { return len(b) >= numberSize && b[0] == magicNumber }

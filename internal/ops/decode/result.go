@@ -48,6 +48,8 @@ type Result struct {
 	// Err is the reason for the outcome Undecoded or Unavailable. For Unavailable, it is a
 	// *schemalookup.UnavailableError.
 	Err error
+	// LongsAsStrings is true if the Reader was set to write longs as strings.
+	LongsAsStrings bool
 }
 
 // Reason returns the message of Err, truncated for display, or "" if Err is nil. The text may quote a schema, so

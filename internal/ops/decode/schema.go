@@ -76,5 +76,8 @@ func (jsonSchema) format() Format { return JSON }
 
 func (jsonSchema) write(w *jsonout.Writer, f frame) string {
 	w.JSON(f.payload)
+	if w.LongsAsStrings {
+		w.QuoteLongNumbers()
+	}
 	return ""
 }

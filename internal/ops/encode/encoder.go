@@ -99,7 +99,7 @@ func (e *Encoder) Encode(document []byte, message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := binary.BigEndian.AppendUint32([]byte{0}, e.ID.Number)
+	out := e.prefix()
 	switch {
 	case e.avro != nil:
 		return e.avro.AppendPayload(out, v)
@@ -111,6 +111,11 @@ func (e *Encoder) Encode(document []byte, message string) ([]byte, error) {
 	}
 	return append(out, bytes.TrimSpace(document)...), nil
 }
+
+// prefixSize is the size of the magic byte and the schema id, which prefix returns.
+const prefixSize = 5
+
+func (e *Encoder) prefix() []byte { return binary.BigEndian.AppendUint32([]byte{0}, e.ID.Number) }
 
 // locate converts an error of the JSON Schema validator to an error that points to the invalid value in v.
 func locate(v *jsonin.Value, err error) error {

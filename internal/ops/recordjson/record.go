@@ -59,6 +59,8 @@ type Schema struct {
 	ID     uint32        `json:"id,omitempty"`
 	GUID   string        `json:"guid,omitempty"`
 	Name   string        `json:"name,omitempty"`
+	// LongsAsStrings is true if strings in the decoded form may stand for numbers.
+	LongsAsStrings bool `json:"longs_as_strings,omitempty"`
 }
 
 // Of returns the JSON form of a record, with the results of decoding its key and value.
@@ -103,7 +105,7 @@ func schemaOf(got decode.Result) *Schema {
 	if got.Outcome != decode.Decoded || got.Format == decode.Number {
 		return nil
 	}
-	return &Schema{Format: got.Format, ID: got.ID.Number, GUID: got.ID.GUID, Name: got.Message}
+	return &Schema{Format: got.Format, ID: got.ID.Number, GUID: got.ID.GUID, Name: got.Message, LongsAsStrings: got.LongsAsStrings}
 }
 
 // NewEncoder returns an encoder that writes JSON which is safe to print in a terminal.

@@ -17,4 +17,5 @@
 //	disjoint.go   the proof that two schemas have no value in common, for "oneOf" and "not"
 //	finding.go    the reasons why a proof failed, and their messages
 //	validator.go  validates records, for clients that write them
+//	types.go      the types of a property, for converting the cells of a CSV file
 package jsonschema

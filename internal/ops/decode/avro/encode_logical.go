@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,8 +19,13 @@ const fixedDecimalMax = 1024
 
 var uuidPattern = regexp.MustCompile(`^[[:xdigit:]]{8}(-?[[:xdigit:]]{4}){3}-?[[:xdigit:]]{12}$`)
 
-// parseInteger returns the int or long for a number, or for a date or time as writeNumber formats it.
-func (n *node) parseInteger(v *jsonin.Value) (int64, error) {
+// parseInteger returns the int or long for a number, or for a string as writeNumber formats it.
+func (n *node) parseInteger(v *jsonin.Value, isDefault bool) (int64, error) {
+	if v.Kind == jsonin.String && n.kind == avsc.Long && !isDefault {
+		if number, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
+			return number, nil
+		}
+	}
 	if v.Kind == jsonin.String && n.logical.layout != "" {
 		return n.logical.parseTime(v)
 	}
@@ -45,7 +51,7 @@ func (l *logicalType) parseTime(v *jsonin.Value) (int64, error) {
 	t, err := time.Parse(layout, v.Text)
 	if err != nil {
 		example := time.Date(2024, time.February, 29, 23, 59, 58, 123e6, time.UTC)
-		return 0, v.Expected(fmt.Sprintf("a number, or a string such as %q", example.Format(l.layout)))
+		return 0, v.Expected(fmt.Sprintf("a date or time such as %q", example.Format(l.layout)))
 	}
 	seconds := t.Unix()
 	switch l.meaning {

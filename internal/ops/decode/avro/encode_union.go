@@ -10,71 +10,126 @@ import (
 	"holdfast/internal/protocol/avsc"
 )
 
-// union writes a value whose JSON does not name its branch. It takes the first branch that is decoded to the same
-// JSON again, or else the first that fits. If none fits, the value may name its branch, as in {"string": "x"}.
+// union writes a value that either names its branch, as in {"string": "x"}, or fits one branch better than all others.
 func (e *encoder) union(n *node, v *jsonin.Value) error {
-	start, changes := len(e.out), e.changes
 	e.stepsLeft -= len(n.children) / 8
-	candidates := n.candidates(v, e.isDefault)
+	isNamed, namedErr := e.namedBranch(n, v)
+	if isNamed && namedErr == nil || isAmbiguous(namedErr) {
+		return namedErr
+	}
+	if err := e.unnamedBranch(n, v); err != nil {
+		return cmp.Or(namedErr, err)
+	}
+	return nil
+}
+
+// namedBranch writes v if v is an object whose only key is the name of a branch. On an error it writes nothing.
+func (e *encoder) namedBranch(n *node, v *jsonin.Value) (isNamed bool, err error) {
+	if e.isDefault || v.Kind != jsonin.Object || len(v.Members) != 1 {
+		return false, nil
+	}
+	at := slices.IndexFunc(n.children, func(branch *node) bool { return branch.branchName() == v.Members[0].Name })
+	if at < 0 {
+		return false, nil
+	}
+	start, changes := len(e.out), e.changes
+	e.long(int64(at))
+	if err = e.value(n.children[at], v.Members[0]); err != nil {
+		e.out, e.changes = e.out[:start], changes
+	}
+	return true, err
+}
+
+// ambiguousError refuses a value that fits several branches equally well. An enclosing union must not take it as a
+// reason to choose another branch.
+type ambiguousError struct{ error }
+
+func (e ambiguousError) Unwrap() error { return e.error }
+
+func isAmbiguous(err error) bool {
+	_, is := errors.AsType[ambiguousError](err)
+	return is
+}
+
+// unnamedBranch writes v in the branch with the lowest rank among those that fit, and refuses a tie. A field's
+// default takes the first branch that fits, as Avro specifies.
+func (e *encoder) unnamedBranch(n *node, v *jsonin.Value) error {
+	start, changes, candidates := len(e.out), e.changes, n.candidates(v)
 	defer func(was bool) { e.isChoosing = was }(e.isChoosing)
 	e.isChoosing = e.isChoosing || len(candidates) > 1
-	var firstFit []byte
+	var best struct {
+		branches      []*node
+		data          []byte
+		rank, changes int
+	}
 	var deepest *jsonin.Error
 	for _, at := range candidates {
 		e.out, e.changes = e.out[:start], changes
 		e.long(int64(at))
-		err := e.value(n.children[at], v)
+		branch := n.children[at]
+		err := e.value(branch, v)
 		refusal, isRefused := errors.AsType[*jsonin.Error](err)
-		if isRefused {
-			e.stepsLeft -= len(refusal.Field) / 4 // Building the path of a deep field is work too.
-		}
-		switch {
+		switch rank := branch.rank(e.changes == changes); {
 		case e.isOverLimit():
 			return errOverLimit
-		case err == nil && (e.changes == changes || e.isDefault || len(candidates) == 1):
-			return nil
-		case err == nil && firstFit == nil:
-			firstFit = slices.Clone(e.out[start:])
-		case isRefused && (deepest == nil || len(refusal.Field) > len(deepest.Field)):
-			deepest = refusal
+		case len(candidates) == 1 || err == nil && e.isDefault || isAmbiguous(err):
+			return err
+		case isRefused:
+			e.stepsLeft -= len(refusal.Field) / 4 // Building the path of a deep field is work too.
+			if deepest == nil || len(refusal.Field) > len(deepest.Field) {
+				deepest = refusal
+			}
+		case err != nil:
+			return err
+		case best.branches == nil || rank < best.rank:
+			best.branches, best.data, best.rank, best.changes = []*node{branch}, slices.Clone(e.out[start:]), rank, e.changes
+		case rank == best.rank:
+			best.branches = append(best.branches, branch)
 		}
 	}
-	if e.out, e.changes = append(e.out[:start], firstFit...), changes+1; firstFit != nil {
+	switch {
+	case len(best.branches) == 1:
+		e.out, e.changes = append(e.out[:start], best.data...), best.changes
 		return nil
-	}
-	if v.Kind == jsonin.Object && len(v.Members) == 1 {
-		isNamed := func(branch *node) bool { return branch.branchName() == v.Members[0].Name }
-		if at := slices.IndexFunc(n.children, isNamed); at >= 0 {
-			e.long(int64(at))
-			return e.value(n.children[at], v.Members[0])
-		}
-	}
-	if deepest != nil && (len(candidates) == 1 || len(v.Members) > 0) {
+	case len(best.branches) > 1:
+		return ambiguousError{v.Errorf("it fits several branches of the union (%s); name one, as in {%q: ...}",
+			branchNames(best.branches), best.branches[0].branchName())}
+	case deepest != nil && len(v.Members) > 0:
 		return deepest
 	}
-	var names []string
-	for _, branch := range n.children[:min(len(n.children), 10)] {
-		names = append(names, branch.branchName())
-	}
-	return v.Expected("a value of the union [" + strings.Join(names, ", ") + "]")
+	return v.Expected("a value of the union [" + branchNames(n.children) + "]")
 }
 
-// candidates returns the indexes of the union's branches that may fit v, in the order in which they are tried. Bytes
-// and floats come last, because a word can be valid base64, and an integer is a valid float.
-func (n *node) candidates(v *jsonin.Value, isDefault bool) []int {
-	var first, last []int
+// candidates returns the indexes of the union's branches that may fit v.
+func (n *node) candidates(v *jsonin.Value) (indexes []int) {
 	for at, branch := range n.children {
-		isBytes := (branch.kind == avsc.Bytes || branch.kind == avsc.Fixed) && branch.logical.meaning == plain
-		switch {
-		case (branch.kind == avsc.Null) != (v.Kind == jsonin.Null):
-		case !isDefault && (isBytes || branch.kind == avsc.Float || branch.kind == avsc.Double):
-			last = append(last, at)
-		default:
-			first = append(first, at)
+		if (branch.kind == avsc.Null) == (v.Kind == jsonin.Null) {
+			indexes = append(indexes, at)
 		}
 	}
-	return append(first, last...)
+	return indexes
+}
+
+// rank orders the branches that fit a value. An exact fit, which is decoded to the same JSON again, comes first.
+// Bytes and floats follow the other types, because a word can be valid base64, and an integer is a valid float.
+func (n *node) rank(isExact bool) (rank int) {
+	if !isExact {
+		rank = 2
+	}
+	isBytes := (n.kind == avsc.Bytes || n.kind == avsc.Fixed) && n.logical.meaning == plain
+	if isBytes || n.kind == avsc.Float || n.kind == avsc.Double {
+		rank++
+	}
+	return rank
 }
 
 // branchName returns the name by which Avro's JSON encoding identifies the type in a union.
 func (n *node) branchName() string { return cmp.Or(n.source.Name(), n.kind.String()) }
+
+func branchNames(branches []*node) string {
+	var names []string
+	for _, branch := range branches[:min(len(branches), 10)] {
+		names = append(names, branch.branchName())
+	}
+	return strings.Join(names, ", ")
+}

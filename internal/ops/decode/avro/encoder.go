@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/internal/ops/decode/jsonin"
@@ -86,6 +87,11 @@ func decodesTo(n *node, data []byte, v *jsonin.Value) bool {
 	if v.Kind == jsonin.String {
 		return err == nil && string(text) == jsonout.Quote(v.Text)
 	}
+	if v.Kind == jsonin.Number { // Tools respell numbers, so only the value counts.
+		got, notNumber := strconv.ParseFloat(string(text), 64)
+		want, _ := strconv.ParseFloat(v.Text, 64)
+		return err == nil && notNumber == nil && math.Float64bits(got) == math.Float64bits(want)
+	}
 	return err == nil && string(text) == string(v.JSON)
 }
 
@@ -104,7 +110,7 @@ func (e *encoder) scalar(n *node, v *jsonin.Value) error {
 			e.out[len(e.out)-1] = 1
 		}
 	case avsc.Int, avsc.Long:
-		number, err := n.parseInteger(v)
+		number, err := n.parseInteger(v, e.isDefault)
 		e.long(number)
 		return err
 	case avsc.Float:

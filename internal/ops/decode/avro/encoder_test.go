@@ -123,7 +123,10 @@ func TestEncode_RefusesWithTheField(t *testing.T) {
 	for _, c := range []struct{ fieldType, value, want string }{
 		{`"int"`, `2147483648`, "field f: expected an integer from -2147483648 to 2147483647"},
 		{`"long"`, `1.5`, "field f: expected an integer, but found 1.5"},
-		{`"long"`, `"1"`, "field f: expected an integer"},
+		{`"long"`, `"1e3"`, "field f: expected an integer"},
+		{`["int","long"]`, `1`, `field f: it fits several branches of the union (int, long); name one, as in {"int": ...}`},
+		{`[` + recordOf("A", "") + `,` + recordOf("B", "") + `]`, `{}`, "several branches of the union (A, B)"},
+		{`[` + recordOf("A", `{"name":"n","type":["int","long"]}`) + `,{"type":"map","values":"int"}]`, `{"n":1}`, "several branches"},
 		{`"long"`, `1,"g":2`, "field g: the record R has no such field"},
 		{`"long"`, `1,"f":2`, "field f: it is given twice"},
 		{`"float"`, `1e39`, "too large"},

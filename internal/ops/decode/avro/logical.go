@@ -101,7 +101,7 @@ func wholeNumber(property any) int {
 }
 
 // writeNumber writes an Avro int or long, formatted as a date or time if the logical type says so.
-func (l *logicalType) writeNumber(w *jsonout.Writer, n int64) {
+func (l *logicalType) writeNumber(w *jsonout.Writer, n int64, writePlain func(int64)) {
 	var seconds, nanos int64
 	readable := false
 	switch l.meaning {
@@ -112,7 +112,7 @@ func (l *logicalType) writeNumber(w *jsonout.Writer, n int64) {
 		readable = l.meaning == timestamp || n >= 0 && seconds < secondsPerDay
 	}
 	if !readable || seconds < firstSecond || seconds > lastSecond {
-		w.Int(n)
+		writePlain(n)
 		return
 	}
 	w.Time(time.Unix(seconds, nanos).UTC(), l.layout)

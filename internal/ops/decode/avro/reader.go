@@ -15,7 +15,7 @@ var errShort = errors.New("the bytes end in the middle of a value")
 
 // Decode writes data to w as JSON. It fails the writer unless data is exactly one value of the schema.
 func (s *Schema) Decode(w *jsonout.Writer, data []byte) {
-	r := reader{w: w, rest: data}
+	r := newReader(w, data)
 	r.value(s.root)
 	r.end()
 }
@@ -27,7 +27,7 @@ func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
 		s.root.logical.writeBytes(w, data)
 		return
 	}
-	r := reader{w: w, rest: data}
+	r := newReader(w, data)
 	r.value(s.root)
 	if len(bytes.TrimLeft(r.rest, "\x00")) > 0 {
 		r.end()
@@ -37,17 +37,19 @@ func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
 // reader decodes one Avro value from the bytes in `rest` and writes the value as JSON to `w`. The methods return no
 // errors: a read that fails reports the error through w.Fail and returns a zero value.
 type reader struct {
-	w    *jsonout.Writer
-	rest []byte
+	w         *jsonout.Writer
+	rest      []byte
+	stepsLeft int // stepsLeft limits the work of checking whether a union's branch needs its name.
+}
+
+func newReader(w *jsonout.Writer, data []byte) reader {
+	return reader{w: w, rest: data, stepsLeft: checkStepsMin + checkStepsPerByte*len(data)}
 }
 
 func (r *reader) value(n *node) {
 	if n.kind == avsc.Union {
-		i, ok := r.choice(len(n.children), "a union has no branch")
-		if !ok {
-			return
-		}
-		n = n.children[i] // A union's branch is never a union.
+		r.union(n)
+		return
 	}
 	if !r.w.Item() {
 		return
@@ -58,9 +60,9 @@ func (r *reader) value(n *node) {
 	case avsc.Boolean:
 		r.boolean()
 	case avsc.Int:
-		n.logical.writeNumber(r.w, r.int())
+		n.logical.writeNumber(r.w, r.int(), r.w.Int)
 	case avsc.Long:
-		n.logical.writeNumber(r.w, r.long())
+		n.logical.writeNumber(r.w, r.long(), r.w.Long)
 	case avsc.Float:
 		if b := r.take(4); len(b) == 4 {
 			r.w.Float(float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
@@ -89,8 +91,6 @@ func (r *reader) value(n *node) {
 		r.w.Close('}')
 	case avsc.Record:
 		r.record(n)
-	default:
-		r.w.Fail(errors.New("a union holds a union"))
 	}
 }
 

@@ -19,7 +19,8 @@ type Schema struct {
 type node struct {
 	kind     avsc.Kind
 	children []*node  // children holds a record's fields, a union's branches, or the element type of an array or map.
-	labels   []string // labels holds JSON-quoted field names, each with its colon, or enum symbols.
+	labels   []string // labels holds JSON-quoted field or branch names, each with its colon, or enum symbols.
+	overlaps []bool   // overlaps says for each branch of a union whether another branch might accept its values.
 	size     int      // size is the length of a fixed type.
 	logical  logicalType
 	source   *avsc.Type
@@ -74,6 +75,10 @@ func (known nodes) compile(t *avsc.Type) *node {
 	}
 	for _, branch := range t.Branches {
 		n.children = append(n.children, known.compile(branch))
+		n.labels = append(n.labels, jsonout.Quote(known[branch].branchName())+":")
+	}
+	if t.Kind == avsc.Union {
+		n.findOverlaps()
 	}
 	if t.Element != nil {
 		n.children = append(n.children, known.compile(t.Element))

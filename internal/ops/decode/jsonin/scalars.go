@@ -16,6 +16,9 @@ func (v *Value) Float(bits int) (float64, error) {
 	if v.Kind != Number && (v.Kind != String || v.Text != "NaN" && v.Text != "Infinity" && v.Text != "-Infinity") {
 		return 0, v.Expected("a number")
 	}
+	if v.Text == "NaN" {
+		return math.Float64frombits(0x7ff8 << 48), nil // Java and Python write these bits, unlike math.NaN.
+	}
 	f, err := strconv.ParseFloat(v.Text, bits)
 	if err != nil {
 		return 0, v.Errorf("%s is too large for a float of %d bits", v, bits)

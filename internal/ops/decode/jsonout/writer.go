@@ -3,6 +3,7 @@ package jsonout
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -33,6 +34,9 @@ var ErrLimit = errors.New("over the limit")
 // Writer builds the JSON for one key or value at a time, and is reused after Reset. It is not safe for concurrent
 // use.
 type Writer struct {
+	// LongsAsStrings makes Long write strings, for tools that hold numbers as doubles.
+	LongsAsStrings bool
+
 	clock  clock.Clock
 	limits Limits
 	text   []byte
@@ -53,7 +57,7 @@ func New(c clock.Clock, l Limits) *Writer {
 
 // Reset clears the output and any error, to begin the next value.
 func (w *Writer) Reset() {
-	*w = Writer{clock: w.clock, limits: w.limits, text: w.text[:0]}
+	*w = Writer{LongsAsStrings: w.LongsAsStrings, clock: w.clock, limits: w.limits, text: w.text[:0]}
 }
 
 // Finish returns the JSON written, or the first error. The bytes are valid until Reset.
@@ -132,4 +136,15 @@ func (w *Writer) Raw(text string) {
 	if w.Fits(len(text)) {
 		w.text = append(w.text, text...)
 	}
+}
+
+// Len returns the number of bytes written.
+func (w *Writer) Len() int { return len(w.text) }
+
+// Since returns what was written since Len returned `start`. The bytes are valid until the next write.
+func (w *Writer) Since(start int) []byte { return w.text[start:] }
+
+// Wrap makes the value that begins at `start` the only member of an object. `label` is the quoted key with its colon.
+func (w *Writer) Wrap(start int, label string) {
+	w.text = append(slices.Insert(w.text, start, []byte("{"+label)...), '}')
 }

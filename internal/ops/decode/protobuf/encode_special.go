@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -120,8 +121,8 @@ var fixedPattern = regexp.MustCompile(`^0x([0-9a-f]{8}){1,2}$`)
 // appendUnknown is the inverse of printer.unknownValue.
 func appendUnknown(to []byte, number protowire.Number, v *jsonin.Value) ([]byte, error) {
 	switch {
-	case v.Kind == jsonin.Number:
-		n, err := v.Integer(64, false)
+	case v.Kind == jsonin.Number || len(v.Members) == 1 && v.Members[0].Name == "varint":
+		n, err := cmp.Or(v.Get("varint"), v).Integer(64, false)
 		if err != nil {
 			return nil, err
 		}

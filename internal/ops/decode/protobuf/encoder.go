@@ -24,11 +24,7 @@ func (f *File) AppendPayload(to []byte, name string, v *jsonin.Value) (_ []byte,
 			err = fmt.Errorf("the schema cannot be used: %v", p)
 		}
 	}()
-	indexes, err := f.IndexesOf(name)
-	if err != nil {
-		return nil, err
-	}
-	of, err := f.At(indexes)
+	of, indexes, err := f.recordType(name)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +40,16 @@ func (f *File) AppendPayload(to []byte, name string, v *jsonin.Value) (_ []byte,
 		return nil, err
 	}
 	return marshalOptions.MarshalAppend(to, message)
+}
+
+// recordType returns the message that IndexesOf selects, with its indexes.
+func (f *File) recordType(name string) (Message, Indexes, error) {
+	indexes, err := f.IndexesOf(name)
+	if err != nil {
+		return Message{}, nil, err
+	}
+	of, err := f.At(indexes)
+	return of, indexes, err
 }
 
 var marshalOptions = proto.MarshalOptions{Deterministic: true}

@@ -40,7 +40,7 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 	}
 	web := &http.Client{Transport: limitedTransport{t}, Timeout: requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	opts := []sr.ClientOpt{sr.URLs(urls...), sr.HTTPClient(web), sr.UserAgent("holdfast"), sr.BearerToken(s.Token)}
+	opts := []sr.ClientOpt{sr.URLs(urls...), sr.HTTPClient(web), sr.UserAgent("holdfast"), sr.BearerToken(s.Token), sr.PreReq(acceptGUIDs)}
 	if s.User != "" || s.Password != "" {
 		opts = append(opts, sr.BasicAuth(s.User, s.Password))
 	}
@@ -49,6 +49,14 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 		return nil, fmt.Errorf("schema registry: %w", err)
 	}
 	return &Client{address: strings.Join(urls, ","), api: api, transport: t}, nil
+}
+
+// acceptGUIDs asks the registry for the GUIDs of a subject's versions, which it hides from older clients.
+func acceptGUIDs(q *http.Request) error {
+	if strings.Contains(q.URL.Path, "/subjects/") {
+		q.Header.Set("Confluent-Accept-Unknown-Properties", "true")
+	}
+	return nil
 }
 
 // String returns the registry's address, without credentials.

@@ -62,6 +62,7 @@ type schemaResponse struct {
 	References []sr.SchemaReference `json:"references"`
 	IsDisputed bool                 `json:"disputed"`
 	ID         uint32               `json:"id"`
+	GUID       string               `json:"guid"`
 	Version    int                  `json:"version"`
 }
 

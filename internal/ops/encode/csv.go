@@ -1,0 +1,70 @@
+package encode
+
+import (
+	"strings"
+
+	"holdfast/internal/ops/decode/jsonin"
+	"holdfast/internal/ops/decode/jsonout"
+)
+
+// Row converts a row of a CSV file, given as a JSON object of strings, to the types of the default schema.
+// `separator` is the character between the file's columns.
+func (p *Part) Row(row []byte, separator rune) ([]byte, error) {
+	if p.Default == nil {
+		return row, nil
+	}
+	v, err := jsonin.Parse(row)
+	if err != nil {
+		return nil, p.misfit(p.Default, err)
+	}
+	var fields []string
+	for _, cell := range v.Members {
+		text, err := cell.Cell(p.column(cell.Name))
+		if err != nil {
+			return nil, p.misfit(p.Default, err)
+		}
+		if separator == ';' && jsonin.MayGroupThousands(text) { // Such files come from countries with a decimal comma.
+			p.Notify("warning: the point in column %s is read as a decimal point, not as a thousands separator", cell.Name)
+		}
+		if text != "" {
+			fields = append(fields, jsonout.Quote(cell.Name)+":"+text)
+		}
+	}
+	return []byte("{" + strings.Join(fields, ",") + "}"), nil
+}
+
+// KeyCell converts the cell of a CSV file's key column to JSON for the default schema. If the schema is a record, the
+// cell becomes the field that is named like the column.
+func (p *Part) KeyCell(column string, cell []byte) ([]byte, error) {
+	if p.Default == nil || len(cell) == 0 {
+		return cell, nil
+	}
+	quoted := jsonout.Quote(string(cell))
+	if cell[0] != '{' && p.column(column) != 0 {
+		return p.Row([]byte("{"+jsonout.Quote(column)+":"+quoted+"}"), 0)
+	}
+	text, err := (&jsonin.Value{Kind: jsonin.String, Text: string(cell), JSON: []byte(quoted)}).Cell(p.column(""))
+	return []byte(text), p.misfit(p.Default, err)
+}
+
+var jsonColumns = map[string]jsonin.Column{"string": jsonin.TakesText, "integer": jsonin.TakesInteger, "number": jsonin.TakesNumber,
+	"boolean": jsonin.TakesBool, "null": jsonin.TakesNull, "object": jsonin.TakesJSON, "array": jsonin.TakesJSON}
+
+// column returns what a top-level field of the default schema takes. An empty name stands for the whole value.
+func (p *Part) column(name string) jsonin.Column {
+	c, isKnown := p.columns[name]
+	switch e := p.Default; {
+	case isKnown:
+		return c
+	case e.avro != nil:
+		c = e.avro.Column(name)
+	case e.protobuf != nil:
+		c = e.protobuf.Column(p.Message, name)
+	default:
+		for _, t := range e.validator.Types(name) {
+			c |= jsonColumns[t]
+		}
+	}
+	p.columns[name] = c
+	return c
+}
