@@ -6,43 +6,36 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"holdfast/internal/platform/units"
 )
 
 // measure describes what a numeric setting counts, and which units a person may write for it.
 type measure struct {
-	noun    string           // noun names the setting's own unit, such as "milliseconds".
-	size    int64            // size is the setting's own unit, on the scale of `units`.
-	units   map[string]int64 // units holds the milliseconds or bytes of each unit.
+	noun    string // noun names the setting's own unit, such as "milliseconds".
+	size    int64  // size is the setting's own unit, in the nanoseconds or bytes that parse returns.
+	parse   func(text string) (*big.Rat, bool)
 	example string
 }
 
-var (
-	timeUnits = map[string]int64{"ms": 1, "s": 1000, "m": 60_000, "min": 60_000, "h": 3_600_000, "d": 86_400_000, "w": 604_800_000}
-	// sizeUnits has no K, M or G, because some tools read these as powers of 1000 and others as powers of 1024.
-	sizeUnits = map[string]int64{"B": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40,
-		"kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12}
-	// amountPart matches a number and its unit at the start of a text.
-	amountPart = regexp.MustCompile(`^([0-9]{1,20}(?:\.[0-9]{1,20})?) ?([A-Za-z]+) ?`)
-	// startsAsNumber matches the values that PlainValue tries to convert.
-	startsAsNumber = regexp.MustCompile(`^[-+]?\.?[0-9]`)
-)
+// startsAsNumber matches the values that PlainValue tries to convert.
+var startsAsNumber = regexp.MustCompile(`^[-+]?\.?[0-9]`)
 
 // measureOf returns what a setting counts. It goes by Kafka's naming conventions, so that it also covers settings
 // that only another broker knows.
 func measureOf(name string) (measure, bool) {
-	const times, sizes = "7d or 1h30m (units: ms, s, m, h, d, w)", "1GiB (units: B, KiB, MiB, GiB, TiB, KB, MB, GB, TB)"
 	switch name[strings.LastIndexByte(name, '.')+1:] {
 	case "ms":
-		return measure{"milliseconds", 1, timeUnits, times}, true
+		return measure{"milliseconds", 1e6, units.Nanoseconds, units.DurationExample}, true
 	case "seconds":
-		return measure{"seconds", timeUnits["s"], timeUnits, times}, true
+		return measure{"seconds", 1e9, units.Nanoseconds, units.DurationExample}, true
 	case "minutes":
-		return measure{"minutes", timeUnits["m"], timeUnits, times}, true
+		return measure{"minutes", 60e9, units.Nanoseconds, units.DurationExample}, true
 	case "hours":
-		return measure{"hours", timeUnits["h"], timeUnits, times}, true
+		return measure{"hours", 3600e9, units.Nanoseconds, units.DurationExample}, true
 	}
 	isSize := strings.Contains(name, ".bytes") || strings.HasSuffix(name, ".buffer.size") || strings.HasSuffix(name, ".throttled.rate")
-	return measure{"bytes", 1, sizeUnits, sizes}, isSize
+	return measure{"bytes", 1, units.Bytes, units.SizeExample}, isSize
 }
 
 // PlainValue converts a duration such as 7d, or a size such as 1GiB, to the number that Kafka's protocol expects
@@ -66,16 +59,11 @@ func PlainValue(name, text string) (string, error) {
 
 // convert returns the amount in `text` in the setting's own unit, or the reason why there is no such number.
 func (m measure) convert(text string) (n int64, cause string) {
-	sum := new(big.Rat)
-	for text != "" {
-		part := amountPart.FindStringSubmatch(text)
-		if part == nil || m.units[part[2]] == 0 {
-			return 0, fmt.Sprintf("expected a number of %s, or a value such as %s", m.noun, m.example)
-		}
-		amount, _ := new(big.Rat).SetString(part[1]) // amountPart matches only decimal numbers.
-		sum.Add(sum, amount.Mul(amount, big.NewRat(m.units[part[2]], m.size)))
-		text = text[len(part[0]):]
+	sum, ok := m.parse(text)
+	if !ok {
+		return 0, fmt.Sprintf("expected a number of %s, or a value such as %s", m.noun, m.example)
 	}
+	sum.Quo(sum, big.NewRat(m.size, 1))
 	switch {
 	case !sum.IsInt():
 		return 0, "expected a whole number of " + m.noun
