@@ -140,6 +140,7 @@ func (a *app) root() *cobra.Command {
 	}
 	addRpkSpellings(root, records.Commands(client))
 	command.AddFlagAliases(root)
+	command.AcceptUnits(root)
 	command.PutExamplesFirst(root)
 	return root
 }

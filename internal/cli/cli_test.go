@@ -310,7 +310,7 @@ func TestTopic_LifeOfOne(t *testing.T) {
 	hf(t, "", b("topic", "alter", "t", "--append", "cleanup.policy=compact", "--append", "cleanup.policy=delete")...).want(t, 0, "and compact,delete")
 	hf(t, "", b("topic", "alter", "t", "--delete", "cleanup.policy=compact")...).want(t, 2, "use --subtract")
 	hf(t, "", b("topic", "alter", "t", "--subtract", "cleanup.policy=compact", "--dry-run")...).want(t, 0, "cleanup.policy: compact,delete, without compact")
-	if r := hf(t, "", b("topic", "describe", "t")...); strings.Contains(r.out, "retention.ms") {
+	if r := hf(t, "", b("topic", "describe", "t")...); strings.Contains(r.out, "max.message.bytes") {
 		t.Errorf("a default is shown: %s", r.out)
 	}
 	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "2", "--dry-run")...).want(t, 0, "offsets 0 to 2, at most 2 records")
@@ -454,7 +454,7 @@ func TestTopicDescribe_WatchUntilCtrlC(t *testing.T) {
 	done := make(chan int, 1)
 	go func() { done <- c.run(t, "topic", "describe", "t", "--watch", "-b", addr) }()
 	c.out.wait(t, "SETTING")
-	if strings.Contains(c.out.String(), "retention.ms") {
+	if strings.Contains(c.out.String(), "max.message.bytes") {
 		t.Errorf("a default is shown: %s", c.out)
 	}
 	hf(t, "", "topic", "alter", "t", "--set", "retention.ms=5000", "-b", addr).want(t, 0)

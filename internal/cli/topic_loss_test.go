@@ -26,7 +26,7 @@ func TestTopicAlter_CountsWhatItDeletes(t *testing.T) {
 		}
 	}
 	asked("no\n", 1, "nothing was changed", line...)
-	if r := hf(t, "", "topic", "describe", "t", "-b", addr); strings.Contains(r.out, "retention.ms") {
+	if r := hf(t, "", "topic", "describe", "t", "-b", addr); strings.Contains(r.out, "dynamic_topic") {
 		t.Errorf("it was changed all the same: %s", r.out)
 	}
 	asked("", 0, "altered", append(line, "--yes")...)

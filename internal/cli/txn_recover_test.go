@@ -78,6 +78,7 @@ func TestTopicDelete_WarnsOfRunningConsumers(t *testing.T) {
 	defer end(t, cmd)
 	b := txnBroker{t, address}
 	b.run("", "topic create t -p 1").want(t, 0)
-	b.run("", "topic delete t --yes").want(t, 0, "before its name is used again", "even of stopped groups", "uses assign")
+	b.run("", "topic delete t --yes").want(t, 0)
+	b.run("", "topic delete --help").want(t, 0, "before its name is used again", "even of stopped groups", "uses assign")
 	b.run("", "loss list").want(t, 0, "before its name is used again")
 }

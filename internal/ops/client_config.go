@@ -24,6 +24,7 @@ type ClientConfig struct {
 	Linger          time.Duration
 	HasLinger       bool // HasLinger is true if linger.ms was set, even to 0.
 	Compression     string
+	Partitioner     string // Partitioner is validated only by produce.
 	SecretFile      string // SecretFile is the path of the broker secret, or empty for the default location.
 	RequestTimeout  time.Duration
 	Instance        string        // Instance is the group.instance.id of a consumer.

@@ -23,7 +23,8 @@ const nothingChanged = "nothing was changed"
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
-	return []*cobra.Command{command.Parent("archive", "Back up to a directory, S3 or Azure, and restore topics or the whole cluster",
+	return []*cobra.Command{command.Parent("archive",
+		"Back up to a directory, S3 or Azure, and restore topics or the whole cluster (also: backup)",
 		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
 		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), throttleCommand(with), finishCommand(with))}
 }

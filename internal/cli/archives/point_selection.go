@@ -103,9 +103,8 @@ func (c *pointSelector) parseSelection(cmd *cobra.Command, s command.Streams) (e
 	if c.time == "" {
 		return nil
 	}
-	text := strings.TrimPrefix(c.time, "@")
-	at, err := position.ParseTime(text, s.Clock.Now())
-	if err = errors.Join(err, position.CheckUnit(text)); err != nil {
+	at, err := position.ParseTime(c.time, s.Clock.Now())
+	if err = errors.Join(err, position.CheckUnit(c.time)); err != nil {
 		return failure.Usagef("--time %s: %v", c.time, err)
 	}
 	// The time is at least 1, because 0 would select the newest restore point.
@@ -186,6 +185,9 @@ func (r *readOnlyRun) sources() (s config.Sources, err error) {
 			return s, failure.Usagef("--set: expected KEY=VALUE, such as archive.s3.region=eu-west-1")
 		case c.Fate == config.Unknown:
 			return s, failure.Usagef("--set %s: %s", key, strings.Replace(c.Warning, ", ignored", "", 1))
+		}
+		if set.Value, err = command.SettingValue(key, value); err != nil {
+			return s, err
 		}
 		s.Flags = append(s.Flags, set)
 	}

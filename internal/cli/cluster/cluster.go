@@ -25,13 +25,27 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-func (a *app) clusterCommand() *cobra.Command {
+func (a *app) infoCommand() *cobra.Command {
 	info := &cobra.Command{Use: "info", Short: "Show the cluster's id, and its brokers with their load", Args: command.ArgRange(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions, Example: "  holdfast cluster info\n  holdfast cluster info -b broker-1:9092 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
 	a.OutputFlag(info)
 	a.ClientFlags(info)
-	return command.Parent("cluster", "Inspect and manage the cluster", nil, info, a.clusterHealthCommand(), a.clusterConfigCommand(),
+	return info
+}
+
+// brokerCommand offers `cluster info` as `broker list`. It is hidden, so that the help describes the command once.
+func (a *app) brokerCommand() *cobra.Command {
+	list := a.infoCommand()
+	list.Use, list.Aliases = "list", []string{"ls"}
+	cmd := command.Parent("broker", "List the brokers; `holdfast cluster` manages them", []string{"brokers"}, list)
+	cmd.Hidden = true
+	return cmd
+}
+
+func (a *app) clusterCommand() *cobra.Command {
+	return command.Parent("cluster", "Inspect and manage the cluster", nil,
+		a.infoCommand(), a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a),
 		demoteCommand(a), promoteCommand(a), a.clusterUnregisterCommand(),
 		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a))

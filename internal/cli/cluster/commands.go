@@ -13,5 +13,6 @@ type app struct{ *topics.App }
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: &topics.App{App: with}}
-	return []*cobra.Command{a.clusterCommand(), a.upgradeCheckCommand(), consoleCommand(a), a.apiCommand(), a.lossCommand()}
+	return []*cobra.Command{a.clusterCommand(), a.upgradeCheckCommand(), consoleCommand(a), a.apiCommand(), a.lossCommand(),
+		a.brokerCommand()}
 }

@@ -7,10 +7,13 @@
 //	program.go          Program, App, and helpers that build cobra commands
 //	streams.go          terminal, environment and signals
 //	exit.go             exit statuses, and errors with a cause and a fix
-//	usage.go            error messages for a wrong flag or format
+//	usage.go            error messages for a wrong flag
 //	flag_aliases.go     alternative names of flags
+//	flag_units.go       durations and sizes in the values of flags
+//	other_tools.go      hints for the flags of kcat, rpk and Kafka's tools
+//	record_format.go    the format verbs of kcat and rpk
 //	help.go             the layout of --help, with the examples first
-//	unknown_command.go  suggestions for a command typed under the wrong parent
+//	unknown_command.go  suggestions for a command that does not exist
 //	output.go           -O, tables and confirmation
 //	visible.go          escaping of terminal control characters in output
 //	json.go             JSON output, one list item at a time

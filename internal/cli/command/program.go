@@ -93,6 +93,9 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
+	if hint := commandHints[cmd.Name()+" "+args[0]]; hint != "" {
+		return fmt.Errorf("%s; %s", text, hint)
+	}
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2
 	}

@@ -2,16 +2,16 @@ package command
 
 import (
 	"math"
-	"strings"
 
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 // ParseRate parses the throttle of a mirror link or a restore, in bytes per second, such as "50MiB". It returns 0
 // for "none".
 func ParseRate(text string) (int64, error) {
-	rate, ok := display.ParseAmount(strings.TrimSuffix(text, "/s"))
+	rate, ok := units.ParseRate(text)
 	if text == "none" {
 		return 0, nil
 	}

@@ -2,6 +2,14 @@ package command
 
 import "github.com/spf13/cobra"
 
+// commandHints says what to run for a usual term that has no single command of the same meaning.
+var commandHints = map[string]string{
+	"topic config": "`holdfast topic describe NAME --all-configs` shows the settings, " +
+		"and `holdfast topic alter NAME --set KEY=VALUE` changes them",
+	"mirror failover": "use `holdfast mirror promote LINK`; if the source is lost, add --force, " +
+		"which goes on without the records that were not copied",
+}
+
 // nearbyCommands returns the commands called `name` that are one level above or below cmd. For example, it finds
 // "produce" for "group produce", and "cluster health" for "health".
 func nearbyCommands(cmd *cobra.Command, name string) (paths []string) {
@@ -11,7 +19,7 @@ func nearbyCommands(cmd *cobra.Command, name string) (paths []string) {
 	}
 	for _, parent := range parents {
 		for _, c := range parent.Commands() {
-			if c != cmd && c.IsAvailableCommand() && (c.Name() == name || c.HasAlias(name)) {
+			if c != cmd && !parent.Hidden && c.IsAvailableCommand() && (c.Name() == name || c.HasAlias(name)) {
 				paths = append(paths, "`"+c.CommandPath()+"`")
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/client"
 )
 
@@ -66,6 +67,11 @@ var clientOptions = []clientOption{
 		c.HasLinger = true
 		return err
 	}},
+	{"partitioner", "produce: as --partitioner, or librdkafka's name, such as consistent_random",
+		func(c *ops.ClientConfig, v string) error {
+			c.Partitioner = v
+			return nil
+		}},
 	{"request.timeout.ms", "how long the broker may take for one request; default 10000", func(c *ops.ClientConfig, v string) (err error) {
 		c.RequestTimeout, err = parseMillis(v)
 		return err
@@ -86,9 +92,12 @@ func parseEither(text, first, second string) (bool, error) {
 }
 
 func parseMillis(text string) (time.Duration, error) {
+	if d, err := units.ParseDuration(text); err == nil && d%time.Millisecond == 0 {
+		text = strconv.FormatInt(d.Milliseconds(), 10)
+	}
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		return 0, fmt.Errorf("expected milliseconds")
+		return 0, fmt.Errorf("expected milliseconds, or a duration such as 30s, of at most 24 days")
 	}
 	return time.Duration(n) * time.Millisecond, nil
 }

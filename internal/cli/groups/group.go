@@ -55,7 +55,8 @@ The exit status is 11 if an answer is missing. A warning says what is unknown.`
 
 func (a *app) groupDescribeCommand() *cobra.Command {
 	var watch bool
-	cmd := &cobra.Command{Use: "describe GROUP|PATTERN...", Aliases: []string{"desc", "info"}, Short: "Show members, offsets and lag of consumer groups", Long: groupDescribeLong,
+	cmd := &cobra.Command{Use: "describe GROUP|PATTERN...", Aliases: []string{"desc", "info", "lag"},
+		Short: "Show members, offsets and lag of consumer groups", Long: groupDescribeLong,
 		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: a.CompleteGroups,
 		Example: "  holdfast group describe billing\n  holdfast group describe 'billing-*' --watch\n  holdfast group describe billing -O json | jq '.[0].lag'",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {

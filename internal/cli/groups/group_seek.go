@@ -46,7 +46,8 @@ Choose one of:
                          GROUP, only those of this group count
   --to-group GROUP       the offsets that another group has committed
 
-An offset outside the partition becomes its first or last offset, as in Kafka. Without
+An offset outside the partition becomes its first or last offset, as in Kafka. Unlike in rpk, a
+number without @ is never a time, and is refused if it is beyond every end and looks like one. Without
 --topic, the offsets are reset in all topics for which the group has committed offsets.
 
 A share group's offsets are reset in the same way; its current offset is that of its first
@@ -124,9 +125,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		return err
 	}
 	move, err := s.PlanReset(ctx, adm, wanted, o.partitions)
-	reached := int64(0)
 	for _, step := range move.Steps {
-		reached = max(reached, step.To)
 		if step.Open >= 0 {
 			a.Talk("warning: topic %s partition %d: a transaction has been open since offset %d, and the group will "+
 				"miss its first records", display.Clean(step.Topic), step.Partition, step.Open)
@@ -134,9 +133,6 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	}
 	if err != nil {
 		return err
-	}
-	if err := position.CheckReached(o.to, reached); err != nil {
-		return failure.Usagef("--to: %v", err)
 	}
 	switch {
 	case len(move.Steps) == 0 && s.Exists:

@@ -46,8 +46,9 @@ type failbackRun struct {
 
 func failbackCommand(a *connect.App) *cobra.Command {
 	o := &failbackRun{run: run{App: a}}
-	cmd := &cobra.Command{Use: "move-back LINK", Short: "Return promoted topics to the source, with their new records and their groups",
-		Long: failbackLong, Args: command.ArgRange(0, 1),
+	cmd := &cobra.Command{Use: "move-back LINK", Aliases: []string{"failback"},
+		Short: "Return promoted topics to the source, with their new records and their groups",
+		Long:  failbackLong, Args: command.ArgRange(0, 1),
 		Example: "  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --dry-run\n" +
 			"  holdfast mirror move-back old --topics orders --source-config writer.properties\n" +
 			"  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --give-up"}

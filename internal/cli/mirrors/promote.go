@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
 )
 
 const promoteLong = `Turn mirrors into ordinary, writable topics. First stop their producers and consumers at the source.
@@ -90,7 +92,10 @@ func (o *promoteRun) prepare(cmd *cobra.Command) (err error) {
 	case o.verified == "":
 		return nil
 	}
-	if r.VerifiedAt, err = time.Parse(time.RFC3339, o.verified); err != nil || r.VerifiedAt.After(o.Clock.Now()) {
+	// A duration before now would name a later time whenever the command is run again.
+	isRelative := strings.HasPrefix(strings.TrimLeft(o.verified, "@ "), "-")
+	r.VerifiedAt, err = position.ParseTime(o.verified, o.Clock.Now())
+	if err != nil || isRelative || position.CheckUnit(o.verified) != nil || r.VerifiedAt.After(o.Clock.Now()) {
 		return failure.Usagef("--verified-at %q: expected the time that `holdfast mirror verify` printed", o.verified)
 	}
 	return nil

@@ -47,12 +47,16 @@ const consumeLong = `Records are printed until Ctrl-C, -n or the end of -o.
   47  +2  -3      an offset; 2 records after the start; 3 before the end
   10:20  :end     from 10 up to 20; everything written so far, then stop
   @TIME  @T1:T2   from a time on; between two times. TIME is RFC 3339, a date,
-                  milliseconds since 1970, or a duration before now: @-24h:-1h
+                  milliseconds since 1970, or a duration before now: @-7d:-1h
 
 Without -f, each record is printed as JSON over several lines; with -f jsonl, on one
 line. A key or value that is not UTF-8 appears as key_base64 or value_base64. -f
-takes the format verbs of kcat and rpk: %v value, %k key, %t topic, %p partition, %o offset,
+takes rpk's format verbs: %v value, %k key, %t topic, %p partition, %o offset,
 %e leader epoch, %d timestamp, %h{...} headers, with {hex} or {base64}.
+
+Unlike in kcat, a null has the length 0, -O chooses JSON, and -r is not a registry. kcat's %s and %S
+work, but %T is the timestamp only beside one of them. Unlike in rpk, @NUMBER is never in seconds,
+-b names brokers, -r matches whole names, and --meta-only also omits keys and headers.
 
 --decode shows Avro, Protobuf and JSON Schema records as JSON: in %k and %v, or in the fields
 key_decoded and value_decoded beside the bytes. What does not decode is printed as bytes, with

@@ -26,6 +26,7 @@
 //	produce_csv.go           produce --csv
 //	produce_csv_lines.go     produce --csv: reading lines, and counting the empty ones
 //	produce_encode.go        produce --encode
+//	produce_partition.go     produce: choosing partitions, and checking the partitioner
 //	produce_waits.go         produce: reporting what the command is waiting for
 //	produce_retry_reason.go  produce: capturing the broker's message for an error that is retried
 //	produce_transaction.go   produce --transaction

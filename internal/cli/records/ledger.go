@@ -69,6 +69,8 @@ const (
 	// stateVersionEncoded is the version of a state with --encode. A release that would resume without encoding does
 	// not know this version.
 	stateVersionEncoded = 2
+	// stateVersionPartitioner does the same for a state with another partitioner than the default.
+	stateVersionPartitioner = 3
 	// trimAfter is how many acknowledged bytes at the front of the file make it
 	// worth while to write it anew.
 	trimAfter = 64 << 20
@@ -83,6 +85,9 @@ type stateHeader struct {
 }
 
 func headerOf(o inputOptions) stateHeader {
+	if o.Partitioner != "" {
+		return stateHeader{Version: stateVersionPartitioner, inputOptions: o}
+	}
 	if o.Encode.On {
 		return stateHeader{Version: stateVersionEncoded, inputOptions: o}
 	}
@@ -174,6 +179,9 @@ func (l *ledger) load(o *inputOptions) error {
 		}
 		if o.Encode.On && !h.Encode.On {
 			return failure.Usagef("--resume %s: its records were read without --encode, and are sent as they are; remove the flag", l.path)
+		}
+		if o.Partitioner != "" && o.Partitioner != h.Partitioner {
+			return failure.Usagef("--resume %s: its records keep the partitioner %s; add --partitioner %[2]s", l.path, h.partitioner())
 		}
 		*o, l.header = h.inputOptions, text[:len(first)+1]
 		l.acked, l.ended = parseState(string(rest), l.size)

@@ -3,6 +3,9 @@ package records
 import (
 	"bufio"
 	"cmp"
+	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -53,10 +56,22 @@ func (o *PrintFlags) Printer(s command.Streams) (_ *Printer, err error) {
 	case command.WordFormat.MatchString(p.name):
 		return nil, command.WordAsFormat(p.name, "the only names it knows are json and jsonl")
 	}
-	if p.format, err = kgo.NewRecordFormatter(command.OfKcat(p.name)); err != nil {
+	if p.format, err = newFormatter(s, p.name); err != nil {
 		return nil, command.BadFormat(p.name, err)
 	}
 	return p, nil
+}
+
+// newFormatter parses an output format in the verbs of rpk or kcat, and warns if the two would read it differently.
+func newFormatter(s command.Streams, format string) (*kgo.RecordFormatter, error) {
+	format = command.OfKcat(format)
+	if command.HasVerb(format, "[|]") {
+		return nil, errors.New("rpk's %[, %| and %] are not supported; `holdfast topic describe` shows where partitions start and end")
+	}
+	if command.HasVerb(format, "T") && !strings.Contains(format, "%T{") {
+		fmt.Fprintf(s.Err, "warning: %%T is the length of the topic's name, as in rpk; write %%d for the timestamp, or %%T{ascii}\n")
+	}
+	return kgo.NewRecordFormatter(format)
 }
 
 // Print prints one record. The output may stay buffered until Flush.

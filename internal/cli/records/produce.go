@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type produceOptions struct {
 	input       inputOptions
 	acks        string
 	compression string
+	partitioner string
 	unackedFile string
 	resume      string
 	goesOn      bool
@@ -33,44 +35,17 @@ type produceOptions struct {
 	transaction transactionOptions
 }
 
-const produceLong = `Every record is sent until the broker has acknowledged it. Retriable errors are retried without
-limit, and stderr says what produce is waiting for. The exit status is 0 only if every record was
-acknowledged; the last line on stderr is always
+const produceLong = `Retriable errors are retried without limit. The exit status is 0 only if every record was
+acknowledged. The last line on stderr counts the acknowledged, failed and unknown records; unknown
+ones may be stored.
 
-  acknowledged=N failed=M unknown=K
+-f takes rpk's verbs: %v value, %k key, %h headers, %t topic, %p partition, %K and %V lengths, with
+{hex}, {base64} or {json}. -f jsonl reads what consume -f jsonl prints.
 
-Failed records were refused. Unknown ones were neither acknowledged nor refused, and may or
-may not be stored. Ctrl-C or SIGTERM stops reading and waits up to 10 s for pending records;
-a second one gives up.
+Unlike in kcat, keys are hashed as in Java, and a colon also ends a header's name. Unlike in rpk,
+%p needs no -p, and compression is off.
 
--f is the format of the input: %v value, %k key, %h headers, %t topic,
-%p partition, %K %V lengths, and {hex}, {base64}, {json} behind a verb. The
-default '%v\n' makes a record of every line. -f jsonl reads what consume -f jsonl
-writes: keys, values, headers and times, and with --keep-partitions the partition. Without
-that, keys choose the partition as in Java's client, which differs from librdkafka's.
-
---encode reads each value as JSON, and writes it as Avro, Protobuf or JSON Schema with the latest
-version of the subject TOPIC-value. Keys are encoded too if the subject TOPIC-key exists. It accepts
-what consume --decode prints, and stops at the first record that does not fit. --schema-id, --message
-and --schema-registry imply --encode.
-
---unacked-file FILE keeps the input that was not acknowledged. All input is saved to the
-file before it is sent, and the file is removed once everything is acknowledged. After a
-failure it contains exactly the unacknowledged input; after kill -9 of this program it
-contains at least that, and FILE.state says which part was acknowledged. --resume FILE sends
-the rest (a record whose acknowledgement was lost is then stored twice); with --continue,
-produce then reads stdin, and keeps that input in the same way. Exit status 10 means that
-resuming again cannot help, because a record in FILE will never be accepted as it is:
-
-  feed | { holdfast produce orders --unacked-file left.txt ||
-    until holdfast produce --resume left.txt --continue || [ $? = 10 ]; do sleep 1; done; }
-
---transaction writes all of the input or none of it, for readers of committed records (consume
---read-committed). It commits at the end of the input. Bad input, a refused record or Ctrl-C
-aborts; after kill -9 the broker does, once --transaction-timeout is over or the next run with the
-same --transactional-id begins. The whole input has to arrive within that timeout. Status 11 means
-that the commit got no answer. If the program that feeds produce dies, that looks like the end of
-the input: where it can, write a file first.`
+--transaction commits at the end of the input, even if the program that wrote the input crashed.`
 
 const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
@@ -78,8 +53,6 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders --csv --key-column id < orders.csv
   echo '{"id":7}' | holdfast produce orders --encode  with the topic's schema
   holdfast consume orders --read-committed -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
-  holdfast produce orders -k customer-7 -H source:import -z zstd < lines.txt
-  holdfast produce orders --transaction < lines.txt   all lines or none
   holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`
 
 func (a *app) produceCommand() *cobra.Command {
@@ -101,12 +74,13 @@ func (a *app) produceCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVarP(&o.input.Format, "format", "f", `%v\n`, "format of the input")
 	f.StringVarP(&o.input.Key, "key", "k", "", "key for every record, unless the format has one")
-	f.StringArrayVarP(&o.input.Headers, "header", "H", nil, "header NAME:VALUE for every record; may be repeated")
+	f.StringArrayVarP(&o.input.Headers, "header", "H", nil, "header NAME:VALUE or NAME=VALUE for every record; may be repeated")
 	f.Int32VarP(&o.input.Partition, "partition", "p", -1, "partition for every record; -1 chooses by key")
+	f.StringVar(&o.partitioner, "partitioner", "", "hash keys as java, librdkafka or sarama does (default java)")
 	f.BoolVar(&o.input.KeepPartitions, "keep-partitions", false, "with -f jsonl: write each record to the partition that its line names")
 	f.BoolVarP(&o.input.Tombstone, "tombstone", "Z", false, "send an empty value as a tombstone (null)")
-	f.BoolVar(&o.input.Text, "text", false, "the input is text from Windows: drop the byte order mark and the CR of CR LF, and convert UTF-16 to UTF-8")
-	f.BoolVar(&o.input.CSV, "csv", false, "the input is CSV with column names in the first row; each other row becomes a JSON object")
+	f.BoolVar(&o.input.Text, "text", false, "convert text from Windows: byte order mark, CR LF and UTF-16")
+	f.BoolVar(&o.input.CSV, "csv", false, "read CSV with a header row, and write JSON objects")
 	f.StringVar(&o.input.KeyColumn, "key-column", "", "with --csv: the column with the keys")
 	f.StringVar(&o.input.Separator, "csv-separator", "", `with --csv: the character between columns, such as ; or \t (default: detected from the first row)`)
 	f.StringVarP(&o.compression, "compression", "z", "", "none, gzip, snappy, lz4 or zstd (default none)")
@@ -114,7 +88,7 @@ func (a *app) produceCommand() *cobra.Command {
 	f.StringVar(&o.ackFormat, "ack-format", "", `print every acknowledged record on stdout, for example '%p %o\n'`)
 	f.StringVar(&o.unackedFile, "unacked-file", "", "keep the input that was not acknowledged in FILE")
 	f.StringVar(&o.resume, "resume", "", "send the contents of an earlier --unacked-file FILE instead of stdin")
-	f.BoolVar(&o.goesOn, "continue", false, "with --resume: then read stdin, which continues where the earlier run stopped reading")
+	f.BoolVar(&o.goesOn, "continue", false, "with --resume: then read the rest of stdin")
 	f.DurationVar(&o.giveUpAfter, "give-up-after", 0, "give up after this long; 0 means never (also --timeout)")
 	f.DurationVar(&o.giveUpAfter, "timeout", 0, "the same as --give-up-after")
 	_ = f.MarkHidden("timeout")
@@ -125,6 +99,7 @@ func (a *app) produceCommand() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("keep-partitions", "partition")
 	a.CompleteFlag(cmd, "compression",
 		cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "partitioner", cobra.FixedCompletions([]string{"java", "librdkafka", "sarama"}, cobra.ShellCompDirectiveNoFileComp))
 	a.CompleteFlag(cmd, "acks", cobra.FixedCompletions([]string{"all", "1", "0"}, cobra.ShellCompDirectiveNoFileComp))
 	a.ClientFlags(cmd)
 	return cmd
@@ -139,6 +114,9 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	}
 	if o.goesOn && o.resume == "" {
 		return failure.Usagef("--continue needs --resume FILE")
+	}
+	if err := o.input.setPartitioner(cmp.Or(o.partitioner, c.Partitioner)); err != nil {
+		return err
 	}
 	if o.acks != "" {
 		c.Acks = o.acks
@@ -186,7 +164,7 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 		return nil, err
 	}
 	if o.ackFormat != "" {
-		if p.ackFormat, err = kgo.NewRecordFormatter(o.ackFormat); err != nil {
+		if p.ackFormat, err = newFormatter(a.Streams, o.ackFormat); err != nil {
 			return nil, failure.Usagef("--ack-format: %v", err)
 		}
 	}
@@ -197,7 +175,7 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 	p.acksNone = c.Acks == "0"
 	p.waits = &waits{broker: strings.Join(c.Brokers, ",")}
 	p.links = ops.NewLinks(p.clock, c.Secured)
-	p.txn = txn
+	p.txn, p.checked = txn, map[string]bool{}
 	opts = append(opts, txn.options()...)
 	p.batchMax.Store(batchBytes)
 	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
@@ -226,10 +204,10 @@ func producerOptions(c ops.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
 	if acks != kgo.AllISRAcks() {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
-	if in.Partition >= 0 || in.KeepPartitions || strings.Contains(in.Format, "%p") {
-		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if in.namesPartitions() {
+		return append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner())), nil
 	}
-	return opts, nil
+	return append(opts, in.partitioner().Option()), nil
 }
 
 // batchBytes is the largest batch where a topic says nothing else: Kafka's default of

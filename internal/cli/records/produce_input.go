@@ -30,6 +30,8 @@ type inputOptions struct {
 	Text      bool     `json:"text,omitempty"` // without byte order mark and CR, UTF-16 as UTF-8
 	// KeepPartitions: a record of -f jsonl goes to the partition that its line names.
 	KeepPartitions bool `json:"keep_partitions,omitempty"`
+	// Partitioner is empty for the default, which is Java's.
+	Partitioner produce.Partitioner `json:"partitioner,omitempty"`
 	// CSV: rows of columns, the first with their names.
 	CSV       bool   `json:"csv,omitempty"`
 	KeyColumn string `json:"key_column,omitempty"`

@@ -46,6 +46,8 @@ type producing struct {
 	batchMax atomic.Int32
 	// tombstones counts the records with a null value that were sent without an error.
 	tombstones atomic.Int64
+	// checked holds the topics that checkPartitioner has seen. Only the sending goroutine uses it.
+	checked map[string]bool
 
 	idle    chan struct{} // capacity 1: nothing is pending any more
 	readEnd chan error    // capacity 1: how reading ended; io.EOF is the end
@@ -189,6 +191,7 @@ func (p *producing) send(ctx context.Context) {
 			p.readEnd <- err
 			return
 		}
+		p.checkPartitioner(ctx, in.record)
 		number, ok := p.begin()
 		if !ok {
 			p.readEnd <- io.EOF

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -181,7 +182,7 @@ func (s *subject) setLogin(login desiredLogin) error {
 }
 
 func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
-	value, ok := display.ParseAmount(field.Text)
+	value, ok := units.ParseRate(field.Text)
 	switch {
 	case !ok:
 		return field.Errorf("%s: expected a number, such as 50 or 10MiB", field.Key)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/drop"
 )
@@ -103,7 +104,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			var ops []kadm.AlterClientQuotaOp
 			for _, word := range args {
 				key, text, _ := strings.Cut(word, "=")
-				value, ok := display.ParseAmount(text)
+				value, ok := units.ParseRate(text)
 				if !ok {
 					return failure.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", display.Clean(word))
 				}

@@ -27,7 +27,8 @@ import (
 
 const topicDeleteLong = "A deleted topic's name is free at once. The cluster keeps the topic for topic.delete.retention.ms, a\n" +
 	"day by default, and `holdfast topic undelete` brings it back. It is purged sooner if its disk space\n" +
-	"is needed. The command says beforehand if the deletion will be final."
+	"is needed. The command says beforehand if the deletion will be final.\n\n" +
+	healthcheck.PositionsAfterDeletion + "\n\n" + groupsAfterPurge
 
 // deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
 // deleted topics. The deletion does not depend on their responses.
@@ -81,6 +82,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if note != "" {
 		o.Talk("%s", note)
 	}
+	hadGroups := plan.MayHaveGroups(ctx, adm, names)
 	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, undoText)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
@@ -97,7 +99,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 		after, _ := ops.Deletions(limited, o.Conn)
 		kept = stillKept(after, deletions)
 	}
-	return o.printResults(names, answers, kept)
+	return o.printResults(names, answers, kept, hadGroups)
 }
 
 // stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
@@ -202,7 +204,7 @@ var errUnanswered = errors.New("the broker's answer leaves it out")
 
 // printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
 func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic,
-	kept []reassignment.DeletedTopic) error {
+	kept []reassignment.DeletedTopic, hadGroups bool) error {
 	var list []topicResult
 	var firstErr error
 	var back []shell.Command
@@ -231,9 +233,8 @@ func (o *topicDelete) printResults(names []string, answers map[string]kmsg.Delet
 		list = append(list, r)
 	}
 	err := o.resultsHere(list, firstErr)
-	if slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
+	if hadGroups && slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
 		o.Talk("%s", healthcheck.PositionsAfterDeletion)
-		o.Talk("%s", groupsAfterPurge)
 	}
 	for _, line := range back[:min(len(back), display.SomeShown)] {
 		o.Talk("to bring it back: %s", line)

@@ -41,6 +41,8 @@ type DescribedTopic struct {
 	Stale      string               `json:"stale,omitempty"`
 	Partitions []describedPartition `json:"partitions"`
 	Configs    []describedConfig    `json:"configs"`
+
+	settingRows []describedConfig // settingRows is the table of settings in the text output.
 }
 
 type describedPartition struct {
@@ -113,7 +115,7 @@ func (a *App) topicDescribeCommand() *cobra.Command {
 	return cmd
 }
 
-const topicDescribeLong = `The output has acks.policy, durability, min.insync.replicas, and the settings that differ from the
+const topicDescribeLong = `The output has acks.policy, durability, min.insync.replicas, the retention, and settings that are not the
 default. It also shows how much was written in the last minute, by the records' timestamps, and
 which clients write with acks=0 or acks=1. For topics with several replicas it shows what each
 broker has on stable storage, and why writes wait or are refused. For compacted topics it shows
@@ -305,7 +307,11 @@ func DescribeTopic(d kadm.TopicDetail, starts, ends kadm.ListedOffsets) Describe
 var alwaysShown = []string{"acks.policy", "durability", "min.insync.replicas"}
 
 func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
-	t.Configs = []describedConfig{}
+	t.Configs, t.settingRows = []describedConfig{}, nil
+	expires := slices.ContainsFunc(configs, func(c kadm.Config) bool {
+		return c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "delete")
+	})
+	configs = slices.SortedFunc(slices.Values(configs), func(x, y kadm.Config) int { return strings.Compare(x.Key, y.Key) })
 	for _, c := range configs {
 		if c.Value != nil && c.Key == "acks.policy" {
 			t.AcksPolicy = *c.Value
@@ -313,12 +319,21 @@ func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
 		if c.Value != nil && c.Key == "durability" {
 			t.Durability = *c.Value
 		}
-		if all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key) {
-			source := strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))
-			t.Configs = append(t.Configs, describedConfig{Key: c.Key, Value: c.Value, Source: source})
+		row := describedConfig{Key: c.Key, Value: c.Value, Source: strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))}
+		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key)
+		if listed {
+			t.Configs = append(t.Configs, row)
+		}
+		switch c.Key {
+		case "acks.policy", "durability": // The text has a line for each above the table.
+			listed = all
+		case plan.AgeKey, plan.SizeKey:
+			listed = listed || expires
+		}
+		if listed {
+			t.settingRows = append(t.settingRows, row)
 		}
 	}
-	slices.SortFunc(t.Configs, func(x, y describedConfig) int { return strings.Compare(x.Key, y.Key) })
 }
 
 func (a *App) printTopic(t DescribedTopic) error {
@@ -363,7 +378,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 	}
 	fmt.Fprintln(out)
 	grid = nil
-	for _, c := range t.Configs {
+	for _, c := range t.settingRows {
 		value := "-"
 		if c.Value != nil {
 			value = display.Clean(*c.Value)

@@ -42,7 +42,8 @@ type topicAssignment struct {
 
 func topicMoveCommand(a *App) *cobra.Command {
 	var o topicMove
-	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Short: "Reassign the replicas of partitions to other brokers", Long: topicMoveLong,
+	cmd := &cobra.Command{Use: "move NAME --to BROKERS", Aliases: []string{"reassign"},
+		Short: "Reassign the replicas of partitions to other brokers", Long: topicMoveLong,
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic move orders -p 0,3 --to 1,2,4 --wait 1h\n" +
 			"  holdfast topic move orders --to 1,2,4 --dry-run     all partitions\n  holdfast topic move orders --cancel",

@@ -252,7 +252,8 @@ func move(d fixture) {
 	d.commit(group, "moved", 4)
 	field := regexp.MustCompile(`name="escaped" value="([^"\r\n<]*)"`).FindStringSubmatch(d.get(form, "Reset offsets to").Body)
 	form = "/change/move-group?plan&escaped=" + url.QueryEscape(html.UnescapeString(field[1])) + "&to="
-	for _, bad := range []string{"", "time&time=soon", "offset&offset=1:2", "shift&shift=x", "group&other=nobody", "end&partitions=9",
+	for _, bad := range []string{"", "time&time=soon", "offset&offset=1:2", "offset&offset=1769860800", "shift&shift=x",
+		"group&other=nobody", "end&partitions=9",
 		"end&partitions=,", "end&topic=gone"} {
 		d.want(d.b.Get(form+bad), http.StatusUnprocessableEntity, "Reset offsets to")
 	}

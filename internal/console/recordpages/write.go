@@ -26,12 +26,14 @@ type writePage struct {
 	Schemas topicSchemas
 	// Unknown is true if the record may have been stored despite the error.
 	Unknown bool
+	// KeyWarning says that the topic's keys do not match the partitioner. The form then offers to write anyway.
+	KeyWarning string
 }
 
 func (p *pages) showForm(r *console.Request, data writePage, status int) error {
 	topic, err := openTopic(r)
 	// After a failed produce, showing the user's input and that failure matters more than this error.
-	if err != nil && data.Problem == nil {
+	if err != nil && data.Problem == nil && data.KeyWarning == "" {
 		return err
 	}
 	if err == nil {
@@ -50,13 +52,22 @@ func (p *pages) write(r *console.Request) error {
 	if !r.PostForm.Has("value") {
 		return failure.Usagef("the form has no value, and nothing was written")
 	}
+	partitioner, err := produce.ParsePartitioner(r.PostForm.Get("partitioner"))
+	if err != nil {
+		return err
+	}
 	record, err := recordOf(r.PostForm)
 	if err == nil {
 		err = p.encodeParts(r, record)
 	}
+	if err == nil && record.Key != nil && record.Partition < 0 && !r.PostForm.Has("anyway") {
+		if warning := partitioner.Check(r.Context(), r.Conn.Client, r.PathValue("topic")); warning != "" {
+			return p.showForm(r, writePage{Values: r.PostForm, KeyWarning: warning}, http.StatusUnprocessableEntity)
+		}
+	}
 	if err == nil {
 		record.Topic, record.Timestamp = r.PathValue("topic"), r.Conn.Clock.Now()
-		err = produce.ProduceOne(r.Context(), r.Conn.Client, record)
+		err = produce.ProduceOne(r.Context(), r.Conn.Client, record, partitioner)
 	}
 	if err != nil {
 		problem := console.Explain(err)

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-type copyForm struct{ Action, Topic, Partition string }
+type copyForm struct{ Action, Topic, Partition, Partitioner string }
 
 type copyPlan struct {
 	row
@@ -24,6 +24,9 @@ type copyPlan struct {
 	Partition int32 // Partition is the partition of the copy, or -1 if the key chooses it.
 	// IsCompacted is true if the target topic is compacted, and MayBeCompacted if its settings could not be read.
 	IsCompacted, MayBeCompacted bool
+
+	Partitioner produce.Partitioner
+	KeyWarning  string // KeyWarning says that the target's keys do not match the partitioner.
 }
 
 // Source returns the record that is copied.
@@ -36,7 +39,8 @@ func (p *pages) writeAgain(r *console.Request) (dialog.Dialog, error) {
 		err = console.NotFound("%s", e.Note())
 	}
 	q := r.URL.Query()
-	f := copyForm{Action: e.URL() + "/again", Topic: cmp.Or(strings.TrimSpace(q.Get("to")), e.Topic), Partition: q.Get("into")}
+	f := copyForm{Action: e.URL() + "/again", Topic: cmp.Or(strings.TrimSpace(q.Get("to")), e.Topic), Partition: q.Get("into"),
+		Partitioner: q.Get("partitioner")}
 	return dialog.Dialog{Title: "Write a record again", Section: "/topics", Back: e.URL(), Name: "again", Form: f,
 		Propose: func() (dialog.Proposal, error) { return p.proposeCopy(r, e, f) }}, err
 }
@@ -53,11 +57,16 @@ func (p *pages) proposeCopy(r *console.Request, e row, f copyForm) (dialog.Propo
 	if shown.Partition, err = parsePartition(f.Partition); err != nil {
 		return dialog.Proposal{}, err
 	}
+	if shown.Partitioner, err = produce.ParsePartitioner(f.Partitioner); err != nil {
+		return dialog.Proposal{}, err
+	}
 	switch {
 	case int(shown.Partition) >= len(target.Partitions):
 		return dialog.Proposal{}, failure.Usagef("topic %s has the partitions 0 to %d", target.Topic, len(target.Partitions)-1)
 	case shown.Partition < 0 && target.Topic == e.Topic:
 		shown.Partition = e.Partition
+	case shown.Partition < 0 && !e.Key.IsNull():
+		shown.KeyWarning = shown.Partitioner.Check(r.Context(), r.Conn.Client, target.Topic)
 	}
 	// The settings are requested only with the permission, because a denied request would appear in the audit log.
 	if shown.MayBeCompacted = r.NeedOnTopic(target.TopicDetail, kadm.OpDescribeConfigs) != nil; !shown.MayBeCompacted {
@@ -65,7 +74,7 @@ func (p *pages) proposeCopy(r *console.Request, e row, f copyForm) (dialog.Propo
 		shown.IsCompacted, shown.MayBeCompacted = all[target.Topic].IsCompacted(), cmp.Or(err, all[target.Topic].Err) != nil
 	}
 	basis := dialog.Basis(e.Topic, e.Partition, e.Offset, e.Time, e.Key.Bytes, e.Value.Bytes, e.IsAborted(), target.ID, shown.Partition,
-		shown.IsCompacted)
+		shown.IsCompacted, shown.Partitioner)
 	notice := new(string)
 	return dialog.Proposal{Plan: shown, LossKinds: []plan.Kind{basis}, Button: "Write the record",
 		Destructive: e.IsAborted() || shown.IsCompacted, Next: e.URL(), ResultNotice: notice,
@@ -90,7 +99,7 @@ func (p *pages) writeCopy(r *console.Request, c copyPlan) (string, error) {
 	}
 	record := kafkaRecord(e.Entry)
 	record.Topic, record.Partition, record.Timestamp = c.To, c.Partition, r.Conn.Clock.Now()
-	err = produce.ProduceOne(r.Context(), r.Conn.Client, record)
+	err = produce.ProduceOne(r.Context(), r.Conn.Client, record, c.Partitioner)
 	if errors.Is(err, produce.ErrUnknownOutcome) {
 		// The cause is not wrapped, so that its general advice does not replace this advice.
 		err = failure.WithFix(errors.New(err.Error()), "Look at the newest records of %s before you write the record again.", c.To)

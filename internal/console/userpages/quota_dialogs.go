@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/accessadmin"
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/quota"
 )
 
@@ -61,7 +61,7 @@ func setQuota(r *console.Request) (dialog.Dialog, error) {
 	f := quotaForm{r.URL.Query()}
 	propose := func() (dialog.Proposal, error) {
 		text := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(f.Get("limit")), "/s"))
-		value, ok := display.ParseAmount(text)
+		value, ok := units.ParseRate(text)
 		if !ok {
 			return dialog.Proposal{}, failure.Usagef("limit: expected a number such as 50 or 10MiB, but got %q", f.Get("limit"))
 		}

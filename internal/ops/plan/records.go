@@ -201,6 +201,25 @@ func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int3
 	return list, unknown
 }
 
+// MayHaveGroups reports whether a group that the user may describe has offsets in one of the topics, or whether that
+// could not be determined.
+func MayHaveGroups(ctx context.Context, adm *kadm.Client, topics []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	groups, err := adm.ListGroups(ctx)
+	if err != nil {
+		return true
+	}
+	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
+		for _, r := range progressOf(ctx, adm, some...) {
+			if r.Err != nil || slices.ContainsFunc(topics, func(topic string) bool { return len(r.Committed[topic]) > 0 }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // evictedIn counts the offsets in `of` that only the store of a tiered topic has.
 func evictedIn(ctx context.Context, adm *kadm.Client, topic string, of map[int32]span) (evicted int64) {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)

@@ -96,7 +96,14 @@ func (s GroupOffsetState) At(ctx context.Context, adm *kadm.Client, p position.P
 	if err != nil {
 		return nil, err
 	}
-	return all.Resolve(ctx, adm, p, topics)
+	offsets, err := all.Resolve(ctx, adm, p, topics)
+	if err != nil {
+		return nil, err
+	}
+	if err := all.CheckReached(p); err != nil {
+		return nil, failure.Usagef("%w", err)
+	}
+	return offsets, nil
 }
 
 // OffsetReset is a plan that sets a group's offset in each of some partitions.

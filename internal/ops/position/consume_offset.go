@@ -2,6 +2,7 @@ package position
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -102,6 +103,11 @@ func parsePoint(text string) (Point, error) {
 		return Point{Kind: PointStart}, nil
 	case "end", "newest", "latest":
 		return Point{Kind: PointEnd}, nil
+	case "stored":
+		return Point{}, errors.New("to continue at a group's committed offsets, use consume --group")
+	}
+	if strings.HasPrefix(text, "s@") || strings.HasPrefix(text, "e@") {
+		return Point{}, errors.New("kcat's s@T1 and e@T2 are written @T1, @T1:T2 or @0:T2 here")
 	}
 	kind := PointExact
 	digits := text

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"holdfast/internal/platform/units"
 )
 
 // toRFC3339 converts a time in the format that commands and pages print into RFC 3339. UTC is the only zone name
@@ -13,20 +15,23 @@ import (
 var toRFC3339 = strings.NewReplacer(" UTC", "Z", " +", "+", " -", "-", " ", "T")
 
 // ParseTime parses RFC 3339, a date with an optional time of day, Unix milliseconds, or a negative duration
-// relative to `now`. A time without a zone is in UTC.
+// relative to `now`. A time without a zone is in UTC. A leading "@" is optional.
 func ParseTime(text string, now time.Time) (time.Time, error) {
-	at, err := parseTime(strings.TrimSpace(text), now)
+	at, err := parseTime(bare(text), now)
 	if err == nil && at.UnixMilli() < 0 { // Clamp to 0, because a broker reads the timestamp -1 as the end of the partition.
 		return time.UnixMilli(0), nil
 	}
 	return at, err
 }
 
+// bare returns a time without surrounding space, and without the "@" that tells it from an offset.
+func bare(text string) string { return strings.TrimPrefix(strings.TrimSpace(text), "@") }
+
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if strings.HasPrefix(text, "-") {
-		d, err := time.ParseDuration(text)
+		d, err := units.ParseDuration(text)
 		if err != nil {
-			return time.Time{}, errors.New("expected a duration before now in h, m or s, such as -24h or -30m")
+			return time.Time{}, err
 		}
 		return now.Add(d), nil
 	}
@@ -42,23 +47,34 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time; expected 2026-01-31, 2026-01-31T12:00:00Z, milliseconds since 1970, or -24h", text)
 }
 
-// CheckUnit returns an error for a number that was probably not meant as Unix milliseconds: one that gives a time
-// between 2001 and 2096 when read as a date, or as seconds, microseconds or nanoseconds. Any other text is
-// accepted.
-func CheckUnit(text string) error {
+// unitMillis is the unit of a number that is given as a time.
+const unitMillis = "a time in milliseconds"
+
+// likelyTime returns the time between 2001 and 2096 that n gives as a Unix time in any unit, or as the digits of a
+// date. `reading` says which of these it is, and is empty if there is no such time.
+func likelyTime(n int64) (at time.Time, reading string) {
 	const from, to = 1e9, 4e9 // The bounds are in Unix seconds.
-	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
-	for name, perSecond := range map[string]int64{"seconds": 1, "microseconds": 1e6, "nanoseconds": 1e9} {
+	for reading, perSecond := range map[string]int64{"a time in seconds": 1, unitMillis: 1e3, "a time in microseconds": 1e6,
+		"a time in nanoseconds": 1e9} {
 		if seconds := n / perSecond; seconds >= from && seconds < to {
-			return fmt.Errorf("%d looks like a time in %s, but numbers are milliseconds, and this one is in the year %d: write %s",
-				n, name, time.UnixMilli(n).UTC().Year(), time.Unix(0, n*(1e9/perSecond)).UTC().Format(time.RFC3339Nano))
+			return time.Unix(0, n*(1e9/perSecond)).UTC(), reading
 		}
 	}
 	for _, layout := range []string{"20060102150405", "200601021504", "20060102"} {
-		if at, err := time.Parse(layout, strings.TrimSpace(text)); err == nil && at.Unix() >= from && at.Unix() < to {
-			return fmt.Errorf("%d looks like a date, but numbers are milliseconds, and this one is in the year %d: write %s",
-				n, time.UnixMilli(n).UTC().Year(), at.Format(time.RFC3339))
+		if at, err := time.Parse(layout, strconv.FormatInt(n, 10)); err == nil && at.Unix() >= from && at.Unix() < to {
+			return at, "a date"
 		}
+	}
+	return time.Time{}, ""
+}
+
+// CheckUnit returns an error for a number that looks like a date, or like a Unix time in another unit than
+// milliseconds. Any other text is accepted.
+func CheckUnit(text string) error {
+	n, _ := strconv.ParseInt(bare(text), 10, 64)
+	if at, reading := likelyTime(n); reading != "" && reading != unitMillis {
+		return fmt.Errorf("%d looks like %s, but numbers are milliseconds, and this one is in the year %d: write %s",
+			n, reading, time.UnixMilli(n).UTC().Year(), at.Format(time.RFC3339Nano))
 	}
 	return nil
 }
@@ -73,7 +89,7 @@ func CheckUnits(text string) error {
 		return fmt.Errorf("%s looks like a time of day, but is a range of milliseconds: add the date, as in @2026-01-31T12:00", text)
 	}
 	for part := range strings.SplitSeq(text, ":") {
-		if err := CheckUnit(strings.TrimPrefix(part, "@")); err != nil {
+		if err := CheckUnit(strings.TrimLeft(part, "@")); err != nil {
 			return err
 		}
 	}
@@ -96,14 +112,22 @@ func ParseTarget(text string, now time.Time) (Point, error) {
 	return r.From, nil
 }
 
-// CheckReached returns an error for an offset that is beyond `reached`, the highest end offset, and looks like a
-// recent time in Unix milliseconds. The user has then probably forgotten the "@".
-func CheckReached(text string, reached int64) error {
-	const from, to = 1e12, 4e12 // The bounds are in Unix milliseconds.
-	if n, _ := strconv.ParseInt(text, 10, 64); n > reached && n >= from && n < to {
-		return fmt.Errorf("offset %d is beyond the end, and looks like a time: write @%d for that time, or end", n, n)
+// CheckReached returns an error for an offset that is beyond the end of every partition and looks like a time, which
+// is what the number means in `rpk group seek`.
+func (m Marks) CheckReached(p Point) error {
+	at, reading := likelyTime(p.N)
+	if p.Kind != PointExact || reading == "" {
+		return nil
 	}
-	return nil
+	for _, partitions := range m.Ends {
+		for _, end := range partitions {
+			if end.Offset >= p.N {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("offset %d is beyond the end, and looks like %s: give the time as @%d or @%s, or use end to skip all records",
+		p.N, reading, at.UnixMilli(), at.Format(time.RFC3339Nano))
 }
 
 // Time returns the point's time, or the zero time if the point was not given as a time.

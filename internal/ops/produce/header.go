@@ -6,11 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ParseHeader parses a record header written as NAME:VALUE or NAME=VALUE.
+// ParseHeader parses a record header written as NAME:VALUE or NAME=VALUE. The first colon or equals sign ends the name.
 func ParseHeader(text string) (h kgo.RecordHeader, ok bool) {
-	name, value, ok := strings.Cut(text, ":")
-	if !ok {
-		name, value, ok = strings.Cut(text, "=")
+	at := strings.IndexAny(text, ":=")
+	if at <= 0 {
+		return h, false
 	}
-	return kgo.RecordHeader{Key: name, Value: []byte(value)}, ok && name != ""
+	return kgo.RecordHeader{Key: text[:at], Value: []byte(text[at+1:])}, true
 }

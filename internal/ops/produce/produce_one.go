@@ -24,15 +24,15 @@ var ErrUnknownOutcome = errors.New("the record may or may not be stored")
 const produceTimeout = 10 * time.Second
 
 // ProduceOne sends a record once, without retries, and sets its partition and offset. If the partition is negative,
-// it is chosen as `holdfast produce` would choose it. The client must use acks=all, which is its default. Any error
+// the partitioner p chooses it by the key. The client must use acks=all, which is its default. Any error
 // other than ErrUnknownOutcome means that nothing was stored, which a retrying producer could not guarantee.
-func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
+func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record, p Partitioner) error {
 	topic, err := scan.OpenTopic(ctx, cl, r.Topic)
 	if err != nil {
 		return err
 	}
 	if r.Partition < 0 && len(topic.Partitions) > 0 {
-		r.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, len(topic.Partitions)))
+		r.Partition = p.partition(r.Key, len(topic.Partitions))
 	}
 	batch, err := batchOf(r)
 	if err != nil {

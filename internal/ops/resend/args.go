@@ -37,9 +37,6 @@ func timeIn(name, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if text[0] == '@' { // Accept a leading "@", with which `consume` and `group seek` mark a time.
-		text = text[1:]
-	}
 	at, err := position.ParseTime(text, now)
 	if err = cmp.Or(err, position.CheckUnit(text)); err != nil {
 		return at, failure.Usagef("%s: %v", name, err)

@@ -100,7 +100,8 @@ func (r *run) appendEntry(ctx context.Context, e entry) error {
 		return err
 	}
 	written := &kgo.Record{Topic: r.ledgerTopic.name, Key: []byte(r.plan.Group), Value: value, Timestamp: r.Clock.Now()}
-	if err := r.retry(ctx, func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written) }); err != nil {
+	write := func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written, produce.Java) }
+	if err := r.retry(ctx, write); err != nil {
 		return fmt.Errorf("write to topic %s, which notes the dead letters that were sent: %w", written.Topic, err)
 	}
 	if written.Offset < r.ledger.next {

@@ -56,3 +56,50 @@ func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record))
 	}
 	return nil
 }
+
+// These limit the partitions of a sample, and for each partition the keys, the fetches and the bytes of a fetch.
+const samplePartitions, sampleKeys, sampleFetches, sampleBytes = 8, 16, 4, 64 << 10
+
+// SampleKeys calls `take` for the oldest keys of a few of the partitions. It skips tombstones, empty keys, aborted
+// records, and partitions whose offsets are unknown. A key is valid only during the call.
+func SampleKeys(ctx context.Context, l Leaders, partitions []int32, take func(partition int32, key []byte)) error {
+	spans, _ := Begin(ctx, l, Start{Partitions: partitions})
+	var u unpacker
+	sampled := 0
+	for _, s := range spans {
+		if s.From == unknown {
+			continue
+		}
+		if err := u.sample(ctx, l, s, take); err != nil {
+			return fmt.Errorf("partition %d: %w", s.Partition, err)
+		}
+		if sampled++; sampled == samplePartitions {
+			break
+		}
+	}
+	return nil
+}
+
+func (u *unpacker) sample(ctx context.Context, l Leaders, s Span, take func(int32, []byte)) error {
+	keys := 0
+	for fetches := 0; fetches < sampleFetches && keys == 0 && s.From < s.To; fetches++ {
+		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: s.From, Bytes: sampleBytes})
+		if err != nil {
+			return err
+		}
+		for i := 0; i < len(batches) && keys < sampleKeys && ctx.Err() == nil; i++ {
+			b := &batches[i]
+			if !b.IsGap() && !b.Attributes.Control() && !b.IsEmpty() && b.outcome != Aborted {
+				u.each(b, func(r *rawRecord) bool {
+					if int64(r.Offset) >= s.From && len(r.Key) > 0 && r.Value != nil {
+						take(s.Partition, r.Key)
+						keys++
+					}
+					return keys < sampleKeys
+				})
+			}
+			s.From = b.end()
+		}
+	}
+	return nil
+}

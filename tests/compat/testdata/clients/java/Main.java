@@ -132,8 +132,9 @@ public class Main {
         try {
             List<Future<RecordMetadata>> sent = new ArrayList<>();
             for (int i = first; i < first + count; i++) {
-                ProducerRecord<String, String> record = new ProducerRecord<>(r.path("topic").asText(), r.path("partition").asInt(),
-                        r.path("time").asLong() + i * 1000L, "k" + i % 7, ("value " + i + " ").repeat(1 + i % 50));
+                Integer partition = r.path("partition").asInt() < 0 ? null : r.path("partition").asInt();
+                ProducerRecord<String, String> record = new ProducerRecord<>(r.path("topic").asText(), partition,
+                        r.path("time").asLong() + i * 1000L, "k" + (partition == null ? i : i % 7), ("value " + i + " ").repeat(1 + i % 50));
                 record.headers().add("n", Integer.toString(i).getBytes(StandardCharsets.UTF_8));
                 sent.add(producer.send(record));
             }

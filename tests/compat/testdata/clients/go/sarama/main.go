@@ -53,7 +53,9 @@ func (client) Produce(r proto.Request, emit proto.Emit) error {
 	if err != nil {
 		return err
 	}
-	c.Producer.Partitioner = sarama.NewManualPartitioner
+	if r.Partition >= 0 {
+		c.Producer.Partitioner = sarama.NewManualPartitioner
+	}
 	p := kept
 	if r.Mode != "kept" || p == nil {
 		if p, err = sarama.NewSyncProducer([]string{r.Addr}, c); err != nil {
@@ -67,7 +69,11 @@ func (client) Produce(r proto.Request, emit proto.Emit) error {
 	}
 	var messages []*sarama.ProducerMessage
 	for i := r.First; i < r.First+r.Count; i++ {
-		messages = append(messages, &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Key: sarama.StringEncoder(proto.Key(i)), Value: sarama.StringEncoder(proto.Value(i)),
+		key := proto.Key(i)
+		if r.Partition < 0 {
+			key = "k" + strconv.Itoa(i)
+		}
+		messages = append(messages, &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Key: sarama.StringEncoder(key), Value: sarama.StringEncoder(proto.Value(i)),
 			Timestamp: r.At(i), Headers: []sarama.RecordHeader{{Key: []byte("n"), Value: []byte(strconv.Itoa(i))}}})
 	}
 	if err := p.SendMessages(messages); err != nil {

@@ -1,0 +1,52 @@
+package records
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
+)
+
+// setPartitioner validates how partitions are chosen, and stores the partitioner called `name`.
+func (o *inputOptions) setPartitioner(name string) error {
+	if o.Partition >= 0 && command.HasVerb(o.Format, "p") {
+		return failure.Usagef("-p and %%p in -f both choose the partition; remove one of them (unlike in rpk, %%p needs no -p)")
+	}
+	chosen, err := produce.ParsePartitioner(name)
+	if chosen != produce.Java {
+		o.Partitioner = chosen
+	}
+	return err
+}
+
+func (o inputOptions) partitioner() produce.Partitioner { return cmp.Or(o.Partitioner, produce.Java) }
+
+// namesPartitions reports whether a flag or the input gives each record's partition, so that its key does not.
+func (o inputOptions) namesPartitions() bool {
+	return o.Partition >= 0 || o.KeepPartitions || command.HasVerb(o.Format, "p")
+}
+
+// checkedTopicsMax limits the topics whose keys one run samples. With %t, each record may name another topic.
+const checkedTopicsMax = 100
+
+// checkPartitioner warns before a topic's first record with a key if the stored keys were hashed differently.
+func (p *producing) checkPartitioner(ctx context.Context, r *kgo.Record) {
+	topic := cmp.Or(r.Topic, p.o.input.Topic)
+	if r.Key == nil || p.checked[topic] || len(p.checked) == checkedTopicsMax {
+		return
+	}
+	p.checked[topic] = true
+	if p.o.input.namesPartitions() {
+		return
+	}
+	warning := p.o.input.partitioner().Check(ctx, p.cl, topic)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if warning != "" && !p.stopping {
+		p.app.Talk("warning: %s\nChoose the partitioner with --partitioner, or a partition with -p.", warning)
+	}
+}
