@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/restore"
+	"holdfast/tests/harness/brokertest"
 )
 
 var (
@@ -29,14 +29,14 @@ func readArchiveGuide(a archived, name string) *guide {
 
 func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	t.Parallel()
-	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
+	a := startOn(t, t.TempDir(), brokertest.LoopbackOptions{Brokers: 3})
 	fillShop(t, a.cliCluster)
 	g := readArchiveGuide(a, "backup.md before #restore")
 	g.run(3)
 	a.awaitSays("archive status", "Newest sound point: "+decoded[restore.Contents](t, a.archive("list --point latest -O json")).Point.Point)
 	g.run(1)
-	drill := consoletest.Options{Set: append([]string{"archive.store.production.url=" + a.store}, quickGroups...)}
-	g.p = cliCluster{consoletest.Start(t, drill), t}
+	drill := brokertest.LoopbackOptions{Set: append([]string{"archive.store.production.url=" + a.store}, quickGroups...)}
+	g.p = startCluster(t, drill)
 	g.run(2)
 	g.p.produce("orders -p 0", "new\n").want(t, 0)
 	g.p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")

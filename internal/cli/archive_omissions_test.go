@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestArchive_SkipExistingTellsARestoredTopicFromAnother(t *testing.T) {
@@ -18,7 +18,7 @@ func TestArchive_SkipExistingTellsARestoredTopicFromAnother(t *testing.T) {
 		old.produce(topic, "x\n").want(t, 0)
 	}
 	old.point()
-	a := startOn(t, old.store, consoletest.Options{})
+	a := startOn(t, old.store, brokertest.LoopbackOptions{})
 	a.archive("restore --topic urgent -y").want(t, 0)
 	a.run("topic create orders -p 1").want(t, 0)
 	if r := a.archive("restore --topic orders -y").want(t, 1, "is not the topic of the backup"); strings.Contains(r.err, "done") {
@@ -90,7 +90,7 @@ func TestArchive_SkipExistingNamesACopyThatIsOlderThanThePoint(t *testing.T) {
 	old.run("group config set workers share.auto.offset.reset=earliest").want(t, 0)
 	hf(t, "", "consume", "orders", "--share-group", "workers", "-n", "1", "-b", old.Addresses[0]).want(t, 0)
 	old.point()
-	a := startOn(t, old.store, consoletest.Options{})
+	a := startOn(t, old.store, brokertest.LoopbackOptions{})
 	a.archive("restore --topic orders -y").want(t, 0, "with the offsets of 1 group")
 	old.produce("orders", numbered(10, 13)).want(t, 0)
 	old.run("topic create rest -p 1").want(t, 0)
@@ -106,7 +106,7 @@ func TestArchive_AListOfSeveralNamesTheirTopics(t *testing.T) {
 	t.Parallel()
 	first := startArchived(t)
 	first.point()
-	second := startOn(t, first.store, consoletest.Options{})
+	second := startOn(t, first.store, brokertest.LoopbackOptions{})
 	second.run("topic create clicks -p 1").want(t, 0)
 	second.archive("init --beside").want(t, 0)
 	second.point()

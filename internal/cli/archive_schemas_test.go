@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // The test reads an archive written at feature level 24. The first record's schema has a reference, and both
@@ -14,7 +14,7 @@ func TestArchive_TheSchemasOfAKeptStore(t *testing.T) {
 	if err := os.CopyFS(store, os.DirFS("testdata/archive-schemas")); err != nil {
 		t.Fatal(err)
 	}
-	a := startOn(t, store, consoletest.Options{})
+	a := startOn(t, store, brokertest.LoopbackOptions{})
 	a.alone(`cat orders --decode -n 1 -f %v\n`).want(t, 0).prints(t, `{"price":{"cents":21}}`+"\n")
 	a.alone("cat orders --decode -o 1 -f jsonl").want(t, 0, "value_decode_error")
 	a.alone("list --point latest").want(t, 0, "complete, the schema registry")

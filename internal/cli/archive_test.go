@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/tests/harness/brokertest"
 )
 
 // archived is a cluster whose archive.url is a directory.
@@ -22,16 +22,16 @@ type archived struct {
 	store string
 }
 
-func startOn(t *testing.T, store string, o consoletest.Options) archived {
+func startOn(t *testing.T, store string, o brokertest.LoopbackOptions) archived {
 	t.Helper()
 	o.Set = slices.Concat(o.Set, quickGroups, []string{"archive.url=" + store})
-	return archived{cliCluster{consoletest.Start(t, o), t}, store}
+	return archived{startCluster(t, o), store}
 }
 
 // startArchived starts a cluster with an initialized archive and the records 0 to 9 in topic orders.
 func startArchived(t *testing.T) archived {
 	t.Helper()
-	a := startOn(t, t.TempDir(), consoletest.Options{})
+	a := startOn(t, t.TempDir(), brokertest.LoopbackOptions{})
 	a.run("topic create orders -p 1").want(t, 0)
 	a.produce("orders", numbered(0, 10)).want(t, 0)
 	a.archive("init").want(t, 0)
@@ -130,7 +130,7 @@ func (a archived) begin(line string, by time.Duration) (_ *call, wait func() res
 
 func TestArchive_LifeOfOne(t *testing.T) {
 	t.Parallel()
-	a := startOn(t, t.TempDir(), consoletest.Options{})
+	a := startOn(t, t.TempDir(), brokertest.LoopbackOptions{})
 	a.run("topic create orders -p 1 -c retention.ms=-1").want(t, 0)
 	a.run("topic create scratch -p 1 -c archive.enable=false").want(t, 0)
 	a.produce("orders", numbered(0, 10)).want(t, 0)
@@ -229,14 +229,14 @@ func TestArchive_IsReadWithoutACluster(t *testing.T) {
 
 func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	t.Parallel()
-	old := startOn(t, t.TempDir(), consoletest.Options{})
+	old := startOn(t, t.TempDir(), brokertest.LoopbackOptions{})
 	fillShop(t, old.cliCluster)
 	old.operate("acl create billing --allow read --topic orders").want(t, 0)
 	id := decoded[archivecall.Reply](t, old.archive("init -O json").want(t, 0)).Archive
 	point := old.point()
 	orders := old.run(`consume orders -p 5 -o :end -f %o=%v\n`).want(t, 0).out
 
-	a := startOn(t, old.store, consoletest.Options{})
+	a := startOn(t, old.store, brokertest.LoopbackOptions{})
 	a.archive("init").want(t, 1, "the store has an archive already", id, "--beside")
 	a.run("topic create prices -p 1").want(t, 0)
 	a.archive("restore --all -y").want(t, 1, "topic prices exists here", "--skip-existing")
@@ -268,7 +268,7 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 
 func TestArchive_AStoreThatFails(t *testing.T) {
 	t.Parallel()
-	a := startOn(t, filepath.Join(t.TempDir(), "mount"), consoletest.Options{})
+	a := startOn(t, filepath.Join(t.TempDir(), "mount"), brokertest.LoopbackOptions{})
 	a.run("topic create orders -p 1").want(t, 0)
 	a.archive("init").want(t, 1, "the directory "+a.store+" does not exist", "ount")
 	a.alone("list").want(t, 1, "does not exist", "mounted")
@@ -388,7 +388,7 @@ func TestArchive_UndeleteTellsACancelledRestoreFromItsOriginal(t *testing.T) {
 
 func TestArchive_WhileABrokerIsDown(t *testing.T) {
 	t.Parallel()
-	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3, Set: []string{"super.users=User:ANONYMOUS"}})
+	a := startOn(t, t.TempDir(), brokertest.LoopbackOptions{Brokers: 3, Set: []string{"super.users=User:ANONYMOUS"}})
 	a.run("topic create orders -p 1").want(t, 0)
 	a.run("topic create single -p 1 -r 1").want(t, 0)
 	a.produce("orders", numbered(0, 10)).want(t, 0)

@@ -13,16 +13,18 @@ import (
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
 	"holdfast/internal/copying/archive"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
 	t.Parallel()
 	const secret = "never-shown-secret"
 	store := t.TempDir()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"archive.url=" + store, "super.users=User:ANONYMOUS",
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"archive.url=" + store, "super.users=User:ANONYMOUS",
 		"archive.s3.secret.access.key=" + secret, "archive.store.far.url=s3://far", "archive.store.far.s3.endpoint=http://127.0.0.1:1",
-		"archive.store.far.s3.access.key.id=far", "archive.store.far.s3.secret.access.key=" + secret}}, pages.All()...), t}
-	browser := p.Browser()
+		"archive.store.far.s3.access.key.id=far", "archive.store.far.s3.secret.access.key=" + secret},
+		Node: consoletest.Serve(pages.All()...)})
+	browser := consoletest.NewBrowser(p.Loopback)
 	browser.Await("/backups", "holdfast archive init -b "+p.Addresses[0])
 	p.run("cluster health").want(t, 0, "! archive: archive.url is set, and no backups are made yet")
 	p.run("topic create orders -p 1").want(t, 0)

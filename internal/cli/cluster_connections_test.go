@@ -10,8 +10,8 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
+	"holdfast/tests/harness/brokertest"
 )
 
 // leak opens connections with the client id "holdfast" until the broker refuses one. They stay open until the test
@@ -33,7 +33,7 @@ func leak(t *testing.T, address string) {
 
 func TestConnections_ABrokerAtItsLimitIsAskedThroughAnother(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"max.connections=60"}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3, Set: []string{"max.connections=60"}})
 	p.run("topic create t -p 3").want(t, 0)
 	p.settle()
 	var health result

@@ -3,7 +3,6 @@ package cli_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,8 +12,9 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/node"
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/flock"
 )
 
 // trio is a cluster of three in-process brokers whose configuration files differ in one line.
@@ -49,15 +49,14 @@ func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *
 }
 
 func (c *trio) start(i int, knows meta.FeatureLevel) {
-	settings, _, err := config.Load(config.Sources{Hostname: "broker", File: c.lines[i : i+1], Flags: []config.Setting{
+	sources := config.Sources{Hostname: "broker", File: c.lines[i : i+1], Flags: []config.Setting{
 		{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "listeners", Value: "PLAINTEXT://" + c.addresses[i]}, {Key: "admin.listen"},
-		{Key: "bootstrap", Value: strings.Join(c.addresses, ",")}, {Key: "broker.secret.file", Value: filepath.Join(c.dir, "secret")}}})
-	if err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), forever)
-		defer cancel()
-		c.nodes[i], err = node.Start(ctx, node.Options{Env: consoletest.HalfFullEnv(), Config: settings,
-			DataDir: filepath.Join(c.dir, fmt.Sprint(i)), Version: "test", Log: slog.New(slog.DiscardHandler), Level: knows})
-	}
+		{Key: "bootstrap", Value: strings.Join(c.addresses, ",")}, {Key: "broker.secret.file", Value: filepath.Join(c.dir, "secret")}}}
+	ctx, cancel := context.WithTimeout(context.Background(), forever)
+	defer cancel()
+	var err error
+	c.nodes[i], err = flock.Start(ctx, sources,
+		node.Options{Env: brokertest.HalfFullEnv(), DataDir: filepath.Join(c.dir, fmt.Sprint(i)), Level: knows})
 	if err != nil {
 		c.t.Error(err)
 	}

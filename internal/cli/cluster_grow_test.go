@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // anyDisk allows reassignments even if other processes have nearly filled the test machine's disk.
@@ -18,7 +18,7 @@ const anyDisk = "move.disk.max.percent=98"
 // startFilled starts brokers with the topic orders: ten partitions of three replicas, and a record in each.
 func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) cliCluster {
 	t.Helper()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: brokers, Level: level, Set: []string{anyDisk}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: brokers, Level: level, Set: []string{anyDisk}})
 	p.run("topic create orders -p 10 -r 3").want(t, 0)
 	p.settle()
 	for i := range 10 {
@@ -138,7 +138,7 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 // The test waits for, then cancels, a reassignment that a very low throttle keeps from finishing.
 func TestTopicMove_WaitAndCancel(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 2}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 2})
 	p.run("topic create orders -r 1").want(t, 0)
 	p.settle()
 	p.run("topic move orders --to 1 --wait 5m").want(t, 0)

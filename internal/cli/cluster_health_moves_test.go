@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // A cluster stays healthy during a drain. The health check does wait for a manual reassignment, because a script
 // may stop the old broker next.
 func TestHealth_WhileReplicasMove(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024"}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3, Set: []string{"move.bytes.per.second=1024"}})
 	p.run("topic create t -p 1 -r 2 -c min.insync.replicas=1").want(t, 0)
 	p.run("topic move t --to 3,1 --wait 5m").want(t, 0)
 	records := strings.Repeat(strings.Repeat("x", 512<<10)+"\n", 20)

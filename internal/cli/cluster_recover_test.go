@@ -3,8 +3,6 @@
 package cli_test
 
 import (
-	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,27 +10,16 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
+	"holdfast/tests/harness/brokertest"
 )
 
 // The test runs `cluster recover` on a copy of a running broker's data directory. Only --as-copy may succeed.
 func TestClusterRecover_BesideTheCluster(t *testing.T) {
 	home := t.TempDir()
 	original, restored, secret := filepath.Join(home, "original"), filepath.Join(home, "restored"), filepath.Join(home, "secret")
-	c, _, err := config.Load(config.Sources{Hostname: "localhost",
-		Flags: []config.Setting{{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}, {Key: "admin.listen", Value: ""}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := node.Start(t.Context(), node.Options{Env: env.NewReal(), Config: c, DataDir: original, UserSecret: secret,
-		Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := n.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	}()
+	sources := config.Sources{Hostname: "localhost",
+		Flags: []config.Setting{{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}, {Key: "admin.listen", Value: ""}}}
+	n := brokertest.StartNode(t, sources, node.Options{Env: env.NewReal(), DataDir: original, UserSecret: secret})
 	await(t, "a copy during which the broker renames no file", func() bool {
 		return os.RemoveAll(restored) == nil && os.CopyFS(restored, os.DirFS(original)) == nil
 	})

@@ -7,12 +7,14 @@ import (
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/overview"
 	"holdfast/internal/console/topicpages"
+	"holdfast/tests/harness/brokertest"
 )
 
 func startWithPages(t *testing.T) cliCluster {
 	t.Helper()
-	o := consoletest.Options{Brokers: 3, Set: []string{"slow.broker.ms=0"}}
-	p := cliCluster{consoletest.Start(t, o, overview.Pages(), topicpages.Pages()), t}
+	o := brokertest.LoopbackOptions{Brokers: 3, Set: []string{"slow.broker.ms=0"}}
+	o.Node = consoletest.Serve(overview.Pages(), topicpages.Pages())
+	p := startCluster(t, o)
 	p.run("topic create orders -p 3 -r 3").want(t, 0)
 	p.settle()
 	return p
@@ -29,7 +31,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 	p.run("cluster demote 2").want(t, 1, "only one broker can be")
 	p.run("cluster promote 2").want(t, 0, "broker 3 still is")
 
-	b := p.Browser()
+	b := consoletest.NewBrowser(p.Loopback)
 	b.Await("/", "Broker 3 is demoted")
 	b.Await("/brokers", "demoted Broker 3 is demoted")
 	b.Await("/brokers/3", "a write takes")
@@ -51,7 +53,7 @@ func TestSick_AHangingDiskIsNamed(t *testing.T) {
 	p.awaitSays("cluster health", hangs)
 	p.awaitSays("doctor", "check the volume of broker 3")
 
-	b := p.Browser()
+	b := consoletest.NewBrowser(p.Loopback)
 	b.Await("/", hangs)
 	b.Await("/brokers", "disk hangs The disk hangs: "+p.Dir(2))
 	b.Await("/brokers/3", "hangs for")

@@ -8,11 +8,12 @@ import (
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"admin.console=auto"}}, pages.All()...), t}
-	b := p.Browser()
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"admin.console=auto"}, Node: consoletest.Serve(pages.All()...)})
+	b := consoletest.NewBrowser(p.Loopback)
 	if got := b.Get("/topics"); got.URL.Path != "/login" || !strings.Contains(got.Text(), "Run holdfast console") {
 		t.Errorf("without a link: %s", got.Text())
 	}
@@ -38,8 +39,9 @@ func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
 }
 
 func TestConsole_LinkUnderAPath(t *testing.T) {
-	o := consoletest.Options{Set: []string{"admin.console=auto", "admin.console.path=/holdfast"}}
-	p := cliCluster{consoletest.Start(t, o, pages.All()...), t}
+	o := brokertest.LoopbackOptions{Set: []string{"admin.console=auto", "admin.console.path=/holdfast"}}
+	o.Node = consoletest.Serve(pages.All()...)
+	p := startCluster(t, o)
 	const link = "https://a.example/holdfast/enter?key="
 	for flags, want := range map[string]string{"": p.URL(0) + "/holdfast/enter?key=", " --url https://a.example": link,
 		" --url https://a.example/holdfast": link, " --url https://a.example/holdfast/": link,

@@ -14,14 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/platform/clock"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestExec(t *testing.T) {
 	t.Parallel()
-	addr := consoletest.Start(t, consoletest.Options{Brokers: 3,
+	addr := brokertest.StartLoopback(t, brokertest.LoopbackOptions{Brokers: 3,
 		Set: append([]string{"group.share.min.record.lock.duration.ms=1000"}, quickGroups...)}).Addresses[0]
 	for name, test := range map[string]func(queue){"status": statusAnswers, "data": jobsAreData, "brokers": jobsOfAllBrokers,
 		"long": longJobKeepsItsLock, "start": commandCannotStart, "finish": ctrlCLetsItFinish, "stop": secondCtrlCStops,

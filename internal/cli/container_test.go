@@ -1,9 +1,7 @@
 package cli_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,27 +12,19 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestContainer_UsersOfVariablesLogInOnBothPorts(t *testing.T) {
 	dir, first, second := t.TempDir(), freeAddress(), freePort()
 	secret := filepath.Join(dir, "broker.secret")
-	c, _, err := config.Load(config.Sources{Env: strings.Fields("HOLDFAST_ADMIN_LISTEN= KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://" + first +
-		" KAFKA_CLIENT_USERS=boss,shop KAFKA_CLIENT_PASSWORDS=of-boss,of-shop")})
-	if err != nil {
-		t.Fatal(err)
+	sources := config.Sources{Env: strings.Fields("HOLDFAST_ADMIN_LISTEN= KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://" + first +
+		" KAFKA_CLIENT_USERS=boss,shop KAFKA_CLIENT_PASSWORDS=of-boss,of-shop")}
+	addPort := func(o *node.Options) {
+		o.Config.Container.SecondAddresses["SASL_PLAINTEXT"] = config.Endpoint{Host: "127.0.0.1", Port: second}
 	}
-	c.Container.SecondAddresses["SASL_PLAINTEXT"] = config.Endpoint{Host: "127.0.0.1", Port: second}
-	n, err := node.Start(context.Background(), node.Options{Env: env.NewReal(), Config: c, DataDir: filepath.Join(dir, "data"),
-		UserSecret: secret, Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := n.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
+	brokertest.StartNode(t, sources, node.Options{Env: env.NewReal(), DataDir: filepath.Join(dir, "data"),
+		UserSecret: secret}, addPort)
 	getsIn := func(address string, login ...kgo.Opt) bool {
 		cl, err := kgo.NewClient(append(login, kgo.SeedBrokers(address), kgo.RequestRetries(0))...)
 		if err != nil {

@@ -12,14 +12,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/resend"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestDeadLetters_TheGuide(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	p.run("topic create jobs -p 1").want(t, 0)
 	p.run("group seek audit --topic jobs --to start --execute").want(t, 0)
 	p.produce("jobs", "2\nseven\n3\n").want(t, 0)
@@ -74,7 +74,7 @@ func TestDeadLetters_AgainAndAgain(t *testing.T) {
 
 func TestDeadLetters_ATopicThatRefusesIsNamedWithItsCure(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	p.run("topic create dlq.bad --set cleanup.policy=compact --set durability=page-cache").want(t, 0)
 	const set = "group config set workers errors.deadletterqueue.topic.name=dlq.bad"
 	said := p.run(set+" --dry-run").want(t, 0, "does not take them", "compacted", "power cut").err

@@ -14,14 +14,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
 )
 
 // cliCluster is a running test cluster against which CLI commands are run.
 type cliCluster struct {
-	*consoletest.Cluster
+	*brokertest.Loopback
 	t *testing.T
+}
+
+func startCluster(t *testing.T, o brokertest.LoopbackOptions) cliCluster {
+	t.Helper()
+	return cliCluster{brokertest.StartLoopback(t, o), t}
 }
 
 func (p cliCluster) run(line string) result {
@@ -113,8 +118,8 @@ func (p cliCluster) write(topic string, age time.Duration, committed int64, opts
 }
 
 func TestDoctor_ItsCommandsFix(t *testing.T) {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3,
-		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3,
+		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}})
 	p.run("topic create weak -r 1 -c min.insync.replicas=1 -c durability=page-cache").want(t, 0)
 	p.run("topic create strict -r 3 -c min.insync.replicas=3 -c acks.policy=allow").want(t, 0)
 	p.Await("the doctor sees both", func() bool { return strings.Contains(p.run("doctor").out, "can lose: 2 topic(s); 2 can lose") })
@@ -156,7 +161,7 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 // A group has committed the offset just before the final transaction marker. The aging marker must not be reported
 // as an unread record.
 func TestDoctor_EstimatesAReplacement(t *testing.T) {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3})
 	p.run("topic create orders").want(t, 0)
 	lines := strings.Repeat(strings.Repeat("x", 999)+"\n", 720)
 	hf(t, lines, "produce", "orders", "-z", "none", "-b", p.Addresses[0]).want(t, 0)
@@ -172,8 +177,8 @@ func TestDoctor_EstimatesAReplacement(t *testing.T) {
 }
 
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1",
-		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"offsets.topic.num.partitions=1",
+		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}})
 	p.run("topic create behind done -c retention.ms=1").want(t, 0)
 	p.write("done", 0, 10, kgo.TransactionalID("a"))
 	p.write("behind", 0, 9, kgo.TransactionalID("b"))

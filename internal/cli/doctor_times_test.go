@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestDoctor_ARecordWithoutATimeHasNoKnownAge(t *testing.T) {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"offsets.topic.num.partitions=1"}})
 	now := time.Now()
 	none, inSeconds, old := time.UnixMilli(-1), time.UnixMilli(now.Unix()), now.Add(-6*24*time.Hour)
 	for topic, times := range map[string][]time.Time{"none": {none}, "seconds": {inSeconds, now}, "mixed": {inSeconds, old}} {

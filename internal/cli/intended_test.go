@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // Commands must go by the target replica count during a reassignment. The one from 1,2 to 1,3 cannot finish,
 // because broker 3 is down.
 func TestIntended_DuringAMoveAndARestart(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{anyDisk}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3, Set: []string{anyDisk}})
 	apply := func(file string) result { return hf(t, file, "topic", "apply", "-f", "-", "-b", p.Addresses[0]) }
 	const file = "- {name: two, partitions: 1, replicas: 2}\n- {name: three, partitions: 1, replicas: 3}\n"
 	apply(file).want(t, 0)

@@ -17,21 +17,16 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/brokertest"
 )
 
 // withBrokerIn starts a broker on `dir`, without an admin listener, and lets `do` run commands against it.
 func withBrokerIn(t *testing.T, dir string, do func(run func(input string, args ...string) result)) {
 	t.Helper()
-	c, _, err := config.Load(config.Sources{Hostname: "broker", Flags: []config.Setting{{Key: "admin.listen"},
-		{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}, {Key: "broker.secret.file", Value: filepath.Join(dir, "secret")}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := node.Start(t.Context(), node.Options{Env: env.NewReal(), Config: c, DataDir: filepath.Join(dir, "data"), Version: "test",
+	sources := config.Sources{Hostname: "broker", Flags: []config.Setting{{Key: "admin.listen"},
+		{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}, {Key: "broker.secret.file", Value: filepath.Join(dir, "secret")}}}
+	n := brokertest.StartNode(t, sources, node.Options{Env: env.NewReal(), DataDir: filepath.Join(dir, "data"),
 		Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))})
-	if err != nil {
-		t.Fatal(err)
-	}
 	defer func() {
 		if err := n.Stop(context.Background()); err != nil {
 			t.Error(err)

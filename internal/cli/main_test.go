@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holdfast/internal/cli"
+	"holdfast/tests/harness/polling"
 )
 
 // sideBySide is the value of -test.parallel. Tests that release and reacquire a port or a file lock in this process
@@ -94,11 +95,5 @@ func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 // await polls until isSo returns true, and fails the test on timeout.
 func await(t *testing.T, what string, isSo func() bool) {
 	t.Helper()
-	until := time.Now().Add(forever)
-	for pause := time.Millisecond; !isSo(); pause = min(2*pause, 200*time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-		<-time.After(pause)
-	}
+	polling.Backoff(forever).Until(t, what, isSo)
 }

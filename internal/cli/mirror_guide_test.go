@@ -4,8 +4,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/polling"
 	"holdfast/tests/manual/pages"
 )
 
@@ -54,7 +56,8 @@ func (g *guide) run(commands int) {
 			return g.alike(out) == g.alike(g.here.Replace(step.prints))
 		}
 		if strings.HasPrefix(step.line, "mirror status") || strings.HasPrefix(step.line, "archive status") {
-			g.await(step, isSo, &r)
+			output := func() any { return r.out + r.err }
+			polling.Backoff(2*time.Minute).Showing(output).Until(g.p.t, step.line+" prints\n"+step.prints, isSo)
 		} else if !isSo() {
 			g.p.t.Errorf("%s prints\n%s%s\nand the page has\n%s", step.line, r.out, r.err, step.prints)
 		}
@@ -70,17 +73,6 @@ func (g *guide) typed(line string) result {
 		return hf(g.p.t, "", strings.Fields(line)...)
 	}
 	return g.p.operate(line)
-}
-
-func (g *guide) await(step guideStep, isSo func() bool, last *result) {
-	done := false
-	defer func() {
-		if !done {
-			g.p.t.Logf("%s prints\n%s%s", step.line, last.out, last.err)
-		}
-	}()
-	g.p.Await(step.line+" prints\n"+step.prints, isSo)
-	done = true
 }
 
 func fillShop(t *testing.T, p cliCluster) {
@@ -108,10 +100,11 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 
 func TestMirror_TheGuideToAStandby(t *testing.T) {
 	t.Parallel()
-	main := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	main := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	fillShop(t, main)
-	o := consoletest.Options{Brokers: 3, Set: append([]string{"mirror.link.main.bootstrap.servers=" + main.Addresses[0]}, quickGroups...)}
-	p := cliCluster{consoletest.Start(t, o), t}
+	o := brokertest.LoopbackOptions{Brokers: 3, Set: append([]string{"mirror.link.main.bootstrap.servers=" + main.Addresses[0]},
+		quickGroups...)}
+	p := startCluster(t, o)
 	g := readGuide(p, "standby.md before #rehearse-a-fail-over")
 	g.run(2)
 	p.Await("--force is advised against", func() bool {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // sites is a source cluster (old) and a destination cluster (new) with a mirror link named "old".
@@ -23,18 +23,18 @@ var quickGroups = []string{"offsets.topic.num.partitions=1", "transaction.state.
 
 func startSites(t *testing.T, brokers int) sites {
 	t.Helper()
-	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	return sites{old, startLinked(t, brokers, "bootstrap.servers="+old.Addresses[0])}
 }
 
 func startLinked(t *testing.T, brokers int, link ...string) cliCluster {
 	t.Helper()
-	o := consoletest.Options{Brokers: brokers}
+	o := brokertest.LoopbackOptions{Brokers: brokers}
 	for _, property := range link {
 		o.Set = append(o.Set, "mirror.link.old."+property)
 	}
 	o.Set = append(o.Set, quickGroups...)
-	return cliCluster{consoletest.Start(t, o), t}
+	return startCluster(t, o)
 }
 
 // mirror runs a `holdfast mirror` subcommand with the broker secret, as on a broker's host.
@@ -152,8 +152,8 @@ func TestMirror_SaysWhatIsLeftBehind(t *testing.T) {
 func TestMirror_CheckOfALinkToItself(t *testing.T) {
 	t.Parallel()
 	address := freeAddress()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"listeners=PLAINTEXT://" + address,
-		"mirror.link.old.bootstrap.servers=" + address}}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"listeners=PLAINTEXT://" + address,
+		"mirror.link.old.bootstrap.servers=" + address}})
 	p.mirror("check old").want(t, 10, "problem  source: the link leads to this very cluster")
 }
 
@@ -161,13 +161,13 @@ func TestMirror_CheckOfALinkToItself(t *testing.T) {
 // permission to read group offsets. This also holds for a second run without --force.
 func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	t.Parallel()
-	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	old.run("topic create orders carts -p 1").want(t, 0)
 	old.produce("orders", numbered(0, 10)).want(t, 0)
 	old.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
 	old.run("topic trim orders -o 6 -y").want(t, 0)
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true,
-		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Secure: true,
+		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)})
 	p.mirror("create old --topics .* -y").want(t, 0)
 	p.mirror("move-group billing --link old -y").want(t, 0)
 	const line = "group billing: orders-0: offset 2 is raised to 6"
@@ -182,7 +182,7 @@ func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	p.AddUser("oncall")
 	p.operate("acl grant admin oncall -y").want(t, 0)
 	login := " -F " + properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=oncall",
-		"sasl.password="+consoletest.Password)
+		"sasl.password="+brokertest.Password)
 	commitBelowStart(t, p, "billing", "orders", 2)
 	p.mirror("promote old -y").want(t, 0, line, "open for writes")
 	p.run("group seek billing --shift 0 --export"+login).want(t, 0, "orders,0,6")
@@ -190,7 +190,7 @@ func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 
 func commitBelowStart(t *testing.T, p cliCluster, group, topic string, at int64) {
 	t.Helper()
-	login := scram.Auth{User: "oncall", Pass: consoletest.Password}
+	login := scram.Auth{User: "oncall", Pass: brokertest.Password}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...), kgo.SASL(login.AsSha256Mechanism()))
 	if err != nil {
 		t.Fatal(err)
@@ -225,8 +225,8 @@ func TestMirror_ExcludesTopics(t *testing.T) {
 
 func TestMirror_CheckComparesWhoMayRead(t *testing.T) {
 	t.Parallel()
-	old := cliCluster{consoletest.Start(t,
-		consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
+	old := startCluster(t,
+		brokertest.LoopbackOptions{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}})
 	old.run("topic create orders -p 1").want(t, 0)
 	old.operate("acl grant admin ANONYMOUS -y").want(t, 0)
 	old.operate("cluster config set security.mode=enforce -y").want(t, 0)
@@ -295,7 +295,7 @@ func TestMirror_WrongCommandLines(t *testing.T) {
 
 func TestMirror_CheckOfSourcesThatWillNotDo(t *testing.T) {
 	t.Parallel()
-	secured := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true, Set: quickGroups}), t}
+	secured := startCluster(t, brokertest.LoopbackOptions{Secure: true, Set: quickGroups})
 	secured.AddUser("mirror")
 	if _, err := secured.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
@@ -306,15 +306,15 @@ func TestMirror_CheckOfSourcesThatWillNotDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer withoutIDs.Close()
-	o := consoletest.Options{Set: []string{"mirror.link.down.bootstrap.servers=" + freeAddress(),
+	o := brokertest.LoopbackOptions{Set: []string{"mirror.link.down.bootstrap.servers=" + freeAddress(),
 		"mirror.link.aged.bootstrap.servers=" + withoutIDs.ListenAddrs()[0]}}
-	for name, password := range map[string]string{"wrong": "not the password", "weak": consoletest.Password} {
+	for name, password := range map[string]string{"wrong": "not the password", "weak": brokertest.Password} {
 		for _, property := range []string{"bootstrap.servers=" + secured.Addresses[0], "security.protocol=SASL_PLAINTEXT",
 			"sasl.mechanism=SCRAM-SHA-256", "sasl.username=mirror", "sasl.password=" + password} {
 			o.Set = append(o.Set, "mirror.link."+name+"."+property)
 		}
 	}
-	p := cliCluster{consoletest.Start(t, o), t}
+	p := startCluster(t, o)
 	p.mirror("check down").want(t, 10, "problem  source", "mirror.link.down.bootstrap.servers")
 	p.mirror("create aged --topics orders --dry-run").want(t, 0, "warning: the source tells no topic ids")
 	if r := p.mirror("check wrong").want(t, 10, "problem  source", "SASL settings"); strings.Contains(r.out+r.err, "not the password") {

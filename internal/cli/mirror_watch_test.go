@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/console/pages"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
+	"holdfast/tests/harness/brokertest"
 )
 
 // linkTo returns the settings of a mirror link named "old" that uses SASL.
@@ -26,12 +27,13 @@ func linkTo(address, password string) []string {
 // transaction marker, and another's name is already taken on the standby.
 func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	t.Parallel()
-	source := cliCluster{consoletest.Start(t, consoletest.Options{Secure: true, NoACLs: true}), t}
+	source := startCluster(t, brokertest.LoopbackOptions{Secure: true, NoACLs: true})
 	login := properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=admin",
-		"sasl.password="+consoletest.Password)
-	p := cliCluster{consoletest.Start(t, consoletest.Options{
-		Set: append(linkTo(source.Addresses[0], consoletest.Password), "super.users=User:ANONYMOUS")}, pages.All()...), t}
-	browser := p.Browser()
+		"sasl.password="+brokertest.Password)
+	p := startCluster(t, brokertest.LoopbackOptions{
+		Set:  append(linkTo(source.Addresses[0], brokertest.Password), "super.users=User:ANONYMOUS"),
+		Node: consoletest.Serve(pages.All()...)})
+	browser := consoletest.NewBrowser(p.Loopback)
 	browser.Await("/mirrors", "holdfast mirror check old -b "+p.Addresses[0])
 	source.run("topic create orders taken -p 1 -F "+login).want(t, 0)
 	hf(t, "a\nb\n", "produce", "orders", "--transaction", "-b", source.Addresses[0], "-F", login).want(t, 0)
@@ -80,7 +82,7 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 		shown = append(shown, string(body))
 	}
 	for _, text := range shown {
-		if strings.Contains(html.UnescapeString(text), consoletest.Password) {
+		if strings.Contains(html.UnescapeString(text), brokertest.Password) {
 			t.Errorf("the password is in:\n%s", text)
 		}
 	}

@@ -21,10 +21,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
+	"holdfast/tests/harness/brokertest"
 )
 
 const (
@@ -189,7 +189,7 @@ func TestMSK_ALinkCopiesWithItsKeys(t *testing.T) {
 		}
 	}
 	hf(t, "paid\n", "produce", "orders", "-b", m.address).want(t, 0)
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Set: settings}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Set: settings})
 	create := func(link string) error {
 		_, err := ops.CallLink(t.Context(), &ops.Conn{Client: p.Client},
 			mirrorcall.Call{Kind: mirrorcall.Create, Link: link, Topics: []string{"orders"}})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // sendHeedless produces one record of `size` bytes to orders, and ignores any error.
@@ -25,7 +25,7 @@ func (p cliCluster) sendHeedless(id string, size int, opts ...kgo.Opt) {
 }
 
 func startWithSmallOrders(t *testing.T, brokers int) cliCluster {
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: brokers}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: brokers})
 	p.run("topic create orders -p 1 -c max.message.bytes=1000").want(t, 0)
 	p.run("cluster health --wait 1m").want(t, 0)
 	return p

@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/copying/schemaweb"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/schema"
+	"holdfast/tests/harness/brokertest"
 )
 
 // otherRegistry simulates a third-party schema registry: a proxy that exposes only the Confluent routes of a
@@ -30,7 +30,7 @@ type otherRegistry struct {
 func startOtherRegistry(t *testing.T) *otherRegistry {
 	address := freeAddress()
 	r := &otherRegistry{
-		cliCluster: cliCluster{consoletest.Start(t, consoletest.Options{Set: []string{"schema.registry.listen=" + address}}), t}}
+		cliCluster: startCluster(t, brokertest.LoopbackOptions{Set: []string{"schema.registry.listen=" + address}})}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		switch {

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/manual/pages"
 )
 
 // startStandbyOf starts a one-broker cluster with a mirror link to `source` configured.
 func startStandbyOf(source cliCluster, link string, more ...string) cliCluster {
 	settings := append([]string{"mirror.link." + link + ".bootstrap.servers=" + source.Addresses[0]}, quickGroups...)
-	return cliCluster{consoletest.Start(source.t, consoletest.Options{Set: append(settings, more...)}), source.t}
+	return startCluster(source.t, brokertest.LoopbackOptions{Set: append(settings, more...)})
 }
 
 func (p cliCluster) awaitWindow(link string) {
@@ -22,7 +22,7 @@ func (p cliCluster) awaitWindow(link string) {
 
 func TestStandby_TheGuideToADrill(t *testing.T) {
 	t.Parallel()
-	production := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	production := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	fillShop(t, production)
 	standby := startStandbyOf(production, "main")
 	standby.mirror("standby main --topics .* -y").want(t, 0)
@@ -64,7 +64,7 @@ func TestStandby_TheGuideToFailBack(t *testing.T) {
 		steps = steps[1:]
 		return on.operate(line).want(t, 0)
 	}
-	old := cliCluster{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old := startCluster(t, brokertest.LoopbackOptions{Set: quickGroups})
 	old.run("topic create orders -p 1").want(t, 0)
 	old.produce("orders", "first\nsecond\n").want(t, 0)
 	old.run("consume orders -g billing -o start -n 1").want(t, 0)

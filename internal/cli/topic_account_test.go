@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/account"
+	"holdfast/tests/harness/brokertest"
 )
 
 // unaligned returns the result with all whitespace in stdout collapsed to single spaces.
@@ -56,7 +56,7 @@ func TestTopicAccount_FollowsRecordsToTheGroups(t *testing.T) {
 
 func TestTopicAccount_BelievesOnlyAStandbyOfThisTopic(t *testing.T) {
 	t.Parallel()
-	s, stranger := startSites(t, 1), cliCluster{consoletest.Start(t, consoletest.Options{}), t}
+	s, stranger := startSites(t, 1), startCluster(t, brokertest.LoopbackOptions{})
 	s.old.run("topic create orders other -p 1").want(t, 0)
 	stranger.run("topic create orders -p 1").want(t, 0)
 	s.old.produce("orders", numbered(0, 10)).want(t, 0)
@@ -76,7 +76,7 @@ func TestTopicAccount_BelievesOnlyAStandbyOfThisTopic(t *testing.T) {
 
 func TestTopicAccount_ABrokerThatIsDownCountsAsUnknown(t *testing.T) {
 	t.Parallel()
-	p := cliCluster{consoletest.Start(t, consoletest.Options{Brokers: 3, Set: quickGroups}), t}
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3, Set: quickGroups})
 	p.run("topic create orders -p 3 -r 1").want(t, 0)
 	for _, partition := range []string{"0", "1", "2"} {
 		p.produce("orders -p "+partition, numbered(0, 2)).want(t, 0)

@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"context"
 	"crypto/x509/pkix"
 	"encoding/json"
 	"errors"
@@ -22,6 +21,7 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/certs/certstest"
+	"holdfast/tests/harness/brokertest"
 )
 
 // realBroker starts an in-process broker, and returns its address and the path of its broker secret file.
@@ -36,23 +36,9 @@ func realBroker(t *testing.T, flags ...config.Setting) (address, secret string) 
 		flags = []config.Setting{{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"}}
 	}
 	flags = append([]config.Setting{{Key: "admin.listen"}, {Key: "broker.secret.file", Value: secret}}, flags...)
-	c, _, err := config.Load(config.Sources{Flags: flags, Hostname: "broker"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	sources := config.Sources{Flags: flags, Hostname: "broker"}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	n, err := node.Start(context.Background(), node.Options{Env: env.NewReal(), Config: c, DataDir: filepath.Join(dir, "data"),
-		Version: "test", Log: log})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), forever)
-		defer cancel()
-		if err := n.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
+	n := brokertest.StartNode(t, sources, node.Options{Env: env.NewReal(), DataDir: filepath.Join(dir, "data"), Log: log})
 	return n.Listeners()[0].Advertised.String(), secret
 }
 

@@ -3,7 +3,6 @@ package console_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/netip"
 	"strings"
@@ -24,6 +23,7 @@ import (
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/flock"
 )
 
 // startEnforcing starts three brokers that enforce ACLs, and returns the host of the first broker's console.
@@ -35,14 +35,13 @@ func startEnforcing(t *testing.T) (first admin.Host, stop func()) {
 		name := fmt.Sprint("broker", i+1)
 		ground := world.Host(name, uint64(i)+10)
 		all.Go(func() {
-			c, _, err := config.Load(config.Sources{Hostname: name, Flags: []config.Setting{{Key: "node.id", Value: fmt.Sprint(i + 1)},
+			sources := config.Sources{Hostname: name, Flags: []config.Setting{{Key: "node.id", Value: fmt.Sprint(i + 1)},
 				{Key: "listeners", Value: "PLAINTEXT://" + name + ":9092"}, {Key: "admin.listen", Value: name + ":9644"},
 				{Key: "bootstrap", Value: "broker1:9092,broker2:9092,broker3:9092"}, {Key: "super.users", Value: "User:root"},
-				{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}})
-			if err == nil {
-				nodes[i], err = node.Start(context.Background(), node.Options{Env: ground.Env, Config: c, DataDir: "/data", Secret: secret,
-					Log: slog.New(slog.DiscardHandler), Console: func(h admin.Host) admin.Console { hosts[i] = h; return nil }})
-			}
+				{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}}
+			var err error
+			nodes[i], err = flock.Start(context.Background(), sources, node.Options{Env: ground.Env, DataDir: "/data", Secret: secret,
+				Console: func(h admin.Host) admin.Console { hosts[i] = h; return nil }})
 			if err != nil {
 				t.Error(err)
 			}
@@ -51,11 +50,9 @@ func startEnforcing(t *testing.T) (first admin.Host, stop func()) {
 	all.Wait()
 	time.Sleep(3 * time.Second)
 	return hosts[0], func() {
-		ended, cancel := context.WithCancel(context.Background())
-		cancel()
 		for _, n := range nodes {
 			if n != nil {
-				_ = n.Stop(ended) // with a canceled context, Stop returns an error but still stops the broker
+				flock.Abandon(n)
 			}
 		}
 		time.Sleep(time.Minute) // let the clients' timers expire

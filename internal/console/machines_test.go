@@ -6,7 +6,6 @@ import (
 	"crypto/x509/pkix"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -25,6 +24,7 @@ import (
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/certs/certstest"
 	"holdfast/internal/serving/admin"
+	"holdfast/tests/harness/flock"
 )
 
 // olderForBob makes broker 3 appear, to the user bob only, to run a version without the console.
@@ -49,16 +49,13 @@ func startOn(ground *env.Test, secret auth.Secret, files map[string]string, line
 		key, value, _ := strings.Cut(line, "=")
 		flags = append(flags, config.Setting{Key: key, Value: value})
 	}
-	c, _, err := config.Load(config.Sources{Flags: flags, Hostname: "broker"})
-	if err != nil {
-		return nil, err
-	}
-	log := slog.New(slog.DiscardHandler)
-	return node.Start(context.Background(), node.Options{Env: ground.Env, Config: c, DataDir: "/data", Secret: secret, Log: log,
-		Console: func(host admin.Host) admin.Console {
-			return console.New(console.Options{Host: olderForBob{host}, Config: c, Env: ground.Env, Log: log,
+	options := node.Options{Env: ground.Env, DataDir: "/data", Secret: secret}
+	return flock.Start(context.Background(), config.Sources{Flags: flags, Hostname: "broker"}, options, func(o *node.Options) {
+		o.Console = func(host admin.Host) admin.Console {
+			return console.New(console.Options{Host: olderForBob{host}, Config: o.Config, Env: o.Env, Log: o.Log,
 				PageSets: []console.PageSet{probe()}})
-		}})
+		}
+	})
 }
 
 // The console works across machines, where connections between brokers are encrypted and the listeners require
@@ -87,11 +84,9 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 		}
 		all.Wait()
 		defer func() {
-			ended, cancel := context.WithCancel(context.Background())
-			cancel()
 			for _, n := range nodes {
 				if n != nil {
-					_ = n.Stop(ended) // with a canceled context, Stop returns an error but still stops the broker
+					flock.Abandon(n)
 				}
 			}
 			time.Sleep(time.Minute) // let the clients' timers expire

@@ -17,9 +17,9 @@ type ban struct {
 
 var bans = []ban{
 	{"time", clockCalls, []string{"clock", "tests"}, "use clock.Clock"},
-	{"os", nil, []string{"vfs", "vnet", "machine", "ackfile", "consoletest", "cli", "cmd", "tests"}, "use vfs.FS"},
+	{"os", nil, []string{"vfs", "vnet", "machine", "ackfile", "cli", "cmd", "tests"}, "use vfs.FS"},
 	{"net", []string{"Dial", "DialTimeout", "DialTCP", "DialUDP", "DialUnix", "DialIP", "Listen", "ListenTCP", "ListenPacket", "ListenUDP", "ListenUnix", "Pipe"},
-		[]string{"vnet", "ops", "consoletest", "cli", "cmd", "tests"}, "use vnet.Net"},
+		[]string{"vnet", "ops", "cli", "cmd", "tests"}, "use vnet.Net"},
 	{"fmt", []string{"Print", "Printf", "Println"}, []string{"cli", "cmd", "tests"}, "write to an io.Writer or to slog"},
 	{"runtime", []string{"GC"}, []string{"tests"}, forcedCollection},
 	{"runtime/debug", []string{"FreeOSMemory"}, []string{"tests"}, forcedCollection},

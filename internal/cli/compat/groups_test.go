@@ -3,11 +3,11 @@ package compat_test
 import (
 	"testing"
 
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestGroups_AResetMovesAGroupOnlyWithExecute(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.run("kafka-topics $B --create --topic t --partitions 1").ends(0)
 	s.typing("a\nb\nc\n").run("kafka-console-producer $B --topic t").ends(0)
 	s.run("kafka-get-offsets $B --topic t").prints("t:0:3\n")
@@ -22,7 +22,7 @@ func TestGroups_AResetMovesAGroupOnlyWithExecute(t *testing.T) {
 }
 
 func TestConfigs_ChangesWhatKafkaTopicsShows(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	const alter = "kafka-configs $B --alter --entity-type topics --entity-name t --add-config "
 	s.run(alter + "segment.ms=99999").ends(1)
 	s.run("kafka-topics $B --create --topic t").ends(0)

@@ -11,14 +11,14 @@ import (
 
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/command"
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/platform/clock"
+	"holdfast/tests/harness/brokertest"
 )
 
 // script runs tools as a shell script would. In command lines, $B expands to the --bootstrap-server option and $A
 // to the broker's address.
 type script struct {
-	*consoletest.Cluster // nil if the script has no cluster
+	*brokertest.Loopback // nil if the script has no cluster
 	t                    *testing.T
 	address              string
 	in                   io.Reader
@@ -27,11 +27,11 @@ type script struct {
 	signals              chan os.Signal
 }
 
-func start(t *testing.T, o consoletest.Options) script {
+func start(t *testing.T, o brokertest.LoopbackOptions) script {
 	t.Parallel()
 	o.Set = append(o.Set, "auto.create.topics.enable=true", "offsets.topic.num.partitions=1")
-	c := consoletest.Start(t, o)
-	return script{Cluster: c, t: t, address: c.Addresses[0]}
+	c := brokertest.StartLoopback(t, o)
+	return script{Loopback: c, t: t, address: c.Addresses[0]}
 }
 
 func (s script) typing(text string) script {

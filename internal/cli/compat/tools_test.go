@@ -15,11 +15,11 @@ import (
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/compat/scripts"
-	"holdfast/internal/console/consoletest"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestTopics_LifeOfOne(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.run("kafka-topics $B --list").prints("\n")
 	s.run("kafka-topics $B --create --topic orders --partitions 2 --config retention.ms=-1 --config cleanup.policy=compact").
 		prints("Created topic orders.\n")
@@ -45,7 +45,7 @@ func TestTopics_LifeOfOne(t *testing.T) {
 }
 
 func TestHealthChecks(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.run("kafka-broker-api-versions $B").ends(0, s.address+" (id: 1 rack: null isFenced: false) -> (\n\tProduce(0): 0 to ",
 		"\tShareFetch(78): 1 to 2 [usable: 2],\n", "\tStreamsGroupHeartbeat(88): UNSUPPORTED,\n", "\n)\n")
 	m, err := s.Admin.BrokerMetadata(t.Context())
@@ -91,7 +91,7 @@ func flakyProxy(t *testing.T, broker string, drops int64) (address string, count
 }
 
 func TestTools_WaitForABrokerThatStarts(t *testing.T) {
-	s := start(t, consoletest.Options{}).typing("early\n")
+	s := start(t, brokertest.LoopbackOptions{}).typing("early\n")
 	for _, c := range [][2]string{
 		{"cub kafka-ready -b $A 1 120", ""},
 		{"kafka-topics $B --create --topic t", "Created topic t.\n"},
@@ -171,7 +171,7 @@ func TestTools_RefuseBeforeTheyConnect(t *testing.T) {
 }
 
 func TestConsole_RecordsComeBackAsTheyWent(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.typing("a\r\n\n\x1b\xff").run("kafka-console-producer --broker-list $A --topic plain --property colour=red").
 		prints("").ends(0, "no effect here: colour")
 	s.run("kafka-console-consumer $B --whitelist pl.in --from-beginning --max-messages 3").prints("a\n\n\x1b\xff\n").
@@ -186,7 +186,7 @@ func TestConsole_RecordsComeBackAsTheyWent(t *testing.T) {
 }
 
 func TestProducer_FailsUnlessEverythingIsAcknowledged(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.run("kafka-topics $B --create --topic small --config max.message.bytes=2000").ends(0)
 	many := strings.Repeat("a line that fits\n", 1000)
 	s.typing(many+strings.Repeat("x", 3000)+"\nafter\n").run("kafka-console-producer $B --topic small").
@@ -202,7 +202,7 @@ func TestProducer_FailsUnlessEverythingIsAcknowledged(t *testing.T) {
 }
 
 func TestConsumer_CommitsOnlyWhatItHasWrittenOut(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	const consumer = "kafka-console-consumer $B --topic t --group g --from-beginning "
 	s.typing("one\n\x00\x00\x01\x00\nthree\nfour\n").run("kafka-console-producer $B --topic t").prints("")
 	broken := s
@@ -227,7 +227,7 @@ func TestConsumer_CommitsOnlyWhatItHasWrittenOut(t *testing.T) {
 }
 
 func TestConsumer_ANewGroupKeepsItsPlaceAtTheEnd(t *testing.T) {
-	s := start(t, consoletest.Options{})
+	s := start(t, brokertest.LoopbackOptions{})
 	s.typing("old\n").run("kafka-console-producer $B --topic t").prints("")
 	s.signals = make(chan os.Signal, 1)
 	ended := make(chan result, 1)
@@ -245,21 +245,21 @@ func TestConsumer_ANewGroupKeepsItsPlaceAtTheEnd(t *testing.T) {
 }
 
 func TestTools_HaveOnlyTheLoginThatTheyAreGiven(t *testing.T) {
-	s := start(t, consoletest.Options{Secure: true})
+	s := start(t, brokertest.LoopbackOptions{Secure: true})
 	s.AddUser("ann")
 	login := func(user, password string) string {
 		return " --command-config " + s.file("security.protocol=SASL_PLAINTEXT\nsasl.mechanism="+
 			map[string]string{"admin": "PLAIN", "ann": "SCRAM-SHA-256"}[user]+"\nsasl.jaas.config=org.apache.kafka.common.security."+
 			`scram.ScramLoginModule required username="`+user+`" password="`+password+`";`)
 	}
-	admin, ann := login("admin", consoletest.Password), login("ann", consoletest.Password)
+	admin, ann := login("admin", brokertest.Password), login("ann", brokertest.Password)
 	s.run("kafka-topics $B --create --topic t" + admin).prints("Created topic t.\n")
 	s.typing("secret\n").run("kafka-console-producer $B --topic t" + admin).prints("")
 	s.run("kafka-console-consumer $B --topic t --from-beginning --max-messages 1" + admin).prints("secret\n")
 	s.run("kafka-topics $B --list"+login("admin", "wrong")).ends(1, "SaslAuthenticationException")
 
 	s.env = []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" +
-		s.file(`KafkaClient { a.PlainLoginModule required username="admin" password="`+consoletest.Password+`"; };`)}
+		s.file(`KafkaClient { a.PlainLoginModule required username="admin" password="`+brokertest.Password+`"; };`)}
 	s.run("kafka-topics $B --list --exclude-internal --command-config " + s.file("security.protocol=SASL_PLAINTEXT")).prints("t\n")
 	s.run("kafka-topics $B --list" + ann).prints("\n")
 

@@ -15,10 +15,10 @@ var (
 // Confirm submits the confirmation form of a displayed plan. `typed` holds alternating names and values of the fields
 // that the user fills in.
 func (b *Browser) Confirm(shown Response, typed ...string) Response {
-	b.c.t.Helper()
+	b.c.T.Helper()
 	form := confirmation.FindStringSubmatch(shown.Body)
 	if form == nil {
-		b.c.t.Fatalf("there is nothing to confirm: %s", shown.Text())
+		b.c.T.Fatalf("there is nothing to confirm: %s", shown.Text())
 	}
 	values := url.Values{}
 	for _, field := range hiddenField.FindAllStringSubmatch(form[2], -1) {

@@ -18,7 +18,7 @@ const (
 // If `strips` is true, the proxy removes the prefix before forwarding. A request outside Root fails the test.
 func (c *Cluster) Proxy(strips bool) string {
 	target, err := url.Parse(c.URL(0))
-	c.must(err)
+	c.Must(err)
 	var pass http.Handler = &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
@@ -39,11 +39,11 @@ func (c *Cluster) Proxy(strips bool) string {
 		case r.URL.Path == "/favicon.ico": // Browsers request this icon when they show a plain-text response.
 			w.WriteHeader(http.StatusNoContent)
 		default:
-			c.t.Errorf("%s %s is outside of %s", r.Method, r.URL, Root)
+			c.T.Errorf("%s %s is outside of %s", r.Method, r.URL, Root)
 			http.NotFound(w, r)
 		}
 	}))
-	c.t.Cleanup(func() {
+	c.T.Cleanup(func() {
 		server.CloseClientConnections() // An open event stream would block Close.
 		server.Close()
 	})

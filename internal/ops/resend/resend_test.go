@@ -22,15 +22,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/resend"
 	"holdfast/internal/platform/clock"
+	"holdfast/tests/harness/brokertest"
 )
 
 // dlqFixture has a source topic with two partitions, and a dead letter topic to which the test writes directly.
 type dlqFixture struct {
-	*consoletest.Cluster
+	*brokertest.Loopback
 	t          *testing.T
 	topic, dlq string
 	writer     *kgo.Client
@@ -38,7 +38,7 @@ type dlqFixture struct {
 
 const group = "workers"
 
-func newDLQFixture(t *testing.T, c *consoletest.Cluster, name string) dlqFixture {
+func newDLQFixture(t *testing.T, c *brokertest.Loopback, name string) dlqFixture {
 	writer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchMaxBytes(16<<20), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
 	o := dlqFixture{c, t, name, "dlq." + name, writer}
@@ -195,7 +195,7 @@ func (o dlqFixture) wantRecords(topic string, want ...string) {
 }
 
 func TestSend(t *testing.T) {
-	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}})
+	c := brokertest.StartLoopback(t, brokertest.LoopbackOptions{Set: []string{"offsets.topic.num.partitions=1"}})
 	for name, test := range map[string]func(dlqFixture){"new": isANewJob, "shared": sharedTopic, "twins": duplicatesAreSentOnce,
 		"anew":    madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
@@ -371,7 +371,7 @@ func dyingAt(n int32, isStored bool) *tap {
 // letters takes four writes here: the claim, one write per source partition, and the outcome.
 func killedAtEveryWrite(first dlqFixture) {
 	for step := range int32(12) {
-		o := newDLQFixture(first.t, first.Cluster, fmt.Sprint("killed", step))
+		o := newDLQFixture(first.t, first.Loopback, fmt.Sprint("killed", step))
 		values := o.postMany(600)
 		if _, err := o.prepare(dyingAt(step/2+1, step%2 == 1).dial, all).Send(o.t.Context()); err == nil {
 			o.t.Fatalf("step %d: it has not died", step)
@@ -409,7 +409,7 @@ func operatorsAtOnce(o dlqFixture) {
 // twice.
 func frozenRunWakesUp(first dlqFixture) {
 	for step := range int32(3) {
-		o := newDLQFixture(first.t, first.Cluster, fmt.Sprint("frozen", step))
+		o := newDLQFixture(first.t, first.Loopback, fmt.Sprint("frozen", step))
 		o.post(o.deadLetter(0, "a"), o.deadLetter(1, "b"))
 		other := o.prepare(dialPlainly, all)
 		var writes atomic.Int32
@@ -551,7 +551,8 @@ func laterLettersWait(o dlqFixture) {
 }
 
 func TestSend_OutlastsABrokerThatStops(t *testing.T) {
-	o := newDLQFixture(t, consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
+	o := newDLQFixture(t, brokertest.StartLoopback(t,
+		brokertest.LoopbackOptions{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
 	values := o.postMany(2000)
 	topics, err := o.Admin.ListTopics(t.Context(), o.topic)
 	o.must(err)
@@ -572,14 +573,14 @@ func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 }
 
 func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
-	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{"offsets.topic.num.partitions=1"}})
+	c := brokertest.StartLoopback(t, brokertest.LoopbackOptions{Secure: true, Set: []string{"offsets.topic.num.partitions=1"}})
 	c.AddUser("olga")
 	o := dlqFixture{c, t, "jobs", "dlq.jobs", c.Client}
 	for _, topic := range []string{o.topic, o.dlq, "secret"} {
 		o.create(topic, 1)
 	}
 	o.post(o.deadLetter(0, "a", "topic", "secret"), o.deadLetter(0, "b"))
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.SASL(plain.Auth{User: "olga", Pass: consoletest.Password}.AsMechanism()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.SASL(plain.Auth{User: "olga", Pass: brokertest.Password}.AsMechanism()))
 	o.must(err)
 	defer cl.Close()
 	send := func() (resend.Report, error) {

@@ -11,11 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/protocol/schema"
+	"holdfast/tests/harness/brokertest"
 )
 
 func must(t *testing.T, err error) {
@@ -36,7 +36,7 @@ func failing(r schemainfo.Registry, err error, routes ...string) schemainfo.Regi
 }
 
 func TestRegistry_TellsWhatIsLostFromWhatIsUnknown(t *testing.T) {
-	ctx, c := t.Context(), consoletest.Start(t, consoletest.Options{})
+	ctx, c := t.Context(), brokertest.StartLoopback(t, brokertest.LoopbackOptions{})
 	r := schemainfo.Registry{Registry: (&ops.Conn{Client: c.Client}).CallSchemas}
 	var v schemainfo.Version
 	must(t, r.Do(ctx, http.MethodPost, "/subjects/a/versions", schemainfo.Version{Type: schema.JSON, Text: `{"type":"string"}`}, &v))

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/trial/ackfile"
 	"holdfast/internal/trial/history"
 	"holdfast/internal/trial/verifier"
+	"holdfast/tests/harness/polling"
 )
 
 // forever is the timeout for all waits. No passing test comes near it.
@@ -30,15 +31,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, isSo func() bool) {
-	t.Helper()
-	for until := time.Now().Add(forever); !isSo(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("waited in vain until %s", what)
-		}
 	}
 }
 
@@ -81,7 +73,7 @@ func (s *fixture) start(idempotent bool) *verifier.Verifier {
 // awaitMore waits until the tail reader has seen five more records.
 func (s *fixture) awaitMore(w *verifier.Verifier) {
 	goal := w.Progress().Present + 5
-	await(s.t, "records are read", func() bool { return w.Progress().Present >= goal })
+	polling.Within(forever).Every(10*time.Millisecond).Until(s.t, "records are read", func() bool { return w.Progress().Present >= goal })
 }
 
 // Special counters for store: `foreign` is a record of another run, and `corrupt` is record 1 with a flipped bit.
@@ -213,7 +205,9 @@ func TestAShortLogIsUndecidedWhileAReplicaIsSilent(t *testing.T) {
 	defer cancel()
 	verdict := make(chan verifier.Verdict, 1)
 	go func() { verdict <- w.Check(ctx) }()
-	await(t, "the replica is missed", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "may have more") })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "the replica is missed", func() bool {
+		return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "may have more")
+	})
 	cancel()
 	s.want(<-verdict, "undecided 2=1+0+1, undecided 1-1", "interrupted")
 }
@@ -242,7 +236,9 @@ func TestAShortLogMayCatchUp(t *testing.T) {
 	w := s.recall()
 	verdict := make(chan verifier.Verdict, 1)
 	go func() { verdict <- w.Check(t.Context()) }()
-	await(t, "the end is seen", func() bool { return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "too early") })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "the end is seen", func() bool {
+		return len(verdict) > 0 || strings.Contains(w.Progress().Problem, "too early")
+	})
 	s.store(1)
 	s.want(<-verdict, "ok 2=2+0+0", "")
 }
@@ -282,7 +278,7 @@ func TestAPauseLosesNothingAndIsNamed(t *testing.T) {
 	w := s.start(true)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
-	await(t, "writes pause", func() bool { return refusal.Hits() > 1 })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "writes pause", func() bool { return refusal.Hits() > 1 })
 	paused := w.Progress().LongestPause.Milliseconds()
 	refusal.Remove()
 	must(t, s.MoveTopicPartition("t", 0, 1-s.LeaderFor("t", 0)))
@@ -302,7 +298,7 @@ func TestALossShowsWhileTheRunGoesOn(t *testing.T) {
 	w := s.start(false)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
-	await(t, "writes pause", func() bool { return refusal.Hits() > 0 })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "writes pause", func() bool { return refusal.Hits() > 0 })
 	end := s.PartitionInfo("t", 0).HighWatermark
 	var dropped atomic.Int64
 	// Acknowledge one batch without storing it.
@@ -316,7 +312,9 @@ func TestALossShowsWhileTheRunGoesOn(t *testing.T) {
 		return answer, err, true
 	})
 	refusal.Remove()
-	await(t, "the loss shows", func() bool { return dropped.Load() > 0 && w.Progress().Displaced == dropped.Load() })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "the loss shows", func() bool {
+		return dropped.Load() > 0 && w.Progress().Displaced == dropped.Load()
+	})
 	must(t, w.Stop(t.Context()))
 	n, lost := w.Progress().Acknowledged, dropped.Load()
 	want := fmt.Sprintf("broken %d=%d+%d+0, lost %d-%d", n, n-lost, lost, end, end+lost-1)
@@ -328,7 +326,9 @@ func TestTheTailReaderPassesDeletedRecords(t *testing.T) {
 	s := newFixture(t)
 	refusal := s.refuse(kmsg.Fetch, kerr.NotLeaderForPartition)
 	w := s.start(true)
-	await(t, "records are acknowledged", func() bool { return w.Progress().Acknowledged > 3 })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "records are acknowledged", func() bool {
+		return w.Progress().Acknowledged > 3
+	})
 	must(t, s.DeleteRecords("t", 0, 3))
 	refusal.Remove()
 	s.awaitMore(w)
@@ -355,7 +355,7 @@ func TestRecordsWithoutAnAnswerAreNotLost(t *testing.T) {
 	w := s.start(true)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
-	await(t, "writes pause", func() bool { return refusal.Hits() > 0 })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "writes pause", func() bool { return refusal.Hits() > 0 })
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
 	must(t, w.Stop(impatient))

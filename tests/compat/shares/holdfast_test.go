@@ -1,8 +1,6 @@
 package shares_test
 
 import (
-	"context"
-	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -12,6 +10,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestSameAnswersAsKafka(t *testing.T) {
@@ -73,23 +72,9 @@ func startInMemory(t *testing.T) broker {
 		key, value, _ := strings.Cut(kv, "=")
 		flags = append(flags, config.Setting{Key: key, Value: value, Origin: "test"})
 	}
-	c, _, err := config.Load(config.Sources{Flags: flags, Hostname: "broker"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	sources := config.Sources{Flags: flags, Hostname: "broker"}
 	world := env.NewTest(1)
-	n, err := node.Start(context.Background(), node.Options{Env: world.Host("broker", 2).Env, Config: c, DataDir: "/data", Version: "test",
-		Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		if err := n.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
+	brokertest.StartNode(t, sources, node.Options{Env: world.Host("broker", 2).Env, DataDir: "/data"})
 	clients := world.Network.Host("client")
 	return broker{addr: addr, dial: func() (net.Conn, error) { return clients.Dial(addr, time.Second) }}
 }

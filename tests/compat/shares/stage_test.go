@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/harness/polling"
 )
 
 // settings apply to both Kafka and Holdfast. They make the limits small enough for a test to reach.
@@ -80,11 +82,7 @@ func settle() { time.Sleep(700 * time.Millisecond) }
 
 func (s *stage) await(what string, holds func() bool) {
 	s.t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			s.t.Fatalf("waited a minute until %s", what)
-		}
-	}
+	polling.Within(time.Minute).Every(100*time.Millisecond).Until(s.t, what, holds)
 }
 
 func (s *stage) newClient(more ...kgo.Opt) *kgo.Client {

@@ -92,6 +92,7 @@ func (b *Broker) Kill(seed uint64) { b.End(b.Env.Kill(seed)) }
 // PowerCut is like Kill, but also discards data that was not fsynced.
 func (b *Broker) PowerCut(seed uint64) { b.End(b.Env.Crash(seed)) }
 
+// End ends the process of a broker whose disk has been cut off. `next` is the environment of its next start.
 func (b *Broker) End(next *env.Test) {
 	b.Cluster.World.Network.Kill(b.Host)
 	flock.Abandon(b.Node)

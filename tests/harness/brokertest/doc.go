@@ -13,11 +13,15 @@
 // deterministic, so the helpers call Settle where it could affect a result. Package polling waits for a condition, and
 // package fixture prepares clusters for features such as backups and mirrors.
 //
+// The commands and the console open their own connections, so their tests use StartLoopback instead.
+//
 // File map:
 //
 //	bubble.go                 the simulated clock
 //	cluster.go, broker.go     start, stop, kill and power cut
 //	standalone.go             a broker without the settings of a cluster
+//	loopback*.go              a cluster on real sockets and files, and its faults
+//	node.go                   one broker with options that the test chooses
 //	conn.go                   clients and raw requests
 //	topics.go, records.go     topics, replicas and their records
 //	groups.go                 consumer groups

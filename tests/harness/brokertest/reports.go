@@ -46,7 +46,7 @@ func HTTPGet(t *testing.T, host vnet.Net, at, path string) (code int, body strin
 	return got.StatusCode, string(b)
 }
 
-func Scrape(t *testing.T, host vnet.Net, address string) map[string]*dto.MetricFamily {
+func scrape(t *testing.T, host vnet.Net, address string) map[string]*dto.MetricFamily {
 	t.Helper()
 	code, body := HTTPGet(t, host, address, "/metrics")
 	if code != 200 {
@@ -77,7 +77,7 @@ func (f *Cluster) WantPage(b *Broker, route string, code int, text string) {
 // MetricFamilies returns the broker's metrics by name.
 func (b *Broker) MetricFamilies() map[string]*dto.MetricFamily {
 	b.Cluster.T.Helper()
-	return Scrape(b.Cluster.T, b.Cluster.World.Network.Host("operator"), b.AdminAddress())
+	return scrape(b.Cluster.T, b.Cluster.World.Network.Host("operator"), b.AdminAddress())
 }
 
 // ValueOf returns the value of a counter or a gauge.

@@ -187,7 +187,7 @@ func (r *Standalone) Get(path string) (code int, body string) { return r.GetFrom
 
 // MetricFamilies returns the broker's metrics by name.
 func (r *Standalone) MetricFamilies() map[string]*dto.MetricFamily {
-	return Scrape(r.T, r.World.Network.Host("operator"), StandaloneAdminAddress)
+	return scrape(r.T, r.World.Network.Host("operator"), StandaloneAdminAddress)
 }
 
 // Metrics returns the values of the metrics that have no labels.

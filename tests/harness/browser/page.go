@@ -15,6 +15,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"holdfast/tests/harness/polling"
 )
 
 const (
@@ -177,12 +179,11 @@ func (p *Page) URL() string {
 
 func (p *Page) until(what string, isSo func() bool) {
 	p.tb.Helper()
-	for began := time.Now(); !isSo(); time.Sleep(pollInterval) {
-		if time.Since(began) > stepTimeout {
-			shown, err := run(p, chromedp.Evaluate[string]("location.href + '\\n' + document.body.innerText.slice(0, 4000)"))
-			p.tb.Fatalf("waited in vain for %s; the page shows (%v):\n%s", what, err, shown)
-		}
+	page := func() any {
+		shown, err := run(p, chromedp.Evaluate[string]("location.href + '\\n' + document.body.innerText.slice(0, 4000)"))
+		return fmt.Sprintf("the page shows (%v):\n%s", err, shown)
 	}
+	polling.Within(stepTimeout).Every(pollInterval).Showing(page).Until(p.tb, what, isSo)
 }
 
 // AwaitTrue waits until the page has loaded and a JavaScript expression is true. It keeps waiting across

@@ -18,13 +18,16 @@ import (
 const stopMax = 30 * time.Second
 
 // Start starts a broker with the settings from `sources`, and waits until it serves requests. The log is discarded
-// unless the options have a logger.
-func Start(ctx context.Context, sources config.Sources, o node.Options) (*node.Node, error) {
+// unless the options have a logger. The functions in `adjust` see the options with the loaded settings.
+func Start(ctx context.Context, sources config.Sources, o node.Options, adjust ...func(*node.Options)) (*node.Node, error) {
 	var err error
 	if o.Config, _, err = config.Load(sources); err != nil {
 		return nil, err
 	}
 	o.Version, o.Log = cmp.Or(o.Version, "test"), cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	for _, change := range adjust {
+		change(&o)
+	}
 	return node.Start(ctx, o)
 }
 

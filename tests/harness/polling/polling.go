@@ -14,15 +14,18 @@ import (
 // Wait says how long and how often a condition is checked.
 type Wait struct {
 	timeout  time.Duration
-	interval time.Duration // Zero means that the interval doubles from 10 ms to 250 ms.
+	interval time.Duration // Zero selects the intervals of Backoff.
 	state    func() any
 }
 
 // Until waits until `done` returns true. It fails the test after two minutes, which is enough for a busy machine.
 func Until(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	Wait{timeout: 2 * time.Minute}.Until(t, what, done)
+	Backoff(2*time.Minute).Until(t, what, done)
 }
+
+// Backoff returns a wait whose interval doubles from 1 ms to 250 ms. It suits the real clock.
+func Backoff(timeout time.Duration) Wait { return Wait{timeout: timeout} }
 
 // Within returns a wait that checks its condition a hundred times during the timeout.
 func Within(timeout time.Duration) Wait { return Wait{timeout: timeout, interval: timeout / 100} }
@@ -42,7 +45,7 @@ func (w Wait) Showing(state func() any) Wait {
 // Until waits until `done` returns true, and fails the test at the timeout. `what` describes the condition.
 func (w Wait) Until(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	for began, backoff := time.Now(), 10*time.Millisecond; !done(); backoff = min(2*backoff, 250*time.Millisecond) {
+	for began, backoff := time.Now(), time.Millisecond; !done(); backoff = min(2*backoff, 250*time.Millisecond) {
 		if time.Since(began) > w.timeout {
 			if w.state != nil {
 				what = fmt.Sprintf("%s; last state: %+v", what, w.state())

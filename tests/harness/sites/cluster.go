@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/tests/harness/polling"
 	"holdfast/tests/harness/rig"
 )
 
@@ -91,13 +92,5 @@ const waitTimeout = 4 * time.Minute
 // Await polls `condition` until it returns nil. It fails the test after waitTimeout.
 func Await(tb testing.TB, what string, condition func() error) {
 	tb.Helper()
-	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > waitTimeout {
-			tb.Fatalf("waited %v until %s: %v", waitTimeout, what, err)
-		}
-	}
+	polling.Within(waitTimeout).Every(200*time.Millisecond).UntilNil(tb, what, condition)
 }

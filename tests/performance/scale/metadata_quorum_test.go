@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/polling"
 )
 
 // paperQuorum is a quorum of real voters on the real disk, which pass their messages in memory.
@@ -69,11 +70,7 @@ func (w *paperQuorum) close(n int) {
 }
 
 func (w *paperQuorum) await(what string, is func() bool) {
-	for deadline := time.Now().Add(5 * time.Minute); !is(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("waited in vain for %s", what)
-		}
-	}
+	polling.Within(5*time.Minute).Every(10*time.Millisecond).Until(w.t, what, is)
 }
 
 func (w *paperQuorum) image() *meta.Image { return w.leader.Image() }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/tests/harness/polling"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/stores"
 )
@@ -135,15 +136,7 @@ const waitLimit = 5 * time.Minute
 // await calls `condition` every second until it returns nil.
 func await(t *testing.T, what string, condition func() error) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(time.Second) {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > waitLimit {
-			t.Fatalf("waited %v until %s: %v", waitLimit, what, err)
-		}
-	}
+	polling.Within(waitLimit).Every(time.Second).UntilNil(t, what, condition)
 }
 
 func writeFile(t *testing.T, name, text string) {

@@ -1,4 +1,4 @@
-package consoletest
+package brokertest
 
 import (
 	"errors"
@@ -11,7 +11,7 @@ import (
 
 // Refuse makes new connections from the broker with index `from` to the broker with index `to` fail, as a firewall
 // would.
-func (c *Cluster) Refuse(from, to int) { c.networks[from].refused.Store(&c.Addresses[to]) }
+func (c *Loopback) Refuse(from, to int) { c.networks[from].refused.Store(&c.Addresses[to]) }
 
 type network struct {
 	vnet.Net

@@ -1,4 +1,4 @@
-package consoletest
+package brokertest
 
 import (
 	"path/filepath"
@@ -11,15 +11,15 @@ import (
 
 // Hang simulates a stalled disk on an idle broker by blocking its disk probe writes until `repair` is called. The
 // broker detects the stall after five seconds.
-func (c *Cluster) Hang(i int) (repair func()) {
+func (c *Loopback) Hang(i int) (repair func()) {
 	c.disks[i].held.Lock()
 	repair = sync.OnceFunc(c.disks[i].held.Unlock)
-	c.t.Cleanup(repair)
+	c.T.Cleanup(repair)
 	return repair
 }
 
 // Fill makes file creation below `dir` fail with "no space" on every broker, until `free` is called.
-func (c *Cluster) Fill(dir string) (free func()) {
+func (c *Loopback) Fill(dir string) (free func()) {
 	set := func(full *string) {
 		for i := range c.disks {
 			c.disks[i].full.Store(full)
