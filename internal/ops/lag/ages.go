@@ -216,6 +216,10 @@ func (s Source) fetch(ctx context.Context, leader int32, q *kmsg.FetchRequest) (
 	return again.RequestWith(ctx, s.Conn.Client.Broker(int(leader)))
 }
 
+// fetchBytes is far above what the probes ask for, because it also limits how many evicted blocks of 1 MiB a leader
+// downloads at once.
+const fetchBytes = 16 << 20
+
 // fetchRequest builds a Fetch request that starts at the offset of the first probe of each partition.
 func fetchRequest(queues []*probeQueue) *kmsg.FetchRequest {
 	topics := map[string]kmsg.FetchRequestTopic{}
@@ -226,7 +230,7 @@ func fetchRequest(queues []*probeQueue) *kmsg.FetchRequest {
 			Partitions: append(topics[p.Topic].Partitions, part)}
 	}
 	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes, q.SessionEpoch, q.Topics = probesAtOnce*probeBytes, -1, slices.Collect(maps.Values(topics))
+	q.MaxBytes, q.SessionEpoch, q.Topics = fetchBytes, -1, slices.Collect(maps.Values(topics))
 	return q
 }
 
