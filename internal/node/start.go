@@ -417,7 +417,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
-		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts,
+		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts, NewEvictedConsumer: n.tierReader.NewConsumer,
 		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {

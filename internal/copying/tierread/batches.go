@@ -28,7 +28,12 @@ const batchIndexBytes = 32
 // The stored epoch may be that of another cluster, or one that the leader's log does not know any more. A client
 // would take either for a truncation.
 func indexBatches(content []byte, to kafka.Offset) batches {
-	all := batches{bytes: content}
+	count := 0 // With small batches, an index that grows would allocate as much as the records.
+	for at := 0; at < len(content); count++ {
+		h, _ := record.ParseHeader(content[at:])
+		at += h.Size()
+	}
+	all := batches{bytes: content, index: make([]batch, 0, count)}
 	for at := 0; at < len(content); {
 		h, _ := record.ParseHeader(content[at:]) // archivestore has validated the headers.
 		if h.BaseOffset >= to {
@@ -71,6 +76,11 @@ func (b *batches) firstFrom(from kafka.Offset) int {
 	return i
 }
 
+// bounds returns the range of bytes that the batches with the indexes [first, next) take.
+func (b *batches) bounds(first, next int) (from, to int) {
+	return int(b.index[first].position), int(b.index[next-1].position + b.index[next-1].size)
+}
+
 // selection collects the batches of one reply from consecutive downloads. As with log.Log.PassEmpty, the reply begins
 // and ends with records, and never has two empty batches in a row, because some clients do not get past those.
 type selection struct {
@@ -78,7 +88,6 @@ type selection struct {
 	maxBytes int
 	minOne   bool
 
-	parts     [][]byte
 	size      int
 	base, end kafka.Offset
 }
@@ -99,10 +108,6 @@ func (s *selection) add(b *batches, first int) int {
 			s.base = x.base
 		}
 		s.size, s.end, next = s.size+size, x.end, i+1
-	}
-	if next > first {
-		from, to := b.index[first].position, b.index[next-1].position+b.index[next-1].size
-		s.parts = append(s.parts, b.bytes[from:to:to])
 	}
 	return next
 }

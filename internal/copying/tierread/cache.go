@@ -1,6 +1,7 @@
 package tierread
 
 import (
+	"container/list"
 	"math"
 	"slices"
 	"time"
@@ -11,44 +12,48 @@ import (
 )
 
 const (
-	// keepFor is how long downloaded records wait for their reader before they may be displaced, and how long any item
-	// stays in the cache without being used.
+	// keepFor is how long an item that nobody holds stays in the cache without being used.
 	keepFor = 30 * time.Second
-	// revisitWithin replaces keepFor once a reader has taken a part of the records and has not come back. Tools that show
-	// the age of a group's next record read one batch of many partitions, and must not block the cache.
-	revisitWithin = 5 * time.Second
 	// stallTimeout is how long a reader waits without progress before it gets an error. The download continues.
 	stallTimeout = 10 * time.Second
 	// downloadsMax limits the running downloads. It leaves some of the store's objects.CallsMax to look-ups.
 	downloadsMax = 20
-	// itemsMax limits the items of one partition. Of those, at most servedMax have records that were already served, and
-	// at most listsMax have lists.
-	itemsMax, servedMax, listsMax = 1024, 24, 48
+	// A partition keeps at most spareMax items with records that nobody holds, and listsMax items with lists.
+	spareMax, listsMax = 24, 48
 	// itemBytes and extentBytes estimate the memory of an item without its content, and of one extent in a list.
 	itemBytes, extentBytes = 512, 200
 )
 
+// Clients and the readers inside the broker have a download queue each, so that a share group with many partitions does
+// not keep clients waiting.
+const clientQueue, internalQueue = 0, 1
+
 // cache is the state that Reader.mu guards.
 type cache struct {
 	histories map[kafka.TopicIDPartition]*history
-	queue     []*item // queue has the items that wait for their turn to be downloaded, oldest first.
-	served    []*item // served has the items that may be displaced, oldest first. Some may have been removed.
-	// used is the sum of the items' cost. reserved is the part of it for records that must not be displaced.
-	used, reserved int
-	downloads      int       // downloads counts the running downloads.
-	progressAt     time.Time // progressAt is when a download last succeeded, or began while none was running.
+	// queues has the items that wait to be downloaded, oldest first. Some may have been removed. The queues alternate.
+	queues    [2][]*item
+	nextQueue int
+	// Each ready item is in one of these classes, oldest first: records with holds, records without, and lists.
+	heldItems, spareItems, listItems list.List
+	// used is the sum of the items' cost, and listBytes is the lists' part of it. held is the sum of the holds' bytes.
+	used, listBytes, held int
+	positions             int       // positions counts the positions of all partitions.
+	wakes                 []func()  // wakes has the partitions to wake once the lock is released.
+	downloads             int       // downloads counts the running downloads.
+	progressAt            time.Time // progressAt is when a download last succeeded, or began while none was running.
 	// allowance is how many bytes the rate limit allowed at allowanceAt. It is negative after a large download.
 	allowance   float64
 	allowanceAt time.Time
 }
 
-// history holds the items of one partition.
+// history holds the items and positions of one partition.
 type history struct {
-	id       kafka.TopicIDPartition
-	items    []*item
-	wake     func()
-	failure  Failure
-	loggedAt time.Time
+	id        kafka.TopicIDPartition
+	items     []*item
+	positions []*position
+	failure   Failure
+	loggedAt  time.Time
 }
 
 // location is an extent together with the source whose manifest led to it.
@@ -71,41 +76,29 @@ type item struct {
 	location
 	of    *history
 	state itemState
-	// done is closed when the download ends, stalls or is given up.
-	done       chan struct{}
-	isSignaled bool
-	hasStalled bool // hasStalled is true once the readers were woken to get the error of a stall.
+	done  chan struct{} // done is closed when the download ends.
 	// since is when the item entered its state, and usedAt is when a reader last needed the item.
 	since, usedAt time.Time
 	cost          int
 	isAsked       bool // isAsked is false for an item that was only read ahead.
-	isReserved    bool
-	isBegun       bool // isBegun is true once some of the records were served.
-	window        int  // window is how many downloads are read ahead of this item.
+	holds         []*hold
+	class         *list.List
+	element       *list.Element // element is the item's place in its class.
 
 	parts   []archivestore.Extent
 	batches batches
 	err     error
-	emptyTo kafka.Offset // No record lies between the item's last record and emptyTo.
 }
 
 func (it *item) isPending() bool { return it.state < finished }
 
 func (it *item) isReady() bool { return it.state == finished && it.err == nil }
 
-func (it *item) isServed() bool {
-	return it.isReady() && it.Level == archivestore.LevelRecords && !it.isReserved
+func (it *item) isSpare() bool {
+	return it.isReady() && it.Level == archivestore.LevelRecords && len(it.holds) == 0
 }
 
 func (it *item) isList() bool { return it.isReady() && it.Level != archivestore.LevelRecords }
-
-// signal closes the item's channel. The caller must wake the partition after unlocking.
-func (it *item) signal() {
-	if !it.isSignaled {
-		it.isSignaled = true
-		close(it.done)
-	}
-}
 
 func (r *Reader) historyOf(id kafka.TopicIDPartition) *history {
 	h := r.histories[id]
@@ -133,37 +126,52 @@ func (h *history) deepest(at kafka.Offset) (best *item) {
 	return best
 }
 
-// startQueued starts queued downloads in their order, so that readers take turns when there is no room.
+func (r *Reader) enqueue(it *item, by *consumer) {
+	i := clientQueue
+	if by.isInternal {
+		i = internalQueue
+	}
+	r.queues[i] = append(r.queues[i], it)
+}
+
+func (r *Reader) hasQueued() bool { return len(r.queues[clientQueue])+len(r.queues[internalQueue]) > 0 }
+
+// startQueued starts queued downloads in their order, as long as there is room.
 func (r *Reader) startQueued(now time.Time) {
-	for len(r.queue) > 0 {
-		if it := r.queue[0]; it.state == queued {
-			if !r.admit(it.Extent, r.o.CacheBytes, now) {
+	for ; r.hasQueued(); r.nextQueue = 1 - r.nextQueue {
+		queue := r.queues[r.nextQueue]
+		if len(queue) == 0 {
+			continue
+		}
+		if it := queue[0]; it.state == queued {
+			if !r.admit(it.Extent, now) {
 				return
 			}
 			r.start(it, now)
 		}
-		r.queue[0], r.queue = nil, r.queue[1:]
+		queue[0], r.queues[r.nextQueue] = nil, queue[1:]
 	}
 }
 
-// admit reports whether the download of x may start now, and makes room for its records. The reserved records must
-// stay within `most` bytes, except that a single download may have any size.
-func (r *Reader) admit(x archivestore.Extent, most int, now time.Time) bool {
+// admit reports whether the download of x may start now, and makes room for its records. If the cache has no other
+// records, they may have any size.
+func (r *Reader) admit(x archivestore.Extent, now time.Time) bool {
 	if r.downloads >= downloadsMax || r.ctx.Err() != nil || r.refill(now) <= 0 {
 		return false
 	}
-	if x.Level != archivestore.LevelRecords {
-		return true
+	return x.Level != archivestore.LevelRecords || r.makeRoom(x.Bytes, now) || r.used == r.listBytes
+}
+
+// makeRoom removes spare records, and then idle ones, until `bytes` more fit into the cache. It reports whether they do.
+func (r *Reader) makeRoom(bytes int, now time.Time) bool {
+	for r.used+bytes > r.o.CacheBytes {
+		if oldest := r.spareItems.Front(); oldest != nil {
+			r.remove(oldest.Value.(*item))
+		} else if !r.displaceIdle(bytes, now) {
+			return false
+		}
 	}
-	if r.reserved > 0 && r.reserved+x.Bytes > most {
-		return false
-	}
-	for r.used+x.Bytes > r.o.CacheBytes && len(r.served) > 0 {
-		r.remove(r.served[0])
-		r.served[0], r.served = nil, r.served[1:]
-	}
-	// Lists may take at most a quarter of the cache away from the records.
-	return r.used+x.Bytes <= r.o.CacheBytes || r.reserved == 0 || r.reserved+x.Bytes <= r.o.CacheBytes/4*3
+	return true
 }
 
 // refill returns how many bytes the rate limit allows now. Unused allowance accumulates for one second.
@@ -176,101 +184,103 @@ func (r *Reader) refill(now time.Time) float64 {
 	return r.allowance
 }
 
-// setCost sets the memory that an item uses, and whether the item is protected from being displaced.
-func (r *Reader) setCost(it *item, cost int, isReserved bool) {
-	if it.isReserved {
-		r.reserved -= it.cost
-	}
-	if isReserved {
-		r.reserved += cost
+// setCost sets the memory that an item uses.
+func (r *Reader) setCost(it *item, cost int) {
+	if it.Level != archivestore.LevelRecords {
+		r.listBytes += cost - it.cost
 	}
 	r.used += cost - it.cost
-	it.cost, it.isReserved = cost, isReserved
+	it.cost = cost
 }
 
-// markServed allows an item to be displaced. Until then it serves other readers, and a reader that asks again.
-// To make room, markServed may remove any served item of the partition except `keep`.
-func (r *Reader) markServed(it, keep *item) {
-	if it.isReserved {
-		r.setCost(it, it.cost, false)
-		r.served = append(r.served, it)
-		r.trim(it.of, (*item).isServed, servedMax, keep)
+// classify moves an item to the class that its state and its holds call for.
+func (r *Reader) classify(it *item) {
+	var class *list.List
+	switch {
+	case it.isList():
+		class = &r.listItems
+	case it.isSpare():
+		class = &r.spareItems
+	case it.isReady():
+		class = &r.heldItems
+	}
+	if class == it.class {
+		return
+	}
+	if it.class != nil {
+		it.class.Remove(it.element)
+	}
+	if it.class = class; class != nil {
+		it.element = class.PushBack(it)
 	}
 }
 
-// trim removes the least recently used item of a kind if the partition has more than `most` of them. It keeps `keep`.
-func (r *Reader) trim(h *history, isOfKind func(*item) bool, most int, keep *item) {
-	var oldest *item
-	for _, it := range h.items {
-		if !isOfKind(it) {
-			continue
+// trim removes a partition's least recently used items of a class, except for `keep`, until `most` are left.
+func (r *Reader) trim(class *list.List, most int, keep *item) {
+	for {
+		var oldest *item
+		count := 0
+		for _, it := range keep.of.items {
+			if it.class != class {
+				continue
+			}
+			if count++; it != keep && (oldest == nil || it.usedAt.Before(oldest.usedAt)) {
+				oldest = it
+			}
 		}
-		if most--; it != keep && (oldest == nil || it.usedAt.Before(oldest.usedAt)) {
-			oldest = it
+		if count <= most {
+			return
 		}
-	}
-	if most < 0 {
 		r.remove(oldest)
 	}
 }
 
+// remove takes an item out of the cache, and ends its holds. The memory of its records is never reused.
 func (r *Reader) remove(it *item) {
-	r.setCost(it, 0, false)
+	r.setCost(it, 0)
 	it.state, it.parts, it.batches = removed, nil, batches{}
-	it.signal()
-	it.of.items = slices.DeleteFunc(it.of.items, func(x *item) bool { return x == it })
+	for len(it.holds) > 0 {
+		r.release(it.holds[0])
+	}
+	r.classify(it)
+	it.of.items = without(it.of.items, it)
 }
 
-// isStalled reports whether a pending item has waited too long for the store. Waiting for room or for the rate limit
-// is no failure.
+// isStalled reports whether an item has waited too long for the store. Waiting for room or for the rate limit is no failure.
 func (r *Reader) isStalled(it *item, now time.Time) bool {
-	return now.Sub(it.since) >= stallTimeout && (it.state == downloading || r.downloads > 0 && now.Sub(r.progressAt) >= stallTimeout)
+	return it.isPending() && now.Sub(it.since) >= stallTimeout &&
+		(it.state == downloading || r.downloads > 0 && now.Sub(r.progressAt) >= stallTimeout)
 }
 
-// tick removes old items, wakes the readers of stalled items, and starts the downloads that the rate limit held back.
-// It reports whether the cache is still in use.
+// tick applies the timeouts, and starts the downloads that had to wait for them or for the rate limit. It reports whether
+// the cache is still in use.
 func (r *Reader) tick() bool {
-	var wake []func()
 	r.mu.Lock()
+	defer r.unlockAndWake()
 	now := r.o.Clock.Now()
 	for id, h := range r.histories {
-		if r.age(h, now) {
-			wake = append(wake, h.wake)
+		for _, p := range slices.Backward(h.positions) {
+			r.agePosition(p, now)
 		}
-		if len(h.items) == 0 && !h.hasFailed(now) {
+		for _, it := range slices.Backward(h.items) {
+			if it.hasExpired(now) {
+				r.remove(it)
+			}
+		}
+		if len(h.items) == 0 && len(h.positions) == 0 && !h.hasFailed(now) {
 			delete(r.histories, id)
 		}
 	}
-	isRemoved := func(it *item) bool { return it.state == removed }
-	r.served, r.queue = slices.DeleteFunc(r.served, isRemoved), slices.DeleteFunc(r.queue, isRemoved)
-	r.startQueued(now)
-	isInUse := len(r.histories) > 0
-	r.mu.Unlock()
-	for _, w := range wake {
-		w()
+	for i := range r.queues {
+		r.queues[i] = slices.DeleteFunc(r.queues[i], func(it *item) bool { return it.state == removed })
 	}
-	return isInUse
+	r.startQueued(now)
+	return len(r.histories) > 0
 }
 
-// age applies the timeouts to a partition's items, and reports whether the partition's readers must be woken.
-func (r *Reader) age(h *history, now time.Time) (mustWake bool) {
-	for i := len(h.items) - 1; i >= 0; i-- {
-		switch it := h.items[i]; {
-		case it.err != nil && now.Sub(it.since) >= retryDelay(it.err), it.state != downloading && now.Sub(it.usedAt) >= keepFor:
-			mustWake = mustWake || it.isPending() // A reader that is still there asks again.
-			r.remove(it)
-		case it.isPending() && r.isStalled(it, now):
-			// Readers that come when the stall is over must be able to wait again.
-			if !it.hasStalled {
-				it.signal()
-				it.done, it.isSignaled, it.hasStalled, mustWake = make(chan struct{}), false, true, true
-			}
-		case it.isPending():
-			it.hasStalled = false
-		case it.isReserved && (now.Sub(it.since) >= keepFor || it.isBegun && now.Sub(it.usedAt) >= revisitWithin):
-			r.setCost(it, it.cost, false)
-			r.served = append(r.served, it)
-		}
+func (it *item) hasExpired(now time.Time) bool {
+	if it.err != nil {
+		return now.Sub(it.since) >= retryDelay(it.err)
 	}
-	return mustWake
+	return it.isReady() && len(it.holds) == 0 && now.Sub(it.usedAt) >= keepFor
 }

@@ -48,7 +48,7 @@ func (r *Reader) start(it *item, now time.Time) {
 	}
 	it.state, it.since = downloading, now
 	if it.Level == archivestore.LevelRecords {
-		r.setCost(it, it.Bytes, true)
+		r.setCost(it, it.Bytes)
 	}
 	r.allowance -= float64(transferBytes(it.Extent))
 	r.goDownload(it)
@@ -83,7 +83,7 @@ func (r *Reader) download(it *item, l location) {
 	}
 	damaged, damage := r.confirmDamage(ctx, id, l, got.err)
 	got.isReplaced = archivestore.IsDamage(got.err) && damage == nil
-	r.finish(it, got)()
+	r.finish(it, got)
 	if archivestore.IsDamage(damage) {
 		r.o.Damaged(ctx, id, damaged, damage)
 	}
@@ -143,33 +143,50 @@ func (r *Reader) confirmDamage(ctx context.Context, id kafka.TopicIDPartition, l
 	return source, err
 }
 
-// finish stores the outcome of a download. It returns the function that wakes the partition's readers.
-func (r *Reader) finish(it *item, got outcome) func() {
+// finish ends a download, and starts the next ones of the partition's consumers without waiting for their next reads.
+func (r *Reader) finish(it *item, got outcome) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	now, h := r.o.Clock.Now(), it.of
+	defer r.unlockAndWake()
+	now := r.o.Clock.Now()
+	active := slices.DeleteFunc(slices.Clone(it.of.positions), func(p *position) bool { return p.turn == nil })
+	r.store(it, got, now)
+	for _, p := range active {
+		_, _, _ = r.advance(p, now) // The position keeps an error for its next read.
+	}
+	for _, p := range active {
+		r.schedule(p.by, now)
+	}
+	r.makeRoom(0, now) // Nothing was reserved for a list, or for the index of the batches.
+	r.startQueued(now)
+}
+
+// store puts the outcome of a download into its item.
+func (r *Reader) store(it *item, got outcome, now time.Time) {
 	r.downloads--
 	it.state, it.since, it.usedAt, it.parts, it.batches, it.err = finished, now, now, got.parts, got.batches, got.err
-	it.signal()
+	close(it.done)
+	r.classify(it)
 	switch {
 	case got.err != nil:
-		r.setCost(it, itemBytes, false)
+		r.setCost(it, 0)
 		// The next attempt begins at the present manifest, which may list a replacement.
-		for _, old := range slices.Clone(h.items) {
+		for _, old := range slices.Clone(it.of.items) {
 			if old.isList() && archivestore.IsDamage(got.err) || old == it && got.isReplaced {
 				r.remove(old)
 			}
 		}
 	case it.Level == archivestore.LevelRecords:
 		r.progressAt = now
-		r.setCost(it, itemBytes+cap(got.batches.bytes)+cap(got.batches.index)*batchIndexBytes, true)
+		r.setCost(it, itemBytes+cap(got.batches.bytes)+cap(got.batches.index)*batchIndexBytes)
+		r.trim(&r.spareItems, spareMax, it)
 	default:
 		r.progressAt, it.To = now, got.parts[len(got.parts)-1].To
-		r.setCost(it, itemBytes+cap(got.parts)*extentBytes, false)
-		r.trim(h, (*item).isList, listsMax, it)
+		r.setCost(it, itemBytes+cap(got.parts)*extentBytes)
+		r.trim(&r.listItems, listsMax, it)
+		for r.listBytes > r.o.CacheBytes/4 && r.listItems.Len() > 1 {
+			r.remove(r.listItems.Front().Value.(*item))
+		}
 	}
-	r.startQueued(now)
-	return h.wake
 }
 
 func (h *history) hasFailed(now time.Time) bool {

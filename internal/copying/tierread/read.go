@@ -2,6 +2,7 @@ package tierread
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -10,163 +11,110 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// windowMax is the largest read-ahead, in downloads of records. A download has about 1 MiB, or one small chunk.
-const windowMax = 16
+var errStalled = fmt.Errorf("the store has not answered for %v", stallTimeout)
 
 // Read implements partition.EvictedRecords.
 func (r *Reader) Read(q partition.EvictedRequest) partition.EvictedResult {
-	s := selection{to: q.To, maxBytes: q.MaxBytes, minOne: q.MinOne}
 	r.mu.Lock()
-	result := r.readLocked(q, &s)
-	r.mu.Unlock()
-	if len(s.parts) == 1 {
-		result.Batches = s.parts[0]
-	} else if len(s.parts) > 1 {
-		result.Batches = bytes.Join(s.parts, nil)
+	result, pieces := r.readLocked(q)
+	r.mu.Unlock() // The caller may hold locks, so the end of its scan or the next tick wakes other readers.
+	if len(pieces) == 1 {
+		result.Batches = pieces[0]
+	} else if len(pieces) > 1 {
+		result.Batches = bytes.Join(pieces, nil)
 	}
 	return result
 }
 
-func (r *Reader) readLocked(q partition.EvictedRequest, s *selection) partition.EvictedResult {
+// readLocked returns the batches for a reader inside the broker as `pieces`.
+func (r *Reader) readLocked(q partition.EvictedRequest) (_ partition.EvictedResult, pieces [][]byte) {
 	if r.ctx.Err() != nil {
-		return partition.EvictedResult{Err: errStopped}
+		return partition.EvictedResult{Err: errStopped}, nil
 	}
-	now := r.o.Clock.Now()
-	h := r.historyOf(q.ID)
-	h.wake = q.Wake
-	defer r.startQueued(now)
-	var start *item // start holds q.From, if no record follows q.From in that item.
-	for at := q.From; at < q.To; {
-		it, err := r.ask(h, at, now)
-		switch {
-		case err != nil:
-			r.noteFailure(h, at, err, now)
-			return partition.EvictedResult{Err: err}
-		case it.isPending():
-			r.readAhead(h, it, q.To, now)
-			return partition.EvictedResult{End: at, Downloading: it.done}
-		}
-		if first := it.batches.firstFrom(at); first < len(it.batches.index) {
-			return r.serve(h, it, first, s, now)
-		}
-		// Remember how far the offsets are empty, so that a long run of aborted records need not fit into the cache.
-		if start == nil {
-			start = it
-		}
-		at = max(it.To, it.emptyTo)
-		start.emptyTo = at
-		r.markServed(it, start)
+	now, p := r.o.Clock.Now(), r.positionOf(q)
+	if p == nil {
+		return partition.EvictedResult{End: q.From, Downloading: q.Consumer.(*consumer).changes()}, nil
 	}
-	return partition.EvictedResult{End: q.To}
+	if p.by.isInternal {
+		defer r.schedule(p.by, now)
+	}
+	hasMoved := p.noteRead(q, now)
+	it, _, err := r.advance(p, now)
+	switch {
+	case p.at >= p.to:
+		return partition.EvictedResult{End: q.To}, nil
+	case it != nil && it.isReady() && r.mayServe(p, it):
+		return r.serve(p, it, selection{to: q.To, maxBytes: q.MaxBytes, minOne: q.MinOne}, now)
+	case it != nil && r.isStalled(it, now):
+		err = errStalled
+	}
+	if err = cmp.Or(err, p.err); err != nil {
+		r.noteFailure(p.of, p.at, err, now)
+		r.drop(p) // The consumer's other partitions get their turns before this one is tried again.
+		return partition.EvictedResult{Err: err}, nil
+	}
+	if p.isAwaited = true; hasMoved {
+		p.widenWindow()
+	}
+	return partition.EvictedResult{End: p.at, Downloading: p.by.changes()}, nil
 }
 
-// serve selects the batches of `it` from the index `first` on, and those of the downloaded items that follow.
-func (r *Reader) serve(h *history, it *item, first int, s *selection, now time.Time) partition.EvictedResult {
-	if it.batches.index[first].base >= s.to {
-		r.markServed(it, it)
-		return partition.EvictedResult{End: s.to}
-	}
-	for {
-		next := s.add(&it.batches, first)
+// mayServe reports whether a position's consumer may get the cached records of `it` now.
+func (r *Reader) mayServe(p *position, it *item) bool {
+	return p.by.isInternal || p.holds(it) || r.hasRoom(p.by, it.Extent)
+}
+
+// serve selects the batches of `it` from the position on, and those of the cached items that follow.
+func (r *Reader) serve(p *position, it *item, s selection, now time.Time) (result partition.EvictedResult, pieces [][]byte) {
+	c := p.by
+	for x, first := it, it.batches.firstFrom(p.at); ; first = 0 {
+		next := s.add(&x.batches, first)
 		if next == first {
 			break
 		}
-		it.isBegun = true
-		isWhole := next == len(it.batches.index)
-		if rest := it.batches.index[it.batches.firstFrom(s.end):]; len(rest) == 0 || rest[0].base >= s.to {
-			r.markServed(it, it)
+		x.usedAt = now
+		if from, to := x.batches.bounds(first, next); c.isInternal {
+			pieces = append(pieces, x.batches.bytes[from:to:to])
+		} else {
+			result.Parts = append(result.Parts, r.newReplyPart(c, x, from, to))
 		}
-		following := h.deepest(s.end)
-		if !isWhole || following == nil || following.Level != archivestore.LevelRecords || !following.isReady() {
+		if next < len(x.batches.index) {
 			break
 		}
-		if len(following.batches.index) == 0 || following.batches.index[0].base != s.end {
+		if x = p.of.deepest(s.end); x == nil || len(x.batches.index) == 0 || x.batches.index[0].base != s.end || !r.mayServe(p, x) {
 			break
 		}
-		h.noteAsked(following, now)
-		it, first = following, 0
 	}
-	r.readAhead(h, it, s.to, now)
-	return partition.EvictedResult{Base: s.base, End: s.end}
+	if s.size == 0 {
+		return result, nil // The reply has no room for the first batch.
+	}
+	// The turn lasts until the whole download is served, so that nothing is downloaded twice.
+	r.takeTurn(p, it)
+	p.from, p.at, p.displaced, p.err, p.isWanted = s.end, s.end, 0, nil, p.isSequential
+	if _, _, err := r.advance(p, now); err != nil || p.from >= p.to {
+		r.drop(p)
+	} else {
+		c.positions = append(without(c.positions, p), p)
+	}
+	result.Base, result.End = s.base, s.end
+	return result, pieces
 }
 
-// ask returns the item with the records at an offset, or else the pending item that a reader of the offset waits for.
-func (r *Reader) ask(h *history, at kafka.Offset, now time.Time) (*item, error) {
-	it, missing, err := r.resolve(h, at, now)
-	if err != nil {
-		return nil, err
-	}
-	if it == nil {
-		if len(h.items) >= itemsMax {
-			return nil, fmt.Errorf("readers of the partition wait for %d downloads already", itemsMax)
-		}
-		it = h.add(missing, now)
-		r.queue = append(r.queue, it)
-	}
-	h.noteAsked(it, now)
-	if it.isPending() && r.isStalled(it, now) {
-		return nil, errStalled
-	}
-	return it, it.err
-}
-
-var errStalled = fmt.Errorf("the store has not answered for %v", stallTimeout)
-
-// resolve follows the cached lists towards an offset. It returns the item at which that ends: records, or a list that
-// is pending or has failed. If the next extent on the way has no item yet, resolve returns that extent instead.
-func (r *Reader) resolve(h *history, at kafka.Offset, now time.Time) (_ *item, missing location, _ error) {
+// resolve follows the cached lists towards an offset. It returns the location at which that ends: records, or a list
+// that is not downloaded. It also returns the location's item, if there is one, and the error of its download.
+func (r *Reader) resolve(h *history, at kafka.Offset, now time.Time) (*item, location, error) {
 	it := h.deepest(at)
 	if it == nil {
 		source := r.o.Source(h.id)
 		if source.Manifest.Name == "" || at >= source.Evictable {
-			return nil, missing, errUnlisted(at)
+			return nil, location{}, errUnlisted(at)
 		}
 		return nil, location{archivestore.ManifestExtent(source.Manifest, at, source.Evictable), source}, nil
 	}
-	if it.Level == archivestore.LevelRecords || !it.isReady() {
-		return it, missing, nil
+	if !it.isList() {
+		return it, it.location, it.err
 	}
 	it.usedAt = now
 	x, _ := extentAt(it.parts, at) // A downloaded list has no hole.
 	return nil, location{x, it.source}, nil
-}
-
-// readAhead starts the downloads that follow `it`, as far as its window reaches. Reading ahead never delays a download
-// that a reader waits for, and leaves half of the cache to those.
-func (r *Reader) readAhead(h *history, it *item, to kafka.Offset, now time.Time) {
-	r.startQueued(now)
-	for at, left := it.To, it.window; at < to && left > 0; {
-		next, missing, err := r.resolve(h, at, now)
-		if err != nil {
-			return
-		}
-		if next == nil {
-			if len(r.queue) > 0 || len(h.items) >= itemsMax || !r.admit(missing.Extent, r.o.CacheBytes/2, now) {
-				return
-			}
-			next = h.add(missing, now)
-			r.start(next, now)
-		}
-		if next.err != nil || next.Level < archivestore.LevelChunk {
-			return
-		}
-		at, left = next.To, left-max(1, next.Bytes>>20)
-	}
-}
-
-// noteAsked records that a reader has arrived at an item. A reader that continues from the previous item keeps its
-// read-ahead window, and the window doubles if the reader has to wait.
-func (h *history) noteAsked(it *item, now time.Time) {
-	it.usedAt = now
-	if it.isAsked {
-		return
-	}
-	it.isAsked = true
-	before := h.deepest(it.From - 1)
-	if it.Level != archivestore.LevelRecords || before == nil || before.Level != archivestore.LevelRecords || !before.isAsked {
-		return
-	}
-	if it.window = before.window; it.isPending() {
-		it.window = min(max(2, 2*it.window), windowMax)
-	}
 }

@@ -36,10 +36,12 @@ func (r *Reader) Run(ctx context.Context) {
 	}
 	r.mu.Lock()
 	r.stop()
-	for _, it := range r.queue {
-		it.signal() // The download will never start.
+	for _, h := range r.histories {
+		for _, p := range h.positions {
+			r.notify(p) // Its download may never start.
+		}
 	}
-	r.mu.Unlock()
+	r.unlockAndWake()
 	r.running.Wait()
 }
 

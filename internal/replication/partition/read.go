@@ -17,8 +17,8 @@ type ReadRequest struct {
 	MaxBytes int
 	// MinOne allows the first batch to be larger than MaxBytes.
 	MinOne bool
-	// EvictedBefore is how many bytes of evicted records the reply already has. They count against evictedBytesMax.
-	EvictedBefore int
+	// Consumer is set for a Fetch request, which gets evicted records as EvictedParts.
+	Consumer EvictedConsumer
 	// CurrentEpoch is the leader epoch that the client believes in, or
 	// NoLeaderEpoch (KIP-320).
 	CurrentEpoch kafka.LeaderEpoch
@@ -59,6 +59,8 @@ type ReadResult struct {
 	// Evicted has the batches of Range if they come from the store. Range.Source is nil then. The reader must not modify
 	// the bytes.
 	Evicted []byte
+	// EvictedParts replaces Evicted for the records of a request with a Consumer. The reader releases them.
+	EvictedParts []EvictedPart
 	// Downloading is set if the records are on their way from the store. It is closed when another read is worthwhile.
 	// Subscribers and waiting consumers are woken after that.
 	Downloading <-chan struct{}

@@ -20,12 +20,31 @@ type EvictedRecords interface {
 	UploadedEnd(kafka.TopicIDPartition) kafka.Offset
 }
 
+// EvictedConsumer is what EvictedRecords remembers of one connection between its fetches.
+type EvictedConsumer interface {
+	// EndScan must be called each time that a fetch has read its partitions. It starts the downloads for a reply of up to
+	// replyBytes. It reports whether this scan has asked for evicted records, and no earlier one is remembered.
+	EndScan(replyBytes int) (isFirst bool)
+}
+
+// EvictedPart refers to whole batches in the cache of evicted records. It is not safe for concurrent use.
+type EvictedPart interface {
+	// Len returns the size of the batches in bytes.
+	Len() int
+	// CopyTo fills dst with the bytes from the position `from` on. It waits for the store if they have left the cache.
+	CopyTo(dst []byte, from int) error
+	// Release ends the use of the part. It may be called more than once.
+	Release()
+}
+
 // EvictedRequest asks for the batches that hold the offsets [From, To). MaxBytes and MinOne are as in ReadRequest.
 type EvictedRequest struct {
 	ID       kafka.TopicIDPartition
 	From, To kafka.Offset
 	MaxBytes int
 	MinOne   bool
+	// Consumer is nil for a reader inside the broker.
+	Consumer EvictedConsumer
 	// Wake is called, without any lock held, after a Downloading channel of the partition was closed.
 	Wake func()
 }
@@ -35,15 +54,16 @@ type EvictedResult struct {
 	// Batches are verified batches with leader epoch -1 and the contiguous offsets [Base, End). The first one has a
 	// record at or above From, and no record lies between From and Base. The caller must not modify the bytes.
 	Batches []byte
-	// Without Batches, no record lies between From and End.
+	// Parts replaces Batches if the request has a Consumer. The caller releases them.
+	Parts []EvictedPart
+	// Without batches, no record lies between From and End.
 	Base, End kafka.Offset
 	// Downloading is set if the answer needs a download. It is closed when asking again may give another answer.
 	Downloading <-chan struct{}
 	Err         error
 }
 
-// evictedBytesMax limits the evicted records in one reply, except for its first batch. Unlike local records, they are
-// copied into the reply and stay in memory until the client has received them.
+// evictedBytesMax limits one read of evicted records, except for its first batch. A reader inside the broker gets a copy.
 const evictedBytesMax = 8 << 20
 
 // ErrEvicted is returned by LookUp if the answer may be an evicted record. LookUpInStore then finds the answer.
@@ -85,7 +105,7 @@ func (p *Partition) readLocal(r ReadRequest, empty ReadResult) ReadResult {
 // records, so the isolation level makes no difference.
 func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 	result.More = true
-	if r.MaxBytes = min(r.MaxBytes, evictedBytesMax-r.EvictedBefore); r.MaxBytes <= 0 && !r.MinOne {
+	if r.MaxBytes = min(r.MaxBytes, evictedBytesMax); r.MaxBytes <= 0 && !r.MinOne && r.Consumer == nil {
 		return result
 	}
 	got := p.askStore(r, result.Offsets)
@@ -94,8 +114,12 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 		result.Code = kafka.ErrOffsetOutOfRange // The records were deleted during the read.
 	case got.Err != nil:
 		result.Code = kafka.ErrKafkaStorageError
-	case len(got.Batches) > 0:
+	case len(got.Batches) > 0 || len(got.Parts) > 0:
 		result.Evicted, result.Range = got.Batches, log.Range{Length: int64(len(got.Batches)), Base: got.Base, End: got.End}
+		result.EvictedParts = got.Parts
+		for _, part := range got.Parts {
+			result.Range.Length += int64(part.Len())
+		}
 		p.flow.out.Add(result.Range.Length)
 		p.outward.totals.read(p, result.Range.Length)
 	case got.End >= result.Offsets.LocalStart:
@@ -111,7 +135,7 @@ func (p *Partition) askStore(r ReadRequest, o Offsets) EvictedResult {
 		return EvictedResult{Err: errNoStore}
 	}
 	return p.outward.evicted.Read(EvictedRequest{ID: p.id, From: r.From, To: o.LocalStart, MaxBytes: r.MaxBytes, MinOne: r.MinOne,
-		Wake: p.wakeDownloaded})
+		Consumer: r.Consumer, Wake: p.wakeDownloaded})
 }
 
 // passEvictedEmpty serves a position after the last evicted record, as log.Log.PassEmpty would: it returns the first

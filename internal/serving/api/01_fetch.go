@@ -30,8 +30,8 @@ package api
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
 //     the last of them, and waits for that as for an empty reply. With version 4 and read_uncommitted it gets none.
-//   - Evicted records have leader epoch -1, and no aborted record is among them. A reply has at most 8 MiB of them, and
-//     never waits longer for the store than the request allows.
+//   - Evicted records have leader epoch -1, and no aborted record is among them. A reply has fewer of them when
+//     memory is short, and never waits longer for the store than the request allows.
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).
@@ -75,11 +75,15 @@ type fetching struct {
 	seen    []partition.Offsets // of the last look without a session, in reading order
 	// downloads are the downloads of evicted records that the last look has found unfinished.
 	downloads []<-chan struct{}
-	full      bool // every partition is answered, not only what changed
-	started   bool
-	reader    reader
-	pusher    partition.Pusher                           // the way to a follower that takes pushes
-	refused   map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
+	evicted   partition.EvictedConsumer // nil for a follower
+	// isFirstEvicted is true for a connection's first fetch of evicted records. isDelayed is true while only the wait for
+	// those keeps the reply back.
+	isFirstEvicted, isDelayed bool
+	full                      bool // every partition is answered, not only what changed
+	started                   bool
+	reader                    reader
+	pusher                    partition.Pusher                           // the way to a follower that takes pushes
+	refused                   map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
 }
 
 // reader is who fetches.
@@ -107,6 +111,8 @@ func (a *API) fetch(r *Request) (*Reply, Pending) {
 		a.o.Broker.FullFollowers.Set(f.reader.replica, f.q.DiskFull)
 		a.o.Broker.Fills.SetFollower(f.reader.replica, groupretention.Fill(f.q.DiskFill))
 		f.takeProgress()
+	} else {
+		f.evicted = a.evictedConsumerOf(r.Conn)
 	}
 	// Only a fetch response can allow a follower with a full disk to use its reserve.
 	if f.reader.isReplica() && f.q.TakesPushes && !f.q.DiskFull && a.o.Pushes != nil {
@@ -181,7 +187,9 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 	}
 	for {
 		b := f.build()
-		answered := b.enough(f) || expired
+		awaitsStore, isEnough := f.endEvictedScan(b), b.enough(f)
+		f.isDelayed = isEnough && awaitsStore
+		answered := isEnough && !awaitsStore || expired
 		if f.session != nil {
 			f.session.of.EndScan(b.seen, answered)
 		}
@@ -197,7 +205,12 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 }
 
 // Deadline implements Pending.
-func (f *fetching) Deadline() time.Time { return f.wait.Until() }
+func (f *fetching) Deadline() time.Time {
+	if f.isDelayed {
+		return f.firstDownloadDeadline()
+	}
+	return f.wait.Until()
+}
 
 // Holds implements Pending.
 func (f *fetching) Holds() bool { return true }

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
@@ -86,6 +87,7 @@ type Conn struct {
 	clearances aclCache                    // what the client was allowed before
 	session    atomic.Pointer[openSession] // the last one that was used
 	shares     sharepartitionsvc.Connection
+	evicted    partition.EvictedConsumer // set by the first fetch of a consumer
 	admission  authState
 	// userGroups is replaced at each re-authentication. Nil means no groups.
 	userGroups      atomic.Pointer[access.UserGroups]
@@ -244,6 +246,8 @@ type Options struct {
 	Flusher Flusher
 	// Pushes carry records between leaders and followers without fetches; nil: there are none.
 	Pushes Pushes
+	// NewEvictedConsumer returns the state with which a connection reads evicted records until `gone` is closed. It may be nil.
+	NewEvictedConsumer func(gone <-chan struct{}) partition.EvictedConsumer
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *groupsvc.Coordinator

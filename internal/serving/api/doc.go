@@ -82,6 +82,7 @@
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)
 //	fetch_notifications.go  how they hear of what has changed
+//	fetch_evicted.go  how a fetch waits for evicted records, and sends them
 //	fetch_nearest.go  which replica a consumer with a rack reads from
 //	metadata_listing.go  the topics of a reply to Metadata, encoded by hand
 //	metadata_missing.go  which clients ask for topics that do not exist

@@ -14,21 +14,21 @@ import (
 
 // building is a fetch reply in the making.
 type building struct {
-	reply   *Reply
-	version int16
-	found   session.ScanResult
-	left    int // of the reply's limit
-	sent    int // bytes of batches
-	copied  int // of bytes, the part that is in the buffer
-	evicted int // of bytes, the part that came from the store, which is in the buffer too
-	hints   hints
-	topicAt int // where the count of the open topic's partitions stands
-	topics  int
-	inTopic int
-	topic   session.Key
-	open    bool
-	seen    []session.ReadResult // with a session
-	body    replyMarks
+	reply      *Reply
+	version    int16
+	found      session.ScanResult
+	left       int  // of the reply's limit
+	sent       int  // bytes of batches
+	copied     int  // of bytes, the part that is in the buffer
+	hasEvicted bool // some of the records come from the store
+	hints      hints
+	topicAt    int // where the count of the open topic's partitions stands
+	topics     int
+	inTopic    int
+	topic      session.Key
+	open       bool
+	seen       []session.ReadResult // with a session
+	body       replyMarks
 }
 
 // replyMarks are places in the reply whose value is known only at the end.
@@ -126,7 +126,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
-			Again: again, Mends: f.mends(), EvictedBefore: b.evicted}
+			Again: again, Mends: f.mends(), Consumer: f.evicted}
 		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
@@ -329,7 +329,11 @@ func (b *building) records(res partition.ReadResult, sealed bool) {
 		b.i32(int32(n))
 	}
 	if res.Range.Source == nil {
-		b.reply.buf, b.evicted = append(b.reply.buf, res.Evicted...), b.evicted+n
+		b.reply.Append(res.Evicted) // At most one empty batch.
+		for _, part := range res.EvictedParts {
+			b.reply.placeEvicted(part)
+			b.hasEvicted = true
+		}
 		return
 	}
 	if sealed || n > copyBelow || b.copied+n > copyTotal {

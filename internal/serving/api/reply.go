@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"holdfast/internal/platform/invariant"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
 
-// Reply is one response: bytes, with ranges of log segments between them. The
-// server writes it once and releases it.
+// Reply is one response: bytes, with ranges of log segments or of evicted records between them.
+// The server writes it once and releases it.
 type Reply struct {
 	buf   []byte // four bytes of size, the response header, the body
 	files []placedFile
@@ -40,6 +41,8 @@ type FilePart struct {
 type placedFile struct {
 	at   int
 	part FilePart
+	// If evicted is set, it has the bytes, and part has only their length.
+	evicted partition.EvictedPart
 }
 
 // firsts keeps of elements with the same key the first: who names a thing a thousand times
@@ -147,14 +150,23 @@ func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last fu
 		return r.eachShared(more, last)
 	}
 	from := 0
-	for _, f := range r.files {
+	for i, f := range r.files {
 		if f.at > from {
 			if err := more(r.buf[from:f.at]); err != nil {
 				return err
 			}
 			from = f.at
 		}
-		if err := file(f.part); err != nil {
+		var err error
+		switch {
+		case f.evicted == nil:
+			err = file(f.part)
+		case i == len(r.files)-1 && from == len(r.buf):
+			err = sendEvicted(f.evicted, more, last)
+		default:
+			err = sendEvicted(f.evicted, more, more)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -188,7 +200,11 @@ func (r *Reply) eachShared(more, last func([]byte) error) error {
 // afterwards.
 func (r *Reply) Release() {
 	for _, f := range r.files {
-		f.part.Source.Release()
+		if f.evicted != nil {
+			f.evicted.Release()
+		} else {
+			f.part.Source.Release()
+		}
 	}
 	if r.shared != nil {
 		r.shared.release()
